@@ -23,6 +23,7 @@ const outputs: { readonly [name: string]: string } = {
   lease: 'packages/engine-system/src/leases/facts.generated.ts',
   lockout: 'packages/auth/src/lockout/facts.generated.ts',
   log: 'packages/contract/src/log.generated.ts',
+  namespace: 'packages/engine-system/src/namespaces/facts.generated.ts',
   policy: 'packages/policy/src/facts.generated.ts',
   token: 'packages/auth/src/token/facts.generated.ts',
   userpass: 'packages/auth/src/userpass/facts.generated.ts',

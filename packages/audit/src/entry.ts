@@ -1,7 +1,8 @@
 import type { AuthReply, Caller, Operation, Reply } from '@lockstep/contract/engine';
-import { type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
+import { rootNamespace } from '@lockstep/contract/ids';
 import { isObject } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import type { NamespaceView } from '@lockstep/contract/namespace-view';
 import { serializeAsSingleHmac, serializeWithHashedValues, type UnhashedAuditFields } from './audited-data.ts';
 import type { AuditHasher } from './fingerprint.ts';
 import { replaceTokensWithHmacs } from './fingerprint-tokens.ts';
@@ -29,8 +30,8 @@ export interface AuditedRequest {
   readonly token: Uint8Array | undefined;
   /** The mount that matched the path, if any. */
   readonly mount: { readonly type: string; readonly point: string } | undefined;
-  /** Namespace of the request. Defaults to `root`. */
-  readonly namespace?: NamespaceId;
+  /** Namespace of the request, to which `path` is relative. Undefined if the request failed before it was resolved. */
+  readonly namespace?: Pick<NamespaceView, 'id' | 'path'> | undefined;
   /** Request headers selected for auditing in `sys/config/auditing/request-headers`. */
   readonly headers?: readonly AuditedHeader[];
   /** Fields of `data` to log without hashing. */
@@ -104,7 +105,7 @@ export function formatAuditRequest(
     mount_type: request.mount?.type,
     client_token: token,
     client_token_accessor: accessor,
-    namespace: { id: request.namespace ?? rootNamespace },
+    namespace: { id: request.namespace?.id ?? rootNamespace, path: request.namespace?.path || undefined },
     path: sanitizeText(fingerprints, request.path, caller === undefined),
     remote_address: request.remoteAddress,
     transport: request.transport,

@@ -42,6 +42,8 @@ export interface TypedMethods {
   readonly lease: LeaseService;
   /** Enables, tunes and disables secrets engines and auth methods. */
   readonly mount: MountService;
+  /** Manages the namespaces below the request's namespace, which the metadata key x-vault-namespace selects. */
+  readonly namespace: NamespaceService;
   /** Manages the policies that grant access to tokens. */
   readonly policy: PolicyService;
   /** Reports and controls the state of a node, and calls any HTTP route. */
@@ -376,6 +378,26 @@ export interface MountService {
   readonly tuneAuthMethod: (request: MountTuneAuthMethodRequest, options?: CallOptions) => Promise<Outcome<MountTuneAuthMethodResponse>>;
   /** Unmounts an auth method and revokes its tokens. Requires sudo. */
   readonly disableAuthMethod: (request: MountDisableAuthMethodRequest, options?: CallOptions) => Promise<Outcome<MountDisableAuthMethodResponse>>;
+}
+
+/** Manages the namespaces below the request's namespace, which the metadata key x-vault-namespace selects. */
+export interface NamespaceService {
+  /** Creates a namespace, or replaces its custom metadata. */
+  readonly putNamespace: (request: PutNamespaceRequest, options?: CallOptions) => Promise<Outcome<PutNamespaceResponse>>;
+  /** Changes some keys of a namespace's custom metadata. */
+  readonly patchNamespace: (request: PatchNamespaceRequest, options?: CallOptions) => Promise<Outcome<PatchNamespaceResponse>>;
+  /** Returns a namespace, with the progress of its deletion if one has started. */
+  readonly getNamespace: (request: GetNamespaceRequest, options?: CallOptions) => Promise<Outcome<GetNamespaceResponse>>;
+  /** Lists the direct children. */
+  readonly listNamespaces: (request?: ListNamespacesRequest, options?: CallOptions) => Promise<Outcome<ListNamespacesResponse>>;
+  /** Lists all descendants. */
+  readonly scanNamespaces: (request?: ScanNamespacesRequest, options?: CallOptions) => Promise<Outcome<ScanNamespacesResponse>>;
+  /** Starts deleting a namespace that has no children. GetNamespace returns NOT_FOUND once its leases are revoked. */
+  readonly deleteNamespace: (request: DeleteNamespaceRequest, options?: CallOptions) => Promise<Outcome<DeleteNamespaceResponse>>;
+  /** Makes a namespace and its descendants refuse all requests. */
+  readonly lockNamespace: (request?: LockNamespaceRequest, options?: CallOptions) => Promise<Outcome<LockNamespaceResponse>>;
+  /** Removes a lock. */
+  readonly unlockNamespace: (request?: UnlockNamespaceRequest, options?: CallOptions) => Promise<Outcome<UnlockNamespaceResponse>>;
 }
 
 /** Manages the policies that grant access to tokens. */
@@ -2530,6 +2552,11 @@ export interface EventSubscribeRequest {
   readonly path?: string | undefined;
   /** Stream position to resume after. If empty, only new events are streamed. */
   readonly after?: string | undefined;
+  /**
+   * Patterns of descendant namespaces whose events are also streamed, relative to the request's namespace. "*" matches
+   * any text.
+   */
+  readonly namespaces?: readonly string[] | undefined;
 }
 
 export interface EventSubscribeResponse {
@@ -2553,6 +2580,8 @@ export interface Event {
   readonly mount_path: string;
   readonly mount_accessor: string;
   readonly metadata: { readonly [key: string]: string };
+  /** Path of the event's namespace, such as "team/dev/". Empty for root. The other paths are relative to it. */
+  readonly namespace: string;
 }
 
 export interface LookupLeaseRequest {
@@ -2779,6 +2808,125 @@ export interface MountDisableAuthMethodRequest {
 }
 
 export interface MountDisableAuthMethodResponse {
+  readonly warnings: readonly string[];
+}
+
+export interface PutNamespaceRequest {
+  /** Name of a direct child of the request's namespace. */
+  readonly name: string;
+  readonly custom_metadata?: { readonly [key: string]: string } | undefined;
+}
+
+export interface PutNamespaceResponse {
+  readonly namespace?: Namespace;
+  readonly warnings: readonly string[];
+}
+
+export interface Namespace {
+  readonly id: string;
+  readonly uuid: string;
+  /** Path from the root namespace, with a trailing slash. */
+  readonly path: string;
+  readonly custom_metadata: { readonly [key: string]: string };
+  readonly locked: boolean;
+  /** Whether the namespace is being deleted. */
+  readonly tainted: boolean;
+  /** Set only by GetNamespace, while the namespace is being deleted. */
+  readonly deletion?: NamespaceDeletion;
+}
+
+export interface NamespaceDeletion {
+  /** Start of the deletion (RFC 3339). */
+  readonly started_time: string;
+  readonly forced: boolean;
+  readonly mounts_remaining: number;
+  readonly leases_remaining: number;
+  /** Leases whose revocation failed. Returned only to a caller with sudo. */
+  readonly stuck_leases: readonly NamespaceStuckLease[];
+}
+
+export interface NamespaceStuckLease {
+  readonly lease_id: string;
+  readonly error: string;
+  readonly attempts: number;
+}
+
+export interface PatchNamespaceRequest {
+  /** Name of a direct child of the request's namespace. */
+  readonly name: string;
+  /** A JSON merge patch (RFC 7396) of the custom metadata: null removes a key. */
+  readonly custom_metadata?: JsonObject | undefined;
+}
+
+export interface PatchNamespaceResponse {
+  readonly namespace?: Namespace;
+  readonly warnings: readonly string[];
+}
+
+export interface GetNamespaceRequest {
+  /** Name of a direct child of the request's namespace. */
+  readonly name: string;
+}
+
+export interface GetNamespaceResponse {
+  readonly namespace?: Namespace;
+}
+
+export interface ListNamespacesRequest {
+  /** Start after this name. */
+  readonly after?: string | undefined;
+  /** Maximum number of results; 0 returns all. */
+  readonly limit?: number | undefined;
+}
+
+export interface ListNamespacesResponse {
+  /** Names with a trailing slash. */
+  readonly keys: readonly string[];
+  readonly key_info: { readonly [key: string]: Namespace };
+}
+
+export type ScanNamespacesRequest = Record<string, never>;
+
+export interface ScanNamespacesResponse {
+  /** Paths relative to the request's namespace, with a trailing slash. */
+  readonly keys: readonly string[];
+  readonly key_info: { readonly [key: string]: Namespace };
+}
+
+export interface DeleteNamespaceRequest {
+  /** Name of a direct child of the request's namespace. */
+  readonly name: string;
+  /** Finish a deletion that has started, without revoking the remaining leases. Needs sudo. */
+  readonly force?: boolean | undefined;
+}
+
+export interface DeleteNamespaceResponse {
+  /** "in-progress", or empty if the namespace does not exist. */
+  readonly status: string;
+  /** With force: the number of leases whose credentials may remain in external systems. */
+  readonly abandoned_lease_count: number;
+  /** With force: the first 1,000 of those leases. */
+  readonly abandoned_leases: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+export interface LockNamespaceRequest {
+  /** Path of a descendant. If empty, the request's namespace is locked. */
+  readonly path?: string | undefined;
+}
+
+export interface LockNamespaceResponse {
+  readonly unlock_key: string;
+}
+
+export interface UnlockNamespaceRequest {
+  /** Path of a descendant. If empty, the request's namespace is unlocked. */
+  readonly path?: string | undefined;
+  /** The key that LockNamespace returned. Without it, the caller needs sudo. */
+  readonly unlock_key?: string | undefined;
+}
+
+export interface UnlockNamespaceResponse {
   readonly warnings: readonly string[];
 }
 

@@ -44,6 +44,8 @@ export type ErrorCode =
   /** The cluster's state is older than a state that this caller has already seen. */
   | 'state-behind'
   | 'not-initialized'
+  /** An administrator has locked the namespace or one of its ancestors. */
+  | 'namespace-locked'
   | 'sealed'
   | 'no-leader'
   /** Concurrent writes kept changing the state that the request depends on. */

@@ -14,4 +14,8 @@ export interface ClusterView {
    * make the handler run again.
    */
   readonly loginMount: (accessor: string) => { readonly path: string; readonly kind: string } | undefined;
+  /** Reports whether the call's namespace has a child namespace with this name, ignoring case. */
+  readonly hasChildNamespace: (name: string) => boolean;
+  /** Returns whether `id` is an entity or a group of an ancestor of the call's namespace, or undefined if it is neither. */
+  readonly findAncestorIdentity: (id: string) => 'entity' | 'group' | undefined;
 }

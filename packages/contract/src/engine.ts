@@ -206,6 +206,8 @@ export interface Caller {
    * options.
    */
   readonly hasSudo: boolean;
+  /** True if the token, and so its policies and entity, belong to another namespace than the request. */
+  readonly isFromOtherNamespace?: boolean;
   /** The caller's entity id, or empty if the token has no entity. */
   readonly entityId: string;
   /** The caller's identity, for templates in roles. If it changes during the request, the handler runs again. */
@@ -360,6 +362,11 @@ export interface Route<Fact> {
    * True if the route exists only to tell callers the correct path. Such routes are omitted from the API documentation.
    */
   readonly isPathHint: boolean;
+  /**
+   * True if a route of a built-in mount, such as `sys/`, is also available outside the root namespace. Its handler must
+   * then access only the data of `call.namespace`. Routes of mountable engines are available in every namespace.
+   */
+  readonly isNamespaced: boolean;
   readonly handle: (call: Call, fields: never) => Decision<Fact> | Promise<Decision<Fact>>;
 }
 
@@ -379,6 +386,7 @@ export interface RouteDefinition<Fact, S extends Fields> {
   /** Allows the request even if disks are almost full. Set it for revocations; it defaults to true for deletes. */
   readonly allowedWhenDiskFull?: boolean;
   readonly isPathHint?: boolean;
+  readonly isNamespaced?: boolean;
   readonly handle: (call: Call, fields: FieldValues<S>) => Decision<Fact> | Promise<Decision<Fact>>;
 }
 
@@ -412,8 +420,14 @@ export function createRouteFactory<Fact>(): <S extends Fields>(definition: Route
     takesBody: definition.takesBody ?? false,
     allowedWhenDiskFull: definition.allowedWhenDiskFull ?? definition.operation === 'delete',
     isPathHint: definition.isPathHint ?? false,
+    isNamespaced: definition.isNamespaced ?? false,
     handle: definition.handle,
   });
+}
+
+/** Sets {@link Route.isNamespaced} on each route. */
+export function allowInNamespaces<Fact>(routes: readonly Route<Fact>[]): readonly Route<Fact>[] {
+  return routes.map((route) => ({ ...route, isNamespaced: true }));
 }
 
 /** The index and timestamp of the Raft log entry that is being applied. */

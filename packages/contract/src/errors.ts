@@ -21,6 +21,8 @@ export const errorTable = {
   /** Data on disk is corrupt. */
   corrupt: { grpc: 'DATA_LOSS', http: 500, exit: 2, refused: true },
   'not-initialized': { grpc: 'FAILED_PRECONDITION', http: 503, exit: 2, refused: true },
+  /** An administrator has locked the request's namespace. Another node would respond alike. */
+  'namespace-locked': { grpc: 'FAILED_PRECONDITION', http: 503, exit: 2, refused: true },
   sealed: { grpc: 'UNAVAILABLE', http: 503, exit: 2, refused: true },
   'no-leader': { grpc: 'UNAVAILABLE', http: 503, exit: 2, refused: true },
   contended: { grpc: 'ABORTED', http: 503, exit: 2, refused: true },

@@ -44,3 +44,13 @@ export function splitMountId(mount: string): { readonly namespace: NamespaceId; 
 export function getMountNamespace(mount: string): NamespaceId {
   return splitMountId(mount).namespace;
 }
+
+/** Encodes a namespace id for a stored record. The root namespace is empty, as in records that predate namespaces. */
+export function encodeNamespaceId(namespace: NamespaceId): string {
+  return namespace === rootNamespace ? '' : namespace;
+}
+
+/** The inverse of {@link encodeNamespaceId}. */
+export function decodeNamespaceId(stored: string): NamespaceId {
+  return stored === '' ? rootNamespace : NamespaceId(stored);
+}

@@ -52,7 +52,7 @@ export interface TryEngineOptions {
   /** Withholds the node's environment, as in a namespace other than root. */
   readonly isTenant?: boolean;
   /** Cluster information for the engine. By default, every accessor resolves to a mount at `auth/<accessor>/`. */
-  readonly cluster?: Call['cluster'];
+  readonly cluster?: Partial<Call['cluster']>;
   readonly databasePlugins?: ReturnType<Call['databasePlugins']>;
   readonly passwordPolicy?: Call['passwordPolicy'];
   /** Creates the abort signal for each call. Defaults to a 30-second timeout. */
@@ -115,6 +115,8 @@ export const harnessCaller: Caller = {
 const harnessCluster: Omit<Call['cluster'], 'rollback'> = {
   address: () => 'https://lockstep.example.com',
   loginMount: (accessor) => ({ path: `auth/${accessor}/`, kind: 'userpass' }),
+  hasChildNamespace: () => false,
+  findAncestorIdentity: () => undefined,
 };
 
 function buildMountView(options: TryEngineOptions): MountView {
@@ -295,7 +297,7 @@ class EngineRunner {
       random,
       mount: buildMountView(this.#options),
       namespace: this.#options.namespace ?? rootNamespaceView,
-      cluster: this.#options.cluster ?? { ...harnessCluster, rollback: () => this.#rollback },
+      cluster: { ...harnessCluster, rollback: () => this.#rollback, ...this.#options.cluster },
       caller: caller ?? harnessCaller,
       presentedToken,
       factVersion: this.#options.factVersion ?? newestFactVersion,

@@ -75,6 +75,7 @@ export const undeclaredVaultFieldRules: readonly UndeclaredVaultFieldRule[] = [
   reject('pki sign-verbatim', 'role', 'use the path sign-verbatim/ROLE'),
   reject('pki sign-verbatim(/*)?', 'other_sans', 'put the names in the CSR'),
   reject('pki,ssh,transit *', 'external_key_ref managed_key_id managed_key_name', 'external keys are not implemented'),
+  reject('sys namespaces/*', 'pgp_keys seal', 'namespaces have no seals of their own; lock a namespace instead'),
   reject('sys specs/openapi', 'context', notImplemented),
 
   // The remaining fields are from HashiCorp Vault.

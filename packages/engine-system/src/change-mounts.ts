@@ -13,7 +13,7 @@ import { mountsMax } from './limits.ts';
 import { updateAuditNonHmacKeys } from './mount-audit-keys.ts';
 import { parseMountConfig, validateSettingsForMountType, validateMountTtls } from './mount-config.ts';
 import { pickLockoutSettings } from './mount-lockout.ts';
-import { requireUnusedMountPath, requireMountPath } from './mount-path.ts';
+import { requireUnusedMountPath, requireMountPath, requirePathOutsideNamespaces } from './mount-path.ts';
 import { readMountTable } from './mount-table.ts';
 
 export interface EnableMountOptions {
@@ -45,8 +45,9 @@ export function enableMount(
   const path = resolveMountPath(values);
   const table = readMountTable(call.state);
   requireUnusedMountPath(table, path);
+  requirePathOutsideNamespaces(call, path);
   if (table.all.length >= mountsMax)
-    throw new LockstepError('invalid-input', `a cluster can have at most ${mountsMax} mounts`);
+    throw new LockstepError('invalid-input', `a namespace can have at most ${mountsMax} mounts`);
   const config = parseMountConfig(values.config);
   const { isLocal = false, isSealWrapped = false } = values;
   if (isLocal || isSealWrapped) requireFactVersion(call, 3, isLocal ? 'local' : 'seal_wrap');

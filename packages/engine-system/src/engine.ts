@@ -6,10 +6,12 @@ import {
   type EngineClass,
   type Route,
   createRouteFactory,
+  allowInNamespaces,
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { filterYielding } from '@lockstep/contract/work-budget';
+import type { ReadableState } from '@lockstep/contract/state';
 import { applySystemFact } from './apply.ts';
 import { autopilotRoutes } from './autopilot-routes.ts';
 import { listBuiltInMounts } from './built-in-mounts.ts';
@@ -24,7 +26,20 @@ import { versionRoutes } from './version-history.ts';
 
 const route = createRouteFactory<SystemFact>();
 
-const uiMountRoutes: readonly Route<SystemFact>[] = [
+/** A path, resolved to the descendant namespace that its first segments name, or to the call's own namespace. */
+export interface LocatedPath {
+  /** Path of that namespace relative to the call's, with a trailing slash. Empty for the call's own namespace. */
+  readonly prefix: string;
+  /** The state of that namespace's system mount. */
+  readonly state: Pick<ReadableState, 'get'>;
+  /** Reports whether the caller has a capability under a path of that namespace. */
+  readonly hasAccessUnder: (path: string) => boolean;
+}
+
+/** Returns undefined if `path` does not start with the name of a child namespace. */
+type DescendantLocator = (call: Call, path: string) => LocatedPath | undefined;
+
+const createUiMountRoutes = (locate: DescendantLocator): readonly Route<SystemFact>[] => [
   route({
     operation: 'read',
     path: 'internal/ui/mounts',
@@ -47,17 +62,23 @@ const uiMountRoutes: readonly Route<SystemFact>[] = [
     fields: { path: textField({ description: 'A path in the mount', required: true }) },
     isPublic: true,
     handle: (call, fields) => {
+      const { prefix, state, hasAccessUnder } = locate(call, fields.path) ?? {
+        prefix: '',
+        state: call.state,
+        hasAccessUnder: call.caller?.hasAccessUnder,
+      };
+      const relative = fields.path.slice(prefix.length);
       const mount =
-        findMountRecordByPath(call.state, fields.path) ??
-        listBuiltInMounts(call.state).find(({ path }) => `${fields.path}/`.startsWith(path));
+        findMountRecordByPath(state, relative) ??
+        listBuiltInMounts(state).find(({ path }) => `${relative}/`.startsWith(path));
       // Return 403 even for a missing mount. Vault clients take a 404 from this endpoint to mean that the mount is KV
       // v1.
-      if (mount === undefined || call.caller?.hasAccessUnder(mount.path) !== true)
+      if (mount === undefined || hasAccessUnder?.(mount.path) !== true)
         throw new LockstepError(
           'denied',
           `preflight capability check returned 403, please ensure client's policies grant access to path "${fields.path}/"`,
         );
-      return { reply: { data: { ...formatMount(mount), path: mount.path } } };
+      return { reply: { data: { ...formatMount(mount), path: prefix + mount.path } } };
     },
   }),
 ];
@@ -77,18 +98,19 @@ function listVisibleMounts(call: Call, engineClass: EngineClass): Promise<readon
  * @param available - Engines that can be mounted.
  * @param waitForUnmount - Waits until a disabled mount is removed. The request that disables the mount responds only
  * then.
+ * @param locate - Resolves the namespace of a path whose mount a client looks up.
  */
 export function createSystemEngine(
   available: readonly MountableEngine[],
   waitForUnmount: UnmountWaiter = async () => undefined,
+  locate: DescendantLocator = () => undefined,
 ): Engine {
   return defineEngine<SystemFact>({
     kind: 'system',
     description: 'mounts and cluster configuration',
     facts: systemFacts,
     routes: [
-      ...createMountRoutes(available, waitForUnmount),
-      ...uiMountRoutes,
+      ...allowInNamespaces([...createMountRoutes(available, waitForUnmount), ...createUiMountRoutes(locate)]),
       ...autopilotRoutes,
       ...quotaRoutes,
       ...keyShareBackupRoutes,

@@ -1,4 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
+import type { Call } from '@lockstep/contract/engine';
 import type { MountTable } from './mount-table.ts';
 import { mountPathLengthMax } from './limits.ts';
 
@@ -45,4 +46,11 @@ export function requireUnusedMountPath(table: MountTable, path: string): void {
   // Scripts match on this message, so it must be the same as Vault's.
   const message = `path is already in use at ${taken.replace(/^auth\/(?=.)/, '')}`;
   throw new LockstepError('invalid-input', message, mount?.isClosing === true ? { hint } : {});
+}
+
+/** Throws `invalid-input` if requests for a mount at `path` would go to a child namespace instead. */
+export function requirePathOutsideNamespaces({ cluster }: Pick<Call, 'cluster'>, path: string): void {
+  const [name = ''] = path.split('/', 1);
+  if (cluster.hasChildNamespace(name))
+    throw new LockstepError('invalid-input', `path is already in use at ${name}/ by a namespace`);
 }

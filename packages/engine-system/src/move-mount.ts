@@ -26,6 +26,8 @@ function moveMount(call: Call, request: { readonly from: string; readonly to: st
     throw new LockstepError('invalid-input', `cannot remount auth mount to non-auth mount "${to}"`);
   if (isBuiltIn(to) || (!isAuth && to.startsWith('auth/')) || to === 'auth/')
     throw new LockstepError('invalid-input', `cannot remount to destination ${to}`);
+  if ([from, to].some((path) => call.cluster.hasChildNamespace(path.slice(0, path.indexOf('/')))))
+    throw new LockstepError('invalid-input', 'a mount cannot be moved to or from another namespace');
   const table = readMountTable(call.state);
   const mount = table.byPath.get(from);
   if (mount === undefined) throw new LockstepError('invalid-input', `no matching mount at "${from}"`);
@@ -35,6 +37,7 @@ function moveMount(call: Call, request: { readonly from: string; readonly to: st
       `"${from}" is being moved from "${mount.movedFrom}": see sys/remount/status/${mount.migration}`,
     );
   requireUnusedMountPath(table, to);
+
   const migration = generateUuid(call.random);
   return {
     facts: [{ type: 'mountMoved', id: mount.id, path: to, migration }],

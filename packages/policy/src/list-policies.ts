@@ -1,11 +1,12 @@
 import type { Call } from '@lockstep/contract/engine';
+import { rootNamespace } from '@lockstep/contract/ids';
 import { defaultPolicyName, rootPolicyName } from './built-in.ts';
 import { policyPrefix } from './keys.ts';
 import { policyListBatchSize, policiesPerNamespaceMax } from './limits.ts';
 
-/** Returns all policy names in byte order, including `default` and `root`. */
+/** Returns all policy names in byte order, including `default` and, in the root namespace, `root`. */
 export async function listPolicies(call: Call): Promise<readonly string[]> {
-  const names = new Set([defaultPolicyName, rootPolicyName]);
+  const names = new Set([defaultPolicyName, ...(call.namespace.id === rootNamespace ? [rootPolicyName] : [])]);
   let from = policyPrefix;
   while (names.size <= policiesPerNamespaceMax + 2) {
     const page = await call.state.keys({ prefix: policyPrefix, from, limit: policyListBatchSize });

@@ -123,6 +123,15 @@ export const isolatedProcessTimeoutMs = 15_000;
 export const listedTokensMax = 100_000;
 /** Maximum storage keys deleted per cleanup transaction. Small batches avoid stalling requests. */
 export const keysPerExpirySweepMax = 512;
+
+/** Maximum number of namespaces that one cleanup round visits. Their transactions share log entries. */
+export const namespacesPerSweepMax = 32;
+
+/** Maximum number of mounts that one step of a namespace's deletion closes. Each rewrites the mount table. */
+export const mountsClosedPerSweepMax = 16;
+
+/** Maximum number of keys that `sys/internal/ui/namespaces` reads to find the caller's groups in descendants. */
+export const groupLookupsPerNamespaceListMax = 100_000;
 /** Maximum number of tokens that one cleanup round checks for a revoked or expired ancestor. */
 export const tokensScannedPerCleanupMax = 256;
 /**

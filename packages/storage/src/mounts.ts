@@ -25,6 +25,8 @@ export interface ClusterMounts {
   readonly forwarding: MountId;
   /** Event history and webhooks. */
   readonly event: MountId;
+  /** The tree of namespaces. */
+  readonly namespace: MountId;
 }
 
 export const clusterMounts: ClusterMounts = {
@@ -33,6 +35,7 @@ export const clusterMounts: ClusterMounts = {
   audit: MountId('audit'),
   forwarding: MountId('forwarding'),
   event: MountId('event'),
+  namespace: MountId('namespace'),
 };
 
 /** All built-in mounts of the root namespace. Request handlers use `scope.mounts` or `clusterMounts` instead. */
@@ -62,4 +65,11 @@ export function getNamespaceMounts(namespace: NamespaceId): NamespaceMounts {
 export function getSiblingMounts(mount: string): NamespaceMounts {
   const namespace = getMountNamespace(mount);
   return namespace === rootNamespace ? rootNamespaceMounts : getNamespaceMounts(namespace);
+}
+
+const perNamespaceMounts: ReadonlySet<string> = new Set(Object.values(getNamespaceMounts(rootNamespace)));
+
+/** Maps a built-in mount of the root namespace to its counterpart in `namespace`. Cluster-wide mounts map to themselves. */
+export function getMountInNamespace(rootMount: MountId, namespace: NamespaceId): MountId {
+  return perNamespaceMounts.has(rootMount) ? qualifyMountId(namespace, rootMount) : rootMount;
 }

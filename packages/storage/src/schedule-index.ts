@@ -9,11 +9,13 @@ export interface ScheduledJobId {
 
 /** Storage key prefix of the index that orders all mounts' scheduled jobs by run time. */
 export const jobScheduleStoragePrefix = 'wake/';
+/** Storage key prefix of each job's run time. The rest of the key is `<mount>/<key>`. */
+export const jobRunTimeStoragePrefix = 'woken/';
 const timeDigits = 15;
 
 /** Returns the storage key that holds a job's scheduled run time. */
 function dueTimeKey({ mount, key }: ScheduledJobId): string {
-  return `woken/${mount}/${key}`;
+  return `${jobRunTimeStoragePrefix}${mount}/${key}`;
 }
 
 function scheduleKey(atMs: number, { mount, key }: ScheduledJobId): string {

@@ -134,7 +134,7 @@ test.each([
   ['&after=yesterday', 'after must be the id of an event'],
   ['&after=999999999-1', 'ahead of the current index'],
   ['&filter=a', 'filter is not a subscription option'],
-  ['&namespaces=team', 'only the root namespace'],
+  [`&namespaces=${'n'.repeat(257)}`, 'at most 256 characters'],
 ])('rejects %s', async (more, message) => {
   await expect(subscribeToEvents(node, 'kv*', undefined, more)).rejects.toThrow(message);
 });

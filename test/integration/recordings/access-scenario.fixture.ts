@@ -149,7 +149,7 @@ async function recordUserLogins(
 async function recordLeases({ send, record, mountId }: ScenarioContext): Promise<void> {
   const tokenId = 'ab'.repeat(32);
   const token: readonly TokenFact[] = [
-    { type: 'tokenDependentAdded', id: tokenId },
+    { type: 'tokenDependentAdded', id: tokenId, namespace: '' },
     { type: 'dependentsCleanedUp', ids: [tokenId] },
   ];
   await record(rootNamespaceMounts.token, token.map(tokenFacts.encode));

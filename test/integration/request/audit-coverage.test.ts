@@ -153,7 +153,7 @@ describe('audits requests that a listener rejects', () => {
       { headers: { 'X-Vault-Namespace': 'team' } },
       404,
       { path: 'a' },
-      'not-found: namespace "team" does not exist',
+      'not-found: namespace not found: namespace "team" does not exist',
     ],
     ['GET', '/v1/no/such/route', {}, 404, { path: 'no/such/route' }, 'not-found: no handler for route'],
   ])('%s %s %o', async (method, path, options, status, auditedRequest, error) => {

@@ -8,6 +8,7 @@ import { resolveMount } from '@lockstep/server/request/resolve-mount';
 import { integer, sequence } from '@lockstep/x509/der';
 import { loadSigningKey, selectSignatureAlgorithm, signDer } from '@lockstep/x509/sign-der';
 import { signDerOffloaded } from '@lockstep/x509/sign-offloaded';
+import { rootScope } from '@lockstep/server/request/scope';
 
 const offload = new WorkerPool();
 afterAll(() => offload.close());
@@ -67,7 +68,7 @@ test('a waiting slow task is dropped when its client has gone', async () => {
 test('a waiting slow task is refused at its deadline, and never runs', async ({ onTestFinished }) => {
   const { node, close } = await openRestoreTestNode();
   onTestFinished(close);
-  const mount = resolveMount(node.host, 'read', 'secret/data/a');
+  const mount = resolveMount(node.host, rootScope, 'read', 'secret/data/a');
   assert(mount !== undefined);
   const options = { mount, signal, now: TimeMs(0), caller: undefined, presentedToken: undefined, from: undefined };
   const run = (ms: number, argument?: Int32Array): Promise<unknown> =>

@@ -11,8 +11,8 @@ import type { Group, IdentityFact } from './facts.generated.ts';
 import { groupStorageKey, groupNameIndexKey, groupPrefix } from './keys.ts';
 import { groupsPerMemberMax, memberChangesPerRequestMax, nameLengthMax } from './limits.ts';
 import { listRecords } from './list-records.ts';
-import { listDirectGroups, findGroupByName, readEntity, readGroup } from './read-identity.ts';
-import { summarizeGroup, formatGroup, listMemberIds } from './replies.ts';
+import { listDirectGroups, findGroupByName, readGroup } from './read-identity.ts';
+import { summarizeGroup, formatGroup, listMemberIds, getMemberKind } from './replies.ts';
 
 const route = createRouteFactory<IdentityFact>();
 const name = caseInsensitiveField(textField({ description: 'Name of the group', default: '', max: nameLengthMax }));
@@ -24,9 +24,12 @@ const settings = {
   }),
   metadata: mapField({ description: 'Metadata, also available in policy templates' }),
   policies: listField({ description: 'Policies granted to all members' }),
-  member_entity_ids: listField({ description: 'IDs of the member entities', max: memberChangesPerRequestMax }),
+  member_entity_ids: listField({
+    description: 'IDs of the member entities, of this namespace or an ancestor',
+    max: memberChangesPerRequestMax,
+  }),
   member_group_ids: listField({
-    description: 'IDs of the subgroups, whose members inherit this group',
+    description: 'IDs of the subgroups, of this namespace or an ancestor, whose members inherit this group',
     max: memberChangesPerRequestMax,
   }),
 };
@@ -80,15 +83,24 @@ async function diffMembers(call: Call, group: Group, input: GroupInput): Promise
   if (group.isExternal && (entities?.length ?? 0) > 0)
     throw new LockstepError('invalid-input', "member entities can't be set manually for external groups");
   for (const entity of entities ?? [])
-    if (readEntity(call.state, entity) === undefined)
+    if (getMemberKind(call, entity) !== 'entity')
       throw new LockstepError('invalid-input', `invalid entity ID "${entity}"`);
+  for (const member of groups ?? []) {
+    if (getMemberKind(call, member) !== 'group')
+      throw new LockstepError('invalid-input', `invalid group ID "${member}"`);
+    if (group.isExternal && readGroup(call.state, member) === undefined)
+      throw fieldError(
+        'member_group_ids',
+        `has "${member}" of another namespace, which only an internal group may list`,
+      );
+  }
   if (groups !== undefined) requireNoCycle(call, group.id, new Set(groups));
   if (entities === undefined && groups === undefined) return [];
   const present = await listMemberIds(call, group);
-  const isEntity = (member: string): boolean => readEntity(call.state, member) !== undefined;
+  // This also drops the members that an ancestor namespace has deleted.
   const wanted = new Set([
-    ...(entities ?? present.filter(isEntity)),
-    ...(groups ?? present.filter((member) => !isEntity(member))),
+    ...(entities ?? present.filter((member) => getMemberKind(call, member) === 'entity')),
+    ...(groups ?? present.filter((member) => getMemberKind(call, member) === 'group')),
   ]);
   const before = new Set(present);
   const added = [...wanted].filter((member) => !before.has(member));
@@ -104,9 +116,6 @@ async function diffMembers(call: Call, group: Group, input: GroupInput): Promise
 }
 
 function requireNoCycle(call: Call, groupId: string, members: ReadonlySet<string>): void {
-  for (const member of members)
-    if (readGroup(call.state, member) === undefined)
-      throw new LockstepError('invalid-input', `invalid group ID "${member}"`);
   const pending = [groupId];
   const seen = new Set<string>();
   for (let current = pending.pop(); current !== undefined; current = pending.pop()) {

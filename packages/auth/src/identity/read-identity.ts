@@ -128,12 +128,7 @@ export function resolveIdentity(
   isMountEnabled: (accessor: string) => boolean,
 ): Identity | undefined {
   const keys: string[] = [];
-  const trackingReader: PointReader = {
-    get: (key) => {
-      keys.push(key);
-      return state.get(key);
-    },
-  };
+  const trackingReader = trackKeys(state, keys);
   const found = readEntity(trackingReader, entityId);
   if (found === undefined) return undefined;
   const aliases = found.aliasIds.map((id) => readAlias(state, id)).filter((known) => known !== undefined);
@@ -149,6 +144,41 @@ export function resolveIdentity(
     }
   }
   return { entity: found, aliases, groups: [...groups.values()], keys, aliasKeys: found.aliasIds.map(aliasStorageKey) };
+}
+
+/**
+ * Returns the groups of one namespace that contain an entity or group of its ancestors, directly or through other groups.
+ * The list may be truncated once it exceeds `effectiveGroupsPerEntityMax`.
+ *
+ * @param state - The identity store of the descendant namespace.
+ * @param memberIds - The entity and its groups in the ancestor namespaces.
+ */
+export function resolveDescendantGroups(
+  state: PointReader,
+  memberIds: readonly string[],
+): Pick<Identity, 'groups' | 'keys'> {
+  const keys: string[] = [];
+  const trackingReader = trackKeys(state, keys);
+  const groups = new Map<string, Group>();
+  const pending = [...memberIds];
+  for (let member = pending.shift(); member !== undefined; member = pending.shift()) {
+    if (groups.size > effectiveGroupsPerEntityMax) break;
+    for (const parent of listDirectGroups(trackingReader, member, groups)) {
+      groups.set(parent.id, parent);
+      pending.push(parent.id);
+    }
+  }
+  return { groups: [...groups.values()], keys };
+}
+
+/** Returns a reader that appends each key that it reads to `keys`. */
+function trackKeys(state: PointReader, keys: string[]): PointReader {
+  return {
+    get: (key) => {
+      keys.push(key);
+      return state.get(key);
+    },
+  };
 }
 
 export function toMetadataMap(pairs: readonly Pair[]): ReadonlyMap<string, string> {

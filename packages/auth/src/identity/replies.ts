@@ -1,9 +1,16 @@
 import type { Call } from '@lockstep/contract/engine';
 import { type JsonObject, nullIfEmpty } from '@lockstep/contract/json';
 import type { Alias, Entity, Group, Pair } from './facts.generated.ts';
-import { groupStorageKey, groupMembersPrefix } from './keys.ts';
+import { groupMembersPrefix } from './keys.ts';
 import { listResultsMax } from './limits.ts';
-import { listDirectGroups, resolveIdentity, isCurrentGroupMember, readAlias, readEntity } from './read-identity.ts';
+import {
+  listDirectGroups,
+  resolveIdentity,
+  isCurrentGroupMember,
+  readAlias,
+  readEntity,
+  readGroup,
+} from './read-identity.ts';
 
 const formatRfc3339 = (ms: number): string => new Date(ms).toISOString();
 const formatMetadata = (pairs: readonly Pair[]): JsonObject | null =>
@@ -23,7 +30,7 @@ function summarizeAlias(call: Call, { id, name, mountAccessor }: Alias): JsonObj
 export function formatAlias(call: Call, alias: Alias): JsonObject {
   return {
     ...describeMount(call, alias.mountAccessor),
-    namespace_id: 'root',
+    namespace_id: call.namespace.id,
     id: alias.id,
     canonical_id: alias.ownerId,
     name: alias.name,
@@ -59,7 +66,7 @@ export function formatEntity(call: Call, entity: Entity): JsonObject {
     group_ids: groups,
     direct_group_ids: direct,
     inherited_group_ids: groups.filter((id) => !direct.includes(id)),
-    namespace_id: 'root',
+    namespace_id: call.namespace.id,
   };
 }
 
@@ -75,10 +82,18 @@ export async function summarizeGroup(call: Call, group: Group): Promise<JsonObje
   const alias = group.aliasId === '' ? undefined : readAlias(call.state, group.aliasId);
   return {
     name: group.name,
-    num_member_entities: members.filter((id) => call.state.version(groupStorageKey(id)) === 0).length,
+    num_member_entities: members.filter((id) => getMemberKind(call, id) === 'entity').length,
     num_parent_groups: listDirectGroups(call.state, group.id).length,
     ...(alias === undefined ? {} : { alias: summarizeAlias(call, alias) }),
   };
+}
+
+type MemberKind = 'entity' | 'group';
+
+/** Returns whether an ID is an entity or a group, of this namespace or an ancestor. Returns undefined if it is neither. */
+export function getMemberKind(call: Call, id: string): MemberKind | undefined {
+  if (readEntity(call.state, id) !== undefined) return 'entity';
+  return readGroup(call.state, id) === undefined ? call.cluster.findAncestorIdentity(id) : 'group';
 }
 
 /** Returns the IDs of a group's direct members. */
@@ -91,7 +106,7 @@ export async function listMemberIds(call: Call, group: Group): Promise<readonly 
 
 export async function formatGroup(call: Call, group: Group): Promise<JsonObject> {
   const members = await listMemberIds(call, group);
-  const isEntity = (id: string): boolean => readEntity(call.state, id) !== undefined;
+  const select = (kind: MemberKind): readonly string[] => members.filter((id) => getMemberKind(call, id) === kind);
   const alias = group.aliasId === '' ? undefined : readAlias(call.state, group.aliasId);
   return {
     id: group.id,
@@ -103,9 +118,9 @@ export async function formatGroup(call: Call, group: Group): Promise<JsonObject>
     modify_index: group.revision,
     metadata: formatMetadata(group.metadata),
     policies: nullIfEmpty(group.policies),
-    member_entity_ids: nullIfEmpty(members.filter(isEntity)),
-    member_group_ids: nullIfEmpty(members.filter((id) => !isEntity(id))),
+    member_entity_ids: nullIfEmpty(select('entity')),
+    member_group_ids: nullIfEmpty(select('group')),
     parent_group_ids: nullIfEmpty(listDirectGroups(call.state, group.id).map(({ id }) => id)),
-    namespace_id: 'root',
+    namespace_id: call.namespace.id,
   };
 }

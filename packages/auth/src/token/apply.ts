@@ -1,7 +1,8 @@
 import { encodeCounter, readCounter } from '@lockstep/contract/counter';
 import type { JsonObject } from '@lockstep/contract/json';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
-import { type TokenFact, tokenRoleCodec } from './facts.generated.ts';
+import { NamespaceId, decodeNamespaceId } from '@lockstep/contract/ids';
+import { type TokenFact, tokenRoleCodec, type TokenDependentAdded, type DependentsQueued } from './facts.generated.ts';
 import {
   accessorIndexKey,
   childTokensPrefix,
@@ -13,6 +14,8 @@ import {
   saltStorageKey,
   tokenStorageKey,
   tokenUseCountStorageKey,
+  dependentNamespacesPrefix,
+  tokensWithDependentsPrefix,
 } from './keys.ts';
 import { decodeTokenRecord, encodeTokenRecord, buildTokenTombstone, type TokenRecord } from './token-record.ts';
 
@@ -35,26 +38,42 @@ export function applyTokenFact(state: WritableState, fact: TokenFact): JsonObjec
     case 'tokenUsed':
       return consumeUse(state, fact.id);
     case 'tokenDependentAdded':
-      if (readUnrevokedRecord(state, fact.id) !== undefined)
-        state.put(tokenHasDependentsStorageKey(fact.id), emptyValue);
-      return undefined;
+      return addDependent(state, fact);
+    case 'dependentsQueued':
+      return queueDependents(state, fact);
     case 'dependentsCleanedUp':
       for (const id of fact.ids) state.delete(revokedTokenCleanupStorageKey(id));
       return undefined;
     case 'roleStored':
-      state.put(tokenRoleStorageKey(fact.name), tokenRoleCodec.encode(fact));
+      state.put(tokenRoleStorageKey(decodeNamespaceId(fact.namespace), fact.name), tokenRoleCodec.encode(fact));
       return undefined;
     case 'roleRemoved':
-      state.delete(tokenRoleStorageKey(fact.name));
+      state.delete(tokenRoleStorageKey(decodeNamespaceId(fact.namespace), fact.name));
       return undefined;
     default:
       return fact satisfies never;
   }
 }
 
+function addDependent(state: WritableState, { id, namespace }: TokenDependentAdded): undefined {
+  if (readUnrevokedRecord(state, id) === undefined) return;
+  state.put(tokenHasDependentsStorageKey(id), emptyValue);
+  if (namespace === '') return;
+  state.put(dependentNamespacesPrefix(id) + namespace, emptyValue);
+  state.put(tokensWithDependentsPrefix(NamespaceId(namespace)) + id, emptyValue);
+}
+
+function queueDependents(state: WritableState, { id, namespaces }: DependentsQueued): undefined {
+  for (const namespace of namespaces) {
+    state.delete(dependentNamespacesPrefix(id) + namespace);
+    state.delete(tokensWithDependentsPrefix(NamespaceId(namespace)) + id);
+    state.put(revokedTokenCleanupStorageKey(`${namespace}.${id}`), emptyValue);
+  }
+}
+
 function issue(state: WritableState, record: TokenRecord): JsonObject {
   state.put(tokenStorageKey(record.id), encodeTokenRecord(record));
-  state.put(accessorIndexKey(record.accessor), Buffer.from(record.id));
+  state.put(accessorIndexKey(decodeNamespaceId(record.namespace), record.accessor), Buffer.from(record.id));
   if (record.expiresMs > 0) state.put(expiryIndexKey(record.expiresMs, record.id), emptyValue);
   if (record.isIndexed) index(state, record);
   return { issuedTokenId: record.id, accessor: record.accessor };
@@ -84,7 +103,7 @@ function renew(
 function revoke(state: WritableState, revoked: { readonly id: string; readonly orphansChildren: boolean }): undefined {
   const record = readUnrevokedRecord(state, revoked.id);
   if (record === undefined) return;
-  state.delete(accessorIndexKey(record.accessor));
+  state.delete(accessorIndexKey(decodeNamespaceId(record.namespace), record.accessor));
   state.delete(tokenUseCountStorageKey(record.id));
   if (record.expiresMs > 0) state.delete(expiryIndexKey(record.expiresMs, record.id));
   if (record.isIndexed) unindex(state, record, revoked);

@@ -16,12 +16,13 @@ import type { TokenEngineHost } from './token-host.ts';
 import { tokenStorageKey } from './keys.ts';
 import { tokenAncestorsMax, displayNameLengthMax } from './limits.ts';
 import { toTokenMetadataPairs } from './token-metadata.ts';
-import type { Token } from './lookup.ts';
+import { type Token, getTokenNamespace } from './lookup.ts';
 import { requireCallerToken } from './require-token.ts';
 import { buildAuthReply, formatTtlWarnings, withIdentityPolicies } from './replies.ts';
 import { readSalt, deriveTokenId } from './token-id.ts';
 import { resolveChildPolicies } from './token-policies.ts';
 import { calculateTtl, type EffectiveTtl } from '@lockstep/contract/ttl';
+import { encodeNamespaceId, rootNamespace } from '@lockstep/contract/ids';
 
 type CreateRequest = FieldValues<typeof createTokenFields>;
 
@@ -42,7 +43,7 @@ export async function createToken(
   options: { readonly mode: CreationMode; readonly host: TokenEngineHost },
 ): Promise<Decision<TokenFact>> {
   const { mode, host } = options;
-  const parent = requireCallerToken(call, host);
+  const parent = toParentInNamespace(call, request, requireCallerToken(call, host));
   if (isBatchToken(parent)) throw new LockstepError('invalid-input', 'batch tokens cannot create more tokens');
   if (parent.numUses > 0) throw new LockstepError('invalid-input', 'restricted use token cannot generate child tokens');
   checkSudoFields(call, request, mode);
@@ -56,22 +57,43 @@ export async function createToken(
     isBatchWanted
       ? createBatch(call, params, { parent, mode, host, aliasEntityId })
       : createService(call, params, { parent, mode, aliasEntityId });
-  if (request.entity_alias === '') return annotateReply(decide(''), host);
+  if (request.entity_alias === '') return annotateReply(call, decide(''), host);
   decide('');
-  return annotateReply(decide(await host.resolveAliasEntity(call, request.entity_alias)), host);
+  return annotateReply(call, decide(await host.resolveAliasEntity(call, request.entity_alias)), host);
+}
+
+/**
+ * Returns the caller's token as the parent of a new token in the call's namespace. A token of an ancestor namespace
+ * passes on no policy and no entity, because their names and ids mean something else here.
+ */
+function toParentInNamespace({ namespace, caller }: Call, request: CreateRequest, token: Token): Token {
+  if (namespace.id !== rootNamespace && request.id !== '')
+    throw new LockstepError('invalid-input', 'token IDs can only be manually specified in the root namespace');
+  if (getTokenNamespace(token) === namespace.id) return token;
+  if (caller?.hasSudo !== true)
+    throw new LockstepError(
+      'invalid-input',
+      'root or sudo privileges required to directly generate a token in a child namespace',
+    );
+  if (request.policies.some((name) => name.toLowerCase() === 'root'))
+    throw new LockstepError('invalid-input', 'root tokens may not be created from a parent namespace');
+  return { ...token, policies: [], entityId: '' };
 }
 
 /**
  * Adds identity policies to the reply. Also adds a warning for unknown policies, which are allowed because they may be
  * created later.
  */
-function annotateReply(decision: Decision<TokenFact>, host: TokenEngineHost): Decision<TokenFact> {
+function annotateReply({ namespace }: Call, decision: Decision<TokenFact>, host: TokenEngineHost): Decision<TokenFact> {
   const { reply } = decision;
   if (typeof reply === 'function') return decision;
   const { auth } = reply;
   if (auth === undefined) return decision;
-  const unknown = host.unknownPolicies(auth.policies).map((name) => `Policy "${name}" does not exist`);
-  const annotated = { ...reply, auth: withIdentityPolicies(auth, host.identityPolicies(auth.entityId ?? '')) };
+  const unknown = host.unknownPolicies(namespace.id, auth.policies).map((name) => `Policy "${name}" does not exist`);
+  const annotated = {
+    ...reply,
+    auth: withIdentityPolicies(auth, host.identityPolicies(namespace.id, auth.entityId ?? '')),
+  };
   return {
     ...decision,
     reply: unknown.length === 0 ? annotated : { ...annotated, warnings: [...(reply.warnings ?? []), ...unknown] },
@@ -124,6 +146,7 @@ function createService(
     isIndexed: call.factVersion >= 2,
     boundCidrs: request.bound_cidrs,
     role: mode.role?.name ?? '',
+    namespace: encodeNamespaceId(call.namespace.id),
     ...buildAncestry(parent, mode.isOrphan || request.no_parent),
     ...(aliasEntityId === '' ? {} : { entityId: aliasEntityId }),
   };
@@ -226,6 +249,7 @@ function createBatch(
     path: mode.path,
     boundCidrs: request.bound_cidrs,
     role: mode.role?.name ?? '',
+    namespace: encodeNamespaceId(call.namespace.id),
     ...buildAncestry(parent, mode.isOrphan || request.no_parent),
     ...(aliasEntityId === '' ? {} : { entityId: aliasEntityId }),
   };

@@ -28,7 +28,7 @@ import { deriveTokenId } from './token-id.ts';
 /** A token engine without auth methods, so login tokens cannot be renewed. */
 const tokenEngine = createTokenEngine({
   identityPolicies: () => [],
-  unknownPolicies: (names) => names.filter((name) => name === 'misspelled'),
+  unknownPolicies: (_namespace, names) => names.filter((name) => name === 'misspelled'),
   resolveAliasEntity: (_call, name) => Promise.resolve(`entity of ${name}`),
   renewLogin: () => Promise.reject(new Error('no login method')),
   sealToken: (record) => Buffer.from(record).reverse(),
@@ -629,6 +629,7 @@ describe('apply', () => {
     boundCidrs: fc.constant([]),
     entityId: fc.constant(''),
     role: fc.constant(''),
+    namespace: fc.constant(''),
   });
   const fact: fc.Arbitrary<TokenFact> = fc.oneof(
     issued,
@@ -640,7 +641,7 @@ describe('apply', () => {
     }),
     fc.record({ type: fc.constant('tokenRevoked' as const), id, orphansChildren: fc.boolean() }),
     fc.record({ type: fc.constant('tokenUsed' as const), id }),
-    fc.record({ type: fc.constant('tokenDependentAdded' as const), id }),
+    fc.record({ type: fc.constant('tokenDependentAdded' as const), id, namespace: fc.constant('') }),
     fc.record({
       type: fc.constant('tokenSaltGenerated' as const),
       salt: fc.constantFrom(Buffer.from('one'), Buffer.from('two')),

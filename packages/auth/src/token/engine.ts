@@ -15,7 +15,7 @@ import { createToken } from './create-token.ts';
 import { type TokenFact, tokenFacts } from './facts.generated.ts';
 import { batchTokenLengthMax, listedAccessorsMax, tokenLengthMax } from './limits.ts';
 import { listAccessors } from './list-accessors.ts';
-import type { Token } from './lookup.ts';
+import { type Token, getTokenNamespace } from './lookup.ts';
 import { renewToken } from './renew-token.ts';
 import { formatTokenLookup } from './replies.ts';
 import {
@@ -41,9 +41,10 @@ function lookup(
 ): Decision<TokenFact> {
   if (found === undefined) throw new LockstepError('denied', 'bad token');
   // Omit the identity fields if empty: clients distinguish a missing list from an empty one.
-  const identity = host.identityPolicies(found.entityId);
+  const identity = host.identityPolicies(getTokenNamespace(found), found.entityId);
   const identityFields = identity.length === 0 ? {} : { identity_policies: identity, external_namespace_policies: {} };
-  return { reply: { data: { ...formatTokenLookup(call, found, presentedToken), ...identityFields } } };
+  const path = found.namespace === '' ? {} : { namespace_path: call.namespace.path };
+  return { reply: { data: { ...formatTokenLookup(call, found, presentedToken), ...identityFields, ...path } } };
 }
 
 function requireByValue(call: Call, value: string, host: TokenEngineHost): Token {

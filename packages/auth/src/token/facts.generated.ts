@@ -63,6 +63,8 @@ export interface IssuedToken {
   readonly entityId: string;
   /** The token role that created the token, or empty. */
   readonly role: string;
+  /** ID of the namespace. Empty for root. Requires fact version 5. */
+  readonly namespace: string;
 }
 export const issuedTokenCodec: wire.MessageCodec<IssuedToken> = wire.message({
   id: wire.text(1),
@@ -88,6 +90,7 @@ export const issuedTokenCodec: wire.MessageCodec<IssuedToken> = wire.message({
   boundCidrs: wire.repeatedText(21),
   entityId: wire.text(22),
   role: wire.text(23),
+  namespace: wire.text(24),
 });
 
 export interface TokenRenewed {
@@ -122,13 +125,17 @@ export const tokenUsedCodec: wire.MessageCodec<TokenUsed> = wire.message({
 /** Records that a token has a lease or cubbyhole data, which must be cleaned up when the token expires or is revoked. */
 export interface TokenDependentAdded {
   readonly id: string;
+  /** ID of the namespace that stores the lease or the data. Empty for root. Requires fact version 5. */
+  readonly namespace: string;
 }
 export const tokenDependentAddedCodec: wire.MessageCodec<TokenDependentAdded> = wire.message({
   id: wire.text(1),
+  namespace: wire.text(2),
 });
 
 /** Records that the leases and cubbyholes of these expired or revoked tokens have been cleaned up. */
 export interface DependentsCleanedUp {
+  /** Token IDs, or `<namespace>.<token ID>` for the cleanups that DependentsQueued added. */
   readonly ids: readonly string[];
 }
 export const dependentsCleanedUpCodec: wire.MessageCodec<DependentsCleanedUp> = wire.message({
@@ -148,6 +155,8 @@ export interface TokenRole {
   readonly terms: StoredTokenTerms | undefined;
   /** Allowed entity aliases, in lower case. A pattern may start or end with `*`. */
   readonly allowedAliases: readonly string[];
+  /** ID of the namespace. Empty for root. Requires fact version 5. */
+  readonly namespace: string;
 }
 export const tokenRoleCodec: wire.MessageCodec<TokenRole> = wire.message({
   name: wire.text(1),
@@ -160,13 +169,27 @@ export const tokenRoleCodec: wire.MessageCodec<TokenRole> = wire.message({
   pathSuffix: wire.text(8),
   terms: wire.embed(9, storedTokenTermsCodec),
   allowedAliases: wire.repeatedText(10),
+  namespace: wire.text(11),
 });
 
 export interface RoleRemoved {
   readonly name: string;
+  /** ID of the namespace. Empty for root. Requires fact version 5. */
+  readonly namespace: string;
 }
 export const roleRemovedCodec: wire.MessageCodec<RoleRemoved> = wire.message({
   name: wire.text(1),
+  namespace: wire.text(2),
+});
+
+/** Queues the cleanup of a token's leases and cubbyholes in namespaces other than root. Requires fact version 5. */
+export interface DependentsQueued {
+  readonly id: string;
+  readonly namespaces: readonly string[];
+}
+export const dependentsQueuedCodec: wire.MessageCodec<DependentsQueued> = wire.message({
+  id: wire.text(1),
+  namespaces: wire.repeatedText(2),
 });
 
 export type TokenFact =
@@ -178,7 +201,8 @@ export type TokenFact =
   | ({ readonly type: 'tokenDependentAdded' } & TokenDependentAdded)
   | ({ readonly type: 'dependentsCleanedUp' } & DependentsCleanedUp)
   | ({ readonly type: 'roleStored' } & TokenRole)
-  | ({ readonly type: 'roleRemoved' } & RoleRemoved);
+  | ({ readonly type: 'roleRemoved' } & RoleRemoved)
+  | ({ readonly type: 'dependentsQueued' } & DependentsQueued);
 export const tokenFacts: wire.Codec<TokenFact> = wire.createFactCodec({
   tokenSaltGenerated: [1, tokenSaltGeneratedCodec],
   tokenIssued: [2, issuedTokenCodec],
@@ -189,6 +213,7 @@ export const tokenFacts: wire.Codec<TokenFact> = wire.createFactCodec({
   dependentsCleanedUp: [7, dependentsCleanedUpCodec],
   roleStored: [8, tokenRoleCodec],
   roleRemoved: [9, roleRemovedCodec],
+  dependentsQueued: [10, dependentsQueuedCodec],
 });
 
 export interface TokenRecord {

@@ -3,7 +3,7 @@ import type { IssuedToken } from './facts.generated.ts';
 /** Default values for the optional settings of an `IssuedToken`. */
 export const tokenDefaults: Pick<
   IssuedToken,
-  'isIndexed' | 'loginMount' | 'loginPayload' | 'maxTtlSeconds' | 'boundCidrs' | 'entityId' | 'role'
+  'isIndexed' | 'loginMount' | 'loginPayload' | 'maxTtlSeconds' | 'boundCidrs' | 'entityId' | 'role' | 'namespace'
 > = {
   isIndexed: true,
   loginMount: '',
@@ -12,4 +12,5 @@ export const tokenDefaults: Pick<
   boundCidrs: [],
   entityId: '',
   role: '',
+  namespace: '',
 };

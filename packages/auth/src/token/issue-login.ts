@@ -14,6 +14,7 @@ import { toTokenMetadataPairs } from './token-metadata.ts';
 import type { TokenEngineHost } from './token-host.ts';
 import { readSalt, deriveTokenId } from './token-id.ts';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
+import { encodeNamespaceId } from '@lockstep/contract/ids';
 
 /** A token issued for a login: the record to commit to the token store, and the response for the client. */
 export interface LoginToken {
@@ -73,6 +74,7 @@ export function issueLoginToken(options: {
     parentAccessor: '',
     depth: 0,
     loginMount: mount.id,
+    namespace: encodeNamespaceId(mount.namespace),
     // Batch tokens cannot be renewed, so omit the auth method's renewal data. That data may contain a credential.
     loginPayload: makesBatch ? tokenDefaults.loginPayload : login.payload,
     boundCidrs: terms.bindsToAddress ? [toHostCidr(options.address)] : terms.boundCidrs,

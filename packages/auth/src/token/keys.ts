@@ -1,9 +1,19 @@
+import { NamespaceId, rootNamespace } from '@lockstep/contract/ids';
+
 /** Storage keys of the token store. A token's `id` is its HMAC, never the token itself. */
 
 /** Storage key of the secret salt used to derive token IDs. */
 export const saltStorageKey = 'salt';
 
-export const accessorPrefix = 'accessor/';
+/** Returns the prefix of a namespace's accessors and roles. The root namespace's keys have no prefix. */
+export function namespaceTokenKeysPrefix(namespace: NamespaceId): string {
+  return namespace === rootNamespace ? '' : `ns/${namespace}/`;
+}
+
+/** Returns the prefix of the accessor index, which has one entry for each stored token of the namespace. */
+export function accessorPrefix(namespace: NamespaceId): string {
+  return `${namespaceTokenKeysPrefix(namespace)}accessor/`;
+}
 
 export const tokenPrefix = 'token/';
 
@@ -13,8 +23,8 @@ export function tokenStorageKey(id: string): string {
 }
 
 /** Returns the index key that maps an accessor to its token ID. */
-export function accessorIndexKey(accessor: string): string {
-  return `${accessorPrefix}${accessor}`;
+export function accessorIndexKey(namespace: NamespaceId, accessor: string): string {
+  return `${accessorPrefix(namespace)}${accessor}`;
 }
 
 /** Returns the storage key of a limited-use token's use counter. */
@@ -37,20 +47,33 @@ export function tokenHasDependentsStorageKey(id: string): string {
   return `held/${id}`;
 }
 
+/** Returns the index prefix of the namespaces, other than root, in which a token has leases or cubbyhole data. */
+export function dependentNamespacesPrefix(id: string): string {
+  return `held-in/${id}/`;
+}
+
+/** Returns the index prefix of the tokens that have leases or cubbyhole data in a namespace other than root. */
+export function tokensWithDependentsPrefix(namespace: NamespaceId): string {
+  return `${namespaceTokenKeysPrefix(namespace)}holder/`;
+}
+
 export const revokedTokenCleanupPrefix = 'ended/';
 
 /**
  * Returns the storage key that marks a revoked token as needing cleanup of its child tokens, leases and cubbyhole. If
- * the stored value is `releasesChildren`, the child tokens are kept.
+ * the stored value is `releasesChildren`, the child tokens are kept. An `id` of the form `<namespace>.<token id>`
+ * stands for the token's leases and cubbyhole in that namespace.
  */
 export function revokedTokenCleanupStorageKey(id: string): string {
   return `${revokedTokenCleanupPrefix}${id}`;
 }
 
-export const rolePrefix = 'role/';
+export function rolePrefix(namespace: NamespaceId): string {
+  return `${namespaceTokenKeysPrefix(namespace)}role/`;
+}
 
-export function tokenRoleStorageKey(name: string): string {
-  return `${rolePrefix}${name}`;
+export function tokenRoleStorageKey(namespace: NamespaceId, name: string): string {
+  return `${rolePrefix(namespace)}${name}`;
 }
 
 export const expiryIndexPrefix = 'due/';

@@ -12,12 +12,13 @@ export async function listAccessors(
   page: { readonly after: string; readonly limit: number },
 ): Promise<readonly string[]> {
   const wanted = page.limit > 0 ? Math.min(page.limit, listedAccessorsMax) : listedAccessorsMax + 1;
+  const prefix = accessorPrefix(call.namespace.id);
   const accessors: string[] = [];
-  let from = page.after === '' ? accessorPrefix : `${accessorPrefix}${page.after}\0`;
+  let from = page.after === '' ? prefix : `${prefix}${page.after}\0`;
   while (accessors.length < wanted) {
     const limit = Math.min(listBatchSize, wanted - accessors.length);
-    const keys = await call.state.keys({ prefix: accessorPrefix, from, limit });
-    accessors.push(...keys.map((key) => key.slice(accessorPrefix.length)));
+    const keys = await call.state.keys({ prefix, from, limit });
+    accessors.push(...keys.map((key) => key.slice(prefix.length)));
     const last = keys.at(-1);
     if (last === undefined || keys.length < limit) break;
     from = `${last}\0`;

@@ -2,6 +2,7 @@ import { readCounter } from '@lockstep/contract/counter';
 import type { Expectation } from '@lockstep/contract/engine';
 import type { Secret } from '@lockstep/contract/secret';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
+import { NamespaceId, decodeNamespaceId } from '@lockstep/contract/ids';
 import { tokenFacts } from './facts.generated.ts';
 import { accessorIndexKey, saltStorageKey, tokenStorageKey, tokenUseCountStorageKey } from './keys.ts';
 import { tokenAncestorsMax, tokenLengthMax } from './limits.ts';
@@ -30,9 +31,19 @@ export function authenticateToken(state: TokenState, presented: Secret, nowMs: n
   return found.kind === 'alive' ? found.token : undefined;
 }
 
-/** Returns the accessor's token if it is valid at `nowMs`. */
-export function findTokenByAccessor(state: TokenState, accessor: string, nowMs: number): Token | undefined {
-  const id = state.get(accessorIndexKey(accessor));
+/** Returns the namespace whose policies, identity and auth methods a token's record refers to. */
+export function getTokenNamespace(token: Pick<Token, 'namespace'>): NamespaceId {
+  return decodeNamespaceId(token.namespace);
+}
+
+/** Returns the accessor's token if it belongs to `namespace` and is valid at `nowMs`. */
+export function findTokenByAccessor(
+  state: TokenState,
+  namespace: NamespaceId,
+  accessor: string,
+  nowMs: number,
+): Token | undefined {
+  const id = state.get(accessorIndexKey(namespace, accessor));
   const found = id === undefined ? undefined : lookupToken(state, Buffer.from(id).toString('utf8'), nowMs);
   return found?.kind === 'alive' ? found.token : undefined;
 }

@@ -44,7 +44,10 @@ export async function renewToken(
     facts: [{ type: 'tokenRenewed', id: token.id, expiresMs: call.now + ttl.seconds * 1000, renewedMs: call.now }],
     expects: [record],
     reply: {
-      auth: withIdentityPolicies(buildAuthReply(token, replyOptions), services.identityPolicies(token.entityId)),
+      auth: withIdentityPolicies(
+        buildAuthReply(token, replyOptions),
+        services.identityPolicies(call.namespace.id, token.entityId),
+      ),
       ...formatTtlWarnings({ ...ttl, warnings: [...warnings, ...ttl.warnings] }),
     },
   };

@@ -2,9 +2,8 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import { openBatchToken } from './batch-token.ts';
-import { lookupToken, findTokenByAccessor, type Token } from './lookup.ts';
+import { lookupToken, findTokenByAccessor, type Token, authenticateToken, getTokenNamespace } from './lookup.ts';
 import type { TokenEngineHost } from './token-host.ts';
-import { readSalt, deriveTokenId } from './token-id.ts';
 
 /** Returns the caller's token. Throws `denied` if it is invalid. */
 export function requireCallerToken(call: Call, host: Pick<TokenEngineHost, 'openToken'>): Token {
@@ -16,17 +15,18 @@ export function requireCallerToken(call: Call, host: Pick<TokenEngineHost, 'open
   return found.token;
 }
 
-/** Looks up a token by its secret value. Returns undefined if the token is invalid. */
+/** Looks up a token by its secret value. Returns undefined if the token is invalid or of another namespace. */
 export function findTokenByValue(
   call: Call,
   value: string,
   host: Pick<TokenEngineHost, 'openToken'>,
 ): Token | undefined {
   if (value === '') throw new LockstepError('invalid-input', 'missing token ID');
-  const batch = openBatchToken(host, call.state, { presented: Secret.fromText(value), nowMs: call.now });
-  if (batch !== undefined) return batch;
-  const found = lookupToken(call.state, deriveTokenId(readSalt(call.state), Secret.fromText(value)), call.now);
-  return found.kind === 'alive' ? found.token : undefined;
+  const presented = Secret.fromText(value);
+  const token =
+    openBatchToken(host, call.state, { presented, nowMs: call.now }) ??
+    authenticateToken(call.state, presented, call.now);
+  return token !== undefined && getTokenNamespace(token) === call.namespace.id ? token : undefined;
 }
 
 /** Looks up a valid token by accessor. Throws Vault's `invalid accessor` error if there is none. */
@@ -38,7 +38,7 @@ export function requireTokenByAccessor(call: Call, accessor: string): Token {
 
 export function findByAccessor(call: Call, accessor: string): Token | undefined {
   if (accessor === '') throw new LockstepError('invalid-input', 'missing accessor');
-  return findTokenByAccessor(call.state, accessor, call.now);
+  return findTokenByAccessor(call.state, call.namespace.id, accessor, call.now);
 }
 
 /** Returns the caller's token as text, for responses that echo it. */

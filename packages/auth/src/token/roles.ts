@@ -9,6 +9,7 @@ import {
   tokenSettingFields,
 } from '@lockstep/contract/token-terms';
 import { aliasField } from '@lockstep/contract/canonical';
+import { encodeNamespaceId } from '@lockstep/contract/ids';
 import { createTokenFields } from './create-fields.ts';
 import { createToken } from './create-token.ts';
 import { type TokenFact, type TokenRole, tokenRoleCodec } from './facts.generated.ts';
@@ -41,8 +42,8 @@ const fields = {
 };
 
 /** Returns the named token role, or undefined if it does not exist. */
-export function readRole(call: Pick<Call, 'state'>, role: string): TokenRole | undefined {
-  const stored = call.state.get(tokenRoleStorageKey(role));
+export function readRole(call: Pick<Call, 'state' | 'namespace'>, role: string): TokenRole | undefined {
+  const stored = call.state.get(tokenRoleStorageKey(call.namespace.id, role));
   return stored === undefined ? undefined : withLowerCasePolicies(tokenRoleCodec.decode(stored));
 }
 
@@ -66,6 +67,7 @@ function writeRole(call: Call, input: FieldValues<typeof fields>): Decision<Toke
     throw fieldError('role_name', 'may hold letters, digits, "_", "-" and "." only');
   const before = readRole(call, input.role_name);
   const role: TokenRole = {
+    namespace: encodeNamespaceId(call.namespace.id),
     name: input.role_name,
     allowedPolicies: input.allowed_policies ?? before?.allowedPolicies ?? [],
     disallowedPolicies: input.disallowed_policies ?? before?.disallowedPolicies ?? [],
@@ -88,7 +90,7 @@ function writeRole(call: Call, input: FieldValues<typeof fields>): Decision<Toke
   validateRole(role);
   return {
     facts: [{ type: 'roleStored', ...role }],
-    expects: [expectUnchanged(call.state, tokenRoleStorageKey(role.name))],
+    expects: [expectUnchanged(call.state, tokenRoleStorageKey(call.namespace.id, role.name))],
     reply: {},
   };
 }
@@ -161,8 +163,9 @@ export function roleRoutes(host: TokenEngineHost): readonly Route<TokenFact>[] {
       summary: 'List token roles',
       fields: {},
       handle: async (call) => {
-        const keys = await call.state.keys({ prefix: rolePrefix, limit: rolesListedMax });
-        return { reply: { data: { keys: keys.map((key) => key.slice(rolePrefix.length)) } } };
+        const prefix = rolePrefix(call.namespace.id);
+        const keys = await call.state.keys({ prefix, limit: rolesListedMax });
+        return { reply: { data: { keys: keys.map((key) => key.slice(prefix.length)) } } };
       },
     }),
     route({
@@ -170,7 +173,10 @@ export function roleRoutes(host: TokenEngineHost): readonly Route<TokenFact>[] {
       path: 'roles/:role_name',
       summary: 'Delete a token role; existing tokens are not revoked',
       fields: { role_name: name },
-      handle: (_call, input) => ({ facts: [{ type: 'roleRemoved', name: input.role_name }], reply: {} }),
+      handle: (call, input) => ({
+        facts: [{ type: 'roleRemoved', name: input.role_name, namespace: encodeNamespaceId(call.namespace.id) }],
+        reply: {},
+      }),
     }),
     route({
       operation: 'write',

@@ -1,4 +1,5 @@
 import type { Call, LoginGrant, MountView } from '@lockstep/contract/engine';
+import { NamespaceId } from '@lockstep/contract/ids';
 import type { Token } from './lookup.ts';
 
 /** Node services that the token engine needs in addition to the standard engine interface. */
@@ -7,10 +8,10 @@ export interface TokenEngineHost {
   readonly sealToken: (record: Uint8Array) => Uint8Array;
   /** Decrypts a batch token's record. Returns undefined if this cluster did not encrypt it. */
   readonly openToken: (sealed: Uint8Array) => Uint8Array | undefined;
-  /** Returns the policies granted to an entity directly or through its groups. */
-  readonly identityPolicies: (entityId: string) => readonly string[];
-  /** Returns the names for which no policy exists. */
-  readonly unknownPolicies: (names: readonly string[]) => readonly string[];
+  /** Returns the policies granted to an entity of a namespace directly or through its groups. */
+  readonly identityPolicies: (namespace: NamespaceId, entityId: string) => readonly string[];
+  /** Returns the names for which the namespace has no policy. */
+  readonly unknownPolicies: (namespace: NamespaceId, names: readonly string[]) => readonly string[];
   /**
    * Returns the ID of the entity that has this alias on the token mount. Creates the entity immediately if none exists.
    * Rejects with `denied` if the entity is disabled.

@@ -6,7 +6,7 @@ import { externalCallsAllowedStorageKey } from './external-calls.ts';
 import { jobRetryStorageKey, setJobRunTime, getJobRunTime } from '@lockstep/storage/schedule-index';
 import { applyIssuanceCount, applyIssuanceLimit } from './issuance-limits.ts';
 import { deleteIdempotencyRecord } from './idempotency.ts';
-import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
+import { internalMountId, getSiblingMounts } from '@lockstep/storage/mounts';
 import type { LogEntryWriteBuffer } from '@lockstep/storage/state-db';
 
 /**
@@ -20,13 +20,13 @@ export function applyHostFact(writer: LogEntryWriteBuffer, fact: HostFact): unde
       return undefined;
     case 'keysDropped': {
       // Only the data of a removed mount may be deleted. Skip the deletion if the mount is still in the mount table.
-      if (findMountById(writer.mount(rootNamespaceMounts.system), fact.mount) !== undefined) return undefined;
+      if (findMountById(writer.mount(getSiblingMounts(fact.mount).system), fact.mount) !== undefined) return undefined;
       const mount = writer.mount(MountId(fact.mount));
       for (const key of fact.keys) mount.delete(key);
       return undefined;
     }
     case 'mountPurged':
-      writer.mount(rootNamespaceMounts.system).delete(mountPendingDeletionStorageKey(fact.mount));
+      writer.mount(getSiblingMounts(fact.mount).system).delete(mountPendingDeletionStorageKey(fact.mount));
       return undefined;
     case 'jobCompleted': {
       const host = writer.mount(internalMountId);

@@ -13,6 +13,7 @@ import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { OutdatedBuildError } from './outdated-build.ts';
 import type { LogEntryWriteBuffer } from '@lockstep/storage/state-db';
 import type { TransactionExpectation, Transaction } from './transaction.ts';
+import { markNamespaceIfCleanupDue } from './namespace-mounts.ts';
 
 export type FactApplyResult = JsonObject | undefined;
 
@@ -78,6 +79,7 @@ export function applyTransaction(
     }
     try {
       results.push(engine.apply(writer.mount(record.mount), record.fact, { ...at, factVersion: record.factVersion }));
+      markNamespaceIfCleanupDue(writer, record.mount);
       // A write to the system mount may have raised the fact version. Check that this build supports that
       // version.
       if (record.mount === rootNamespaceMounts.system)

@@ -11,6 +11,7 @@ const createEvent = (path: string): EventRecord => ({
   dataPath: '',
   metadata: [],
   fromResult: [],
+  namespace: '',
 });
 
 const noRestore = { restoredIndex: 0, restoredMs: 0 };

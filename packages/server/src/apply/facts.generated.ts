@@ -98,6 +98,8 @@ export interface EventRecord {
    * of that result.
    */
   readonly fromResult: readonly NamedText[];
+  /** ID of the namespace. Empty for root. Requires fact version 5. */
+  readonly namespace: string;
 }
 export const eventRecordCodec: wire.MessageCodec<EventRecord> = wire.message({
   type: wire.text(1),
@@ -107,6 +109,7 @@ export const eventRecordCodec: wire.MessageCodec<EventRecord> = wire.message({
   dataPath: wire.text(5),
   metadata: wire.repeatedEmbed(6, namedTextCodec),
   fromResult: wire.repeatedEmbed(7, namedTextCodec),
+  namespace: wire.text(8),
 });
 
 /** Publishes events about the preceding facts in the transaction. */

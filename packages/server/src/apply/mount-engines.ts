@@ -1,6 +1,6 @@
 import type { Engine, EngineClass } from '@lockstep/contract/engine';
 import { createSystemEngine } from '@lockstep/engine-system/engine';
-import type { MountId } from '@lockstep/contract/ids';
+import { MountId, splitMountId } from '@lockstep/contract/ids';
 import { auditEngine } from '@lockstep/engine-system/audit/engine';
 import { cubbyhole } from '@lockstep/engine-system/cubbyhole/engine';
 import { forwardingEngine } from '@lockstep/engine-system/forwarding/engine';
@@ -11,6 +11,7 @@ import { identity } from '@lockstep/auth/identity/engine';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { ReadableState } from '@lockstep/contract/state';
 import { findRecentlyDisabledMount, findMountById } from '@lockstep/engine-system/mount-table';
+import { namespaceEngine } from '@lockstep/engine-system/namespaces/engine';
 import { webhookEngine } from './webhooks/engine.ts';
 import * as engines from '../engines.ts';
 import { OutdatedBuildError } from './outdated-build.ts';
@@ -19,7 +20,7 @@ export const registeredEngines: readonly Engine[] = Object.values(engines);
 
 const systemEngine = createSystemEngine(registeredEngines);
 
-/** Engines that apply the facts of the built-in mounts, keyed by mount ID. */
+/** Engines that apply the facts of the built-in mounts, keyed by their IDs in the root namespace. */
 const builtInEngines: ReadonlyMap<MountId, Pick<Engine, 'apply'>> = new Map<MountId, Pick<Engine, 'apply'>>([
   [rootNamespaceMounts.token, tokenFactApplier],
   [rootNamespaceMounts.policy, policyEngine],
@@ -30,6 +31,7 @@ const builtInEngines: ReadonlyMap<MountId, Pick<Engine, 'apply'>> = new Map<Moun
   [rootNamespaceMounts.audit, auditEngine],
   [rootNamespaceMounts.forwarding, forwardingEngine],
   [rootNamespaceMounts.event, webhookEngine],
+  [rootNamespaceMounts.namespace, namespaceEngine],
 ]);
 
 const enginesByKind: ReadonlyMap<string, Engine> = new Map(
@@ -45,13 +47,14 @@ export function findEngine(mount: { readonly class: EngineClass; readonly kind: 
  * Returns the engine that applies a mount's facts, or undefined if the mount no longer exists. Built-in mounts are
  * resolved by ID, others by their kind in the mount table.
  *
+ * @param system - The state of the system mount of the mount's namespace.
  * @throws {OutdatedBuildError} if this build lacks the engine, since skipping its facts would diverge from newer nodes.
  */
 export function findEngineForMountId(
   id: MountId,
   system: Pick<ReadableState, 'get'>,
 ): Pick<Engine, 'apply'> | undefined {
-  const fixed = builtInEngines.get(id);
+  const fixed = builtInEngines.get(MountId(splitMountId(id).localId));
   const mount = fixed === undefined ? (findMountById(system, id) ?? findRecentlyDisabledMount(system, id)) : undefined;
   if (mount === undefined) return fixed;
   const engine = findEngine(mount);

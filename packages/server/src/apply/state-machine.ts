@@ -16,13 +16,14 @@ import { appendEvents } from './event-history.ts';
 import { logEntriesWithPreRestoreKeysMax } from '../limits.ts';
 import type { EventRecord } from './facts.generated.ts';
 import { writeLastRecovery } from './last-rollback.ts';
-import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
+import { internalMountId, rootNamespaceMounts, getSiblingMounts } from '@lockstep/storage/mounts';
 import type { PendingWrites } from './pending-writes.ts';
 import { recordRecovery } from './recoveries.ts';
 import type { SealController } from './seal-controller.ts';
 import type { LogEntryWriteBuffer, StateDb } from '@lockstep/storage/state-db';
 import { decodeTransaction } from './transaction.ts';
 import { findEngineForMountId } from './mount-engines.ts';
+import { isInWritableNamespace } from './namespace-mounts.ts';
 
 /**
  * Installs snapshot restores once they are committed. Later log entries are not applied until the restore completes.
@@ -368,5 +369,6 @@ export class NodeStateMachine implements StateMachine {
 }
 
 function resolveEngine(writer: LogEntryWriteBuffer, mount: MountId): ReturnType<typeof findEngineForMountId> {
-  return findEngineForMountId(mount, writer.mount(rootNamespaceMounts.system));
+  if (!isInWritableNamespace(writer, mount)) return undefined;
+  return findEngineForMountId(mount, writer.mount(getSiblingMounts(mount).system));
 }

@@ -1,10 +1,12 @@
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { parseFields } from '@lockstep/contract/fields';
+import { rootNamespace } from '@lockstep/contract/ids';
 import type { ApiRequest, ApiResponse } from '../request/api-request.ts';
 import { loggerFields } from '../request/describe/node-paths.ts';
 import { requireCapability } from '../request/require-capability.ts';
 import { type LoggerName, loggerNames, type LogLevel, logLevels, parseLogLevel } from '../telemetry/log-levels.ts';
 import type { NodeContext } from './node-context.ts';
+import type { MaybeScopedRequest } from '../request/scope.ts';
 
 const loggersPath = /^sys\/loggers(?:\/(.+))?$/;
 
@@ -62,8 +64,11 @@ export async function handleRecentLogLines(node: NodeContext, request: ApiReques
 }
 
 /** Serves `sys/login-failures`. It needs `sudo`, because the reasons show which users and roles exist. */
-export async function handleLoginFailures(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
+export async function handleLoginFailures(node: NodeContext, request: MaybeScopedRequest): Promise<ApiResponse> {
   await requireCapability(node, request, ['read', 'sudo']);
-  const data = { node: node.config.node.name, failures: node.host.loginFailures.listRecent() };
+  const data = {
+    node: node.config.node.name,
+    failures: node.host.loginFailures.listRecent(request.scope?.id ?? rootNamespace),
+  };
   return { kind: 'reply', requestId: request.requestId, reply: { data } };
 }

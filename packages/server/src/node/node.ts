@@ -10,10 +10,11 @@ import { chargeRateLimitQuota } from '../request/charge-quota.ts';
 import { findValidToken } from '../request/authenticate.ts';
 import { handleRequest } from '../request/request.ts';
 import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
-import { parseWrapTtl } from '../features/wrapping/wrap-reply.ts';
 import { requestsLoggedPerSecondMax } from '../telemetry/limits.ts';
 import type { Logger } from '../telemetry/log.ts';
 import { LogRateLimiter } from '../telemetry/log-rate-limiter.ts';
+import type { MaybeScopedRequest } from '../request/scope.ts';
+import { mayBeNamespacedNodeRequest, requireNodeRouteInScope, resolveNodeRequestScope } from './scope-node-request.ts';
 
 /** Creates the request handler that the HTTP and gRPC listeners share. */
 export function createRequestHandler(node: NodeContext): (request: ApiRequest) => Promise<ApiResponse> {
@@ -128,13 +129,19 @@ async function auditOrFail(
   }
 }
 
-async function dispatch(node: NodeContext, request: ApiRequest, trace: RequestTrace | undefined): Promise<ApiResponse> {
+async function dispatch(
+  node: NodeContext,
+  received: ApiRequest,
+  trace: RequestTrace | undefined,
+): Promise<ApiResponse> {
+  let request: MaybeScopedRequest = received;
   try {
     if (node.config.onlyTokens?.some((token) => request.token?.equals(token) === true) === false)
       throw new LockstepError('denied', 'permission denied');
-    validateRequestOptions(request);
+    if (mayBeNamespacedNodeRequest(request)) request = await resolveNodeRequestScope(node, request);
     const local = matchNodeRoute(request);
     if (local !== undefined) {
+      requireNodeRouteInScope(request);
       // Skip the rate limit quota if the state is unreadable, because routes such as unseal must still work.
       if (!node.sealController.isSealed && node.stateCorruption() === undefined)
         chargeRateLimitQuota(node.host, request);
@@ -158,20 +165,4 @@ function toAuditReply(reply: ApiResponse): Reply {
     return reply.file === undefined ? {} : { data: { file: reply.file.name, bytes: reply.file.bytes } };
   if (reply.kind === 'events') return { data: { after: reply.subscription.position() } };
   return reply.kind === 'flat' ? { data: reply.body } : {};
-}
-
-function validateRequestOptions(request: ApiRequest): void {
-  if (
-    request.namespace !== undefined &&
-    request.namespace !== '' &&
-    request.namespace !== 'root' &&
-    request.namespace !== '/'
-  ) {
-    throw new LockstepError(
-      'not-found',
-      `namespace "${request.namespace}" does not exist: there is only the root namespace`,
-    );
-  }
-  if (request.path === 'sys/wrapping/wrap' && parseWrapTtl(request) === undefined)
-    throw new LockstepError('invalid-input', 'endpoint requires response wrapping to be used: send X-Vault-Wrap-TTL');
 }

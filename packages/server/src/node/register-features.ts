@@ -29,6 +29,8 @@ import { capabilityRoutes } from '../request/capability-routes.ts';
 import type { Host } from '../request/host.ts';
 import type { HostFeatures } from '../request/host-features.ts';
 import { createMfaEngineHost } from '../request/login-mfa.ts';
+import { locateInDescendant } from '../features/namespaces/visible-namespaces.ts';
+import { namespaceRoutes } from '../features/namespaces/namespace-routes.ts';
 
 export interface FeatureOptions {
   readonly consensus: Consensus;
@@ -44,25 +46,35 @@ export function registerFeatures(host: Host, options: FeatureOptions): HostFeatu
   const forwarding = new ForwardingLimitersAndCaches(host, () => performance.now());
   const plugins = new PluginCatalog(options.plugins, () => host.state(clusterMounts.system));
   const leases = leaseRoutes(host, (revocation) => forwardPrefixRevocation(forwarding, revocation));
-  const system = createSystemEngine(registeredEngines, (call, mount) => waitForUnmount(host, call, mount));
+  const system = createSystemEngine(
+    registeredEngines,
+    (call, mount) => waitForUnmount(host, call, mount),
+    (call, path) => locateInDescendant(host, call, path),
+  );
   return {
     mounts: [
       { path: 'sys/', id: internalMountId, engine: capabilityRoutes(host) },
       { path: 'sys/', id: mounts.lease, engine: leases },
       { path: 'sys/', id: mounts.system, engine: clusterRoutes(host, options) },
       { path: 'sys/', id: mounts.system, engine: pluginRoutes(plugins) },
-      { path: 'sys/', id: mounts.token, engine: wrappingRoutes(host) },
-      { path: 'auth/token/', id: mounts.token, engine: host.tokenEngine },
-      { path: 'cubbyhole/', id: mounts.cubbyhole, engine: cubbyhole },
-      { path: 'identity/', id: mounts.identity, engine: createMfaEngine(createMfaEngineHost(host)) },
-      { path: 'identity/', id: mounts.identity, engine: identity },
-      { path: 'sys/', id: mounts.identity, engine: mfaValidationEngine },
-      { path: 'sys/', id: internalMountId, engine: toolsEngine },
+      { path: 'sys/', id: mounts.token, engine: wrappingRoutes(host), isNamespaced: true },
+      { path: 'sys/', id: mounts.namespace, engine: namespaceRoutes(host) },
+      { path: 'auth/token/', id: mounts.token, engine: host.tokenEngine, isNamespaced: true },
+      { path: 'cubbyhole/', id: mounts.cubbyhole, engine: cubbyhole, isNamespaced: true },
+      {
+        path: 'identity/',
+        id: mounts.identity,
+        engine: createMfaEngine(createMfaEngineHost(host)),
+        isNamespaced: true,
+      },
+      { path: 'identity/', id: mounts.identity, engine: identity, isNamespaced: true },
+      { path: 'sys/', id: mounts.identity, engine: mfaValidationEngine, isNamespaced: true },
+      { path: 'sys/', id: internalMountId, engine: toolsEngine, isNamespaced: true },
       { path: 'sys/', id: mounts.forwarding, engine: forwardingRoutes(host) },
       { path: 'sys/', id: mounts.event, engine: createWebhookRoutes(host) },
       { path: 'sys/', id: mounts.audit, engine: options.auditRoutes },
       { path: 'sys/', id: mounts.audit, engine: auditEngine },
-      { path: 'sys/', id: mounts.policy, engine: policyEngine },
+      { path: 'sys/', id: mounts.policy, engine: policyEngine, isNamespaced: true },
       { path: 'sys/', id: mounts.system, engine: system },
     ],
     forward: (request, context) => forwardRequest(forwarding, request, context),

@@ -1,14 +1,16 @@
 import { isBatchToken } from '@lockstep/auth/token/batch-token';
-import type { Token } from '@lockstep/auth/token/lookup';
+import { type Token, getTokenNamespace } from '@lockstep/auth/token/lookup';
 import type { Call, Caller, RequestNetworkOrigin, Capability, Engine, Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { parseFields } from '@lockstep/contract/fields';
 import { emptyIdentity } from '@lockstep/contract/identity-template';
-import type { TimeMs } from '@lockstep/contract/ids';
+import { type TimeMs, MountId, rootNamespace } from '@lockstep/contract/ids';
 import type { RouteLookup } from '@lockstep/contract/route-table';
 import { validateUndeclaredFields } from '@lockstep/contract/vault-fields';
 import { mountsKey } from '@lockstep/engine-system/keys';
 import { listRequiredAclChecks, type AclRequestPath } from '@lockstep/policy/policy-path';
+import { childNameCountKey } from '@lockstep/engine-system/namespaces/keys';
+import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from './api-request.ts';
 import { toTemplateIdentity } from './caller-acl.ts';
 import { isNodeLocalPath } from './describe/node-paths.ts';
@@ -19,7 +21,10 @@ import { type ResolvedMount, resolveMount } from './resolve-mount.ts';
 import type { TransactionExpectation } from '../apply/transaction.ts';
 import { createInvalidWrappingTokenError } from './no-wrapping-token.ts';
 import { canonicalizeRequestTarget } from './canonicalize.ts';
-import { type Scope, rootScope } from './scope.ts';
+import { type Scope, type ScopedRequest, createRootOnlyError, requireAvailableScope } from './scope.ts';
+
+/** The only path that a locked namespace serves. */
+const unlockPath = 'sys/namespaces/api-lock/unlock';
 
 /** A request that has passed authentication, authorization, routing and field validation. */
 export interface AdmittedRequest {
@@ -43,17 +48,18 @@ export interface AdmittedRequest {
  * Authenticates, authorizes, routes and validates a request. Errors are reported in the order token, policy, route,
  * fields, so a caller learns nothing that its policies do not allow.
  */
-export function admitRequest(host: Host, request: ApiRequest, now: TimeMs, deadline: number): AdmittedRequest {
+export function admitRequest(host: Host, request: ScopedRequest, now: TimeMs, deadline: number): AdmittedRequest {
   // Capture this before reading any state, so that a concurrent restore invalidates the request.
   const { restoredIndex } = host;
-  const scope = rootScope;
-  const principal = authenticateRequest(host, request, now);
+  const { scope } = request;
+  const principal = authenticateRequest(host, request, scope, now);
+  const scopeUnchanged = requireAvailableScope(host, scope, { ignoresOwnLock: request.path === unlockPath });
   const token = principal?.token;
   const acl = principal?.acl;
-  const mount = resolveMount(host, request.operation, request.path);
-  const version = host.state(scope.mounts.system).version(mountsKey);
-  const mountsUnchanged = { kind: 'unchanged', mount: scope.mounts.system, key: mountsKey, version } as const;
+  const mount = resolveMount(host, scope, request.operation, request.path);
+
   const found = mount?.routes.find(request.operation, mount.relativePath);
+  requireRouteInScope(scope, mount, found);
   const isPublic = found?.kind === 'found' && found.match.route.isPublic;
   if (!isPublic && token === undefined) throw unauthenticatedError(request);
   if (found?.kind !== 'found' || mount === undefined) {
@@ -64,7 +70,7 @@ export function admitRequest(host: Host, request: ApiRequest, now: TimeMs, deadl
   const { route } = found.match;
   const target = canonicalizeRequestTarget(request, mount.view.path, found.match);
   const parsed = tryParseFields(route, request, target.pathParameters);
-  const caller = principal === undefined ? undefined : buildCaller(principal, target);
+  const caller = principal === undefined ? undefined : buildCaller(principal, scope, target);
   const call = host.createCall({
     mount,
     caller,
@@ -84,10 +90,9 @@ export function admitRequest(host: Host, request: ApiRequest, now: TimeMs, deadl
       needsSudo: route.needsSudo,
       target,
     });
-  requireExpectedMount(request, mount);
-  if (request.rawBody !== undefined && !route.takesBody)
-    throw new LockstepError('unsupported-media-type', 'this path takes JSON');
+  requireMatchingRequest(request, mount, route);
   if (parsed.kind === 'refused') throw parsed.error;
+  const mountExpects = expectMountsUnchanged(host, request, mount);
   const engineKind = mount.view.path === 'sys/' ? 'sys' : mount.engine.kind;
   return {
     scope,
@@ -99,10 +104,42 @@ export function admitRequest(host: Host, request: ApiRequest, now: TimeMs, deadl
     fields: parsed.values,
     call,
     unknownFields: validateUndeclaredFields(engineKind, request, parsed.unknown),
-    expects: [...(principal?.expects ?? []), ...(mount.engine.dependsOnOptions === true ? [mountsUnchanged] : [])],
+    expects: [...(principal?.expects ?? []), ...scopeUnchanged, ...mountExpects],
     restoredIndex,
-    mountsUnchanged,
+    mountsUnchanged: expectKeyUnchanged(host, scope.mounts.system, mountsKey),
   };
+}
+
+/** Throws if a cluster-wide route is requested outside the root namespace. As in OpenBao, no token is needed to learn this. */
+function requireRouteInScope(
+  scope: Scope,
+  mount: ResolvedMount | undefined,
+  found: RouteLookup<Uint8Array> | undefined,
+): void {
+  if (scope.id === rootNamespace || mount?.isNamespaced !== false || found?.kind !== 'found') return;
+  if (!found.match.route.isNamespaced) throw createRootOnlyError();
+}
+
+/** Returns the preconditions of a request that depends on the mount table, or that may change it. */
+function expectMountsUnchanged(
+  host: Host,
+  { scope, operation }: ScopedRequest,
+  { view, engine }: ResolvedMount,
+): readonly TransactionExpectation[] {
+  if (engine.dependsOnOptions === true) return [expectKeyUnchanged(host, scope.mounts.system, mountsKey)];
+  if (operation !== 'write' || view.id !== scope.mounts.system) return [];
+  // A new mount must not overlap a namespace that is created concurrently.
+  return [expectKeyUnchanged(host, clusterMounts.namespace, childNameCountKey(scope.id))];
+}
+
+function expectKeyUnchanged(host: Host, mount: MountId, key: string): TransactionExpectation {
+  return { kind: 'unchanged', mount, key, version: host.state(mount).version(key) };
+}
+
+function requireMatchingRequest(request: ApiRequest, mount: ResolvedMount, route: Route<Uint8Array>): void {
+  requireExpectedMount(request, mount);
+  if (request.rawBody !== undefined && !route.takesBody)
+    throw new LockstepError('unsupported-media-type', 'this path takes JSON');
 }
 
 function requireExpectedMount({ expectedMount }: ApiRequest, { view, engine }: ResolvedMount): void {
@@ -182,7 +219,7 @@ function getRequiredCapabilities(
   return fields === undefined ? ['create', 'update'] : route.exists(call, fields as never) ? ['update'] : ['create'];
 }
 
-function buildCaller({ token, acl, identity }: Principal, target: AclRequestPath): Caller {
+function buildCaller({ token, acl, identity }: Principal, scope: Scope, target: AclRequestPath): Caller {
   return {
     tokenId: token.id,
     accessor: token.accessor,
@@ -193,6 +230,7 @@ function buildCaller({ token, acl, identity }: Principal, target: AclRequestPath
     get hasSudo() {
       return listRequiredAclChecks(acl, target).every((check) => check.acl.allowsSudo(check.path));
     },
+    isFromOtherNamespace: getTokenNamespace(token) !== scope.id,
     entityId: token.entityId,
     // Computed lazily, because few roles use identity templates.
     get identity() {

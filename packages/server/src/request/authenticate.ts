@@ -4,23 +4,32 @@ import {
   getTokenLineage,
   mayTokenUseCountBeRolledBack,
   type Token,
+  getTokenNamespace,
 } from '@lockstep/auth/token/lookup';
 import { effectiveGroupsPerEntityMax } from '@lockstep/auth/identity/limits';
-import { type Identity, resolveIdentity } from '@lockstep/auth/identity/read-identity';
+import {
+  type Identity,
+  resolveIdentity,
+  readEntity,
+  resolveDescendantGroups,
+} from '@lockstep/auth/identity/read-identity';
 import { isAddressInCidrs } from '@lockstep/net/cidr';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { MountId, TimeMs } from '@lockstep/contract/ids';
+import { type MountId, type TimeMs, rootNamespace } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import type { ReadableState } from '@lockstep/contract/state';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { Acl } from '@lockstep/policy/acl';
-import { clusterMounts } from '@lockstep/storage/mounts';
+import { clusterMounts, getNamespaceMounts, getSiblingMounts } from '@lockstep/storage/mounts';
+import { type NamespaceAcl, combineNamespaceAcls } from '@lockstep/policy/namespace-acl';
+import { entityStorageKey } from '@lockstep/auth/identity/keys';
+import { rootPolicyName } from '@lockstep/policy/built-in';
 import type { TransactionExpectation } from '../apply/transaction.ts';
 import type { ApiRequest } from './api-request.ts';
 import { buildSourceVaultIdentity, type SourceVaultToken } from './old-identity.ts';
-import { type VersionedIdentity, listPolicyStorageKeys } from './caller-acl.ts';
+import { type VersionedIdentity, listPolicyStorageKeys, type KeyVersion } from './caller-acl.ts';
 import type { Host } from './host.ts';
-import { rootScope } from './scope.ts';
+import { rootScope, type Scope, findScope, isNamespaceLive, isWithin, readScope } from './scope.ts';
 
 /**
  * An authenticated caller: its token, its permissions, and preconditions that they still hold when its write commits.
@@ -29,11 +38,26 @@ export interface Principal extends Permissions {
   readonly token: Token;
 }
 
+/** What a token may do in one namespace. */
 export interface Permissions {
+  /** The combined ACL. Its paths are relative to that namespace. */
   readonly acl: Acl;
+  /** The sources of `acl`, starting with the token's namespace. Empty if the token cannot reach the namespace. */
+  readonly grants: readonly NamespaceGrant[];
+  /** The token's entity and groups in its own namespace. */
+  readonly identity: Identity | undefined;
+  readonly expects: readonly TransactionExpectation[];
+}
+
+/** The policies that one namespace gives a token. */
+export interface NamespaceGrant {
+  readonly scope: Scope;
   /** Names of all effective policies, from the token and its identity. */
   readonly policies: readonly string[];
+  /** The token's entity, with its groups in this namespace. */
   readonly identity: Identity | undefined;
+  /** Paths are relative to `scope`. */
+  readonly acl: Acl;
   readonly expects: readonly TransactionExpectation[];
 }
 
@@ -42,13 +66,13 @@ export interface Permissions {
  *
  * @returns Undefined if the token is missing, invalid or bound to other addresses. The reason is not disclosed.
  */
-export function authenticateRequest(host: Host, request: ApiRequest, now: TimeMs): Principal | undefined {
+export function authenticateRequest(host: Host, request: ApiRequest, scope: Scope, now: TimeMs): Principal | undefined {
   if (request.token === undefined) return undefined;
   const token = findValidToken(host, request.token, now) ?? host.features.externalTokens.getResolvedToken(request);
   if (token === undefined) return undefined;
   if (token.boundCidrs.length > 0 && !isAddressInCidrs(token.boundCidrs, request.remoteAddress)) return undefined;
   host.audit.setCaller(request, token);
-  const permissions = resolveTokenPermissions(host, token);
+  const permissions = resolveTokenPermissions(host, token, scope);
   return permissions === undefined ? undefined : { token, ...permissions };
 }
 
@@ -56,10 +80,12 @@ export function authenticateRequest(host: Host, request: ApiRequest, now: TimeMs
 export function findValidToken(host: Host, presented: Secret, nowMs: number): Token | undefined {
   const state = host.state(clusterMounts.token);
   const token = openBatchToken(host.tokens, state, { presented, nowMs }) ?? authenticateToken(state, presented, nowMs);
-  if (token === undefined) return undefined;
+  if (token === undefined || !isNamespaceLive(host, getTokenNamespace(token))) return undefined;
   const rollbackMs = host.rollback.timeMs;
   const isInvalid = (item: Token): boolean =>
-    isAuthMethodDisabled(host, item) || mayTokenUseCountBeRolledBack(item, rollbackMs);
+    isAuthMethodDisabled(host, item) ||
+    mayTokenUseCountBeRolledBack(item, rollbackMs) ||
+    (item.namespace !== token.namespace && hasInvalidEntity(host, item));
   return getTokenLineage(state, token).some(isInvalid) ? undefined : token;
 }
 
@@ -68,7 +94,26 @@ export function findValidToken(host: Host, presented: Secret, nowMs: number): To
  */
 function isAuthMethodDisabled(host: Host, { loginMount }: Token): boolean {
   if (loginMount === '') return false;
-  return readMountTable(host.state(rootScope.mounts.system)).byId.get(loginMount)?.isClosing !== false;
+  return readMountTable(host.state(getSiblingMounts(loginMount).system)).byId.get(loginMount)?.isClosing !== false;
+}
+
+/** Reports whether a token's entity is deleted or disabled. Its children in other namespaces do not inherit the entity. */
+function hasInvalidEntity(host: Host, token: Token): boolean {
+  if (token.entityId === '') return false;
+  const { identity } = getNamespaceMounts(getTokenNamespace(token));
+  return readEntity(host.state(identity), token.entityId)?.isDisabled !== false;
+}
+
+/** Builds preconditions that the entities of a token's ancestors in other namespaces are unchanged. */
+function expectAncestorEntitiesUnchanged(host: Host, token: Token): readonly TransactionExpectation[] {
+  if (token.namespace === '' || token.parentId === '') return [];
+  return getTokenLineage(host.state(clusterMounts.token), token)
+    .filter(({ namespace, entityId }) => namespace !== token.namespace && entityId !== '')
+    .map((ancestor) => {
+      const mount = getNamespaceMounts(getTokenNamespace(ancestor)).identity;
+      const key = entityStorageKey(ancestor.entityId);
+      return expectUnchanged(mount, key, host.state(mount).version(key));
+    });
 }
 
 /**
@@ -83,40 +128,87 @@ function expectTokenValid(token: Token): readonly TransactionExpectation[] {
 }
 
 /**
- * Resolves a token's permissions from its policies and identity. Returns undefined if its entity is deleted or
+ * Resolves a token's permissions in `scope` from its policies and identity. Returns undefined if its entity is deleted or
  * disabled.
  */
-export function resolveTokenPermissions(host: Host, token: Token): Permissions | undefined {
-  const permissions = resolvePermissions(host, token);
-  return permissions === undefined
-    ? undefined
-    : { ...permissions, expects: [...expectTokenValid(token), ...permissions.expects] };
+export function resolveTokenPermissions(host: Host, token: Token, scope: Scope): Permissions | undefined {
+  const permissions = resolvePermissions(host, token, scope);
+  if (permissions === undefined) return undefined;
+  const valid = [...expectTokenValid(token), ...expectAncestorEntitiesUnchanged(host, token)];
+  return { ...permissions, expects: [...valid, ...permissions.expects] };
 }
 
 /** Resolves permissions from policies and an entity alone, without requiring that the token still exists. */
 export function resolvePermissions(
   host: Host,
-  token: Pick<SourceVaultToken, 'policies' | 'entityId' | 'oldEntity'>,
+  token: Pick<SourceVaultToken, 'policies' | 'entityId' | 'oldEntity' | 'namespace'>,
+  scope: Scope,
 ): Permissions | undefined {
-  const owner = readTokenIdentity(host, token);
-  if (owner === 'invalid-entity') return undefined;
-  const policies = host.state(rootScope.mounts.policy);
-  const names = [...new Set([...token.policies, ...listIdentityPolicies(owner?.identity)])];
-  const baseAcl = host.acls.compile(policies, names);
+  const home = findScope(host, getTokenNamespace(token));
+  const owner = home === undefined ? undefined : readTokenIdentity(host, home, token);
+  if (home === undefined || owner === 'invalid-entity') return undefined;
+  const identity = owner?.identity;
+  if (!isWithin(scope, home.id))
+    return { acl: combineNamespaceAcls([], scope.path), grants: [], identity, expects: [] };
+  const own = buildGrant(host, home, [...token.policies, ...listIdentityPolicies(identity)], owner);
+  const isRoot = own.policies.includes(rootPolicyName);
+  const grants = [
+    { ...own, acl: withOldEntity(host, own.acl, token.oldEntity) },
+    ...(owner === undefined || isRoot ? [] : resolveGroupGrants(host, owner, { home, scope })),
+  ] as const;
+  const layers = (): readonly NamespaceAcl[] =>
+    grants.map((grant) => ({ acl: grant.acl, namespacePath: grant.scope.path }));
+  return {
+    acl: isRoot || scope.id === rootNamespace ? grants[0].acl : combineNamespaceAcls(layers(), scope.path),
+    grants,
+    identity,
+    expects: grants.flatMap(({ expects }) => expects),
+  };
+}
+
+function buildGrant(
+  host: Host,
+  scope: Scope,
+  named: readonly string[],
+  owner: VersionedIdentity | undefined,
+): NamespaceGrant {
+  const state = host.state(scope.mounts.policy);
+  // The `root` policy exists only in the root namespace.
+  const policies = [...new Set(named)].filter((name) => name !== rootPolicyName || scope.id === rootNamespace);
+  const baseAcl = host.acls.compile(scope.id, state, policies);
   const expanded = owner === undefined ? undefined : host.acls.expand(baseAcl, owner);
   return {
-    policies: names,
+    scope,
+    policies,
     identity: owner?.identity,
-    acl: expanded?.acl ?? withOldEntity(host, baseAcl, token.oldEntity),
+    acl: expanded?.acl ?? baseAcl,
     expects: [
-      ...listPolicyStorageKeys(names).map(
-        (key): TransactionExpectation => expectUnchanged(rootScope.mounts.policy, key, policies.version(key)),
-      ),
-      ...(owner === undefined
-        ? []
-        : expectIdentityUnchanged(rootScope.mounts.identity, owner, { hasAliases: expanded?.usesAliases === true })),
+      ...listPolicyStorageKeys(policies).map((key) => expectUnchanged(scope.mounts.policy, key, state.version(key))),
+      ...(owner?.expects ?? []),
+      ...(expanded?.usesAliases === true ? (owner?.aliasExpects ?? []) : []),
     ],
   };
+}
+
+/** Returns the grants of the groups that list an entity in each namespace below `home`, down to `scope`. */
+function resolveGroupGrants(
+  host: Host,
+  owner: VersionedIdentity,
+  { home, scope }: { readonly home: Scope; readonly scope: Scope },
+): readonly NamespaceGrant[] {
+  if (scope.id === home.id) return [];
+  const memberIds = [owner.identity.entity.id, ...owner.identity.groups.map(({ id }) => id)];
+  return [...scope.ancestors, scope.id].slice(home.ancestors.length + 1).map((id) => {
+    const level = readScope(host, id);
+    const { groups, keys } = resolveDescendantGroups(host.state(level.mounts.identity), memberIds);
+    memberIds.push(...groups.map((group) => group.id));
+    requireGroupsWithinLimit(memberIds.length - 1);
+    const expects = expectKeysUnchanged(host, level.mounts.identity, keys);
+    // The entity is part of the result, so that a cached ACL is expanded again when the entity changes.
+    const entityExpects = owner.expects.slice(0, 1);
+    const member = { ...owner, identity: { ...owner.identity, groups }, expects: [...entityExpects, ...expects] };
+    return buildGrant(host, level, groups.flatMap(({ policies }) => policies).sort(), member);
+  });
 }
 
 function withOldEntity(host: Host, baseAcl: Acl, entity: SourceVaultToken['oldEntity']): Acl {
@@ -128,49 +220,49 @@ function withOldEntity(host: Host, baseAcl: Acl, entity: SourceVaultToken['oldEn
 /** Returns the token's identity, undefined if it has no entity, or `invalid-entity` if the entity is deleted or disabled. */
 function readTokenIdentity(
   host: Host,
+  scope: Scope,
   { entityId }: Pick<Token, 'entityId'>,
 ): VersionedIdentity | 'invalid-entity' | undefined {
   if (entityId === '') return undefined;
-  const state = host.state(rootScope.mounts.identity);
-  const identity = readIdentity(host, entityId);
+  const identity = readIdentity(host, scope, entityId);
   if (identity === undefined || identity.entity.isDisabled) return 'invalid-entity';
-  // Deny the request instead of ignoring the excess groups, because one of them could have a deny rule.
-  if (identity.groups.length > effectiveGroupsPerEntityMax)
+  requireGroupsWithinLimit(identity.groups.length);
+  return {
+    identity,
+    expects: expectKeysUnchanged(host, scope.mounts.identity, identity.keys),
+    aliasExpects: expectKeysUnchanged(host, scope.mounts.identity, identity.aliasKeys),
+  };
+}
+
+/** Denies the request instead of ignoring the excess groups, because one of them could have a deny rule. */
+function requireGroupsWithinLimit(count: number): void {
+  if (count > effectiveGroupsPerEntityMax)
     throw new LockstepError(
       'denied',
       `permission denied: the entity is in more than ${effectiveGroupsPerEntityMax} groups`,
     );
-  const getVersion = (key: string): number => state.version(key);
-  return { identity, versions: identity.keys.map(getVersion), aliasVersions: identity.aliasKeys.map(getVersion) };
 }
 
 /** Reads an entity with its current groups. Returns undefined if the entity does not exist. */
 export function readIdentity(
   host: Host,
+  scope: Pick<Scope, 'mounts'>,
   entityId: string,
-  state: Pick<ReadableState, 'get'> = host.state(rootScope.mounts.identity),
+  state: Pick<ReadableState, 'get'> = host.state(scope.mounts.identity),
 ): Identity | undefined {
   return resolveIdentity(state, entityId, (accessor) =>
-    readMountTable(host.state(rootScope.mounts.system)).mounts.some(
+    readMountTable(host.state(scope.mounts.system)).mounts.some(
       (mount) => mount.accessor === accessor && !mount.isClosing,
     ),
   );
 }
 
-function expectIdentityUnchanged(
-  mount: MountId,
-  { identity, versions, aliasVersions }: VersionedIdentity,
-  { hasAliases }: { readonly hasAliases: boolean },
-): readonly TransactionExpectation[] {
-  const expectVersions = (keys: readonly string[], keyVersions: readonly number[]): readonly TransactionExpectation[] =>
-    keys.map((key, index) => expectUnchanged(mount, key, keyVersions[index] ?? 0));
-  return [
-    ...expectVersions(identity.keys, versions),
-    ...(hasAliases ? expectVersions(identity.aliasKeys, aliasVersions) : []),
-  ];
+function expectKeysUnchanged(host: Host, mount: MountId, keys: readonly string[]): readonly KeyVersion[] {
+  const state = host.state(mount);
+  return keys.map((key) => expectUnchanged(mount, key, state.version(key)));
 }
 
-function expectUnchanged(mount: MountId, key: string, version: number): TransactionExpectation {
+function expectUnchanged(mount: MountId, key: string, version: number): KeyVersion {
   return { kind: 'unchanged', mount, key, version };
 }
 

@@ -4,9 +4,11 @@ import { type Acl, buildAcl } from '@lockstep/policy/acl';
 import type { TemplateAlias, TemplateIdentity } from '@lockstep/contract/identity-template';
 import { policyStorageKey } from '@lockstep/policy/keys';
 import { readPolicies } from '@lockstep/policy/read-policy';
+import { NamespaceId } from '@lockstep/contract/ids';
+import type { TransactionExpectation } from '../apply/transaction.ts';
 
-/** Maximum number of cached ACLs, one for each distinct set of policies. Far more than a cluster has roles. */
-const aclsMax = 1_000;
+/** Maximum number of cached ACLs, one for each distinct set of policies in each namespace. */
+const aclsMax = 20_000;
 /** Maximum sum of `Acl.size` over the cache. An ACL takes up to about twenty times its size in memory. */
 const cachedSizeMax = 12 * 1024 * 1024;
 
@@ -15,17 +17,27 @@ const cachedSizeMax = 12 * 1024 * 1024;
  * entity.
  */
 const expandedAclsMax = 1_000;
+/** Size charged for each per-entity ACL in addition to its expanded rules. */
+const expandedAclOverhead = 64;
 
 interface CompiledAcl {
   readonly sources: readonly object[];
   readonly acl: Acl;
+  /** The ACL with its templates expanded, by entity id. */
+  readonly expanded: Map<string, TemplateExpandedAcl & { readonly stamp: string }>;
+  /** The entry's share of the cache's size, including `expanded`.  */
+  size: number;
 }
+
+/** A precondition that a storage key still has the version that was read. */
+export type KeyVersion = Extract<TransactionExpectation, { readonly kind: 'unchanged' }>;
 
 /** A caller's entity and groups, with the versions of the storage keys that they were read from. */
 export interface VersionedIdentity {
   readonly identity: Identity;
-  readonly versions: readonly number[];
-  readonly aliasVersions: readonly number[];
+  /** Starts with the entity's key. */
+  readonly expects: readonly KeyVersion[];
+  readonly aliasExpects: readonly KeyVersion[];
 }
 
 export interface TemplateExpandedAcl {
@@ -38,54 +50,68 @@ export interface TemplateExpandedAcl {
 
 /** Compiles policy sets into ACLs and caches each until one of its policies changes. */
 export class AclCache {
-  readonly #expanded = new WeakMap<Acl, Map<string, TemplateExpandedAcl & { readonly stamp: string }>>();
+  /** Ordered from the least to the most recently used. */
   readonly #compiled = new Map<string, CompiledAcl>();
+  readonly #byAcl = new WeakMap<Acl, CompiledAcl>();
   #size = 0;
 
-  /** Expands an ACL's templates for an identity. The result is cached until the identity changes. */
-  expand(baseAcl: Acl, { identity, versions, aliasVersions }: VersionedIdentity): TemplateExpandedAcl {
-    const byEntity = this.#expanded.get(baseAcl) ?? new Map<string, TemplateExpandedAcl & { readonly stamp: string }>();
-    this.#expanded.set(baseAcl, byEntity);
-    const cached = byEntity.get(identity.entity.id);
-    const buildStamp = (usesAliases: boolean): string => [...versions, ...(usesAliases ? aliasVersions : [])].join();
+  /** Expands the templates of an ACL from `compile` for an identity. The result is cached until the identity changes. */
+  expand(baseAcl: Acl, { identity, expects, aliasExpects }: VersionedIdentity): TemplateExpandedAcl {
+    const entry = this.#byAcl.get(baseAcl);
+    const cached = entry?.expanded.get(identity.entity.id);
+    const buildStamp = (usesAliases: boolean): string =>
+      [...expects, ...(usesAliases ? aliasExpects : [])].map(({ version }) => version).join();
     if (cached !== undefined && cached.stamp === buildStamp(cached.usesAliases)) return cached;
-    let goesByAliases = false;
+    let usesAliases = false;
     const acl = baseAcl.forIdentity(
       toTemplateIdentity(identity, () => {
-        goesByAliases = true;
+        usesAliases = true;
       }),
     );
-    this.#reserve(acl.size - baseAcl.size);
-    const expanded = { acl, usesAliases: goesByAliases, stamp: buildStamp(goesByAliases) };
-    if (byEntity.size >= expandedAclsMax) byEntity.clear();
-    byEntity.set(identity.entity.id, expanded);
+    const expanded = { acl, usesAliases, stamp: buildStamp(usesAliases) };
+    if (entry === undefined) return expanded;
+    if (entry.expanded.size >= expandedAclsMax) entry.expanded.clear();
+    entry.expanded.set(identity.entity.id, expanded);
+    this.#grow(entry, acl.size - baseAcl.size + expandedAclOverhead);
     return expanded;
   }
 
-  compile(policies: ReadableState, names: readonly string[]): Acl {
-    const key = names.join('\n');
+  /** @param policies - The state of the namespace's policy mount. */
+  compile(namespace: NamespaceId, policies: ReadableState, names: readonly string[]): Acl {
+    const key = `${namespace}\n${names.join('\n')}`;
     // A policy that doesn't exist (any more) grants nothing.
     const sources = readPolicies(policies, names).map(({ policy }) => policy);
     const cached = this.#compiled.get(key);
     if (
-      cached !== undefined &&
-      cached.sources.length === sources.length &&
+      cached?.sources.length === sources.length &&
       cached.sources.every((source, index) => source === sources[index])
-    )
+    ) {
+      this.#compiled.delete(key);
+      this.#compiled.set(key, cached);
       return cached.acl;
-    const acl = buildAcl(sources);
-    this.#reserve(acl.size + key.length);
-    this.#compiled.set(key, { sources, acl });
-    return acl;
+    }
+    if (cached !== undefined) this.#evict(key, cached);
+    const entry: CompiledAcl = { sources, acl: buildAcl(sources), expanded: new Map(), size: 0 };
+    this.#compiled.set(key, entry);
+    this.#byAcl.set(entry.acl, entry);
+    this.#grow(entry, entry.acl.size + key.length);
+    return entry.acl;
   }
 
-  /** Accounts for a new cache entry of the given size, first emptying the cache if it is full. */
-  #reserve(size: number): void {
-    if (this.#compiled.size >= aclsMax || this.#size + size > cachedSizeMax) {
-      this.#compiled.clear();
-      this.#size = 0;
-    }
+  /** Adds to an entry's size, then evicts the least recently used entries until the cache is within its limits. */
+  #grow(entry: CompiledAcl, size: number): void {
+    entry.size += size;
     this.#size += size;
+    for (const [key, oldest] of this.#compiled) {
+      if (this.#compiled.size <= aclsMax && this.#size <= cachedSizeMax) return;
+      this.#evict(key, oldest);
+    }
+  }
+
+  #evict(key: string, entry: CompiledAcl): void {
+    this.#compiled.delete(key);
+    if (this.#byAcl.get(entry.acl) === entry) this.#byAcl.delete(entry.acl);
+    this.#size -= entry.size;
   }
 }
 

@@ -7,6 +7,7 @@ import type { ApiRequest } from './api-request.ts';
 import type { Host } from './host.ts';
 import { resolveMount } from './resolve-mount.ts';
 import { requestPathBytesMax, requestPathSegmentsMax } from '../limits.ts';
+import type { Scope } from './scope.ts';
 
 /** The target of a request, as both the ACL and the handler see it. */
 export interface CanonicalRequestTarget extends AclRequestPath {
@@ -47,12 +48,12 @@ export function getUnnormalizedRequestTarget(request: Requested): CanonicalReque
 }
 
 /** Normalizes a path for a capability query or a policy explanation. A trailing slash means a list request. */
-export function canonicalizePath(host: Host, path: string): AclRequestPath {
+export function canonicalizePath(host: Host, scope: Scope, path: string): AclRequestPath {
   // Skip the expensive route lookup for a path that is too long to be requested.
   if (path.length > requestPathBytesMax + 1 || path.split('/').length > requestPathSegmentsMax + 1) return { path };
   const operations: readonly [Operation, ...Operation[]] = path.endsWith('/') ? ['list'] : ['write', 'read', 'delete'];
   const bare = path.replace(/\/$/, '');
-  const mount = resolveMount(host, operations[0], bare);
+  const mount = resolveMount(host, scope, operations[0], bare);
   if (mount === undefined) return { path };
   for (const operation of operations) {
     const found = mount.routes.find(operation, mount.relativePath);

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { batchTokenLengthMax } from '@lockstep/auth/token/limits';
-import { findTokenByAccessor, type Token } from '@lockstep/auth/token/lookup';
+import { findTokenByAccessor, type Token, getTokenNamespace } from '@lockstep/auth/token/lookup';
 import {
   type Call,
   defineEngine,
@@ -8,6 +8,7 @@ import {
   type Reply,
   type Route,
   createRouteFactory,
+  allowInNamespaces,
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { listField, textField } from '@lockstep/contract/fields';
@@ -17,6 +18,8 @@ import { formatResultantAcl } from '@lockstep/policy/resultant-acl';
 import { getEffectiveCapabilities } from '@lockstep/policy/policy-path';
 import { aliasField } from '@lockstep/contract/canonical';
 import { clusterMounts } from '@lockstep/storage/mounts';
+import type { Acl } from '@lockstep/policy/acl';
+import { NamespaceId } from '@lockstep/contract/ids';
 import { apiDescriptionRoutes } from './describe/describe-routes.ts';
 import { explainDenial } from './explain-denial.ts';
 import { denialIdLengthMax } from './denials.ts';
@@ -24,6 +27,8 @@ import { resolveTokenPermissions, findValidToken } from './authenticate.ts';
 import type { Host } from './host.ts';
 import { readOnlySysRoutes } from './operator-routes.ts';
 import { canonicalizePath } from './canonicalize.ts';
+import { descendByPath } from './resolve-scope.ts';
+import { findScope, getCallScope, isWithin } from './scope.ts';
 
 const pathFields = {
   paths: listField({ description: 'Paths to check', default: [] }),
@@ -38,9 +43,11 @@ export function capabilityRoutes(host: Host): Engine {
     description: 'token capabilities',
     facts: { encode: () => Buffer.alloc(0), decode: neverRecorded },
     routes: [
-      ...capabilityQueryRoutes(host),
-      ...aclInspectionRoutes(host),
-      ...apiDescriptionRoutes(host),
+      ...allowInNamespaces([
+        ...capabilityQueryRoutes(host),
+        ...aclInspectionRoutes(host),
+        ...apiDescriptionRoutes(host),
+      ]),
       ...readOnlySysRoutes(host),
     ],
     apply: neverRecorded,
@@ -60,7 +67,7 @@ function capabilityQueryRoutes(host: Host): readonly Route<never>[] {
         token: textField({ description: "Unused, as in Vault; Go's client sends it", max: batchTokenLengthMax }),
       },
       handle: async (call, fields) => ({
-        reply: await buildCapabilitiesReply(host, requireCallerToken(host, call), fields),
+        reply: await buildCapabilitiesReply(host, call, requireCallerToken(host, call), fields),
       }),
     }),
     route({
@@ -70,8 +77,10 @@ function capabilityQueryRoutes(host: Host): readonly Route<never>[] {
       fields: { ...pathFields, token: textField({ description: 'Token to check', required: true }) },
       handle: async (call, fields) => {
         const token = findValidToken(host, Secret.fromText(fields.token), call.now);
-        if (token === undefined) throw new LockstepError('invalid-input', 'invalid token');
-        return { reply: await buildCapabilitiesReply(host, token, fields) };
+        const home = token === undefined ? undefined : findScope(host, getTokenNamespace(token));
+        if (token === undefined || home === undefined || !isWithin(home, call.namespace.id))
+          throw new LockstepError('invalid-input', 'invalid token');
+        return { reply: await buildCapabilitiesReply(host, call, token, fields) };
       },
     }),
     route({
@@ -81,9 +90,14 @@ function capabilityQueryRoutes(host: Host): readonly Route<never>[] {
       fields: { ...pathFields, accessor: textField({ description: "The token's accessor", default: '' }) },
       handle: async (call, fields) => {
         if (fields.accessor === '') throw new LockstepError('invalid-input', 'missing accessor');
-        const token = findTokenByAccessor(host.state(clusterMounts.token), fields.accessor, call.now);
+        const token = findTokenByAccessor(
+          host.state(clusterMounts.token),
+          call.namespace.id,
+          fields.accessor,
+          call.now,
+        );
         if (token === undefined) throw new LockstepError('invalid-input', 'invalid accessor');
-        return { reply: await buildCapabilitiesReply(host, token, fields) };
+        return { reply: await buildCapabilitiesReply(host, call, token, fields) };
       },
     }),
   ];
@@ -97,7 +111,7 @@ function aclInspectionRoutes(host: Host): readonly Route<never>[] {
       summary: 'Read the effective ACL of the calling token',
       fields: {},
       handle: async (call) => {
-        const acl = resolveTokenPermissions(host, requireCallerToken(host, call))?.acl;
+        const acl = resolveTokenPermissions(host, requireCallerToken(host, call), getCallScope(call))?.acl;
         // Yield to the event loop between compiling and formatting the ACL. Both steps are slow for a large ACL.
         await setImmediate();
         return { reply: { data: acl === undefined ? { root: false } : formatResultantAcl(acl) } };
@@ -127,12 +141,17 @@ function requireCallerToken(host: Host, call: Call): Token {
 }
 
 /** Returns capabilities by path. For older clients, a single path's result is also returned as `capabilities`. */
-async function buildCapabilitiesReply(host: Host, token: Token, { paths, path }: Paths): Promise<Reply> {
+async function buildCapabilitiesReply(host: Host, call: Call, token: Token, { paths, path }: Paths): Promise<Reply> {
   const requested = paths.length > 0 ? paths : path;
   if (requested.length === 0) throw new LockstepError('invalid-input', 'paths must be supplied');
-  const acl = resolveTokenPermissions(host, token)?.acl;
-  const capabilities = (path: string): readonly string[] =>
-    acl === undefined ? ['deny'] : getEffectiveCapabilities(acl, canonicalizePath(host, path.replace(/^\/+/, '')));
+  const from = getCallScope(call);
+  const acls = new Map<NamespaceId, Acl | undefined>();
+  const capabilities = (item: string): readonly string[] => {
+    const { scope, path: relative } = descendByPath(host, from, item.replace(/^\/+/, ''));
+    const acl = acls.get(scope.id) ?? resolveTokenPermissions(host, token, scope)?.acl;
+    acls.set(scope.id, acl);
+    return acl === undefined ? ['deny'] : getEffectiveCapabilities(acl, canonicalizePath(host, scope, relative));
+  };
   const byPath = Object.fromEntries(await mapYielding(requested, (item) => [item, capabilities(item)] as const));
   return { data: requested.length === 1 ? { ...byPath, capabilities: Object.values(byPath)[0] } : byPath };
 }

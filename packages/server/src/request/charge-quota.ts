@@ -4,20 +4,22 @@ import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { readDefaultRole } from '@lockstep/auth/jwt/config';
 import { rootPolicyName } from '@lockstep/policy/built-in';
 import { clusterMounts } from '@lockstep/storage/mounts';
+import { rootNamespace } from '@lockstep/contract/ids';
 import type { ApiRequest } from './api-request.ts';
 import { findValidToken } from './authenticate.ts';
 import type { Host } from './host.ts';
-import { rootScope } from './scope.ts';
+import { rootScope, type MaybeScopedRequest, type Scope } from './scope.ts';
 
 /**
  * Counts a request against its rate limit quota. Throws `rate-limited` if the quota is exceeded.
  * @param nowMs - Current cluster time, from `confirmRead`. It is needed to validate a root token, which is exempt on
  * `sys/quotas/`. If omitted, that exemption does not apply.
  */
-export function chargeRateLimitQuota(host: Host, request: ApiRequest, nowMs?: number): void {
-  if (isLockoutRecovery(host, request, nowMs)) return;
-  const { path, remoteAddress } = request;
-  const role = (): string => getLoginRole(host, request);
+export function chargeRateLimitQuota(host: Host, request: MaybeScopedRequest, nowMs?: number): void {
+  const { scope = rootScope, remoteAddress } = request;
+  if (scope.id === rootNamespace && isLockoutRecovery(host, request, nowMs)) return;
+  const path = scope.path + request.path;
+  const role = (): string => getLoginRole(host, scope, request);
   host.rateLimits.take(host.state(clusterMounts.system), { path, remoteAddress, role });
 }
 
@@ -32,8 +34,8 @@ function isLockoutRecovery(host: Host, { path, token }: ApiRequest, nowMs: numbe
 }
 
 /** Returns the role of a login request, or an empty string if there is none. */
-function getLoginRole(host: Host, { path, data }: Pick<ApiRequest, 'path' | 'data'>): string {
-  const mount = findMountByPath(host.state(rootScope.mounts.system), path);
+function getLoginRole(host: Host, scope: Scope, { path, data }: Pick<ApiRequest, 'path' | 'data'>): string {
+  const mount = findMountByPath(host.state(scope.mounts.system), path);
   if (mount?.class !== 'auth' || path !== `${mount.view.path}login`) return '';
   const text = (name: string): string => {
     const value = data[name];

@@ -2,6 +2,9 @@ import type { ClusterView } from '@lockstep/contract/cluster-view';
 import type { Consensus } from '@lockstep/core/port';
 import { tokenMountRecord } from '@lockstep/engine-system/built-in-mounts';
 import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
+import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
+import { findChildIgnoringCase } from '@lockstep/engine-system/namespaces/read-namespaces';
+import { readEntity, readGroup } from '@lockstep/auth/identity/read-identity';
 import type { Host } from './host.ts';
 import type { Scope } from './scope.ts';
 
@@ -25,6 +28,13 @@ export function createClusterView(
         (mount) => mount.accessor === accessor && getMountClass(mount) === 'auth',
       );
       return found === undefined ? undefined : { path: found.path, kind: found.kind };
+    },
+    hasChildNamespace: (name) =>
+      findChildIgnoringCase(host.state(clusterMounts.namespace), scope.id, name) !== undefined,
+    findAncestorIdentity: (id) => {
+      const stores = scope.ancestors.map((ancestor) => host.state(getNamespaceMounts(ancestor).identity));
+      if (stores.some((state) => readEntity(state, id) !== undefined)) return 'entity';
+      return stores.some((state) => readGroup(state, id) !== undefined) ? 'group' : undefined;
     },
   };
 }

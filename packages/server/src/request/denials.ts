@@ -21,6 +21,10 @@ export interface Denial {
   readonly needsSudo: boolean;
   /** The violated parameter constraint, if any. Parameter values are never included. */
   readonly broken: string;
+  /** Id of the request's namespace, to which `path` is relative. Empty for root. */
+  readonly namespace: string;
+  /** Id of the token's namespace. Empty for root. */
+  readonly tokenNamespace: string;
 }
 
 // This format must stay compatible: a node with a different build may decode the id.
@@ -33,6 +37,8 @@ const denialWire = message({
   anyOf: repeatedText(6),
   needsSudo: bool(7),
   broken: text(8),
+  namespace: text(9),
+  tokenNamespace: text(10),
 });
 
 /** Size limits for the fields encoded in the id of a denied request. The id must fit in a gRPC status message. */
@@ -68,9 +74,13 @@ export class DenialIdCodec {
       return { ...opened, anyOf: opened.anyOf.map((name) => name as Capability) };
     } catch (cause) {
       if (cause instanceof LockstepError && cause.code === 'sealed') throw cause;
-      throw fieldError('id', 'is incomplete, or was not issued by this cluster', { cause });
+      throw createInvalidDenialIdError(cause);
     }
   }
+}
+
+export function createInvalidDenialIdError(cause?: unknown): LockstepError {
+  return fieldError('id', 'is incomplete, or was not issued by this cluster', { cause });
 }
 
 function fits(texts: readonly string[], bytes: number): boolean {

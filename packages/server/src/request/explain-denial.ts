@@ -1,48 +1,95 @@
-import { findTokenByAccessor } from '@lockstep/auth/token/lookup';
+import { type AccessExplanation, explainAccess } from '@lockstep/policy/explain';
+import { decodeNamespaceId, rootNamespace } from '@lockstep/contract/ids';
+import { hasPolicy, readPolicies } from '@lockstep/policy/read-policy';
 import type { Call } from '@lockstep/contract/engine';
-import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import { explainAccess } from '@lockstep/policy/explain';
-import { emptyIdentity } from '@lockstep/contract/identity-template';
-import { readPolicies } from '@lockstep/policy/read-policy';
+import { LockstepError } from '@lockstep/contract/errors';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { toTemplateIdentity } from './caller-acl.ts';
-import { resolveTokenPermissions } from './authenticate.ts';
+import { emptyIdentity } from '@lockstep/contract/identity-template';
+import { findTokenByAccessor } from '@lockstep/auth/token/lookup';
+import { type Denial, createInvalidDenialIdError } from './denials.ts';
+import { type NamespaceGrant, resolveTokenPermissions } from './authenticate.ts';
+import { type Scope, findScope, isWithin, rootScope } from './scope.ts';
 import type { Host } from './host.ts';
 import { canonicalizePath } from './canonicalize.ts';
-import { rootScope } from './scope.ts';
+import { toTemplateIdentity } from './caller-acl.ts';
 
-/** Explains the denial with the given id by re-evaluating the request against the current policies. */
-export function explainDenial(host: Host, id: string, call: Pick<Call, 'now'>): JsonObject {
+/**
+ * Explains the denial with the given id by re-evaluating the request against the current policies. The denied token must
+ * belong to the call's namespace or a descendant, because the explanation shows the policies of the token's namespace.
+ */
+export function explainDenial(host: Host, id: string, call: Pick<Call, 'now' | 'namespace'>): JsonObject {
   const denial = host.audit.denials.open(id);
+  const home = findScope(host, decodeNamespaceId(denial.tokenNamespace));
+  if (!isWithin(home ?? rootScope, call.namespace.id)) throw createInvalidDenialIdError();
+  const scope = findScope(host, decodeNamespaceId(denial.namespace));
+  if (home === undefined || scope === undefined)
+    throw new LockstepError('failed-precondition', 'the namespace of this token or request has been deleted');
   // Without the original path, an explanation would be misleading.
   if (denial.path === '')
     throw new LockstepError('failed-precondition', 'the path was too long to be stored in this id; see the audit log');
-  const token = findTokenByAccessor(host.state(clusterMounts.token), denial.accessor, call.now);
-  const permissions = token === undefined ? undefined : resolveTokenPermissions(host, token);
+  const token = findTokenByAccessor(host.state(clusterMounts.token), home.id, denial.accessor, call.now);
+  const permissions = token === undefined ? undefined : resolveTokenPermissions(host, token, scope);
   const isEntityInvalid = token !== undefined && permissions === undefined;
-  const names = permissions?.policies ?? denial.policies;
-  const identity = permissions?.identity === undefined ? emptyIdentity : toTemplateIdentity(permissions.identity);
-  const policies = readPolicies(host.state(rootScope.mounts.policy), names);
-  const existing = new Set(policies.map(({ name }) => name));
-  const { canonicalPath } = canonicalizePath(host, denial.path);
-  const found = explainAccess(
-    { ...denial, canonicalPath, given: undefined, brokenThen: denial.broken },
-    { policies, identity },
-  );
+  const [own = { scope: home, policies: denial.policies, identity: undefined }, ...others] = permissions?.grants ?? [];
+  const explanation = isWithin(scope, home.id)
+    ? explainGrants(host, { denial, scope }, [own, ...others])
+    : explainUnreachable(home);
   return {
-    allowed_now: found.isAllowed && !isEntityInvalid,
-    reason: isEntityInvalid ? 'the entity of this token is deleted or disabled' : found.reason,
+    ...explanation,
+    ...(isEntityInvalid ? { allowed_now: false, reason: 'the entity of this token is deleted or disabled' } : {}),
+    ...(scope.id === rootNamespace && home.id === rootNamespace
+      ? {}
+      : { namespace: scope.path, token_namespace: home.path }),
     path: denial.path,
     needed_capabilities: [...denial.anyOf, ...(denial.needsSudo ? ['sudo'] : [])],
-    missing_capabilities: found.missing,
-    matched_rules: found.matched.map((rule) => ({ ...rule })),
-    suggested_rule: found.suggestion ?? '',
     refused_at: new Date(denial.atMs).toISOString(),
     accessor: denial.accessor,
     display_name: denial.displayName,
-    policies: names,
-    missing_policies: names.filter((name) => !existing.has(name)),
+    policies: own.policies,
+    missing_policies: own.policies.filter((name) => !hasPolicy(host.state(home.mounts.policy), name)),
     token_is_alive: token !== undefined,
   };
+}
+
+type Grant = Pick<NamespaceGrant, 'scope' | 'policies' | 'identity'>;
+
+/** Explains each namespace's policies separately, and reports the reason of the namespace that decides. */
+function explainGrants(
+  host: Host,
+  { denial, scope }: { readonly denial: Denial; readonly scope: Scope },
+  grants: readonly [Grant, ...Grant[]],
+): JsonObject {
+  const { canonicalPath } = canonicalizePath(host, scope, denial.path);
+  const explain = (grant: Grant): AccessExplanation & { readonly namespace: string } => {
+    const prefix = scope.path.slice(grant.scope.path.length);
+    const target = { path: prefix + denial.path, canonicalPath: canonicalPath && prefix.toLowerCase() + canonicalPath };
+    const policies = readPolicies(host.state(grant.scope.mounts.policy), grant.policies);
+    const identity = grant.identity === undefined ? emptyIdentity : toTemplateIdentity(grant.identity);
+    const required = { ...denial, ...target, given: undefined, brokenThen: denial.broken };
+    return { ...explainAccess(required, { policies, identity }), namespace: grant.scope.path };
+  };
+  const own = explain(grants[0]);
+  const all = [own, ...grants.slice(1).map(explain)];
+  const deciding =
+    all.find(({ matched }) => matched.some(({ decides, capabilities }) => decides && capabilities.includes('deny'))) ??
+    all.find(({ isAllowed }) => isAllowed) ??
+    all.findLast(({ matched }) => matched.length > 0) ??
+    own;
+  const isRoot = scope.id === rootNamespace;
+  return {
+    allowed_now: deciding.isAllowed,
+    reason: deciding.reason,
+    missing_capabilities: deciding.missing,
+    matched_rules: all.flatMap(({ matched, namespace }) =>
+      matched.map((rule) => ({ ...rule, ...(isRoot ? {} : { namespace }) })),
+    ),
+    suggested_rule: deciding.suggestion ?? '',
+    ...(isRoot ? {} : { suggested_rule_namespace: deciding.namespace }),
+  };
+}
+
+function explainUnreachable(home: Scope): JsonObject {
+  const reason = `the token belongs to the namespace "${home.path}" and works only there and below; select that namespace`;
+  return { allowed_now: false, reason, missing_capabilities: [], matched_rules: [], suggested_rule: '' };
 }

@@ -9,7 +9,6 @@ import type { AdmittedRequest } from './admit.ts';
 import type { RequestAuditWriter } from './request-auditor.ts';
 import { findValidToken } from './authenticate.ts';
 import type { Host } from './host.ts';
-import { rootScope } from './scope.ts';
 
 export interface RequestContext {
   readonly request: ApiRequest;
@@ -59,7 +58,7 @@ export async function revalidateRequest(
   const alive = admitted.expects.filter(({ kind }) => kind === 'token-alive' || kind === 'before');
   if (!host.areExpectationsMet(alive, now)) throw new LockstepError('denied', 'permission denied');
   if (leaseId === undefined) return;
-  const lease = readLease(host.state(rootScope.mounts.lease), leaseId);
+  const lease = readLease(host.state(admitted.scope.mounts.lease), leaseId);
   if (lease === undefined || lease.isRevoking || lease.expiresMs <= now)
     throw new LockstepError('failed-precondition', 'the lease was revoked while the request was in flight');
 }

@@ -1,4 +1,8 @@
-import { tokenHasDependentsStorageKey, tokenUseCountStorageKey } from '@lockstep/auth/token/keys';
+import {
+  tokenHasDependentsStorageKey,
+  tokenUseCountStorageKey,
+  dependentNamespacesPrefix,
+} from '@lockstep/auth/token/keys';
 import { isTokenAlive } from '@lockstep/auth/token/lookup';
 import { isBatchToken } from '@lockstep/auth/token/batch-token';
 import { readCounter } from '@lockstep/contract/counter';
@@ -7,17 +11,18 @@ import type { Decision, LeaseGrant, MountView, Reply } from '@lockstep/contract/
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { calculateTtl } from '@lockstep/contract/ttl';
-import { leaseCountKey, totalLeaseCountKey } from '@lockstep/engine-system/leases/keys';
+import { leaseCountKey, totalLeaseCountKey, getLeaseIdSuffix } from '@lockstep/engine-system/leases/keys';
 import { readQuotas } from '@lockstep/engine-system/quotas/read-quotas';
 import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
-import { clusterMounts } from '@lockstep/storage/mounts';
+import { clusterMounts, getSiblingMounts } from '@lockstep/storage/mounts';
+import { type NamespaceId, encodeNamespaceId, getMountNamespace, rootNamespace } from '@lockstep/contract/ids';
 import type { FactRecord, TransactionExpectation } from '../apply/transaction.ts';
 import { createExternalCallsPausedError } from '../apply/external-calls.ts';
 import type { ApiRequest } from './api-request.ts';
 import type { AdmittedRequest } from './admit.ts';
 import type { Host } from './host.ts';
-import { rootScope } from './scope.ts';
+import type { Scope } from './scope.ts';
 import { buildLoginFacts, type LoginFacts } from './login.ts';
 import { replacePendingLogin } from './login-mfa.ts';
 
@@ -46,7 +51,7 @@ export function buildIssuedCredentialFacts(
   },
 ): IssuedCredentialFacts {
   const { login, lease, effect, mfaValidation: validation } = options.decision;
-  if (options.admitted.mount.view.id === rootScope.mounts.cubbyhole)
+  if (options.admitted.mount.view.id === options.admitted.scope.mounts.cubbyhole)
     return { ...noGrants, facts: markCubbyholeOwner(host, options.admitted) };
   const hasExternalEffect = effect !== undefined && options.admitted.engine.isSelfContained !== true;
   if (login === undefined && lease === undefined && !hasExternalEffect) return noGrants;
@@ -97,7 +102,7 @@ function buildLease(
   if (ttl.seconds === 0)
     throw new LockstepError('failed-precondition', 'the mount does not allow a lease TTL above zero');
   return {
-    id: `${request.path}/${generateAlphanumeric(call.random)}`,
+    id: `${request.path}/${generateAlphanumeric(call.random)}${getLeaseIdSuffix(mount.view.namespace)}`,
     mount: mount.view.id,
     tokenId: isBatchToken(token) && token.parentId !== '' ? token.parentId : token.id,
     issuedMs: call.now,
@@ -117,38 +122,44 @@ function buildLease(
  * exceeding a quota.
  */
 function checkLeaseQuotas(host: Host, { id, path }: MountView): readonly TransactionExpectation[] {
-  const quotas = readQuotas(host.state(rootScope.mounts.system)).filter(
+  const mounts = getSiblingMounts(id);
+  const quotas = readQuotas(host.state(mounts.system)).filter(
     (quota) => quota.kind === 'lease-count' && (quota.path === '' || quota.path === path),
   );
   return quotas.map((quota) => {
     const key = quota.path === '' ? totalLeaseCountKey : leaseCountKey(id);
-    if (readCounter(host.state(rootScope.mounts.lease).get(key)) >= quota.leasesMax)
+    if (readCounter(host.state(mounts.lease).get(key)) >= quota.leasesMax)
       throw new LockstepError('rate-limited', `lease count quota "${quota.name}" exceeded`);
-    return { kind: 'below', mount: rootScope.mounts.lease, key, limit: quota.leasesMax };
+    return { kind: 'below', mount: mounts.lease, key, limit: quota.leasesMax };
   });
 }
 
 function buildLeaseFacts(host: Host, newLease: Lease): readonly FactRecord[] {
   const { factVersion } = host;
   const record = {
-    mount: rootScope.mounts.lease,
+    mount: getSiblingMounts(newLease.mount).lease,
     factVersion,
     fact: leaseFacts.encode({ type: 'leaseCreated', ...newLease }),
   };
-  return [record, ...markHasDependents(host, newLease.tokenId)];
+  return [record, ...markHasDependents(host, newLease.tokenId, getMountNamespace(newLease.mount))];
 }
 
 /** Marks a token as owning leases or cubbyhole data, so that they are cleaned up when it expires or is revoked. */
-function markHasDependents(host: Host, tokenId: string): readonly FactRecord[] {
+function markHasDependents(host: Host, tokenId: string, namespace: NamespaceId): readonly FactRecord[] {
   if (isBatchToken({ id: tokenId })) return [];
-  if (host.state(clusterMounts.token).get(tokenHasDependentsStorageKey(tokenId)) !== undefined) return [];
-  return [toTokenFactRecord(host, { fact: tokenFacts.encode({ type: 'tokenDependentAdded', id: tokenId }) })];
+  const key =
+    namespace === rootNamespace
+      ? tokenHasDependentsStorageKey(tokenId)
+      : dependentNamespacesPrefix(tokenId) + namespace;
+  if (host.state(clusterMounts.token).get(key) !== undefined) return [];
+  const fact = tokenFacts.encode({ type: 'tokenDependentAdded', id: tokenId, namespace: encodeNamespaceId(namespace) });
+  return [toTokenFactRecord(host, { fact })];
 }
 
 /** If the request writes to the caller's cubbyhole, marks the token so that the cubbyhole is deleted with it. */
-function markCubbyholeOwner(host: Host, { route, caller }: AdmittedRequest): readonly FactRecord[] {
+function markCubbyholeOwner(host: Host, { route, caller, scope }: AdmittedRequest): readonly FactRecord[] {
   return route.operation === 'write' && caller !== undefined && !isBatchToken({ id: caller.tokenId })
-    ? markHasDependents(host, caller.tokenId)
+    ? markHasDependents(host, caller.tokenId, scope.id)
     : [];
 }
 
@@ -172,6 +183,7 @@ export function addCredentialsToReply(
 /** Builds the facts that revoke the tokens and leases of an earlier request with the same idempotency key. */
 export function buildCredentialRevocationFacts(
   host: Host,
+  scope: Scope,
   results: readonly (JsonObject | undefined)[] | undefined,
 ): readonly FactRecord[] {
   const collectIds = (name: string): readonly string[] =>
@@ -183,7 +195,7 @@ export function buildCredentialRevocationFacts(
     ...collectIds('issuedTokenId').map((id) =>
       toTokenFactRecord(host, { fact: tokenFacts.encode({ type: 'tokenRevoked', id, orphansChildren: false }) }),
     ),
-    ...(leases.length === 0 ? [] : [{ mount: rootScope.mounts.lease, factVersion, fact: ending }]),
+    ...(leases.length === 0 ? [] : [{ mount: scope.mounts.lease, factVersion, fact: ending }]),
   ];
 }
 

@@ -11,7 +11,7 @@ export interface HostFeatures {
   /** The built-in mounts. If several share a path, the first with a matching route handles the request. */
   readonly mounts: readonly FixedPathEngineMount[];
   /**
-   * Forwards a request to the source Vault during a migration. Runs before authorization. Returns the response, already
+   * Forwards a request to the source Vault during a migration. Runs before authorization, and only in the root namespace. Returns the response, already
    * audited, or undefined if this cluster should handle the request.
    */
   readonly forward: (
@@ -24,11 +24,14 @@ export interface HostFeatures {
   readonly databasePlugins: Call['databasePlugins'];
 }
 
-/** An engine that every cluster serves at `path`, with the state of mount `id`. */
+/** An engine that every cluster serves at `path`. */
 export interface FixedPathEngineMount {
   readonly path: string;
+  /** The mount whose state the engine uses, as its id in the root namespace. See `getMountInNamespace`. */
   readonly id: MountId;
   readonly engine: Engine;
+  /** True if all routes are available in every namespace. Otherwise only those that set `isNamespaced` are. */
+  readonly isNamespaced?: boolean;
 }
 
 /** Tokens issued by the Vault that this cluster is migrating from. */

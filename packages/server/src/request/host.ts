@@ -37,7 +37,7 @@ import { encodeTransaction, type FactRecord, type TransactionExpectation } from 
 import { createClusterView } from './cluster-view.ts';
 import type { HostFeatures } from './host-features.ts';
 import type { LoginFailureLog } from './login-failures.ts';
-import { rootScope } from './scope.ts';
+import { readScope } from './scope.ts';
 
 export interface HostOptions {
   readonly state: StateDb;
@@ -225,7 +225,7 @@ export class Host {
     readonly unauthenticatedAddress?: string | undefined;
   }): Call {
     const { signal, unauthenticatedAddress } = options;
-    const scope = rootScope;
+    const scope = readScope(this, options.mount.view.namespace);
     const client = unauthenticatedAddress === undefined ? undefined : { address: unauthenticatedAddress, signal };
     return {
       state: trackReadVersions(this.state(options.mount.view.id)),

@@ -1,6 +1,7 @@
 import { mfaValidationEngine } from '@lockstep/auth/identity/mfa/validation-engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { LoginFailedError, LoginPendingError, type LoginRoleAndUser } from '@lockstep/contract/login-failure';
+import { NamespaceId } from '@lockstep/contract/ids';
 import {
   loginFailuresKeptMax,
   loginFailuresLoggedPerMinuteMax,
@@ -15,6 +16,9 @@ import type { ApiRequest } from './api-request.ts';
 export type LoginFailure = {
   /** Request id, as in the audit log. */
   readonly request: string;
+  /** Ids of the login's namespace and its ancestors, whose administrators may see the failure. */
+  readonly visibleIn: readonly NamespaceId[];
+  /** Path of the auth mount from the root namespace. */
   readonly mount: string;
   readonly method: string;
   readonly client: string;
@@ -25,12 +29,12 @@ export type LoginFailure = {
   readonly reason: string;
 };
 
-type RecordedLoginFailure = LoginFailure & { readonly time: string };
+type RecordedLoginFailure = Omit<LoginFailure, 'visibleIn'> & { readonly time: string };
 
 /** Describes the failure of a login at any auth method. Returns undefined for other requests. */
 export function describeLoginFailure(
   request: ApiRequest,
-  { engine, route, mount, fields }: AdmittedRequest,
+  { engine, route, mount, fields, scope }: AdmittedRequest,
   subject: LoginRoleAndUser,
   error: unknown,
 ): LoginFailure | undefined {
@@ -39,7 +43,8 @@ export function describeLoginFailure(
   const truncate = (text = ''): string => text.slice(0, loginFailureTextLengthMax).toWellFormed();
   return {
     request: request.requestId,
-    mount: mount.view.path,
+    visibleIn: [...scope.ancestors, scope.id],
+    mount: scope.path + mount.view.path,
     method: engine.kind,
     client: request.remoteAddress,
     role: truncate(subject.role),
@@ -76,22 +81,26 @@ export class LoginFailureLog {
     this.#wallMs = wallMs;
   }
 
-  record(failure: LoginFailure): void {
+  record({ visibleIn, ...failure }: LoginFailure): void {
     const { recent, limiter } = failure.role === '' && failure.user === '' ? this.#unidentified : this.#identified;
-    recent.push({ time: new Date(this.#wallMs()).toISOString(), ...failure });
+    recent.push({ visibleIn, failure: { time: new Date(this.#wallMs()).toISOString(), ...failure } });
     if (recent.length > loginFailuresKeptMax) recent.shift();
     const admitted = limiter.admit(performance.now());
     if (admitted !== undefined) this.#log.warn('login-failed', { ...failure, ...admitted });
   }
 
-  /** Returns the latest failures, oldest first. */
-  listRecent(): readonly RecordedLoginFailure[] {
-    return [...this.#identified.recent, ...this.#unidentified.recent].sort(
-      (one, other) => Date.parse(one.time) - Date.parse(other.time),
-    );
+  /** Returns the latest failures in a namespace and its descendants, oldest first. */
+  listRecent(namespace: NamespaceId): readonly RecordedLoginFailure[] {
+    return [...this.#identified.recent, ...this.#unidentified.recent]
+      .filter(({ visibleIn }) => visibleIn.includes(namespace))
+      .map(({ failure }) => failure)
+      .sort((one, other) => Date.parse(one.time) - Date.parse(other.time));
   }
 }
 
-function createFailureGroup(): { readonly recent: RecordedLoginFailure[]; readonly limiter: LogRateLimiter } {
+function createFailureGroup(): {
+  readonly recent: (Pick<LoginFailure, 'visibleIn'> & { readonly failure: RecordedLoginFailure })[];
+  readonly limiter: LogRateLimiter;
+} {
   return { recent: [], limiter: new LogRateLimiter(loginFailuresLoggedPerMinuteMax, 60_000) };
 }

@@ -91,7 +91,7 @@ export function findOrCreateLoginEntity(
   const preview = previewStateAfterFacts(host.state(scope.mounts.identity), facts, factVersion);
   return {
     entityId,
-    identity: readIdentity(host, entityId, preview),
+    identity: readIdentity(host, scope, entityId, preview),
     facts: facts.map((fact) => ({ mount: scope.mounts.identity, factVersion, fact: identityFacts.encode(fact) })),
     expects: keys.map((key) => ({ kind: 'unchanged', mount: scope.mounts.identity, key, version: state.version(key) })),
   };
@@ -105,7 +105,7 @@ function findOrigin(host: Host, scope: Scope, { mountId, path, address }: MfaVal
 }
 
 function requireEnabledEntity(host: Host, scope: Scope, entityId: string): LoginEntity {
-  const identity = readIdentity(host, entityId, host.state(scope.mounts.identity));
+  const identity = readIdentity(host, scope, entityId, host.state(scope.mounts.identity));
   if (identity === undefined || identity.entity.isDisabled)
     throw new LoginFailedError('denied', 'permission denied', `the entity ${entityId} was disabled or deleted`);
   const mount = scope.mounts.identity;

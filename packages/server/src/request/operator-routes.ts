@@ -1,31 +1,41 @@
 import { entityPrefix } from '@lockstep/auth/identity/keys';
-import { tokenPrefix } from '@lockstep/auth/token/keys';
 import { type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
 import { clusterMounts } from '@lockstep/storage/mounts';
+import { accessorPrefix } from '@lockstep/auth/token/keys';
 import { keysPerUsageCountBatch } from '../limits.ts';
 import type { Host } from './host.ts';
-import { rootScope } from './scope.ts';
+import { type Scope, getCallScope } from './scope.ts';
 
 const route = createRouteFactory<never>();
 
 const counters = [
-  { path: 'tokens', name: 'service_tokens', mount: clusterMounts.token, prefix: tokenPrefix },
-  { path: 'entities', name: 'entities', mount: rootScope.mounts.identity, prefix: entityPrefix },
+  {
+    path: 'tokens',
+    name: 'service_tokens',
+    locate: (scope: Scope) => ({ mount: clusterMounts.token, prefix: accessorPrefix(scope.id) }),
+  },
+  {
+    path: 'entities',
+    name: 'entities',
+    locate: (scope: Scope) => ({ mount: scope.mounts.identity, prefix: entityPrefix }),
+  },
 ] as const;
 
 /** Returns read-only `sys/` routes that metrics exporters, consoles and operator scripts call. */
 export function readOnlySysRoutes(host: Host): readonly Route<never>[] {
   return [
-    ...counters.map(({ path, name, mount, prefix }) =>
+    ...counters.map(({ path, name, locate }) =>
       route({
         operation: 'read',
         path: `internal/counters/${path}`,
         summary: `Count the stored ${path}`,
+        isNamespaced: true,
         fields: {},
         handle: async (call) => {
+          const { mount, prefix } = locate(getCallScope(call));
           const total = await countKeys(host.state(mount), prefix, call.signal);
           return { reply: { data: { counters: { [name]: { total } } } } };
         },

@@ -5,11 +5,11 @@ import type { Token } from '@lockstep/auth/token/lookup';
 import type { LoginRenewalResult } from '@lockstep/auth/token/token-host';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { TimeMs } from '@lockstep/contract/ids';
+import { TimeMs, MountId } from '@lockstep/contract/ids';
 import { requestDeadlineMs } from '../limits.ts';
 import type { Host } from './host.ts';
 import { findMountedEngine } from './resolve-mount.ts';
-import { rootScope, getCallScope } from './scope.ts';
+import { getCallScope } from './scope.ts';
 
 /**
  * Asks a token's auth method whether the login is still valid, and checks that it still grants the token's policies.
@@ -33,7 +33,7 @@ export async function renewLoginToken(
     incrementSeconds: seconds,
   });
   if (decision.login === undefined) throw new Error(`${mount.engine.kind} renews a login without granting it`);
-  await leaveGroups(host, {
+  await leaveGroups(host, getCallScope(call).mounts.identity, {
     entityId: token.entityId,
     mountAccessor: mount.view.accessor,
     groups: decision.login.groups,
@@ -47,8 +47,11 @@ export async function renewLoginToken(
  * Removes the entity from external groups that the auth method no longer reports. The removal persists even if the
  * token renewal fails. Never adds groups, because some auth methods report stale groups from the original login.
  */
-async function leaveGroups(host: Host, reported: Parameters<typeof diffExternalGroupMemberships>[1]): Promise<void> {
-  const mount = rootScope.mounts.identity;
+async function leaveGroups(
+  host: Host,
+  mount: MountId,
+  reported: Parameters<typeof diffExternalGroupMemberships>[1],
+): Promise<void> {
   const facts = diffExternalGroupMemberships(host.state(mount), reported)
     .filter((fact) => fact.type === 'membersChanged' && fact.added.length === 0)
     .map((fact) => ({ mount, factVersion: host.factVersion, fact: identityFacts.encode(fact) }));

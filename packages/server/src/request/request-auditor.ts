@@ -16,10 +16,13 @@ import type { MountView, Reply } from '@lockstep/contract/engine';
 import { errorTable, LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { AuditHeaderConfig } from '@lockstep/engine-system/audit/facts.generated';
+import type { Token } from '@lockstep/auth/token/lookup';
+import { encodeNamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import type { ApiResponse, ApiRequest, RejectedRequest } from './api-request.ts';
 import type { SealController } from '../apply/seal-controller.ts';
 import { type Denial, DenialIdCodec } from './denials.ts';
 import type { LoginFailure } from './login-failures.ts';
+import type { MaybeScopedRequest, Scope } from './scope.ts';
 
 /** The caller and mount to include in a request's audit line. */
 export interface AuditedCallerAndMount {
@@ -29,6 +32,8 @@ export interface AuditedCallerAndMount {
     | undefined;
 }
 
+type TokenCaller = AuditedCaller & Pick<Token, 'namespace'>;
+
 /** The audited fields of a request from a listener or from autopilot. */
 export type AuditableRequest = Pick<
   ApiRequest,
@@ -36,6 +41,7 @@ export type AuditableRequest = Pick<
 > & {
   readonly transport: ApiRequest['transport'] | 'autopilot';
   readonly headerValues?: ApiRequest['headerValues'];
+  readonly scope?: Scope;
 };
 
 /**
@@ -60,7 +66,7 @@ export class RequestAuditor {
   /** Audit writers of requests that the node handles without an engine, kept until the response is audited. */
   readonly #localWriters = new WeakMap<ApiRequest, RequestAuditWriter>();
   /** Authenticated callers by request, including requests that are later denied. */
-  readonly #callers = new WeakMap<object, AuditedCaller>();
+  readonly #callers = new WeakMap<object, TokenCaller>();
   readonly #unauthenticated: UnauthenticatedAuditLimiter;
   readonly denials: DenialIdCodec;
   #fingerprints: { readonly keyring: object; readonly fingerprints: AuditHasher } | undefined;
@@ -102,18 +108,25 @@ export class RequestAuditor {
   }
 
   /** Records the caller as soon as it is authenticated, so that a later error is attributed to it. */
-  setCaller(request: ApiRequest, caller: AuditedCaller): void {
+  setCaller(request: ApiRequest, caller: TokenCaller): void {
     this.#callers.set(request, caller);
   }
 
   /** Returns an id with which an operator can look up why the request was denied. */
   createDenialId(
-    request: ApiRequest,
+    request: MaybeScopedRequest,
     refused: Pick<Denial, 'atMs' | 'path' | 'anyOf' | 'needsSudo' | 'broken'>,
   ): string {
     const caller = this.#callers.get(request);
-    const { accessor = '', displayName = '', policies = [] } = caller ?? {};
-    return this.denials.createId({ ...refused, accessor, displayName, policies });
+    const { accessor = '', displayName = '', policies = [], namespace: tokenNamespace = '' } = caller ?? {};
+    return this.denials.createId({
+      ...refused,
+      accessor,
+      displayName,
+      policies,
+      tokenNamespace,
+      namespace: encodeNamespaceId(request.scope?.id ?? rootNamespace),
+    });
   }
 
   begin(request: AuditableRequest): RequestAuditWriter {
@@ -242,6 +255,7 @@ function toAuditedRequest(
   return {
     id: request.requestId,
     operation: request.operation,
+    namespace: request.scope,
     path: request.path,
     data: request.data as JsonObject,
     remoteAddress: request.remoteAddress,

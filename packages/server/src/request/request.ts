@@ -32,20 +32,24 @@ import type { IdempotencyRequest } from '@lockstep/contract/log.generated';
 import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
 import { getRequestDeadline } from '../apply/wait.ts';
 import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
+import { encodeNamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { describeLoginFailure } from './login-failures.ts';
+import { type ScopedRequest, rootScope } from './scope.ts';
+import { resolveRequestScope } from './resolve-scope.ts';
 
 /**
  * Handles a request that needs the replicated state. The steps are:
- * 1. Wait until the local state is up to date.
+ * 1. Wait until the local state is up to date, and resolve the namespace.
  * 2. Check the token and its policies, and audit the request.
  * 3. Run the handler and commit its writes.
  * 4. Audit the response.
  *
  * Never throws: errors are returned as replies, and are audited when auditing is available.
  */
-export async function handleRequest(host: Host, request: ApiRequest, trace?: RequestTrace): Promise<ApiResponse> {
-  const deadline = getRequestDeadline(request, performance.now());
-  const audited = host.audit.begin(request);
+export async function handleRequest(host: Host, received: ApiRequest, trace?: RequestTrace): Promise<ApiResponse> {
+  const deadline = getRequestDeadline(received, performance.now());
+  let request: ScopedRequest = { ...received, scope: rootScope };
+  let audited = host.audit.begin(request);
   let progress: RequestProgressAtFailure | undefined;
   let admitted: AdmittedRequest | undefined;
   let subject: LoginRoleAndUser = {};
@@ -57,9 +61,13 @@ export async function handleRequest(host: Host, request: ApiRequest, trace?: Req
       const startMs = performance.now();
       const now = await host.confirmRead(deadline);
       trace?.endStep('confirm-read');
-      progress = { now, deadline };
       if (attempt === 1) {
-        chargeRateLimitQuota(host, request, now);
+        request = resolveRequestScope(host, received, now);
+        audited = host.audit.begin(request);
+      }
+      progress = { now, deadline };
+      if (attempt === 1) chargeRateLimitQuota(host, request, now);
+      if (attempt === 1 && request.scope.id === rootNamespace) {
         const forwarded = await host.features.forward(request, { now, deadline, audited });
         if (forwarded !== undefined) return forwarded;
       }
@@ -134,7 +142,8 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   const charged = chargeIssuanceLimit(host, admitted, { decision, grants });
   // Public routes don't count against a token's use limit.
   const use = host.buildTokenUse(route.isPublic ? undefined : admitted.token);
-  const superseded = route.onRepeat === 'replay' ? buildCredentialRevocationFacts(host, previous?.results) : [];
+  const superseded =
+    route.onRepeat === 'replay' ? buildCredentialRevocationFacts(host, admitted.scope, previous?.results) : [];
   const hostChanges = {
     facts: [...superseded, ...grants.facts, ...use.facts, ...charged.facts],
     expects: [...replaceable, ...grants.expects, ...use.expects, ...charged.expects],
@@ -244,7 +253,7 @@ function findIdempotencyRecord(
     salt: readSalt(host.state(clusterMounts.token)),
     idempotencyKey: request.idempotencyKey,
     tokenId: admitted.caller?.tokenId ?? '',
-    path: `${request.operation} ${request.path}`,
+    path: `${encodeNamespaceId(admitted.scope.id)}${request.operation} ${request.path}`,
     // A retry may repeat a used MFA passcode, so the passcode must be the same.
     body: [
       JSON.stringify(request.readExactData?.() ?? request.data),

@@ -4,10 +4,10 @@ import type { TimeMs } from '@lockstep/contract/ids';
 import { authenticateRequest } from './authenticate.ts';
 import { requireAllowedByPolicy } from './require-allowed.ts';
 import { consumeTokenUseOnFailure, consumeTokenUse } from './token-uses.ts';
-import type { ApiRequest } from './api-request.ts';
 import { getRequestDeadline } from '../apply/wait.ts';
 import type { SealController } from '../apply/seal-controller.ts';
 import type { Host } from './host.ts';
+import { type MaybeScopedRequest, requireAvailableScope, rootScope } from './scope.ts';
 
 /** The parts of a node that authorize a route handled outside the request pipeline. */
 export interface AuthContext {
@@ -24,14 +24,16 @@ export interface AuthContext {
  */
 export async function requireCapability(
   node: AuthContext,
-  request: ApiRequest,
+  request: MaybeScopedRequest,
   capabilities: readonly Capability[],
 ): Promise<TimeMs> {
   if (!node.sealController.hasKeys) throw new LockstepError('sealed', 'Vault is sealed');
   if (request.token === undefined) throw new LockstepError('denied', 'missing client token');
   const deadline = getRequestDeadline(request, performance.now());
   const now = await node.host.confirmRead(deadline);
-  const caller = authenticateRequest(node.host, request, now);
+  const { scope = rootScope } = request;
+  const caller = authenticateRequest(node.host, request, scope, now);
+  requireAvailableScope(node.host, scope);
   try {
     if (caller === undefined) throw new LockstepError('denied', 'permission denied');
     requireAllowedByPolicy(node.host, request, {

@@ -12,10 +12,12 @@ import {
   findMountById,
   readMountTable,
 } from '@lockstep/engine-system/mount-table';
+import { getMountInNamespace, getSiblingMounts } from '@lockstep/storage/mounts';
+import { rootNamespace, splitMountId } from '@lockstep/contract/ids';
 import type { Host } from './host.ts';
 import { findEngine } from '../apply/mount-engines.ts';
 import type { FixedPathEngineMount } from './host-features.ts';
-import { rootScope } from './scope.ts';
+import { type Scope, isNamespaceLive, readScope } from './scope.ts';
 
 /** The mount, engine and route table that serve a request path. */
 export interface ResolvedMount {
@@ -24,6 +26,8 @@ export interface ResolvedMount {
   readonly routes: RouteTable<Uint8Array>;
   /** The path within the mount. */
   readonly relativePath: string;
+  /** False for a built-in mount whose routes are available outside the root namespace only if they say so. */
+  readonly isNamespaced: boolean;
 }
 
 const tables = new WeakMap<Engine, RouteTable<Uint8Array>>();
@@ -34,7 +38,7 @@ function getRouteTable(engine: Engine): RouteTable<Uint8Array> {
 }
 
 /** Returns the mount with the longest matching path, or undefined if there is none. */
-export function resolveMount(host: Host, operation: Operation, path: string): ResolvedMount | undefined {
+export function resolveMount(host: Host, scope: Scope, operation: Operation, path: string): ResolvedMount | undefined {
   const target = `${path}/`;
   const candidates = host.features.mounts.filter((mount) => target.startsWith(mount.path));
   const first = (kind: 'found' | 'other-operations'): FixedPathEngineMount | undefined =>
@@ -42,29 +46,41 @@ export function resolveMount(host: Host, operation: Operation, path: string): Re
       (mount) => getRouteTable(mount.engine).find(operation, path.slice(mount.path.length)).kind === kind,
     );
   const found = first('found') ?? first('other-operations') ?? candidates.at(-1);
-  if (found !== undefined) return toResolvedMount(createBuiltInView(host, found), found.engine, path);
-  const mount = findMountByPath(host.state(rootScope.mounts.system), path);
+  if (found !== undefined)
+    return {
+      ...toResolvedMount(createBuiltInView(host, scope, found), found.engine, path),
+      isNamespaced: found.isNamespaced === true,
+    };
+  const mount = findMountByPath(host.state(scope.mounts.system), path);
   if (mount === undefined) return undefined;
   const engine = findEngine(mount);
   return engine === undefined ? undefined : toResolvedMount(mount.view, engine, path);
 }
 
-/** Lists all mounts with their engines. Engines that share a path appear in routing order. */
-export function listMountedEngines(host: Host): readonly { readonly path: string; readonly engine: Engine }[] {
-  const mounted = readMountTable(host.state(rootScope.mounts.system)).mounts.map((mount) => ({
+/** Lists a namespace's mounts with the routes that it may use. Engines that share a path appear in routing order. */
+export function listMountedEngines(
+  host: Host,
+  scope: Scope,
+): readonly { readonly path: string; readonly engine: Engine }[] {
+  const mounted = readMountTable(host.state(scope.mounts.system)).mounts.map((mount) => ({
     path: mount.path,
     engine: findEngine({ class: getMountClass(mount), kind: getEngineKind(mount) }),
   }));
-  return [...host.features.mounts, ...mounted].flatMap(({ path, engine }) =>
-    engine === undefined ? [] : [{ path, engine }],
-  );
+  const builtIn = host.features.mounts.map(({ path, engine, isNamespaced }) => ({
+    path,
+    engine:
+      scope.id === rootNamespace || isNamespaced === true
+        ? engine
+        : { ...engine, routes: engine.routes.filter((route) => route.isNamespaced) },
+  }));
+  return [...builtIn, ...mounted].flatMap(({ path, engine }) => (engine === undefined ? [] : [{ path, engine }]));
 }
 
-function createBuiltInView(host: Host, mount: FixedPathEngineMount): MountView {
-  const token = mount.engine === host.tokenEngine ? readTokenMount(host.state(rootScope.mounts.system)) : undefined;
+function createBuiltInView(host: Host, scope: Scope, mount: FixedPathEngineMount): MountView {
+  const token = mount.engine === host.tokenEngine ? readTokenMount(host.state(scope.mounts.system)) : undefined;
   return {
-    id: mount.id,
-    namespace: rootScope.id,
+    id: getMountInNamespace(mount.id, scope.id),
+    namespace: scope.id,
     path: mount.path,
     accessor: token?.accessor ?? '',
     options: {},
@@ -75,7 +91,13 @@ function createBuiltInView(host: Host, mount: FixedPathEngineMount): MountView {
 }
 
 function toResolvedMount(view: MountView, engine: Engine, path: string): ResolvedMount {
-  return { view, engine, routes: getRouteTable(engine), relativePath: path.slice(view.path.length) };
+  return {
+    view,
+    engine,
+    routes: getRouteTable(engine),
+    relativePath: path.slice(view.path.length),
+    isNamespaced: true,
+  };
 }
 
 /**
@@ -99,8 +121,9 @@ export function findEngineForScheduledJob(
   host: Host,
   id: string,
 ): { readonly view: MountView; readonly engine: Engine; readonly leftMs?: number } | undefined {
-  const builtIn = host.features.mounts.find((mount) => mount.id === id && mount.engine.due !== undefined);
-  return builtIn === undefined
-    ? findMountedEngine(host.state(rootScope.mounts.system), id)
-    : { view: createBuiltInView(host, builtIn), engine: builtIn.engine };
+  const { namespace, localId } = splitMountId(id);
+  const builtIn = host.features.mounts.find((mount) => mount.id === localId && mount.engine.due !== undefined);
+  if (builtIn === undefined) return findMountedEngine(host.state(getSiblingMounts(id).system), id);
+  if (!isNamespaceLive(host, namespace)) return undefined;
+  return { view: createBuiltInView(host, readScope(host, namespace), builtIn), engine: builtIn.engine };
 }

@@ -1,7 +1,14 @@
-import type { Call } from '@lockstep/contract/engine';
-import type { NamespaceId } from '@lockstep/contract/ids';
+import { type Call, expectUnchanged } from '@lockstep/contract/engine';
+import { NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { type NamespaceView, rootNamespaceView } from '@lockstep/contract/namespace-view';
-import { getNamespaceMounts, type NamespaceMounts } from '@lockstep/storage/mounts';
+import { getNamespaceMounts, type NamespaceMounts, clusterMounts } from '@lockstep/storage/mounts';
+import { LockstepError } from '@lockstep/contract/errors';
+import { namespaceRecordKey } from '@lockstep/engine-system/namespaces/keys';
+import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
+import type { Namespace } from '@lockstep/engine-system/namespaces/facts.generated';
+import type { ApiRequest } from './api-request.ts';
+import type { Host } from './host.ts';
+import type { TransactionExpectation } from '../apply/transaction.ts';
 
 /** The namespace in which a request or job runs. A scope is plain data and holds no resources. */
 export interface Scope extends NamespaceView {
@@ -10,9 +17,84 @@ export interface Scope extends NamespaceView {
 
 export const rootScope: Scope = createScope(rootNamespaceView);
 
+/** A request whose namespace is resolved. Its `path` is relative to that namespace. */
+export interface ScopedRequest extends ApiRequest {
+  readonly scope: Scope;
+}
+
+/** A request to a node-local route. Without `scope`, it is in the root namespace: the dispatcher has checked that. */
+export type MaybeScopedRequest = ApiRequest & { readonly scope?: Scope };
+
+type HostState = Pick<Host, 'state'>;
+
+/** Returns the scope of a namespace, even while it is locked or being deleted. Returns undefined once it is removed. */
+export function findScope(host: HostState, id: NamespaceId): Scope | undefined {
+  if (id === rootNamespace) return rootScope;
+  const record = readNamespace(host.state(clusterMounts.namespace), id);
+  return record === undefined ? undefined : getRecordScope(record);
+}
+
+/** Like {@link findScope}, but throws `not-found` if the namespace is removed. */
+export function readScope(host: HostState, id: NamespaceId): Scope {
+  const scope = findScope(host, id);
+  if (scope === undefined) throw new LockstepError('not-found', 'namespace not found');
+  return scope;
+}
+
+const scopesByRecord = new WeakMap<Namespace, Scope>();
+
+export function getRecordScope(record: Namespace): Scope {
+  const cached = scopesByRecord.get(record);
+  if (cached !== undefined) return cached;
+  const ancestors = record.ancestorIds.map(NamespaceId);
+  const scope = createScope({ id: NamespaceId(record.id), path: record.path, ancestors });
+  scopesByRecord.set(record, scope);
+  return scope;
+}
+
+/** Reports whether a namespace exists and its deletion has not started. */
+export function isNamespaceLive(host: HostState, id: NamespaceId): boolean {
+  if (id === rootNamespace) return true;
+  const record = readNamespace(host.state(clusterMounts.namespace), id);
+  return record !== undefined && record.deletion === undefined;
+}
+
+/**
+ * Checks that a namespace serves requests.
+ *
+ * @param ignoresOwnLock - True for a request that unlocks the namespace. The locks of its ancestors still apply.
+ * @returns Preconditions that the namespace and its ancestors are unchanged.
+ * @throws {LockstepError} `not-found` if it is being deleted, or `namespace-locked` if it or an ancestor is locked.
+ */
+export function requireAvailableScope(
+  host: HostState,
+  scope: NamespaceView,
+  { ignoresOwnLock = false }: { readonly ignoresOwnLock?: boolean } = {},
+): readonly TransactionExpectation[] {
+  if (scope.id === rootNamespace) return [];
+  const mount = clusterMounts.namespace;
+  const state = host.state(mount);
+  return [...scope.ancestors.slice(1), scope.id].map((id) => {
+    const record = readNamespace(state, id);
+    if (record === undefined || record.deletion !== undefined)
+      throw new LockstepError('not-found', 'namespace not found', { hint: `"${scope.path}" is being deleted` });
+    if (record.lock !== undefined && !(ignoresOwnLock && id === scope.id))
+      throw new LockstepError(
+        'namespace-locked',
+        `API access to this namespace has been locked by an administrator - "${record.path}" must be unlocked to gain access.`,
+      );
+    return { ...expectUnchanged(state, namespaceRecordKey(id)), mount };
+  });
+}
+
+/** Returns OpenBao's error for a cluster-wide route that is requested in another namespace than root. */
+export function createRootOnlyError(): LockstepError {
+  return new LockstepError('invalid-input', 'operation only available in root namespace');
+}
+
 /** Returns the scope in which a handler runs. */
 export function getCallScope({ namespace }: Pick<Call, 'namespace'>): Scope {
-  return createScope(namespace);
+  return namespace.id === rootNamespace ? rootScope : createScope(namespace);
 }
 
 /** Reports whether `scope` is the namespace `ancestor` or one of its descendants. */

@@ -7,6 +7,8 @@ export interface PublishedEvent {
   readonly timeMs: number;
   /** Event type, such as `kv-v2/data-write`. */
   readonly type: string;
+  /** Path of the event's namespace, to which the other paths are relative. Empty for root. */
+  readonly namespace: string;
   readonly mountPath: string;
   readonly mountAccessor: string;
   /** Full API path, including the mount path. */

@@ -1,6 +1,7 @@
 import type { TokenEngineHost } from '@lockstep/auth/token/token-host';
 import { LockstepError } from '@lockstep/contract/errors';
 import { hasPolicy } from '@lockstep/policy/read-policy';
+import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import { requestDeadlineMs } from '../limits.ts';
 import { renewLoginToken } from './renew-login.ts';
 import type { SealController } from '../apply/seal-controller.ts';
@@ -8,14 +9,15 @@ import { ClientHeldValueEncryptor } from './keyring-sealer.ts';
 import { findOrCreateLoginEntity } from './login.ts';
 import { listIdentityPolicies, readIdentity } from './authenticate.ts';
 import type { Host } from './host.ts';
-import { rootScope } from './scope.ts';
 
 /** Creates the node services that the token engine depends on. */
 export function createTokenEngineHost(host: Host, sealController: SealController): TokenEngineHost {
   const sealer = new ClientHeldValueEncryptor(sealController, 'token');
   return {
-    identityPolicies: (entityId) => listIdentityPolicies(readIdentity(host, entityId)),
-    unknownPolicies: (names) => names.filter((name) => !hasPolicy(host.state(rootScope.mounts.policy), name)),
+    identityPolicies: (namespace, entityId) =>
+      listIdentityPolicies(readIdentity(host, { mounts: getNamespaceMounts(namespace) }, entityId)),
+    unknownPolicies: (namespace, names) =>
+      names.filter((name) => !hasPolicy(host.state(getNamespaceMounts(namespace).policy), name)),
     resolveAliasEntity: async (call, name) => {
       const login = { alias: { name, metadata: {} }, groups: [] };
       const { entityId, facts, expects } = findOrCreateLoginEntity(host, { call, mount: { view: call.mount } }, login);

@@ -3,10 +3,10 @@ import { isAddressInCidrs } from '@lockstep/net/cidr';
 import { errorTable, LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { encodeTransaction, type TransactionExpectation } from '../apply/transaction.ts';
-import type { ApiRequest } from './api-request.ts';
 import { findValidToken } from './authenticate.ts';
 import type { Host } from './host.ts';
 import { resolveMount } from './resolve-mount.ts';
+import { type MaybeScopedRequest, rootScope } from './scope.ts';
 
 /**
  * Records one use of a token with `num_uses`, in its own transaction.
@@ -43,7 +43,7 @@ export interface RequestProgressAtFailure {
  */
 export async function consumeTokenUseOnFailure(
   host: Host,
-  request: ApiRequest,
+  request: MaybeScopedRequest,
   progress: RequestProgressAtFailure,
   error: unknown,
 ): Promise<unknown> {
@@ -72,9 +72,9 @@ function isClientError(error: unknown): boolean {
  * Returns true if the request does not count against a token's use limit. As in OpenBao, unauthenticated routes and the
  * CLI's mount lookup are exempt.
  */
-function isUseExempt(host: Host, { operation, path }: ApiRequest): boolean {
+function isUseExempt(host: Host, { operation, path, scope = rootScope }: MaybeScopedRequest): boolean {
   if (path.startsWith('sys/internal/ui/mounts/')) return true;
-  const mount = resolveMount(host, operation, path);
+  const mount = resolveMount(host, scope, operation, path);
   const found = mount?.routes.find(operation, mount.relativePath);
   return found?.kind === 'found' && found.match.route.isPublic;
 }

@@ -66,6 +66,8 @@ async function signToken(call: Call, input: { readonly name: string }): Promise<
   const { caller } = call;
   if (caller === undefined || caller.entityId === '')
     throw new LockstepError('invalid-input', "no entity associated with the request's token");
+  if (caller.isFromOtherNamespace === true)
+    throw new LockstepError('invalid-input', "the entity of the request's token belongs to another namespace");
   const seconds = Math.floor(call.now / 1000);
   const claims = {
     ...renderClaims(role.template, { identity: caller.identity, nowMs: call.now }),

@@ -12,13 +12,13 @@ import {
   findMountById,
   readMountTable,
 } from '@lockstep/engine-system/mount-table';
-import { clusterMounts } from '@lockstep/storage/mounts';
+import { clusterMounts, getSiblingMounts } from '@lockstep/storage/mounts';
 import * as engines from '../../engines.ts';
 import { disabledMountPurgeDelayMs, keysPerExpirySweepMax } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 
 import type { FactRecord } from '../../apply/transaction.ts';
-import { rootScope } from '../../request/scope.ts';
+import type { Scope } from '../../request/scope.ts';
 
 export interface CleanupBatch {
   readonly facts: readonly FactRecord[];
@@ -31,8 +31,12 @@ export interface CleanupBatch {
  *
  * @param cursors - Lease scan position by mount id. Updated in place.
  */
-export async function sweepMountsBeingDisabled(host: Host, cursors: Map<string, string>): Promise<CleanupBatch> {
-  const closing = readMountTable(host.state(rootScope.mounts.system)).all.filter((mount) => mount.isClosing);
+export async function sweepMountsBeingDisabled(
+  host: Host,
+  scope: Scope,
+  cursors: Map<string, string>,
+): Promise<CleanupBatch> {
+  const closing = readMountTable(host.state(scope.mounts.system)).all.filter((mount) => mount.isClosing);
   const facts: FactRecord[] = [];
   let keys = 0;
   // A mount whose leases cannot be revoked must not block the others.
@@ -53,18 +57,19 @@ export async function sweepMountBeingDisabled(
   closing: Pick<MountRecord, 'id' | 'path'>,
   after: string,
 ): Promise<CleanupBatch & { readonly next: string }> {
+  const mounts = getSiblingMounts(closing.id);
   const prefix = tokensByAuthMountPrefix(closing.id);
   const logins = await host.state(clusterMounts.token).keys({ prefix, limit: keysPerExpirySweepMax });
-  const leases = host.state(rootScope.mounts.lease);
+  const leases = host.state(mounts.lease);
   const count = countLeases(leases, closing.id);
   const { factVersion } = host;
   if (logins.length === 0 && count === 0) {
-    const mount = findMountById(host.state(rootScope.mounts.system), closing.id);
+    const mount = findMountById(host.state(mounts.system), closing.id);
     // Another node has already removed the mount.
     if (mount === undefined) return { facts: [], keys: 0, next: '' };
     const fact: SystemFact = { type: hasExternalEffects(mount) ? 'mountDetached' : 'mountDisabled', id: closing.id };
     return {
-      facts: [{ mount: rootScope.mounts.system, factVersion, fact: systemFacts.encode(fact) }],
+      facts: [{ mount: mounts.system, factVersion, fact: systemFacts.encode(fact) }],
       keys: 1,
       next: '',
     };
@@ -81,7 +86,7 @@ export async function sweepMountBeingDisabled(
   return {
     facts: [
       ...revoked.map((fact) => ({ mount: clusterMounts.token, factVersion, fact })),
-      ...buildLeaseRevocationFacts(host, activeIds),
+      ...buildLeaseRevocationFacts(host, mounts.lease, activeIds),
     ],
     keys: logins.length + activeIds.length,
     next: ids.length === keysPerExpirySweepMax ? (ids.at(-1) ?? '') : '',
@@ -99,25 +104,25 @@ function hasExternalEffects(mount: MountEntry): boolean {
  * Builds the facts that permanently remove unmounted engines. An engine is removed once its grace period has passed and
  * it has no leases.
  */
-export async function buildFactsToPurgeDisabledMounts(host: Host, now: number): Promise<CleanupBatch> {
-  const system = host.state(rootScope.mounts.system);
+export async function buildFactsToPurgeDisabledMounts(host: Host, scope: Scope, now: number): Promise<CleanupBatch> {
+  const system = host.state(scope.mounts.system);
   const keys = await system.keys({ prefix: recentlyDisabledMountPrefix, limit: keysPerExpirySweepMax });
   const expired = keys
     .map((key) => key.slice(recentlyDisabledMountPrefix.length))
     .filter((id) => now >= (findRecentlyDisabledMount(system, id)?.leftMs ?? 0) + disabledMountPurgeDelayMs)
-    .filter((id) => countLeases(host.state(rootScope.mounts.lease), MountId(id)) === 0);
+    .filter((id) => countLeases(host.state(scope.mounts.lease), MountId(id)) === 0);
   const { factVersion } = host;
   return {
     facts: expired.map((id) => {
       const fact = systemFacts.encode({ type: 'mountDisabled', id });
-      return { mount: rootScope.mounts.system, factVersion, fact };
+      return { mount: scope.mounts.system, factVersion, fact };
     }),
     keys: expired.length,
   };
 }
 
-export function buildLeaseRevocationFacts(host: Host, ids: readonly string[]): readonly FactRecord[] {
+export function buildLeaseRevocationFacts(host: Host, mount: MountId, ids: readonly string[]): readonly FactRecord[] {
   if (ids.length === 0) return [];
   const fact = leaseFacts.encode({ type: 'leaseRevocationsStarted', ids });
-  return [{ mount: rootScope.mounts.lease, factVersion: host.factVersion, fact }];
+  return [{ mount, factVersion: host.factVersion, fact }];
 }

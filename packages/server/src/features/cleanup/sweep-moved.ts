@@ -5,11 +5,11 @@ import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
 import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
-import { clusterMounts } from '@lockstep/storage/mounts';
+import { clusterMounts, getSiblingMounts } from '@lockstep/storage/mounts';
 import { keysPerExpirySweepMax } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import { buildLeaseRevocationFacts, type CleanupBatch } from './sweep-dependents.ts';
-import { rootScope } from '../../request/scope.ts';
+import type { Scope } from '../../request/scope.ts';
 
 type Step = CleanupBatch & { readonly next: string };
 
@@ -19,8 +19,8 @@ type Step = CleanupBatch & { readonly next: string };
  *
  * @param after - Storage key at which the previous batch stopped.
  */
-export async function sweepRemountedLeases(host: Host, after: string): Promise<Step> {
-  const moved = readMountTable(host.state(rootScope.mounts.system)).all.find((mount) => mount.isMoving);
+export async function sweepRemountedLeases(host: Host, scope: Scope, after: string): Promise<Step> {
+  const moved = readMountTable(host.state(scope.mounts.system)).all.find((mount) => mount.isMoving);
   if (moved === undefined) return { facts: [], keys: 0, next: '' };
   return after.startsWith(leasePrefix)
     ? await sweepOldPathLeases(host, moved, after)
@@ -48,7 +48,8 @@ async function sweepOldPathTokens(host: Host, moved: MountRecord, after: string)
 }
 
 async function sweepOldPathLeases(host: Host, moved: MountRecord, after: string): Promise<Step> {
-  const leases = host.state(rootScope.mounts.lease);
+  const mounts = getSiblingMounts(moved.id);
+  const leases = host.state(mounts.lease);
   const cursor = after.slice(leasePrefix.length);
   const ids = await listLeaseIds(leases, { prefix: moved.movedFrom, after: cursor, limit: keysPerExpirySweepMax });
   const activeIds = ids.filter((id) => {
@@ -57,9 +58,9 @@ async function sweepOldPathLeases(host: Host, moved: MountRecord, after: string)
   });
   const isLast = ids.length < keysPerExpirySweepMax;
   const settled: SystemFact = { type: 'remountCompleted', id: moved.id };
-  const done = { mount: rootScope.mounts.system, factVersion: host.factVersion, fact: systemFacts.encode(settled) };
+  const done = { mount: mounts.system, factVersion: host.factVersion, fact: systemFacts.encode(settled) };
   return {
-    facts: [...buildLeaseRevocationFacts(host, activeIds), ...(isLast ? [done] : [])],
+    facts: [...buildLeaseRevocationFacts(host, mounts.lease, activeIds), ...(isLast ? [done] : [])],
     keys: ids.length + 1,
     next: isLast ? '' : leasePrefix + (ids.at(-1) ?? ''),
   };

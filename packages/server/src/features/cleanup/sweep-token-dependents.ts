@@ -1,14 +1,16 @@
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
-import { childTokensPrefix, revokedTokenCleanupPrefix } from '@lockstep/auth/token/keys';
+import { childTokensPrefix, revokedTokenCleanupPrefix, dependentNamespacesPrefix } from '@lockstep/auth/token/keys';
 import { cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts.generated';
 import { cubbyholePrefix } from '@lockstep/engine-system/cubbyhole/keys';
 import { listTokenLeaseIds } from '@lockstep/engine-system/leases/read-leases';
-import { clusterMounts } from '@lockstep/storage/mounts';
+import { clusterMounts, type NamespaceMounts, getNamespaceMounts, getSiblingMounts } from '@lockstep/storage/mounts';
+import { MountId, rootNamespace, splitMountId } from '@lockstep/contract/ids';
+import { namespaceCountKey } from '@lockstep/engine-system/namespaces/keys';
 import type { FactRecord } from '../../apply/transaction.ts';
 import { keysPerExpirySweepMax, dependentsPrefetchedPerTokenMax, revokedTokensPerCleanupMax } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import { buildLeaseRevocationFacts, type CleanupBatch } from './sweep-dependents.ts';
-import { rootScope } from '../../request/scope.ts';
+import { isNamespaceLive } from '../../request/scope.ts';
 
 /** A position in the index of tokens that await cleanup. */
 export interface TokenCleanupCursor {
@@ -27,11 +29,20 @@ export interface TokenCleanupCursor {
  * A token's dependents: its child tokens, leases and cubbyhole keys. The lists are partial unless `isComplete` is set.
  */
 interface Dependents {
-  readonly tokenId: string;
+  /** The token's id, after `<namespace>.` if the leases and cubbyhole are not those of the root namespace. */
+  readonly cleanupId: string;
+  readonly mounts: NamespaceMounts;
+  /** Other namespaces in which the token has dependents. Each gets its own entry in the index. */
+  readonly namespaces: readonly string[];
   readonly childIds: readonly string[];
   readonly leaseIds: readonly string[];
   readonly cubbyholeKeys: readonly string[];
   readonly isComplete: boolean;
+}
+
+interface DependentsBatch extends CleanupBatch {
+  /** True if the facts add entries to the index of tokens that await cleanup. */
+  readonly hasQueuedMore: boolean;
 }
 
 /**
@@ -45,7 +56,7 @@ interface Dependents {
 export async function sweepTokenChildrenAndLeases(
   host: Host,
   cursor: TokenCleanupCursor | undefined,
-): Promise<CleanupBatch & { readonly next: TokenCleanupCursor | undefined }> {
+): Promise<DependentsBatch & { readonly next: TokenCleanupCursor | undefined }> {
   const state = host.state(clusterMounts.token);
   const from = cursor?.key ?? revokedTokenCleanupPrefix;
   const keys = await state.keys({ prefix: revokedTokenCleanupPrefix, from, limit: revokedTokensPerCleanupMax });
@@ -83,48 +94,63 @@ async function listDependents(
   limit: number,
 ): Promise<Dependents> {
   const state = host.state(clusterMounts.token);
-  const tokenId = key.slice(revokedTokenCleanupPrefix.length);
-  const keepsChildren = (state.get(key)?.length ?? 0) > 0;
-  const childPrefix = childTokensPrefix(tokenId);
-  const childKeys = keepsChildren ? [] : await state.keys({ prefix: childPrefix, limit });
-  const leaseIds = await listTokenLeaseIds(host.state(rootScope.mounts.lease), { tokenId, after: afterLeaseId, limit });
-  const cubbyholeKeys = await host.state(rootScope.mounts.cubbyhole).keys({ prefix: cubbyholePrefix(tokenId), limit });
-  return {
-    tokenId,
-    childIds: childKeys.map((child) => child.slice(childPrefix.length)),
-    leaseIds,
-    cubbyholeKeys,
-    isComplete: [childKeys, leaseIds, cubbyholeKeys].every(({ length }) => length < limit),
+  const cleanupId = key.slice(revokedTokenCleanupPrefix.length);
+  const { namespace, localId: tokenId } = splitMountId(cleanupId);
+  const mounts = getNamespaceMounts(namespace);
+  const none = { cleanupId, mounts, namespaces: [], childIds: [], leaseIds: [], cubbyholeKeys: [], isComplete: true };
+  // The deletion of a namespace revokes all its leases and deletes all its keys.
+  if (!isNamespaceLive(host, namespace)) return none;
+  const listIndex = async (prefix: string): Promise<readonly string[]> =>
+    (await state.keys({ prefix, limit })).map((entry) => entry.slice(prefix.length));
+  const isRoot = namespace === rootNamespace;
+  const keepsChildren = !isRoot || (state.get(key)?.length ?? 0) > 0;
+  const hasNamespaces = host.state(clusterMounts.namespace).get(namespaceCountKey) !== undefined;
+  const found = {
+    namespaces: isRoot && hasNamespaces ? await listIndex(dependentNamespacesPrefix(tokenId)) : [],
+    childIds: keepsChildren ? [] : await listIndex(childTokensPrefix(tokenId)),
+    leaseIds: await listTokenLeaseIds(host.state(mounts.lease), { tokenId, after: afterLeaseId, limit }),
+    cubbyholeKeys: await host.state(mounts.cubbyhole).keys({ prefix: cubbyholePrefix(tokenId), limit }),
   };
+  return { ...none, ...found, isComplete: Object.values(found).every(({ length }) => length < limit) };
 }
 
-function countDependents({ childIds, leaseIds, cubbyholeKeys }: Dependents): number {
-  return childIds.length + leaseIds.length + cubbyholeKeys.length;
+function countDependents({ namespaces, childIds, leaseIds, cubbyholeKeys }: Dependents): number {
+  return namespaces.length + childIds.length + leaseIds.length + cubbyholeKeys.length;
 }
 
-function buildBatch(host: Host, batch: readonly Dependents[]): CleanupBatch {
+function buildBatch(host: Host, batch: readonly Dependents[]): DependentsBatch {
   const { factVersion } = host;
-  const finished = batch.filter(({ isComplete }) => isComplete).map(({ tokenId }) => tokenId);
+  const finished = batch.filter(({ isComplete }) => isComplete).map(({ cleanupId }) => cleanupId);
   const tokens = [
     ...batch
       .flatMap(({ childIds }) => childIds)
       .map((id) => tokenFacts.encode({ type: 'tokenRevoked', id, orphansChildren: false })),
+    ...batch
+      .filter(({ namespaces }) => namespaces.length > 0)
+      .map(({ cleanupId: id, namespaces }) => tokenFacts.encode({ type: 'dependentsQueued', id, namespaces })),
     ...(finished.length === 0 ? [] : [tokenFacts.encode({ type: 'dependentsCleanedUp', ids: finished })]),
   ];
-  const leaseIds = batch.flatMap((found) => found.leaseIds);
-  const cubbyholeKeys = batch.flatMap((found) => found.cubbyholeKeys);
+  const data = [...Map.groupBy(batch, ({ mounts }) => mounts.lease)].flatMap(([mount, group]) => [
+    ...buildLeaseRevocationFacts(
+      host,
+      mount,
+      group.flatMap(({ leaseIds }) => leaseIds),
+    ),
+    ...buildCubbyholeClearFacts(
+      host,
+      getSiblingMounts(mount).cubbyhole,
+      group.flatMap(({ cubbyholeKeys }) => cubbyholeKeys),
+    ),
+  ]);
   return {
-    facts: [
-      ...tokens.map((fact) => ({ mount: clusterMounts.token, factVersion, fact })),
-      ...buildLeaseRevocationFacts(host, leaseIds),
-      ...buildCubbyholeClearFacts(host, cubbyholeKeys),
-    ],
+    facts: [...tokens.map((fact) => ({ mount: clusterMounts.token, factVersion, fact })), ...data],
     keys: batch.reduce((sum, found) => sum + countDependents(found), finished.length),
+    hasQueuedMore: batch.some(({ namespaces }) => namespaces.length > 0),
   };
 }
 
-function buildCubbyholeClearFacts(host: Host, keys: readonly string[]): readonly FactRecord[] {
+function buildCubbyholeClearFacts(host: Host, mount: MountId, keys: readonly string[]): readonly FactRecord[] {
   if (keys.length === 0) return [];
   const fact = cubbyholeFacts.encode({ type: 'cubbyholesCleared', keys });
-  return [{ mount: rootScope.mounts.cubbyhole, factVersion: host.factVersion, fact }];
+  return [{ mount, factVersion: host.factVersion, fact }];
 }

@@ -1,26 +1,16 @@
 import { findInvalidatedTokens, type TokenSweepBatch, findExpiredTokens } from '@lockstep/auth/token/sweep-tokens';
-import { MountId } from '@lockstep/contract/ids';
-import { mountPendingDeletionPrefix } from '@lockstep/engine-system/keys';
 import type { Host } from '../../request/host.ts';
-import { type HostFact, hostFacts } from '../../apply/facts.generated.ts';
 import { listExpiredIdempotencyKeys } from '../../apply/idempotency.ts';
-import { mountsPurgedPerCleanupMax, keysPerExpirySweepMax, tokensScannedPerCleanupMax } from '../../limits.ts';
+import { keysPerExpirySweepMax, tokensScannedPerCleanupMax } from '../../limits.ts';
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
 import { tokenIssuanceGroup } from '../../apply/issuance-limits.ts';
 import type { RemovalListener } from './backpressure.ts';
-import { sweepRemountedLeases } from './sweep-moved.ts';
-import { sweepMountsBeingDisabled, buildFactsToPurgeDisabledMounts } from './sweep-dependents.ts';
 import { type TokenCleanupCursor, sweepTokenChildrenAndLeases } from './sweep-token-dependents.ts';
 import { buildVersionHistoryFacts } from '../../apply/leader-version.ts';
-import { encodeTransaction, type FactRecord, type TransactionExpectation } from '../../apply/transaction.ts';
+import { encodeTransaction } from '../../apply/transaction.ts';
 import { rootScope } from '../../request/scope.ts';
-
-/** A batch of cleanup facts for one transaction, and their preconditions. */
-interface ConditionalBatch {
-  readonly facts: readonly FactRecord[];
-  readonly expects: readonly TransactionExpectation[];
-  readonly keys: number;
-}
+import { buildMountCleanupBatches, toHostFactRecord, type ConditionalBatch } from './sweep-mounts.ts';
+import { sweepNamespaces } from './sweep-namespaces.ts';
 
 /**
  * Positions at which the next cleanup round resumes its scans. They are held only in memory, so the scans restart after
@@ -36,17 +26,27 @@ export interface SweepCursor {
   dependents: TokenCleanupCursor | undefined;
   /** Maps the id of each mount that is being disabled to the position reached in scanning its leases. */
   closing: Map<string, string>;
-  /** Position in the scan of a moved mount's old tokens and leases. */
-  moved: string;
+  /** Position in the scan of a moved mount's old tokens and leases, by namespace id. */
+  moved: Map<string, string>;
+  /** Position in the index of namespaces that have cleanup work. */
+  namespaces: string;
 }
 
 export function newSweepCursor(): SweepCursor {
-  return { restoredIndex: 0, expired: '', allTokens: '', dependents: undefined, closing: new Map(), moved: '' };
+  return {
+    restoredIndex: 0,
+    expired: '',
+    allTokens: '',
+    dependents: undefined,
+    closing: new Map(),
+    moved: new Map(),
+    namespaces: '',
+  };
 }
 
 /**
  * Runs one cleanup round. Removes a limited number of expired idempotency records and invalid tokens, and cleans up
- * after revoked tokens and disabled mounts. Also adds this build to the version history if it is missing.
+ * after revoked tokens, disabled mounts and deleted namespaces. Also adds this build to the version history if it is missing.
  *
  * @returns The number of storage keys cleaned up, and whether more remain.
  * @throws {LockstepError} If no leader is available.
@@ -70,10 +70,9 @@ export async function sweepExpiredRecords(
     rollbackMs,
   });
   const dependents = await sweepTokenChildrenAndLeases(host, cursor.dependents);
-  const closing = await sweepMountsBeingDisabled(host, cursor.closing);
-  const moved = await sweepRemountedLeases(host, cursor.moved);
+  const mounts = await buildMountCleanupBatches(host, rootScope, { cursor, now });
   const batches = [
-    { ...(await sweepIdempotencyRecords(host, now)), passed: () => undefined },
+    await sweepIdempotencyRecords(host, now),
     {
       ...toTokenBatch(host, expired),
       passed: () => {
@@ -81,44 +80,55 @@ export async function sweepExpiredRecords(
         onRemoved?.(tokenIssuanceGroup, expired.facts.length, expired.lagMs);
       },
     },
-    { ...toTokenBatch(host, dead), passed: () => undefined },
+    toTokenBatch(host, dead),
     { ...dependents, expects: [], passed: () => (cursor.dependents = dependents.next) },
-    { ...closing, expects: [], passed: () => undefined },
-    { ...moved, expects: [], passed: () => (cursor.moved = moved.next) },
-    { ...(await buildFactsToPurgeDisabledMounts(host, now)), expects: [], passed: () => undefined },
-    { ...(await sweepDisabledMount(host)), passed: () => undefined },
+    ...mounts,
     {
       facts: buildVersionHistoryFacts(host.state(clusterMounts.system), host.factVersion),
       expects: [],
       keys: 0,
-      passed: () => undefined,
     },
   ];
   // Advance the token scan even if its cleanup batch fails below. The next full scan finds any tokens that were missed.
   cursor.allTokens = dead.next;
+  const record = (list: readonly ConditionalBatch[]): Promise<number> =>
+    recordBatches(host, list, { restoredIndex, deadline });
+  const rootKeys = await record(batches);
+  const namespaceKeys = await sweepNamespaces(host, { cursor, now, record });
+  // Request another round if this one cleaned up a mount or a namespace, because its next step may now be possible.
+  const isUnfinished =
+    namespaceKeys > 0 ||
+    mounts.some(({ keys }) => keys > 0) ||
+    dependents.next !== undefined ||
+    dependents.hasQueuedMore;
+  const isMore = isUnfinished || batches.some(({ keys }) => keys >= keysPerExpirySweepMax);
+  return { keys: rootKeys + namespaceKeys, isMore };
+}
+
+/** Records each batch in its own transaction. Returns the number of keys that the applied batches cleaned up. */
+async function recordBatches(
+  host: Host,
+  batches: readonly ConditionalBatch[],
+  { restoredIndex, deadline }: { readonly restoredIndex: number; readonly deadline: number },
+): Promise<number> {
   let keys = 0;
   for (const { facts, expects, keys: swept, passed } of batches) {
-    if (facts.length === 0) {
-      passed();
-      continue;
+    if (facts.length > 0) {
+      const transaction = encodeTransaction({ facts, expects, idempotency: undefined, restoredIndex });
+      const recorded = await host.record(transaction, deadline, { allowedWhenDiskFull: true });
+      // After a conflict or a lost leader, the next round retries the batch.
+      if (recorded.kind !== 'applied') continue;
+      keys += swept;
     }
-    const transaction = encodeTransaction({ facts, expects, idempotency: undefined, restoredIndex });
-    const recorded = await host.record(transaction, deadline, { allowedWhenDiskFull: true });
-    // After a conflict or a lost leader, the next round retries the batch.
-    if (recorded.kind !== 'applied') continue;
-    keys += swept;
-    passed();
+    passed?.();
   }
-  // Request another round if this one cleaned up a mount that is being disabled, because its data must still be
-  // deleted.
-  const isUnfinished = closing.keys > 0 || moved.keys > 0 || dependents.next !== undefined;
-  return { keys, isMore: isUnfinished || batches.some(({ keys: swept }) => swept >= keysPerExpirySweepMax) };
+  return keys;
 }
 
 async function sweepIdempotencyRecords(host: Host, now: number): Promise<ConditionalBatch> {
   const dueKeys = await listExpiredIdempotencyKeys(host.state(internalMountId), now, keysPerExpirySweepMax);
   return {
-    facts: dueKeys.length === 0 ? [] : [hostFact(host, { type: 'idempotencyRecordsExpired', dueKeys })],
+    facts: dueKeys.length === 0 ? [] : [toHostFactRecord(host, { type: 'idempotencyRecordsExpired', dueKeys })],
     expects: [],
     keys: dueKeys.length,
   };
@@ -130,22 +140,4 @@ function toTokenBatch(host: Host, { facts, expects }: TokenSweepBatch): Conditio
     expects: expects.map((expect) => ({ ...expect, mount: clusterMounts.token })),
     keys: facts.length,
   };
-}
-
-/** Builds the facts that delete the next batch of keys of the first disabled mount. */
-async function sweepDisabledMount(host: Host): Promise<ConditionalBatch> {
-  const [first] = await host
-    .state(rootScope.mounts.system)
-    .keys({ prefix: mountPendingDeletionPrefix, limit: mountsPurgedPerCleanupMax });
-  if (first === undefined) return { facts: [], expects: [], keys: 0 };
-  const mount = first.slice(mountPendingDeletionPrefix.length);
-  const keys = await host.state(MountId(mount)).keys({ prefix: '', limit: keysPerExpirySweepMax });
-  const dropped: readonly HostFact[] = keys.length === 0 ? [] : [{ type: 'keysDropped', mount, keys }];
-  const isLast = keys.length < keysPerExpirySweepMax;
-  const purged: readonly HostFact[] = isLast ? [{ type: 'mountPurged', mount }] : [];
-  return { facts: [...dropped, ...purged].map((fact) => hostFact(host, fact)), expects: [], keys: keys.length };
-}
-
-function hostFact(host: Host, fact: HostFact): FactRecord {
-  return { mount: internalMountId, factVersion: host.factVersion, fact: hostFacts.encode(fact) };
 }

@@ -20,3 +20,6 @@ export const eventPathFilterLengthMax = 1024;
  * should not raise an alert.
  */
 export const stuckLeaseFailureThreshold = 3;
+
+/** Maximum number of namespace patterns in a subscription. Each event of a descendant is matched against them. */
+export const eventNamespacePatternsMax = 32;

@@ -22,7 +22,7 @@ export function toPublishedEvent(
   event: EventRecord,
   { index, timeMs }: EventBlock,
   count: number,
-  source: string,
+  { source, namespace }: Pick<PublishedEvent, 'source' | 'namespace'>,
 ): PublishedEvent {
   const { type, mountPath, accessor, path, metadata } = event;
   return {
@@ -30,6 +30,7 @@ export function toPublishedEvent(
     source,
     timeMs,
     type,
+    namespace,
     mountPath,
     mountAccessor: accessor,
     path: `${mountPath}${path}`,
@@ -58,6 +59,7 @@ export function toCloudEvent(event: PublishedEvent): JsonObject {
         },
       },
       event_type: type,
+      ...(event.namespace === '' ? {} : { namespace: event.namespace }),
       plugin_info: {
         mount_class: mountPath.startsWith('auth/') ? 'auth' : 'secret',
         mount_accessor: mountAccessor,

@@ -1,9 +1,10 @@
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { booleanField, listField, parseFields, textField } from '@lockstep/contract/fields';
+import { namespacePathLengthMax } from '@lockstep/engine-system/namespaces/limits';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
 import type { EventPosition } from '../../apply/event-history.ts';
-import { eventPathFilterLengthMax, eventTypeFilterLengthMax } from './limits.ts';
+import { eventPathFilterLengthMax, eventTypeFilterLengthMax, eventNamespacePatternsMax } from './limits.ts';
 import { parseEventPosition } from './published-event.ts';
 import { requireCapability, type AuthContext } from '../../request/require-capability.ts';
 import type { PendingWrites } from '../../apply/pending-writes.ts';
@@ -28,7 +29,11 @@ const fields = {
     default: '',
     max: eventPathFilterLengthMax,
   }),
-  namespaces: listField({ description: 'Namespaces to subscribe to; only root is supported', default: [] }),
+  namespaces: listField({
+    description: 'Patterns of descendant namespaces whose events are also sent; * matches any text',
+    default: [],
+    max: eventNamespacePatternsMax,
+  }),
 } as const;
 
 /** Returns the handler for `sys/events/subscribe/<types>`, or undefined for other requests. */
@@ -51,18 +56,22 @@ async function subscribe(node: SubscribeContext, request: ApiRequest): Promise<A
   const types = request.path.slice(prefix.length);
   if (types.length > eventTypeFilterLengthMax)
     throw fieldError('type', `must be at most ${eventTypeFilterLengthMax} characters long`);
-  if (values.namespaces.some((name) => !['', '/', 'root', '*'].includes(name)))
-    throw fieldError('namespaces', 'must contain only the root namespace');
+  if (values.namespaces.some(({ length }) => length > namespacePathLengthMax))
+    throw fieldError('namespaces', `must have patterns of at most ${namespacePathLengthMax} characters`);
   if (request.takesEvents !== true) return rejectNonStreamingRequest(request);
   if (request.transport === 'http' && !values.json)
     throw fieldError('json', 'must be true: events are served as JSON, or over gRPC');
   const after = values.after === '' ? getLatestPosition(node) : parseResumePosition(node, values.after);
   const subscription = node.subscriptions.open(
     request,
-    { types, pathPrefix: values.path.replace(/^\/+|\/+$/g, '') },
+    { types, pathPrefix: trimSlashes(values.path), namespaces: values.namespaces.map(trimSlashes) },
     { after, nowMs: now },
   );
   return { kind: 'events', requestId: request.requestId, subscription };
+}
+
+function trimSlashes(path: string): string {
+  return path.replace(/^\/+|\/+$/g, '');
 }
 
 /** Returns the position at the end of this node's event history. */

@@ -3,12 +3,14 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
 import { mountsKey } from '@lockstep/engine-system/keys';
 import type { Acl } from '@lockstep/policy/acl';
+import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import type { TransactionExpectation } from '../../apply/transaction.ts';
-import type { ApiRequest } from '../../request/api-request.ts';
-import { authenticateRequest } from '../../request/authenticate.ts';
+import { authenticateRequest, resolveTokenPermissions } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
 import { requireAllowedByPolicy } from '../../request/require-allowed.ts';
-import { rootScope } from '../../request/scope.ts';
+import { rootScope, type MaybeScopedRequest, type Scope, requireAvailableScope } from '../../request/scope.ts';
+import type { EventRecord } from '../../apply/facts.generated.ts';
+import { getEventDataPath } from './published-event.ts';
 
 interface Authorization {
   readonly acl: Acl;
@@ -20,10 +22,10 @@ interface Authorization {
 /** Caches a subscriber's authorization, and re-evaluates it whenever the state that it depends on changes. */
 export class SubscriptionAuthorizer {
   readonly #host: Host;
-  readonly #request: ApiRequest;
+  readonly #request: MaybeScopedRequest;
   #cached: Authorization | undefined;
 
-  constructor(host: Host, request: ApiRequest) {
+  constructor(host: Host, request: MaybeScopedRequest) {
     this.#host = host;
     this.#request = request;
   }
@@ -43,21 +45,46 @@ export class SubscriptionAuthorizer {
     return authorization;
   }
 
+  /** The namespace of the subscription. */
+  get scope(): Scope {
+    return this.#request.scope ?? rootScope;
+  }
+
+  /**
+   * Reports whether the subscriber may receive an event of its own namespace or a descendant. In a descendant, it also
+   * needs permission to subscribe there, as in Vault. Throws as `authorize` does.
+   */
+  allowsEvent(event: EventRecord, origin: Scope, nowMs: number): boolean {
+    const { acl, token } = this.authorize(nowMs);
+    if (origin.id === this.scope.id) return acl.allowsEvent(getEventDataPath(event), event.type);
+    const { path, data } = this.#request;
+    try {
+      requireAvailableScope(this.#host, origin);
+      const there = resolveTokenPermissions(this.#host, token, origin)?.acl;
+      if (there?.allows(path, 'read', { parameters: data, wrapSeconds: undefined }) !== true) return false;
+      return there.allowsEvent(getEventDataPath(event), event.type);
+    } catch (error) {
+      // A locked descendant, or its oversized policies, must not end the subscription to the other namespaces.
+      if (error instanceof LockstepError && ['denied', 'not-found', 'namespace-locked'].includes(error.code))
+        return false;
+      throw error;
+    }
+  }
+
   #evaluate(now: TimeMs): Authorization {
     const host = this.#host;
     const { restoredIndex } = host;
     // Invalidate the cached authorization when the mount table changes. The token's auth method may have been disabled.
-    const version = host.state(rootScope.mounts.system).version(mountsKey);
-    const mounts: TransactionExpectation = {
-      kind: 'unchanged',
-      mount: rootScope.mounts.system,
-      key: mountsKey,
-      version,
-    };
-    const caller = authenticateRequest(host, this.#request, now);
+    const { scope } = this;
+    const mounts = [...scope.ancestors, scope.id].map((id): TransactionExpectation => {
+      const mount = getNamespaceMounts(id).system;
+      return { kind: 'unchanged', mount, key: mountsKey, version: host.state(mount).version(mountsKey) };
+    });
+    const scopeUnchanged = requireAvailableScope(host, scope);
+    const caller = authenticateRequest(host, this.#request, scope, now);
     if (caller === undefined) throw new LockstepError('denied', 'permission denied');
     const { acl, expects, token } = caller;
     requireAllowedByPolicy(host, this.#request, { acl, now, anyOf: ['read'], needsSudo: false, canWrap: false });
-    return { acl, token, expects: [...expects, mounts], restoredIndex };
+    return { acl, token, expects: [...expects, ...mounts, ...scopeUnchanged], restoredIndex };
   }
 }

@@ -4,8 +4,8 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
 import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
 import { clusterMounts } from '@lockstep/storage/mounts';
+import { decodeNamespaceId } from '@lockstep/contract/ids';
 import type { EventRecord } from '../../apply/facts.generated.ts';
-import type { ApiRequest } from '../../request/api-request.ts';
 import type { Host } from '../../request/host.ts';
 import type { EventNotifier } from '../../apply/event-notifier.ts';
 import { findEventBlockAfter, type EventPosition } from '../../apply/event-history.ts';
@@ -19,6 +19,7 @@ import {
 } from './limits.ts';
 import { getEventDataPath, formatEventPosition, toPublishedEvent } from './published-event.ts';
 import type { PublishedEvent, Subscription } from '../../request/subscription.ts';
+import { type MaybeScopedRequest, type Scope, findScope, isWithin } from '../../request/scope.ts';
 
 /** Selects the events that a subscriber receives. */
 export interface EventFilter {
@@ -26,6 +27,11 @@ export interface EventFilter {
   readonly types: string;
   /** Matches events at or below this path. An empty string matches all. */
   readonly pathPrefix: string;
+}
+
+interface SubscriptionFilter extends EventFilter {
+  /** Patterns of the descendant namespaces to include, relative to the subscription's and without a trailing slash. */
+  readonly namespaces: readonly string[];
 }
 
 export interface SubscriptionDependencies {
@@ -54,8 +60,8 @@ export class Subscriptions {
    * `failed-precondition` if the events to replay are no longer stored.
    */
   open(
-    request: ApiRequest,
-    filter: EventFilter,
+    request: MaybeScopedRequest,
+    filter: SubscriptionFilter,
     { after, nowMs }: { after: EventPosition; nowMs: number },
   ): Subscription {
     const { host } = this.#dependencies;
@@ -111,10 +117,11 @@ export class Subscriptions {
       for (const [at, event] of events.entries()) {
         if (at < from || !matchesEventFilter(filter, event)) continue;
         await yieldIfTimeSliceElapsed(pacer);
+        const origin = findSelectedOrigin(host, authorizer.scope, filter, event);
+        if (origin === undefined) continue;
         // Sending takes time, so each event is checked against the current policies.
-        const { acl } = authorizer.authorize(Math.max(await clock.now(), block.timeMs));
-        if (!acl.allowsEvent(getEventDataPath(event), event.type)) continue;
-        yield toPublishedEvent(event, block, at + 1, source);
+        if (!authorizer.allowsEvent(event, origin, Math.max(await clock.now(), block.timeMs))) continue;
+        yield toPublishedEvent(event, block, at + 1, { source, namespace: origin.path });
         cursor.position = { index, count: at + 1 };
         if (signal.aborted) return;
       }
@@ -157,10 +164,25 @@ function identifySubscriber(host: Host, token: Token): Subscriber {
 
 interface SubscriptionState {
   readonly authorizer: SubscriptionAuthorizer;
-  readonly filter: EventFilter;
+  readonly filter: SubscriptionFilter;
   readonly nowMs: number;
   readonly cursor: { position: EventPosition };
   readonly signal: AbortSignal;
+}
+
+/** Returns the namespace of an event, if it is the subscription's own or a descendant that the filter selects. */
+function findSelectedOrigin(
+  host: Host,
+  scope: Scope,
+  { namespaces }: SubscriptionFilter,
+  event: EventRecord,
+): Scope | undefined {
+  const id = decodeNamespaceId(event.namespace);
+  if (id === scope.id) return scope;
+  const origin = namespaces.length === 0 ? undefined : findScope(host, id);
+  if (origin === undefined || !isWithin(origin, scope.id)) return undefined;
+  const relative = origin.path.slice(scope.path.length, -1);
+  return namespaces.some((pattern) => matchesGlob(pattern, relative)) ? origin : undefined;
 }
 
 export function matchesEventFilter({ types, pathPrefix: below }: EventFilter, event: EventRecord): boolean {

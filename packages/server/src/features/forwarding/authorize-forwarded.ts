@@ -7,6 +7,7 @@ import type { Host } from '../../request/host.ts';
 import { requireAllowedByPolicy } from '../../request/require-allowed.ts';
 import { type ForwardingDestination, leasePathPattern } from './destination.ts';
 import { canonicalizeForwardedRequest } from './forwarded-target.ts';
+import { rootScope } from '../../request/scope.ts';
 
 /** Login paths, relative to their mount. */
 const loginPaths = /^(?:login(?:\/.*)?|oidc\/(?:auth_url|callback|poll))$/;
@@ -23,7 +24,7 @@ export function authorizeForwardedRequest(
   request: ApiRequest,
   { to, now }: { readonly to: ForwardingDestination; readonly now: TimeMs },
 ): { readonly principal: Principal; readonly token: Secret | undefined } {
-  const principal = authenticateRequest(host, request, now);
+  const principal = authenticateRequest(host, request, rootScope, now);
   if (principal === undefined) throw deniedError();
   if (isAnonymous(request, to, principal)) return { principal, token: undefined };
   const { mount, vault } = to;
@@ -60,7 +61,7 @@ export function authorizeForwardedRequest(
  * which only the operator may access.
  */
 export function requireSudoToBypassForwarding(host: Host, request: ApiRequest, now: TimeMs): void {
-  if (authenticateRequest(host, request, now)?.acl.allowsSudo('sys/forwarding') === true) return;
+  if (authenticateRequest(host, request, rootScope, now)?.acl.allowsSudo('sys/forwarding') === true) return;
   throw new LockstepError('denied', 'permission denied', {
     hint: 'this mount is forwarded: X-Vault-No-Request-Forwarding needs sudo on sys/forwarding',
   });

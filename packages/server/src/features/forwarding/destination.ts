@@ -5,7 +5,7 @@ import { Secret } from '@lockstep/contract/secret';
 import type { ForwardedMount, OldVault } from '@lockstep/engine-system/forwarding/facts.generated';
 import { readForwardedMounts, readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
-import type { TimeMs } from '@lockstep/contract/ids';
+import { type TimeMs, rootNamespace } from '@lockstep/contract/ids';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from '../../request/api-request.ts';
 import { findTokenByLeaseId } from '../leases/token-leases.ts';
@@ -100,11 +100,14 @@ function findTargetIssuer(host: Host, { operation, path, data }: ApiRequest, now
   if (path === 'auth/token/revoke' || path === 'auth/token/revoke-orphan')
     return locate(data['token'], (token) => findValidToken(host, Secret.fromText(token), now));
   if (path === 'auth/token/revoke-accessor')
-    return locate(data['accessor'], (accessor) => findTokenByAccessor(host.state(clusterMounts.token), accessor, now));
+    return locate(data['accessor'], (accessor) =>
+      findTokenByAccessor(host.state(clusterMounts.token), rootNamespace, accessor, now),
+    );
   const lease = leasePathPattern.exec(path);
   if (lease === null) return undefined;
   return locate(
     data['lease_id'] || lease[1],
-    (id) => readLease(host.state(rootScope.mounts.lease), id) ?? findTokenByLeaseId(host, id, now),
+    (id) =>
+      readLease(host.state(rootScope.mounts.lease), id) ?? findTokenByLeaseId(host, id, { namespace: rootScope, now }),
   );
 }

@@ -21,6 +21,7 @@ import { migrationPollIntervalMs, writeAwaitingMigrationTimeoutMs } from './limi
 import { cleanUpAfterForwardedRevocation, rejectUnmountOfForwardedMount } from './revocation.ts';
 import { authorizeForwardedRequest, isForwardedLogin, requireSudoToBypassForwarding } from './authorize-forwarded.ts';
 import type { ForwardingLimitersAndCaches } from './forwarding.ts';
+import { rootScope } from '../../request/scope.ts';
 
 /**
  * Header that disables forwarding for a request. The importer sends it to write to this cluster's copy of a forwarded
@@ -148,7 +149,7 @@ function requireForwardable(request: ApiRequest): void {
 const oldCaller = { accessor: '', displayName: 'known to the old Vault', policies: [] };
 
 function isPublic(host: Host, { operation, path }: ApiRequest): boolean {
-  const mount = resolveMount(host, operation, path);
+  const mount = resolveMount(host, rootScope, operation, path);
   const found = mount?.routes.find(operation, mount.relativePath);
   return found?.kind === 'found' && found.match.route.isPublic;
 }

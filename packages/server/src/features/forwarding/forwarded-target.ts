@@ -10,6 +10,7 @@ import {
 } from '../../request/canonicalize.ts';
 import type { Host } from '../../request/host.ts';
 import { resolveMount } from '../../request/resolve-mount.ts';
+import { rootScope } from '../../request/scope.ts';
 
 /**
  * Route tables of all engines, used to guess the type of a forwarded mount. Catch-all routes are omitted because they
@@ -32,7 +33,7 @@ export function canonicalizeForwardedRequest(
 ): CanonicalRequestTarget {
   const literal = getUnnormalizedRequestTarget(request);
   const isAuth = request.path.startsWith('auth/');
-  const local = resolveMount(host, request.operation, request.path);
+  const local = resolveMount(host, rootScope, request.operation, request.path);
   const prefix = local?.view.path ?? mountPath;
   const candidates = local === undefined ? tables.filter((table) => table.isAuth === isAuth) : [local];
   const targets = candidates.flatMap(({ routes }) => {

@@ -1,6 +1,6 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { TimeMs } from '@lockstep/contract/ids';
+import { type TimeMs, rootNamespace } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
 import { readForwardedMounts, readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
 import { clusterMounts } from '@lockstep/storage/mounts';
@@ -13,6 +13,7 @@ import { fetchFromSourceVault } from './fetch-old-vault.ts';
 import { deriveSourceVaultTokenId } from './old-tokens.ts';
 import { sourceVaultTokenIdPrefix } from '../../request/old-identity.ts';
 import type { ForwardingLimitersAndCaches } from './forwarding.ts';
+import { rootScope } from '../../request/scope.ts';
 
 /**
  * Revokes the leases under a prefix at the source Vault, if one is configured. Leases that Vault issued stay there even
@@ -26,7 +27,7 @@ export async function forwardPrefixRevocation(
 ): Promise<void> {
   const { host } = forwarding;
   const vault = readSourceVaultConfig(host.state(clusterMounts.forwarding));
-  if (vault === undefined) return;
+  if (vault === undefined || revocation.call.namespace.id !== rootNamespace) return;
   if (!host.areExternalCallsAllowed()) throw unconfirmedError(createExternalCallsPausedError().message);
   const { call, prefix, isForced, isSync } = revocation;
   const isOldCaller = call.caller?.tokenId.startsWith(sourceVaultTokenIdPrefix) === true;
@@ -77,7 +78,8 @@ export function rejectUnmountOfForwardedMount(host: Host, request: ApiRequest, n
   if (typeof target !== 'string') return;
   const mount = `${target.trim().split('/').filter(Boolean).join('/')}/`;
   if (!readForwardedMounts(host.state(clusterMounts.forwarding)).some(({ path }) => path === mount)) return;
-  if (authenticateRequest(host, request, now) === undefined) throw new LockstepError('denied', 'permission denied');
+  if (authenticateRequest(host, request, rootScope, now) === undefined)
+    throw new LockstepError('denied', 'permission denied');
   throw new LockstepError(
     'failed-precondition',
     `mount ${mount} is forwarded; disable it at the old Vault, then delete sys/forwarding/mounts/${mount}`,

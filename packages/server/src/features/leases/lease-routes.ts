@@ -6,6 +6,7 @@ import {
   type Reply,
   type Route,
   createRouteFactory,
+  allowInNamespaces,
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, integerField, textField } from '@lockstep/contract/fields';
@@ -41,11 +42,13 @@ export function leaseRoutes(host: Host, onPrefixRevoked: PrefixRevocationHook): 
     description: 'lease lookup, renewal and revocation',
     facts: leaseFacts,
     routes: [
-      ...lookupRoutes(host),
-      ...renewalRoutes(host),
-      ...revocationRoutes(host, onPrefixRevoked),
+      ...allowInNamespaces([
+        ...lookupRoutes(host),
+        ...renewalRoutes(host),
+        ...revocationRoutes(host, onPrefixRevoked),
+        ...lockedUserRoutes(host),
+      ]),
       ...leaseMaintenanceRoutes(host),
-      ...lockedUserRoutes(host),
     ],
     apply: () => {
       throw new Error('leases are applied by their engine, not by its routes');
@@ -158,4 +161,5 @@ function getLeaseId(fields: { readonly lease_id: string; readonly url_lease_id: 
   return leaseId;
 }
 
-export type RequestTimeAndSignal = Pick<Call, 'now' | 'signal'>;
+/** The parts of a call that lease operations use. They act only on the leases of `namespace`. */
+export type LeaseCall = Pick<Call, 'now' | 'signal' | 'namespace'>;

@@ -8,7 +8,7 @@ import { type MountEntry, findMountById, readMountTable } from '@lockstep/engine
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
-import { rootScope } from '../../request/scope.ts';
+import { getCallScope } from '../../request/scope.ts';
 
 const route = createRouteFactory<LeaseFact>();
 
@@ -31,16 +31,16 @@ export function lockedUserRoutes(host: Host): readonly Route<LeaseFact>[] {
         mount_accessor: accessor,
         alias_identifier: caseInsensitiveField(textField({ description: 'Login name of the user', required: true })),
       },
-      handle: async (_call, fields) => {
-        await unlock(host, fields.mount_accessor, fields.alias_identifier);
+      handle: async (call, fields) => {
+        await unlock(host, call, fields.mount_accessor, fields.alias_identifier);
         return { reply: {} };
       },
     }),
   ];
 }
 
-function mountsWithLockout(host: Host, accessor: string): readonly MountEntry[] {
-  const system = host.state(rootScope.mounts.system);
+function mountsWithLockout(host: Host, call: Call, accessor: string): readonly MountEntry[] {
+  const system = host.state(getCallScope(call).mounts.system);
   return readMountTable(system)
     .mounts.filter(
       (mount) => authMethodsWithLockout.includes(mount.kind) && (accessor === '' || mount.accessor === accessor),
@@ -50,20 +50,25 @@ function mountsWithLockout(host: Host, accessor: string): readonly MountEntry[] 
 
 async function listLocked(host: Host, call: Call, accessor: string): Promise<JsonObject> {
   const locked = [];
-  for (const { view: mount } of mountsWithLockout(host, accessor)) {
+  for (const { view: mount } of mountsWithLockout(host, call, accessor)) {
     const names = await listLockedUsers({ mount, now: call.now, state: host.state(mount.id) });
     if (names.length > 0)
       locked.push({ mount_accessor: mount.accessor, counts: names.length, alias_identifiers: names });
   }
   const total = locked.reduce((sum, { counts }) => sum + counts, 0);
-  const summary = { namespace_id: 'root', namespace_path: '', counts: total, mount_accessors: locked };
+  const summary = {
+    namespace_id: call.namespace.id,
+    namespace_path: call.namespace.path,
+    counts: total,
+    mount_accessors: locked,
+  };
   return { by_namespace: [summary], total };
 }
 
 /** Unlocks a user. As in Vault, an unknown mount or a user who is not locked out is not an error. */
-async function unlock(host: Host, accessor: string, name: string): Promise<void> {
+async function unlock(host: Host, call: Call, accessor: string, name: string): Promise<void> {
   const { factVersion } = host;
-  const facts = mountsWithLockout(host, accessor).flatMap(({ kind, view }) => {
+  const facts = mountsWithLockout(host, call, accessor).flatMap(({ kind, view }) => {
     const fact = userUnlockEncodersByAuthMethod[kind]?.(name);
     return fact === undefined ? [] : [{ mount: view.id, factVersion, fact }];
   });

@@ -8,8 +8,8 @@ import { jobDeferredCodec, hostFacts } from '../../apply/facts.generated.ts';
 import { jobRetryStoragePrefix, listDueJobs } from '@lockstep/storage/schedule-index';
 import { leasesPerListOrRevokeBatchMax, requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
-import { internalMountId } from '@lockstep/storage/mounts';
-import { rootScope } from '../../request/scope.ts';
+import { internalMountId, getSiblingMounts } from '@lockstep/storage/mounts';
+import { type Scope, getCallScope } from '../../request/scope.ts';
 
 const route = createRouteFactory<LeaseFact>();
 
@@ -23,31 +23,37 @@ export function leaseMaintenanceRoutes(host: Host): readonly Route<LeaseFact>[] 
     route({
       operation: 'read',
       path: 'leases',
+      isNamespaced: true,
       summary: 'List the leases whose revocation failed, with their errors',
       needsSudo: true,
       fields: { type },
-      handle: async () => ({
+      handle: async (call) => ({
         reply: {
-          data: { ...(await listIrrevocableLeases(host)), ...(host.areExternalCallsAllowed() ? {} : { paused: true }) },
+          data: {
+            ...(await listIrrevocableLeases(host, getCallScope(call))),
+            ...(host.areExternalCallsAllowed() ? {} : { paused: true }),
+          },
         },
       }),
     }),
     route({
       operation: 'read',
       path: 'leases/count',
+      isNamespaced: true,
       summary: 'Count the leases',
       fields: { type },
-      handle: async (_call, fields) => {
+      handle: async (call, fields) => {
         const count =
           fields.type === 'irrevocable'
-            ? (await listIrrevocableLeases(host)).lease_count
-            : countLeases(host.state(rootScope.mounts.lease));
+            ? (await listIrrevocableLeases(host, getCallScope(call))).lease_count
+            : countLeases(host.state(getCallScope(call).mounts.lease));
         return { reply: { data: { lease_count: count, counts: {} } } };
       },
     }),
     route({
       operation: 'write',
       path: 'leases/tidy',
+      isNamespaced: true,
       summary: 'Accept a tidy request for compatibility; expired leases are removed automatically',
       fields: {},
       handle: () => ({
@@ -75,7 +81,7 @@ function resumeRoute(host: Host): Route<LeaseFact> {
         limit: leasesPerListOrRevokeBatchMax,
       });
       const leases = due
-        .filter(({ mount }) => mount === rootScope.mounts.lease)
+        .filter(({ mount }) => mount === getSiblingMounts(mount).lease)
         .map(({ key }) => key.slice(leasePrefix.length));
       const isWaiting = !host.areExternalCallsAllowed();
       if (isWaiting && !fields.dry_run) {
@@ -89,10 +95,14 @@ function resumeRoute(host: Host): Route<LeaseFact> {
   });
 }
 
-async function listIrrevocableLeases(host: Host): Promise<JsonObject & { readonly lease_count: number }> {
+/** Lists the namespace's leases whose revocation has failed. */
+export async function listIrrevocableLeases(
+  host: Host,
+  scope: Scope,
+): Promise<{ readonly lease_count: number; readonly leases: readonly JsonObject[] }> {
   const state = host.state(internalMountId);
   const keys = await state.keys({
-    prefix: `${jobRetryStoragePrefix}${rootScope.mounts.lease}/`,
+    prefix: `${jobRetryStoragePrefix}${scope.mounts.lease}/`,
     limit: leasesPerListOrRevokeBatchMax,
   });
   const leases = keys.flatMap((key) => {

@@ -1,24 +1,24 @@
-import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
 import type { Host } from '../../request/host.ts';
 import { listTokenLeasesInFolder, findTokenByLeaseId } from './token-leases.ts';
-import { rootScope } from '../../request/scope.ts';
+import type { LeaseCall } from './lease-routes.ts';
+import { getCallScope } from '../../request/scope.ts';
 
 /** Returns a lease. Throws `invalid-input`, with the message that Vault clients expect, if it does not exist. */
-export function requireLease(host: Host, id: string): Lease {
+export function requireLease(host: Host, call: LeaseCall, id: string): Lease {
   if (id === '') throw new LockstepError('invalid-input', 'lease_id must be specified');
-  const lease = readLease(host.state(rootScope.mounts.lease), id);
+  const lease = readLease(host.state(getCallScope(call).mounts.lease), id);
   if (lease === undefined) throw new LockstepError('invalid-input', 'invalid lease');
   return lease;
 }
 
 /** Returns the lookup response for a secret's or a token's lease. */
-export function describeLease(host: Host, call: Pick<Call, 'now'>, id: string): JsonObject {
-  const token = findTokenByLeaseId(host, id, call.now);
-  const lease = token ?? requireLease(host, id);
+export function describeLease(host: Host, call: LeaseCall, id: string): JsonObject {
+  const token = findTokenByLeaseId(host, id, call);
+  const lease = token ?? requireLease(host, call, id);
   const issuedMs = 'createdMs' in lease ? lease.createdMs : lease.issuedMs;
   const isEnding = 'isRevoking' in lease && lease.isRevoking;
   const rfc3339 = (ms: number): string => new Date(ms).toISOString();
@@ -36,7 +36,7 @@ export function describeLease(host: Host, call: Pick<Call, 'now'>, id: string): 
 /** Lists the direct children of `prefix`: lease ids, and folders with a trailing slash. */
 export async function listLeases(
   host: Host,
-  call: Pick<Call, 'now'>,
+  call: LeaseCall,
   { prefix, after, limit }: { readonly prefix: string; readonly after: string; readonly limit: number },
 ): Promise<readonly string[]> {
   const folder = prefix === '' || prefix.endsWith('/') ? prefix : `${prefix}/`;
@@ -45,14 +45,18 @@ export async function listLeases(
   const cursorAfter = (name: string): string => folder + name.replace(/\/.*/s, '/\uffff');
   let cursor = after === '' ? '' : cursorAfter(after);
   while (names.length < limit) {
-    const [id] = await listLeaseIds(host.state(rootScope.mounts.lease), { prefix: folder, after: cursor, limit: 1 });
+    const [id] = await listLeaseIds(host.state(getCallScope(call).mounts.lease), {
+      prefix: folder,
+      after: cursor,
+      limit: 1,
+    });
     if (id === undefined) break;
     const rest = id.slice(folder.length);
     const slash = rest.indexOf('/');
     names.push(slash < 0 ? rest : rest.slice(0, slash + 1));
     cursor = cursorAfter(rest);
   }
-  const tokens = [...(await listTokenLeasesInFolder(host, { folder, nowMs: call.now }))].filter((name) => name > after);
+  const tokens = [...(await listTokenLeasesInFolder(host, folder, call))].filter((name) => name > after);
   const all = [...new Set([...names, ...tokens])].sort().slice(0, limit);
   if (all.length === 0) throw new LockstepError('not-found', '');
   return all;

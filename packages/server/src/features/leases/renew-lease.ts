@@ -9,10 +9,10 @@ import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import { findMountedEngine } from '../../request/resolve-mount.ts';
-import type { RequestTimeAndSignal } from './lease-routes.ts';
+import type { LeaseCall } from './lease-routes.ts';
 import { requireLease } from './read-routes.ts';
 import { findTokenByLeaseId } from './token-leases.ts';
-import { rootScope } from '../../request/scope.ts';
+import { getCallScope } from '../../request/scope.ts';
 
 /**
  * Renews a credential in the external system, then records the lease's new expiry. This order ensures that the lease
@@ -20,15 +20,16 @@ import { rootScope } from '../../request/scope.ts';
  */
 export async function renewLease(
   host: Host,
-  options: { readonly call: RequestTimeAndSignal; readonly id: string; readonly incrementSeconds: number },
+  options: { readonly call: LeaseCall; readonly id: string; readonly incrementSeconds: number },
 ): Promise<Reply> {
   const { call, incrementSeconds } = options;
-  if (findTokenByLeaseId(host, options.id, call.now) !== undefined)
+  const { mounts } = getCallScope(call);
+  if (findTokenByLeaseId(host, options.id, call) !== undefined)
     throw new LockstepError('invalid-input', 'tokens cannot be renewed through this endpoint');
-  const lease = requireLease(host, options.id);
-  const version = host.state(rootScope.mounts.lease).version(leaseKey(lease.id));
+  const lease = requireLease(host, call, options.id);
+  const version = host.state(mounts.lease).version(leaseKey(lease.id));
   if (lease.isRevoking || lease.expiresMs <= call.now) throw new LockstepError('invalid-input', 'lease expired');
-  const mount = findMountedEngine(host.state(rootScope.mounts.system), lease.mount);
+  const mount = findMountedEngine(host.state(mounts.system), lease.mount);
   if (!lease.isRenewable || mount?.engine.renew === undefined)
     throw new LockstepError('invalid-input', 'lease is not renewable');
   if (!host.areExternalCallsAllowed()) throw createExternalCallsPausedError();
@@ -61,9 +62,9 @@ export async function renewLease(
   const engineFacts = (decision.facts ?? []).map((fact) => ({ mount: mount.view.id, factVersion, fact }));
   await host.recordFacts(
     {
-      facts: [{ mount: rootScope.mounts.lease, factVersion, fact: renewed }, ...engineFacts],
+      facts: [{ mount: mounts.lease, factVersion, fact: renewed }, ...engineFacts],
       expects: [
-        { kind: 'unchanged', mount: rootScope.mounts.lease, key: leaseKey(lease.id), version },
+        { kind: 'unchanged', mount: mounts.lease, key: leaseKey(lease.id), version },
         // After the lease expires, the leader may already be revoking it.
         { kind: 'before', timeMs: lease.expiresMs },
         ...(isBatchToken({ id: lease.tokenId }) ? [] : [{ kind: 'token-alive' as const, tokenId: lease.tokenId }]),

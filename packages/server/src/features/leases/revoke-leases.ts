@@ -3,13 +3,14 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { tokenLeasesPrefix } from '@lockstep/engine-system/leases/keys';
 import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
+import { MountId } from '@lockstep/contract/ids';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import { leasesPerListOrRevokeBatchMax, requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
-import type { RequestTimeAndSignal } from './lease-routes.ts';
+import type { LeaseCall } from './lease-routes.ts';
 import { revokeCredential } from './revoke-credential.ts';
 import { revokeTokens, revokeTokensByPrefix, findTokenByLeaseId } from './token-leases.ts';
-import { rootScope } from '../../request/scope.ts';
+import { rootScope, getCallScope } from '../../request/scope.ts';
 
 /**
  * Ends a lease and tries to revoke its credential immediately. If that fails, the leader retries in the background, and
@@ -17,16 +18,17 @@ import { rootScope } from '../../request/scope.ts';
  */
 export async function revokeLease(
   host: Host,
-  options: { readonly call: RequestTimeAndSignal; readonly id: string; readonly isSync: boolean },
+  options: { readonly call: LeaseCall; readonly id: string; readonly isSync: boolean },
 ): Promise<Reply> {
-  const token = findTokenByLeaseId(host, options.id, options.call.now);
+  const token = findTokenByLeaseId(host, options.id, options.call);
   if (token !== undefined) {
     await revokeTokens(host, [token.id]);
     return {};
   }
-  const lease = readLease(host.state(rootScope.mounts.lease), options.id);
+  const mount = getCallScope(options.call).mounts.lease;
+  const lease = readLease(host.state(mount), options.id);
   if (lease === undefined) return {};
-  await record(host, [{ type: 'leaseRevocationsStarted', ids: [lease.id] }]);
+  await record(host, mount, [{ type: 'leaseRevocationsStarted', ids: [lease.id] }]);
   if (!host.areExternalCallsAllowed()) {
     if (options.isSync) throw createExternalCallsPausedError();
     return { warnings: [createExternalCallsPausedError().message] };
@@ -49,7 +51,7 @@ export async function revokeLease(
 export async function revokeLeasesByPrefix(
   host: Host,
   options: {
-    readonly call: RequestTimeAndSignal;
+    readonly call: LeaseCall;
     readonly prefix: string;
     readonly isForced: boolean;
     readonly isSync: boolean;
@@ -57,14 +59,15 @@ export async function revokeLeasesByPrefix(
 ): Promise<Reply> {
   const prefix = options.prefix.endsWith('/') ? options.prefix : `${options.prefix}/`;
   if (prefix === '/') throw new LockstepError('invalid-input', 'prefix must be specified');
+  const mount = getCallScope(options.call).mounts.lease;
   // As in Vault, the prefix may also be the complete id of a single lease.
-  if (options.isForced && readLease(host.state(rootScope.mounts.lease), options.prefix) !== undefined)
-    await record(host, [{ type: 'leasesDeleted', ids: [options.prefix] }]);
+  if (options.isForced && readLease(host.state(mount), options.prefix) !== undefined)
+    await record(host, mount, [{ type: 'leasesDeleted', ids: [options.prefix] }]);
   else await revokeLease(host, { ...options, id: options.prefix });
   await revokeTokensByPrefix(host, prefix, options.call);
   // Mark all leases for revocation first, so that one unreachable database does not leave the remaining leases valid.
   for await (const ids of leasePages(host, prefix, options.call))
-    await record(host, [{ type: options.isForced ? 'leasesDeleted' : 'leaseRevocationsStarted', ids }]);
+    await record(host, mount, [{ type: options.isForced ? 'leasesDeleted' : 'leaseRevocationsStarted', ids }]);
   if (!options.isSync || options.isForced) return {};
   for await (const ids of leasePages(host, prefix, options.call))
     for (const id of ids) await revokeLease(host, { ...options, id });
@@ -77,18 +80,19 @@ export async function revokeLeasesByPrefix(
  */
 export async function revokeLeasesOfToken(host: Host, tokenId: string): Promise<void> {
   const prefix = tokenLeasesPrefix(tokenId);
+  const mount = rootScope.mounts.lease;
   for (let from = prefix; ; ) {
-    const keys = await host.state(rootScope.mounts.lease).keys({ prefix, from, limit: leasesPerListOrRevokeBatchMax });
+    const keys = await host.state(mount).keys({ prefix, from, limit: leasesPerListOrRevokeBatchMax });
     const last = keys.at(-1);
     if (last === undefined) return;
-    await record(host, [{ type: 'leaseRevocationsStarted', ids: keys.map((key) => key.slice(prefix.length)) }]);
+    await record(host, mount, [{ type: 'leaseRevocationsStarted', ids: keys.map((key) => key.slice(prefix.length)) }]);
     from = `${last}\0`;
   }
 }
 
-async function* leasePages(host: Host, prefix: string, call: RequestTimeAndSignal): AsyncGenerator<readonly string[]> {
+async function* leasePages(host: Host, prefix: string, call: LeaseCall): AsyncGenerator<readonly string[]> {
   for (let after = ''; ; ) {
-    const ids = await listLeaseIds(host.state(rootScope.mounts.lease), {
+    const ids = await listLeaseIds(host.state(getCallScope(call).mounts.lease), {
       prefix,
       after,
       limit: leasesPerListOrRevokeBatchMax,
@@ -101,8 +105,8 @@ async function* leasePages(host: Host, prefix: string, call: RequestTimeAndSigna
   }
 }
 
-async function record(host: Host, facts: readonly LeaseFact[]): Promise<void> {
+async function record(host: Host, mount: MountId, facts: readonly LeaseFact[]): Promise<void> {
   const { factVersion } = host;
-  const records = facts.map((fact) => ({ mount: rootScope.mounts.lease, factVersion, fact: leaseFacts.encode(fact) }));
+  const records = facts.map((fact) => ({ mount, factVersion, fact: leaseFacts.encode(fact) }));
   await host.recordFacts({ facts: records, expects: [] }, performance.now() + requestDeadlineMs);
 }

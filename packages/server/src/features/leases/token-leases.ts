@@ -1,23 +1,32 @@
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
-import { tokensByAuthMountPrefix, tokenPrefix } from '@lockstep/auth/token/keys';
-import { lookupToken, type Token } from '@lockstep/auth/token/lookup';
+import { tokensByAuthMountPrefix, accessorPrefix } from '@lockstep/auth/token/keys';
+import { lookupToken, type Token, getTokenNamespace } from '@lockstep/auth/token/lookup';
 import { LockstepError } from '@lockstep/contract/errors';
 import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
 import { clusterMounts } from '@lockstep/storage/mounts';
+import { getLeaseIdSuffix } from '@lockstep/engine-system/leases/keys';
 import { listedTokensMax, requestDeadlineMs, keysPerExpirySweepMax } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
-import type { RequestTimeAndSignal } from './lease-routes.ts';
-import { rootScope } from '../../request/scope.ts';
+import type { LeaseCall } from './lease-routes.ts';
+import { getCallScope } from '../../request/scope.ts';
 
 // As in Vault, every expiring token has a lease. The lease id is the path that issued the token, followed by a keyed
 // hash of the token. The hash cannot be used to authenticate.
 
-/** Returns the valid token that a lease id refers to, if any. */
-export function findTokenByLeaseId(host: Host, leaseId: string, nowMs: number): Token | undefined {
-  const slash = leaseId.lastIndexOf('/');
-  const found = lookupToken(host.state(clusterMounts.token), leaseId.slice(slash + 1), nowMs);
-  const isMatch = found.kind === 'alive' && found.token.expiresMs > 0 && found.token.path === leaseId.slice(0, slash);
-  return isMatch ? found.token : undefined;
+/** Returns the valid token of the call's namespace that a lease id refers to, if any. */
+export function findTokenByLeaseId(
+  host: Host,
+  leaseId: string,
+  call: Pick<LeaseCall, 'now' | 'namespace'>,
+): Token | undefined {
+  const [tokenId = ''] = leaseId.slice(leaseId.lastIndexOf('/') + 1).split('.', 1);
+  const found = lookupToken(host.state(clusterMounts.token), tokenId, call.now);
+  if (found.kind !== 'alive' || getTokenNamespace(found.token) !== call.namespace.id) return undefined;
+  return found.token.expiresMs > 0 && getLeaseId(found.token) === leaseId ? found.token : undefined;
+}
+
+function getLeaseId(token: Token): string {
+  return `${token.path}/${token.id}${getLeaseIdSuffix(getTokenNamespace(token))}`;
 }
 
 /** A mount that issues tokens, and the key prefix of its token index. */
@@ -25,16 +34,27 @@ interface TokenSource {
   /** Mount path, such as `auth/userpass/`. */
   readonly path: string;
   readonly keys: string;
+  /** Returns the token id for a key of the index. */
+  readonly readId: (key: string) => string;
   readonly isOwn: (token: Token) => boolean;
 }
 
-function listTokenSources(host: Host, folder: string): readonly TokenSource[] {
-  const logins = readMountTable(host.state(rootScope.mounts.system)).mounts.filter(
+function listTokenSources(host: Host, folder: string, call: LeaseCall): readonly TokenSource[] {
+  const state = host.state(clusterMounts.token);
+  const logins = readMountTable(host.state(getCallScope(call).mounts.system)).mounts.filter(
     (mount) => getMountClass(mount) === 'auth',
   );
-  const sources = [
-    { path: 'auth/token/', keys: tokenPrefix, isOwn: (token: Token) => token.loginMount === '' },
-    ...logins.map(({ id, path }) => ({ path, keys: tokensByAuthMountPrefix(id), isOwn: () => true })),
+  const sources: readonly TokenSource[] = [
+    {
+      path: 'auth/token/',
+      keys: accessorPrefix(call.namespace.id),
+      readId: (key) => Buffer.from(state.get(key) ?? []).toString(),
+      isOwn: (token) => token.loginMount === '',
+    },
+    ...logins.map(({ id, path }): TokenSource => {
+      const keys = tokensByAuthMountPrefix(id);
+      return { path, keys, readId: (key) => key.slice(keys.length), isOwn: () => true };
+    }),
   ];
   return sources.filter(({ path }) => path.startsWith(folder) || folder.startsWith(path));
 }
@@ -42,13 +62,13 @@ function listTokenSources(host: Host, folder: string): readonly TokenSource[] {
 /** Yields pages of expiring tokens issued under `folder`, which is empty or ends with a slash. */
 async function* scanTokens(
   host: Host,
-  { keys: prefix, isOwn }: TokenSource,
+  { keys: prefix, readId, isOwn }: TokenSource,
   { folder, nowMs }: { readonly folder: string; readonly nowMs: number },
 ): AsyncGenerator<{ readonly scanned: number; readonly tokens: readonly Token[] }> {
   const state = host.state(clusterMounts.token);
   for (let from = prefix; ; ) {
     const keys = await state.keys({ prefix, from, limit: keysPerExpirySweepMax });
-    const found = keys.map((key) => lookupToken(state, key.slice(prefix.length), nowMs));
+    const found = keys.map((key) => lookupToken(state, readId(key), nowMs));
     const tokens = found.flatMap((item) => (item.kind === 'alive' ? [item.token] : []));
     yield {
       scanned: keys.length,
@@ -63,13 +83,14 @@ async function* scanTokens(
 /** Lists the direct children of `folder`: token lease ids, and subfolders with a trailing slash. */
 export async function listTokenLeasesInFolder(
   host: Host,
-  { folder, nowMs }: { readonly folder: string; readonly nowMs: number },
+  folder: string,
+  call: LeaseCall,
 ): Promise<ReadonlySet<string>> {
   const names = new Set<string>();
-  for (const source of listTokenSources(host, folder)) {
+  for (const source of listTokenSources(host, folder, call)) {
     let scanned = 0;
-    for await (const page of scanTokens(host, source, { folder, nowMs })) {
-      for (const token of page.tokens) names.add(getChildName(`${token.path}/${token.id}`, folder));
+    for await (const page of scanTokens(host, source, { folder, nowMs: call.now })) {
+      for (const token of page.tokens) names.add(getChildName(getLeaseId(token), folder));
       // Stop early if `folder` is above the mount path. All of the mount's tokens then appear under the same subfolder.
       if (page.tokens.length > 0 && folder.length < source.path.length) break;
       scanned += page.scanned;
@@ -90,8 +111,8 @@ function getChildName(id: string, folder: string): string {
 }
 
 /** Revokes all expiring tokens issued under a path, in batches. */
-export async function revokeTokensByPrefix(host: Host, folder: string, call: RequestTimeAndSignal): Promise<void> {
-  for (const source of listTokenSources(host, folder)) {
+export async function revokeTokensByPrefix(host: Host, folder: string, call: LeaseCall): Promise<void> {
+  for (const source of listTokenSources(host, folder, call)) {
     for await (const { tokens } of scanTokens(host, source, { folder, nowMs: call.now })) {
       await revokeTokens(
         host,

@@ -4,11 +4,11 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { MountRecord } from '@lockstep/engine-system/facts.generated';
 import { countLeases } from '@lockstep/engine-system/leases/read-leases';
 import { findMountById } from '@lockstep/engine-system/mount-table';
+import { getSiblingMounts } from '@lockstep/storage/mounts';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import { sweepMountBeingDisabled } from '../cleanup/sweep-dependents.ts';
 import { requestDeadlineMs, unmountPollIntervalMs, unmountWaitMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
-import { rootScope } from '../../request/scope.ts';
 
 /**
  * Revokes the tokens and leases of a mount that is being disabled, and waits until the mount is removed.
@@ -24,7 +24,7 @@ export async function waitForUnmount(
   const deadline = performance.now() + unmountWaitMs;
   for (let after = ''; ; ) {
     await host.confirmRead(performance.now() + requestDeadlineMs);
-    if (findMountById(host.state(rootScope.mounts.system), mount.id) === undefined) return;
+    if (findMountById(host.state(getSiblingMounts(mount.id).system), mount.id) === undefined) return;
     const { facts, next } = await sweepMountBeingDisabled(host, mount, after);
     after = next;
     await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
@@ -36,7 +36,7 @@ export async function waitForUnmount(
 }
 
 function unmountPendingError(host: Host, { id, path }: Pick<MountRecord, 'id' | 'path'>): LockstepError {
-  const remaining = countLeases(host.state(rootScope.mounts.lease), id);
+  const remaining = countLeases(host.state(getSiblingMounts(id).lease), id);
   const hint = host.areExternalCallsAllowed()
     ? 'disable the mount again to keep waiting; `lockstep lease stuck` lists failed revocations'
     : createExternalCallsPausedError().message;

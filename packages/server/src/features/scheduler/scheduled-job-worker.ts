@@ -1,6 +1,6 @@
 import type { ScheduledJob } from '@lockstep/contract/scheduled-job';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { TimeMs } from '@lockstep/contract/ids';
+import { type TimeMs, MountId } from '@lockstep/contract/ids';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { revokeCredential } from '../leases/revoke-credential.ts';
@@ -16,7 +16,7 @@ import {
   sharedExternalJobSlots,
 } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
-import { internalMountId } from '@lockstep/storage/mounts';
+import { internalMountId, getSiblingMounts } from '@lockstep/storage/mounts';
 import { findEngineForScheduledJob, findMountedEngine } from '../../request/resolve-mount.ts';
 import { runEffectSteps } from '../../request/run-effects.ts';
 import { buildEventFacts } from '../../apply/event-facts.ts';
@@ -30,7 +30,6 @@ import { jobDeferredCodec, type HostFact, hostFacts } from '../../apply/facts.ge
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
 import { type DueJob, getJobRunTime, jobRetryStorageKey, listDueJobs } from '@lockstep/storage/schedule-index';
 import type { Logger } from '../../telemetry/log.ts';
-import { rootScope } from '../../request/scope.ts';
 
 /**
  * Runs scheduled jobs on the leader: lease expiry and engine jobs. Failed jobs are retried indefinitely with
@@ -150,7 +149,7 @@ export class ScheduledJobWorker {
   #enqueue(due: DueJob, now: TimeMs, leasesByMount: Map<string, DueJob[]>): boolean {
     const host = this.#host;
     const { key } = due;
-    const isLease = due.mount === rootScope.mounts.lease;
+    const isLease = isLeaseMount(due.mount);
     if (isLease && this.#leaseBatcher.has(key)) return true;
     const lease = isLease ? readLease(host.state(due.mount), key.slice(leasePrefix.length)) : undefined;
     // The lease ended while the index was being read. Deleting a lease also cancels its job.
@@ -235,7 +234,7 @@ export class ScheduledJobWorker {
   async #runJob(due: DueJob, now: TimeMs): Promise<void> {
     const context = this.#createJobContext(now);
     try {
-      await (due.mount === rootScope.mounts.lease ? this.#endLease(due, context) : this.#runEngineJob(due, context));
+      await (isLeaseMount(due.mount) ? this.#endLease(due, context) : this.#runEngineJob(due, context));
       this.#doneCount++;
       this.#log.trace('scheduled-job-done', { mount: due.mount });
     } catch (error) {
@@ -254,12 +253,13 @@ export class ScheduledJobWorker {
 
   async #endLease(due: DueJob, context: JobContext): Promise<void> {
     const host = this.#host;
-    const mount = rootScope.mounts.lease;
+    const { mount } = due;
     const { lease, leaseUnchanged } = this.#readEndedLease(due, context.now);
     if (lease === undefined)
       return void (await host.recordFacts({ facts: [this.#buildDoneFact(due)], expects: [] }, context.deadline));
     if (!host.areExternalCallsAllowed()) return;
-    const isExternal = findMountedEngine(host.state(rootScope.mounts.system), lease.mount)?.engine.revoke !== undefined;
+    const isExternal =
+      findMountedEngine(host.state(getSiblingMounts(mount).system), lease.mount)?.engine.revoke !== undefined;
     const ending = leaseFacts.encode({ type: 'leaseRevocationsStarted', ids: [lease.id] });
     const endingFact = { mount, factVersion: host.factVersion, fact: ending };
     if (isExternal && !lease.isRevoking && !(await this.#recordIf(leaseUnchanged, [endingFact], context))) return;
@@ -332,8 +332,8 @@ export class ScheduledJobWorker {
       cause,
       firstMs: before?.firstMs ?? now,
     };
-    const isLease = mount === rootScope.mounts.lease;
-    const stuck = isLease ? buildStuckLeaseEventFacts(this.#host, key.slice(leasePrefix.length), attempts) : [];
+    const isLease = isLeaseMount(mount);
+    const stuck = isLease ? buildStuckLeaseEventFacts(this.#host, mount, key.slice(leasePrefix.length), attempts) : [];
     await this.#host.recordFacts(
       { facts: [this.#toFactRecord(fact), ...stuck], expects: [] },
       performance.now() + jobDeadlineMs,
@@ -343,6 +343,10 @@ export class ScheduledJobWorker {
   #toFactRecord(fact: HostFact): FactRecord {
     return { mount: internalMountId, factVersion: this.#host.factVersion, fact: hostFacts.encode(fact) };
   }
+}
+
+function isLeaseMount(mount: MountId): boolean {
+  return mount === getSiblingMounts(mount).lease;
 }
 
 interface JobContext {

@@ -3,21 +3,22 @@ import { generateAccessor, generateToken } from '@lockstep/auth/token/generate-t
 import { readSalt, deriveTokenId } from '@lockstep/auth/token/token-id';
 import { parseDuration } from '@lockstep/contract/duration';
 import type { Reply } from '@lockstep/contract/engine';
-import type { TimeMs } from '@lockstep/contract/ids';
+import { type TimeMs, encodeNamespaceId } from '@lockstep/contract/ids';
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts.generated';
 import { wrappedResponsePath } from '@lockstep/engine-system/cubbyhole/keys';
 import { systemLeaseTtlSeconds } from '@lockstep/engine-system/limits';
 import { responseWrappingPolicyName } from '@lockstep/policy/built-in';
 import { clusterMounts } from '@lockstep/storage/mounts';
+import { LockstepError } from '@lockstep/contract/errors';
 import type { FactRecord } from '../../apply/transaction.ts';
 import type { ApiRequest } from '../../request/api-request.ts';
 import type { Host } from '../../request/host.ts';
 import type { RequestContext } from '../../request/finalize-response.ts';
-import { rootScope } from '../../request/scope.ts';
+import type { Scope } from '../../request/scope.ts';
 
 /** Returns the requested response wrapping TTL in seconds, or undefined if wrapping is not requested. */
-export function parseWrapTtl(request: Pick<ApiRequest, 'wrapTtl'>): number | undefined {
+function parseWrapTtl(request: Pick<ApiRequest, 'wrapTtl'>): number | undefined {
   if (request.wrapTtl === undefined || request.wrapTtl === '') return undefined;
   const seconds = parseDuration('X-Vault-Wrap-TTL', request.wrapTtl);
   // Round a sub-second TTL up to one second. Rounding down to zero would disable wrapping and expose the response.
@@ -32,6 +33,8 @@ export function parseWrapTtl(request: Pick<ApiRequest, 'wrapTtl'>): number | und
 export async function wrapReply(
   host: Host,
   options: {
+    /** The namespace that the wrapping token belongs to. */
+    readonly scope: Scope;
     readonly reply: Reply;
     /** Path of the request whose reply is wrapped. */
     readonly path: string;
@@ -40,7 +43,8 @@ export async function wrapReply(
     readonly deadline: number;
   },
 ): Promise<Reply> {
-  const { reply, path, ttlSeconds, now } = options;
+  const { scope, reply, path, ttlSeconds, now } = options;
+  const namespace = encodeNamespaceId(scope.id);
   const { random, factVersion } = host;
   const token = generateToken(random);
   const id = deriveTokenId(readSalt(host.state(clusterMounts.token)), token);
@@ -64,13 +68,18 @@ export async function wrapReply(
     parentId: '',
     parentAccessor: '',
     depth: 0,
+    namespace,
   });
   const value = Buffer.from(JSON.stringify(reply));
   const stored = cubbyholeFacts.encode({ type: 'valueStored', tokenId: id, path: wrappedResponsePath, value });
   const facts: readonly FactRecord[] = [
     { mount: clusterMounts.token, factVersion, fact: issued },
-    { mount: clusterMounts.token, factVersion, fact: tokenFacts.encode({ type: 'tokenDependentAdded', id }) },
-    { mount: rootScope.mounts.cubbyhole, factVersion, fact: stored },
+    {
+      mount: clusterMounts.token,
+      factVersion,
+      fact: tokenFacts.encode({ type: 'tokenDependentAdded', id, namespace }),
+    },
+    { mount: scope.mounts.cubbyhole, factVersion, fact: stored },
   ];
   await host.recordFacts({ facts, expects: [] }, options.deadline);
   const wrapped = { token: token.revealText(), accessor, ttlSeconds, createdMs: now, path };
@@ -84,7 +93,16 @@ export async function wrapReplyIfRequested(
   reply: Reply,
 ): Promise<Reply> {
   const ttlSeconds = parseWrapTtl(request);
+  if (ttlSeconds === undefined && request.path === 'sys/wrapping/wrap')
+    throw new LockstepError('invalid-input', 'endpoint requires response wrapping to be used: send X-Vault-Wrap-TTL');
   const isEmpty = reply.data === undefined && reply.auth === undefined;
   if (ttlSeconds === undefined || isEmpty || reply.wrapped !== undefined) return reply;
-  return await wrapReply(host, { reply, path: request.path, ttlSeconds, now: admitted.call.now, deadline });
+  return await wrapReply(host, {
+    scope: admitted.scope,
+    reply,
+    path: request.path,
+    ttlSeconds,
+    now: admitted.call.now,
+    deadline,
+  });
 }

@@ -1,5 +1,5 @@
 import { parseExactJson } from '@lockstep/contract/json';
-import type { Token } from '@lockstep/auth/token/lookup';
+import { type Token, getTokenNamespace } from '@lockstep/auth/token/lookup';
 import { type TokenFact, tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { tokenStorageKey } from '@lockstep/auth/token/keys';
 import { tokenLengthMax } from '@lockstep/auth/token/limits';
@@ -21,7 +21,7 @@ import { findValidToken } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
 import { createInvalidWrappingTokenError } from '../../request/no-wrapping-token.ts';
 import { wrapReply } from './wrap-reply.ts';
-import { rootScope } from '../../request/scope.ts';
+import { getCallScope, readScope, requireAvailableScope } from '../../request/scope.ts';
 
 const token = textField({
   description: 'Wrapping token; defaults to the calling token',
@@ -60,6 +60,7 @@ export function wrappingRoutes(host: Host): Engine {
           const { path, ttlSeconds } = requireWrapping(host, call, fields.token).found;
           const decision = unwrap(host, call, fields.token);
           const reply = await wrapReply(host, {
+            scope: getCallScope(call),
             reply: decision.reply as Reply,
             path,
             ttlSeconds,
@@ -106,9 +107,12 @@ interface WrappedResponse {
 function requireWrapping(host: Host, call: Call, tokenText: string): WrappedResponse {
   const presented = tokenText === '' ? call.presentedToken : Secret.fromText(tokenText);
   const found = presented === undefined ? undefined : findValidToken(host, presented, call.now);
-  const key = found === undefined ? '' : cubbyholePrefix(found.id) + wrappedResponsePath;
-  const stored = host.state(rootScope.mounts.cubbyhole).get(key);
-  if (found === undefined || stored === undefined || found.numUses !== 1) throw createInvalidWrappingTokenError();
+  if (found?.numUses !== 1) throw createInvalidWrappingTokenError();
+  // As in OpenBao, the token's holder may use it from any namespace.
+  const scope = readScope(host, getTokenNamespace(found));
+  const stored = host.state(scope.mounts.cubbyhole).get(cubbyholePrefix(found.id) + wrappedResponsePath);
+  if (stored === undefined) throw createInvalidWrappingTokenError();
+  requireAvailableScope(host, scope);
   return { found, reply: parseExactJson(Buffer.from(stored).toString()) as Reply };
 }
 

@@ -100,5 +100,6 @@ function toEventMessage(event: PublishedEvent): GrpcMessage {
     mount_path: event.mountPath,
     mount_accessor: event.mountAccessor,
     metadata: event.metadata,
+    namespace: event.namespace,
   };
 }

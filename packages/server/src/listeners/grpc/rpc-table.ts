@@ -86,6 +86,16 @@ export const rpcTable: { readonly [service: string]: { readonly [method: string]
     TuneAuthMethod: { operation: 'write', path: 'sys/auth/{path*}/tune' },
     DisableAuthMethod: { operation: 'delete', path: 'sys/auth/{path*}' },
   },
+  'lockstep.sys.v1.NamespaceService': {
+    PutNamespace: { operation: 'write', path: 'sys/namespaces/{name}', dataField: 'namespace' },
+    PatchNamespace: { operation: 'patch', path: 'sys/namespaces/{name}', dataField: 'namespace' },
+    GetNamespace: { operation: 'read', path: 'sys/namespaces/{name}', dataField: 'namespace' },
+    ListNamespaces: { operation: 'list', path: 'sys/namespaces' },
+    ScanNamespaces: { operation: 'scan', path: 'sys/namespaces' },
+    DeleteNamespace: { operation: 'delete', path: 'sys/namespaces/{name}' },
+    LockNamespace: { operation: 'write', path: 'sys/namespaces/api-lock/lock/{path?}' },
+    UnlockNamespace: { operation: 'write', path: 'sys/namespaces/api-lock/unlock/{path?}' },
+  },
   'lockstep.sys.v1.PolicyService': {
     PutPolicy: { operation: 'write', path: 'sys/policies/acl/{name*}' },
     GetPolicy: { operation: 'read', path: 'sys/policies/acl/{name*}' },

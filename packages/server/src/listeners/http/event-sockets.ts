@@ -16,7 +16,8 @@ import { hasBody } from './http-body.ts';
 
 type EventsReply = Extract<ApiResponse, { kind: 'events' }>;
 
-const eventsTarget = '/v1/sys/events/subscribe/';
+/** Matches the route's path, after any namespace prefix. */
+const eventsTarget = /^\/v1\/(?:[^?]*\/)?sys\/events\/subscribe\//;
 
 /**
  * Returns whether the request is a WebSocket upgrade for events. Other `Upgrade` headers are ignored, as RFC 9110
@@ -25,7 +26,7 @@ const eventsTarget = '/v1/sys/events/subscribe/';
 export function isEventUpgradeRequest(request: IncomingMessage): boolean {
   const { method, url = '', headers } = request;
   const isWebSocket = headers.upgrade?.toLowerCase() === 'websocket';
-  return isWebSocket && method === 'GET' && url.startsWith(eventsTarget) && !hasBody(request);
+  return isWebSocket && method === 'GET' && eventsTarget.test(url) && !hasBody(request);
 }
 
 interface PendingUpgrade {

@@ -7,10 +7,11 @@ import { filterYielding } from '@lockstep/contract/work-budget';
 import { version } from '../../version.ts';
 import type { Host } from '../host.ts';
 import { listMountedEngines } from '../resolve-mount.ts';
-import { nodeLocalRouteDescriptions } from './node-paths.ts';
 import { type DocumentedMount, buildOpenApiDocument, serializeOpenApi } from './openapi.ts';
 import { formatMountHelp, formatPathHelp } from './path-help.ts';
 import { findUnsupportedRequests } from './unsupported-requests.ts';
+import { describeNodeLocalRoutes } from './node-paths.ts';
+import { getCallScope } from '../scope.ts';
 
 const route = createRouteFactory<never>();
 const operations = ['read', 'list', 'scan', 'write', 'patch', 'delete'] as const;
@@ -70,7 +71,7 @@ export function apiDescriptionRoutes(host: Host): readonly Route<never>[] {
 
 function listVisibleMounts(host: Host, call: Call): Promise<readonly DocumentedMount[]> {
   return filterYielding(
-    [nodeLocalRouteDescriptions, ...listMountedEngines(host)],
+    [describeNodeLocalRoutes(call.namespace.id), ...listMountedEngines(host, getCallScope(call))],
     ({ path }) => call.caller?.hasAccessUnder(path) === true,
   );
 }

@@ -1,5 +1,6 @@
 import { type Operation, createRouteFactory } from '@lockstep/contract/engine';
 import { type Fields, type FieldSpecs, textField } from '@lockstep/contract/fields';
+import { NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import {
   breakGlassTokenRequestFields,
   generateRootFields,
@@ -119,6 +120,20 @@ export const nodeLocalRouteDescriptions: DocumentedMount = {
     ),
   },
 };
+
+/** The node-local routes that work in every namespace. All others act on the whole node or cluster. */
+const namespacedPaths = /^sys\/(?:health|seal-status|leader|login-failures|events\/subscribe\/.+)$/s;
+
+export function isNamespacedNodePath(path: string): boolean {
+  return namespacedPaths.test(path);
+}
+
+/** Returns the node-local routes that are available in a namespace. */
+export function describeNodeLocalRoutes(namespace: NamespaceId): DocumentedMount {
+  if (namespace === rootNamespace) return nodeLocalRouteDescriptions;
+  const { path, engine } = nodeLocalRouteDescriptions;
+  return { path, engine: { ...engine, routes: engine.routes.filter((one) => isNamespacedNodePath(path + one.path)) } };
+}
 
 /** Whether a node serves this exact path itself, for any operation. */
 export function isNodeLocalPath(path: string): boolean {

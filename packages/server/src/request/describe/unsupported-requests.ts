@@ -6,6 +6,7 @@ import { listMountedEngines } from '../resolve-mount.ts';
 import { nodeLocalRouteDescriptions } from './node-paths.ts';
 import type { DocumentedMount } from './openapi.ts';
 import { findEngine } from '../../apply/mount-engines.ts';
+import { rootScope } from '../scope.ts';
 
 type DescribedEngine = DocumentedMount['engine'];
 
@@ -32,7 +33,7 @@ export function findUnsupportedRequests(host: Host, requests: readonly string[])
       throw fieldError('requests', `must be like "read database db/ creds/app", not "${request}"`);
     const fullPath = `${mount}${path}`;
     if (builtInMounts.test(mount))
-      return ![nodeLocalRouteDescriptions, ...listMountedEngines(host)].some(
+      return ![nodeLocalRouteDescriptions, ...listMountedEngines(host, rootScope)].some(
         (known) =>
           fullPath.startsWith(known.path) && serves(known.engine, parsedOperation, fullPath.slice(known.path.length)),
       );

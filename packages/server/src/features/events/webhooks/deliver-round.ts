@@ -96,15 +96,21 @@ async function deliver(round: Round, before: Progress): Promise<Progress> {
     const { index, events } = block;
     const from = index === progress.index ? progress.count : 0;
     let at = -1;
+    // A webhook receives only the events of the root namespace.
     await mapYielding(events.slice(from).entries(), ([offset, one]) => {
-      if (at < 0 && matchesEventFilter(webhook, one) && acl.allowsEvent(getEventDataPath(one), one.type))
+      if (
+        at < 0 &&
+        one.namespace === '' &&
+        matchesEventFilter(webhook, one) &&
+        acl.allowsEvent(getEventDataPath(one), one.type)
+      )
         at = from + offset;
     });
     const next = events[at];
     progress =
       next === undefined
         ? { ...progress, index, count: events.length }
-        : await attemptDelivery(round, toPublishedEvent(next, block, at + 1, round.source), {
+        : await attemptDelivery(round, toPublishedEvent(next, block, at + 1, { source: round.source, namespace: '' }), {
             ...progress,
             index,
             count: at,

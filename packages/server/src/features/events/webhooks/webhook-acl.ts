@@ -3,6 +3,7 @@ import type { Acl } from '@lockstep/policy/acl';
 import { resolvePermissions } from '../../../request/authenticate.ts';
 import type { Host } from '../../../request/host.ts';
 import type { Webhook } from '../../../apply/webhooks/facts.generated.ts';
+import { rootScope } from '../../../request/scope.ts';
 
 /**
  * Returns the current ACL of the client that last configured the webhook. Returns undefined if that client may no
@@ -16,7 +17,7 @@ export function resolveWebhookAcl(host: Host, webhook: Webhook): Acl | undefined
 
 function resolveOwnerAcl(host: Host, webhook: Webhook): Acl | undefined {
   try {
-    return resolvePermissions(host, webhook)?.acl;
+    return resolvePermissions(host, { ...webhook, namespace: '' }, rootScope)?.acl;
   } catch (error) {
     // Deny access if the policies of the client that configured the webhook exceed the ACL size limit.
     if (error instanceof LockstepError && error.code === 'denied') return undefined;

@@ -1,0 +1,117 @@
+// The steps of a namespace's deletion. Each step is derived from the state alone, so a new leader continues where the
+// previous one stopped:
+//
+// 1. Close the mounts and revoke the tokens. The ordinary unmount then revokes each mount's leases.
+// 2. Free the name once the mount table is empty.
+// 3. Wait until the mounts' data is deleted. A mount of an external system waits for requests that were in flight.
+// 4. Delete the keys of the built-in mounts and the scheduled jobs, and then the record.
+import { type TokenFact, tokenFacts } from '@lockstep/auth/token/facts.generated';
+import { childRecordCountKey } from '@lockstep/engine-system/namespaces/keys';
+import { clusterMounts, internalMountId } from '@lockstep/storage/mounts';
+import { countLeases, listLeaseIds } from '@lockstep/engine-system/leases/read-leases';
+import { getJobRunTime, jobRetryStoragePrefix, jobRunTimeStoragePrefix } from '@lockstep/storage/schedule-index';
+import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
+import { namespaceTokenKeysPrefix, tokensWithDependentsPrefix, rolePrefix } from '@lockstep/auth/token/keys';
+import { qualifyMountId } from '@lockstep/contract/ids';
+import { readMountTable } from '@lockstep/engine-system/mount-table';
+import { systemFacts } from '@lockstep/engine-system/facts.generated';
+import { totalLeaseCountKey } from '@lockstep/engine-system/leases/keys';
+import {
+  type NamespaceDeletion,
+  type NamespaceFact,
+  namespaceFacts,
+} from '@lockstep/engine-system/namespaces/facts.generated';
+import { type ConditionalBatch, hasMountCleanupWork, toHostFactRecord } from './sweep-mounts.ts';
+import type { Host } from '../../request/host.ts';
+import type { Scope } from '../../request/scope.ts';
+import { keysPerExpirySweepMax, mountsClosedPerSweepMax } from '../../limits.ts';
+import type { FactRecord } from '../../apply/transaction.ts';
+
+/** Builds the next batch of steps 1 to 3. It has no facts while the deletion waits. */
+export async function buildClosingBatch(
+  host: Host,
+  scope: Scope,
+  deletion: NamespaceDeletion,
+): Promise<ConditionalBatch> {
+  const { factVersion } = host;
+  const table = readMountTable(host.state(scope.mounts.system));
+  const closed = table.mounts
+    .slice(0, mountsClosedPerSweepMax)
+    .map(({ id }) => systemFacts.encode({ type: 'mountClosed', id }));
+  const facts = [
+    ...closed.map((fact) => ({ mount: scope.mounts.system, factVersion, fact })),
+    ...(await buildTokenStoreFacts(host, scope)),
+    ...(deletion.isForced ? await buildAbandonedLeaseFacts(host, scope) : []),
+  ];
+  if (facts.length > 0 || table.all.length > 0) return toBatch(facts);
+  if (!deletion.isNameFreed)
+    return toBatch([toNamespaceFactRecord(host, { type: 'namespaceNameFreed', id: scope.id })]);
+  // Deleted children go first, because their jobs read the settings of their ancestors.
+  const hasChildRecords = host.state(clusterMounts.namespace).get(childRecordCountKey(scope.id)) !== undefined;
+  if (hasChildRecords || (await hasMountCleanupWork(host, scope)) || countLeases(host.state(scope.mounts.lease)) > 0)
+    return toBatch([]);
+  return {
+    ...toBatch([toNamespaceFactRecord(host, { type: 'namespacePurgeStarted', id: scope.id })]),
+    expects: [{ kind: 'absent', mount: scope.mounts.lease, key: totalLeaseCountKey }],
+  };
+}
+
+/** Builds the next batch of step 4. No fact can add a key any more, so an empty scan is final. */
+export async function buildPurgeBatch(host: Host, scope: Scope): Promise<ConditionalBatch> {
+  const others = [...(await buildTokenStoreFacts(host, scope)), ...(await buildJobCancellationFacts(host, scope))];
+  if (others.length > 0) return toBatch(others);
+  for (const mount of Object.values(scope.mounts)) {
+    const keys = await host.state(mount).keys({ prefix: '', limit: keysPerExpirySweepMax });
+    if (keys.length > 0)
+      return { ...toBatch([toHostFactRecord(host, { type: 'keysDropped', mount, keys })]), keys: keys.length };
+  }
+  return toBatch([toNamespaceFactRecord(host, { type: 'namespaceRemoved', id: scope.id })]);
+}
+
+export function toNamespaceFactRecord(host: Host, fact: NamespaceFact): FactRecord {
+  return { mount: clusterMounts.namespace, factVersion: host.factVersion, fact: namespaceFacts.encode(fact) };
+}
+
+/** Builds the facts that remove the namespace's tokens, token roles and index entries from the cluster's token store. */
+async function buildTokenStoreFacts(host: Host, { id: namespace }: Scope): Promise<readonly FactRecord[]> {
+  const mount = clusterMounts.token;
+  const state = host.state(mount);
+  const keys = await state.keys({ prefix: namespaceTokenKeysPrefix(namespace), limit: keysPerExpirySweepMax });
+  const [roles, holders] = [rolePrefix(namespace), tokensWithDependentsPrefix(namespace)];
+  const toFact = (key: string): TokenFact => {
+    if (key.startsWith(roles)) return { type: 'roleRemoved', name: key.slice(roles.length), namespace };
+    if (key.startsWith(holders))
+      return { type: 'dependentsQueued', id: key.slice(holders.length), namespaces: [namespace] };
+    return { type: 'tokenRevoked', id: Buffer.from(state.get(key) ?? []).toString(), orphansChildren: false };
+  };
+  return keys.map((key) => ({ mount, factVersion: host.factVersion, fact: tokenFacts.encode(toFact(key)) }));
+}
+
+async function buildAbandonedLeaseFacts(host: Host, { mounts }: Scope): Promise<readonly FactRecord[]> {
+  const ids = await listLeaseIds(host.state(mounts.lease), { prefix: '', limit: keysPerExpirySweepMax });
+  if (ids.length === 0) return [];
+  return [
+    { mount: mounts.lease, factVersion: host.factVersion, fact: leaseFacts.encode({ type: 'leasesDeleted', ids }) },
+  ];
+}
+
+/** Builds the facts that remove the namespace's jobs and their retry records from the cluster's schedule. */
+async function buildJobCancellationFacts(host: Host, scope: Scope): Promise<readonly FactRecord[]> {
+  const state = host.state(internalMountId);
+  const facts: FactRecord[] = [];
+  for (const prefix of [jobRunTimeStoragePrefix, jobRetryStoragePrefix]) {
+    for (const entry of await state.keys({
+      prefix: prefix + qualifyMountId(scope.id, ''),
+      limit: keysPerExpirySweepMax,
+    })) {
+      const slash = entry.indexOf('/', prefix.length);
+      const job = { mount: entry.slice(prefix.length, slash), key: entry.slice(slash + 1) };
+      facts.push(toHostFactRecord(host, { type: 'jobCompleted', ...job, atMs: getJobRunTime(state, job) ?? 0 }));
+    }
+  }
+  return facts;
+}
+
+function toBatch(facts: readonly FactRecord[]): ConditionalBatch {
+  return { facts, expects: [], keys: facts.length };
+}

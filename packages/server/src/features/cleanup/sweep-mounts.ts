@@ -1,0 +1,67 @@
+import { MountId } from '@lockstep/contract/ids';
+import { internalMountId } from '@lockstep/storage/mounts';
+import { mountPendingDeletionPrefix, recentlyDisabledMountPrefix } from '@lockstep/engine-system/keys';
+import { readMountTable } from '@lockstep/engine-system/mount-table';
+import { type CleanupBatch, buildFactsToPurgeDisabledMounts, sweepMountsBeingDisabled } from './sweep-dependents.ts';
+import type { Host } from '../../request/host.ts';
+import { type HostFact, hostFacts } from '../../apply/facts.generated.ts';
+import type { Scope } from '../../request/scope.ts';
+import type { SweepCursor } from './sweep.ts';
+import type { TransactionExpectation, FactRecord } from '../../apply/transaction.ts';
+import { keysPerExpirySweepMax, mountsPurgedPerCleanupMax } from '../../limits.ts';
+import { sweepRemountedLeases } from './sweep-moved.ts';
+
+/** A batch of cleanup facts for one transaction, and their preconditions. */
+export interface ConditionalBatch extends CleanupBatch {
+  readonly expects: readonly TransactionExpectation[];
+  /** Called once the batch is applied, or if it has no facts. */
+  readonly passed?: () => void;
+}
+
+/** Builds the next cleanup batches for the mounts of a namespace that were disabled or moved. */
+export async function buildMountCleanupBatches(
+  host: Host,
+  scope: Scope,
+  { cursor, now }: { readonly cursor: Pick<SweepCursor, 'closing' | 'moved'>; readonly now: number },
+): Promise<readonly ConditionalBatch[]> {
+  const closing = await sweepMountsBeingDisabled(host, scope, cursor.closing);
+  const moved = await sweepRemountedLeases(host, scope, cursor.moved.get(scope.id) ?? '');
+  const advance = (): void => {
+    if (moved.next === '') cursor.moved.delete(scope.id);
+    else cursor.moved.set(scope.id, moved.next);
+  };
+  return [
+    { ...closing, expects: [] },
+    { ...moved, expects: [], passed: advance },
+    { ...(await buildFactsToPurgeDisabledMounts(host, scope, now)), expects: [] },
+    await sweepDisabledMount(host, scope),
+  ];
+}
+
+/** Reports whether a namespace has a mount that is closing or moving, or whose data is not yet deleted. */
+export async function hasMountCleanupWork(host: Host, scope: Scope): Promise<boolean> {
+  const system = host.state(scope.mounts.system);
+  if (readMountTable(system).all.some(({ isClosing, isMoving }) => isClosing || isMoving)) return true;
+  // A mount passes through these states in this order, so a concurrent step cannot hide it.
+  for (const prefix of [recentlyDisabledMountPrefix, mountPendingDeletionPrefix])
+    if ((await system.keys({ prefix, limit: 1 })).length > 0) return true;
+  return false;
+}
+
+/** Builds the facts that delete the next batch of keys of the first disabled mount. */
+async function sweepDisabledMount(host: Host, scope: Scope): Promise<ConditionalBatch> {
+  const system = host.state(scope.mounts.system);
+  const [first] = await system.keys({ prefix: mountPendingDeletionPrefix, limit: mountsPurgedPerCleanupMax });
+  if (first === undefined) return { facts: [], expects: [], keys: 0 };
+  const mount = first.slice(mountPendingDeletionPrefix.length);
+  const keys = await host.state(MountId(mount)).keys({ prefix: '', limit: keysPerExpirySweepMax });
+  const dropped: readonly HostFact[] = keys.length === 0 ? [] : [{ type: 'keysDropped', mount, keys }];
+  const isLast = keys.length < keysPerExpirySweepMax;
+  const purged: readonly HostFact[] = isLast ? [{ type: 'mountPurged', mount }] : [];
+  const facts = [...dropped, ...purged].map((fact) => toHostFactRecord(host, fact));
+  return { facts, expects: [], keys: keys.length + purged.length };
+}
+
+export function toHostFactRecord(host: Host, fact: HostFact): FactRecord {
+  return { mount: internalMountId, factVersion: host.factVersion, fact: hostFacts.encode(fact) };
+}

@@ -1,0 +1,49 @@
+import { NamespaceId } from '@lockstep/contract/ids';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import { expectUnchanged } from '@lockstep/contract/engine';
+import { namespaceSweepPrefix } from '@lockstep/engine-system/namespaces/keys';
+import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
+import { type ConditionalBatch, buildMountCleanupBatches, hasMountCleanupWork } from './sweep-mounts.ts';
+import type { Host } from '../../request/host.ts';
+import type { SweepCursor } from './sweep.ts';
+import { buildClosingBatch, buildPurgeBatch, toNamespaceFactRecord } from './delete-namespace.ts';
+import { getRecordScope } from '../../request/scope.ts';
+import { namespacesPerSweepMax } from '../../limits.ts';
+
+interface NamespaceSweep {
+  readonly cursor: SweepCursor;
+  readonly now: number;
+  /** Records batches in order, and returns the number of keys that they cleaned up. */
+  readonly record: (batches: readonly ConditionalBatch[]) => Promise<number>;
+}
+
+/**
+ * Takes one cleanup step in each of the next few namespaces that are marked as having work. Other namespaces are not
+ * read. Returns the number of keys cleaned up.
+ */
+export async function sweepNamespaces(host: Host, sweep: NamespaceSweep): Promise<number> {
+  const { cursor } = sweep;
+  const prefix = namespaceSweepPrefix;
+  const range = { prefix, from: cursor.namespaces || prefix, limit: namespacesPerSweepMax };
+  const markers = await host.state(clusterMounts.namespace).keys(range);
+  cursor.namespaces = markers.length < namespacesPerSweepMax ? '' : `${markers.at(-1)}\0`;
+  const counts = await Promise.all(
+    markers.map((key) => sweepNamespace(host, NamespaceId(key.slice(prefix.length)), sweep)),
+  );
+  return counts.reduce((sum, count) => sum + count, 0);
+}
+
+async function sweepNamespace(host: Host, id: NamespaceId, sweep: NamespaceSweep): Promise<number> {
+  const mount = clusterMounts.namespace;
+  const record = readNamespace(host.state(mount), id);
+  if (record === undefined) return 0;
+  const scope = getRecordScope(record);
+  if (record.deletion?.isPurging === true) return await sweep.record([await buildPurgeBatch(host, scope)]);
+  const markerUnchanged = { ...expectUnchanged(host.state(mount), namespaceSweepPrefix + id), mount };
+  const keys = await sweep.record(await buildMountCleanupBatches(host, scope, sweep));
+  if (record.deletion !== undefined)
+    return keys + (await sweep.record([await buildClosingBatch(host, scope, record.deletion)]));
+  if (await hasMountCleanupWork(host, scope)) return keys;
+  const facts = [toNamespaceFactRecord(host, { type: 'namespaceSwept', id })];
+  return keys + (await sweep.record([{ facts, expects: [markerUnchanged], keys: 1 }]));
+}

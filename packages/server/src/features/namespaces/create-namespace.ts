@@ -1,0 +1,88 @@
+import type { Call, Decision, Expectation } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { childNameCountKey, childNamespaceKey, namespaceCountKey } from '@lockstep/engine-system/namespaces/keys';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import { findChildIgnoringCase } from '@lockstep/engine-system/namespaces/read-namespaces';
+import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
+import { generateUuid } from '@lockstep/contract/uuid';
+import {
+  namespaceDepthMax,
+  namespaceIdLength,
+  namespacePathLengthMax,
+  namespacesMax,
+  namespacesPerListMax,
+} from '@lockstep/engine-system/namespaces/limits';
+import { readCounter } from '@lockstep/contract/counter';
+import { readForwardedMounts } from '@lockstep/engine-system/forwarding/records';
+import { readMountTable } from '@lockstep/engine-system/mount-table';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
+import { rootNamespace } from '@lockstep/contract/ids';
+import { type Namespace, type NamespaceFact, namespaceCodec } from '@lockstep/engine-system/namespaces/facts.generated';
+import type { Host } from '../../request/host.ts';
+import { formatNamespace } from './format-namespace.ts';
+import { getCallScope } from '../../request/scope.ts';
+
+/** Creates a child of the call's namespace. It needs no other state: its built-in mounts start empty. */
+export function createNamespace(
+  host: Host,
+  call: Call,
+  name: string,
+  customMetadata: Namespace['customMetadata'],
+): Decision<NamespaceFact> {
+  requireFactVersion(call, 5, 'creating a namespace');
+  const parent = call.namespace;
+  const record: Namespace = {
+    ...namespaceCodec.initial,
+    id: generateAlphanumeric(call.random, namespaceIdLength),
+    uuid: generateUuid(call.random),
+    name,
+    path: `${parent.path}${name}/`,
+    ancestorIds: [...parent.ancestors, parent.id],
+    customMetadata,
+    createdMs: call.now,
+  };
+  if (record.ancestorIds.length > namespaceDepthMax)
+    throw new LockstepError('invalid-input', `namespaces can be nested at most ${namespaceDepthMax} levels deep`);
+  if (record.path.length > namespacePathLengthMax)
+    throw new LockstepError(
+      'invalid-input',
+      `a namespace's full path must be at most ${namespacePathLengthMax} characters long`,
+    );
+  requireUnusedName(host, call, name);
+  return {
+    facts: [{ type: 'namespaceCreated', ...record }],
+    expects: [
+      { kind: 'absent', key: childNamespaceKey(parent.id, name) },
+      requireBelow(
+        call,
+        childNameCountKey(parent.id),
+        namespacesPerListMax,
+        `a namespace can have at most ${namespacesPerListMax} children`,
+      ),
+      requireBelow(call, namespaceCountKey, namespacesMax, `a cluster can have at most ${namespacesMax} namespaces`),
+    ],
+    reply: { data: formatNamespace(record) },
+  };
+}
+
+/** Names are compared case-insensitively, like mount paths and `deny` rules. */
+function requireUnusedName(host: Host, call: Call, name: string): void {
+  const scope = getCallScope(call);
+  const sibling = findChildIgnoringCase(call.state, scope.id, name);
+  if (sibling !== undefined)
+    throw new LockstepError(
+      'invalid-input',
+      `new namespace differs only in case from existing namespace: ${sibling.name}/`,
+    );
+  const forwarded = scope.id === rootNamespace ? readForwardedMounts(host.state(clusterMounts.forwarding)) : [];
+  const mount = [...readMountTable(host.state(scope.mounts.system)).all, ...forwarded].find(({ path }) =>
+    path.toLowerCase().startsWith(`${name.toLowerCase()}/`),
+  );
+  if (mount !== undefined)
+    throw new LockstepError('invalid-input', `new namespace conflicts with existing mount: ${mount.path}`);
+}
+
+function requireBelow(call: Call, key: string, limit: number, message: string): Expectation {
+  if (readCounter(call.state.get(key)) >= limit) throw new LockstepError('failed-precondition', message);
+  return { kind: 'below', key, limit };
+}

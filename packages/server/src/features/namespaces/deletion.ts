@@ -1,0 +1,59 @@
+// The requests that start, force and observe a deletion. The sweeper does the work: see cleanup/delete-namespace.ts.
+
+import { countLeases, listLeaseIds } from '@lockstep/engine-system/leases/read-leases';
+import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { JsonObject } from '@lockstep/contract/json';
+import { LockstepError } from '@lockstep/contract/errors';
+import { childNameCountKey, namespaceRecordKey } from '@lockstep/engine-system/namespaces/keys';
+import { readMountTable } from '@lockstep/engine-system/mount-table';
+import type { Namespace, NamespaceFact } from '@lockstep/engine-system/namespaces/facts.generated';
+import type { Host } from '../../request/host.ts';
+import { getRecordScope } from '../../request/scope.ts';
+import { leasesPerListOrRevokeBatchMax } from '../../limits.ts';
+import { listIrrevocableLeases } from '../leases/maintenance-routes.ts';
+
+/** Closes a namespace, which invalidates its tokens at once. Repeating the request changes nothing. */
+export function startDeletion(call: Call, { id, deletion }: Namespace): Decision<NamespaceFact> {
+  const reply = { data: { status: 'in-progress' } };
+  if (deletion !== undefined) return { reply };
+  if (call.state.get(childNameCountKey(id)) !== undefined)
+    throw new LockstepError('failed-precondition', 'unable to delete namespace containing child namespaces');
+  return {
+    facts: [{ type: 'namespaceClosed', id }],
+    expects: [expectUnchanged(call.state, namespaceRecordKey(id)), { kind: 'absent', key: childNameCountKey(id) }],
+    reply,
+  };
+}
+
+/** Lets a deletion drop its remaining leases. The reply lists them, because their credentials may still work. */
+export async function forceDeletion(host: Host, call: Call, record: Namespace): Promise<Decision<NamespaceFact>> {
+  if (call.caller?.hasSudo !== true)
+    throw new LockstepError('denied', 'permission denied', { hint: 'a forced deletion needs the sudo capability' });
+  if (record.deletion === undefined)
+    throw new LockstepError(
+      'failed-precondition',
+      `delete namespace "${record.path}" without force first, so that its leases are revoked`,
+    );
+  const leases = host.state(getRecordScope(record).mounts.lease);
+  const count = countLeases(leases);
+  const ids = await listLeaseIds(leases, { prefix: '', limit: leasesPerListOrRevokeBatchMax });
+  return {
+    facts: [{ type: 'namespaceDeletionForced', id: record.id }],
+    reply: { data: { status: 'in-progress', abandoned_lease_count: count, abandoned_leases: ids } },
+  };
+}
+
+/** Returns the `deletion` field of a namespace that is being deleted. As on `sys/leases`, revocation errors need sudo. */
+export async function describeDeletion(host: Host, call: Call, record: Namespace): Promise<JsonObject> {
+  if (record.deletion === undefined) return {};
+  const scope = getRecordScope(record);
+  const deletion = {
+    started_time: new Date(record.deletion.startedMs).toISOString(),
+    forced: record.deletion.isForced,
+    mounts_remaining: readMountTable(host.state(scope.mounts.system)).all.length,
+    leases_remaining: countLeases(host.state(scope.mounts.lease)),
+    ...(call.caller?.hasSudo === true ? { stuck_leases: (await listIrrevocableLeases(host, scope)).leases } : {}),
+    ...(host.areExternalCallsAllowed() ? {} : { paused: true }),
+  };
+  return { deletion };
+}

@@ -1,0 +1,114 @@
+import { createHash, timingSafeEqual } from 'node:crypto';
+import { NamespaceId, rootNamespace } from '@lockstep/contract/ids';
+import {
+  type Call,
+  type Capability,
+  type Decision,
+  type Route,
+  createRouteFactory,
+  expectUnchanged,
+} from '@lockstep/contract/engine';
+import { LockstepError, fieldError } from '@lockstep/contract/errors';
+import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
+import { namespaceRecordKey } from '@lockstep/engine-system/namespaces/keys';
+import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
+import { textField } from '@lockstep/contract/fields';
+import type { Namespace, NamespaceFact, NamespaceLock } from '@lockstep/engine-system/namespaces/facts.generated';
+import type { Host } from '../../request/host.ts';
+import { type Scope, getCallScope, isWithin, readScope } from '../../request/scope.ts';
+import { descendByPath } from '../../request/resolve-scope.ts';
+import { resolveCallerPermissions } from './visible-namespaces.ts';
+
+const route = createRouteFactory<NamespaceFact>();
+const path = textField({ description: "Path of a descendant; defaults to the request's namespace", default: '' });
+
+/** Returns the routes that lock and unlock a namespace. A locked namespace and its descendants refuse all requests. */
+export function lockRoutes(host: Host): readonly Route<NamespaceFact>[] {
+  return [
+    route({
+      operation: 'write',
+      path: 'namespaces/api-lock/lock/:path*',
+      summary: 'Lock a namespace and its descendants; their leases still expire',
+      allowedWhenDiskFull: true,
+      fields: { path },
+      handle: (call, fields) => lock(host, call, fields.path),
+    }),
+    route({
+      operation: 'write',
+      path: 'namespaces/api-lock/unlock/:path*',
+      summary: 'Unlock a namespace',
+      allowedWhenDiskFull: true,
+      fields: {
+        path,
+        unlock_key: textField({
+          description: 'Key that the lock returned; without it, the caller needs sudo',
+          default: '',
+        }),
+      },
+      handle: (call, fields) => unlock(host, call, fields.path, fields.unlock_key),
+    }),
+  ];
+}
+
+function lock(host: Host, call: Call, targetPath: string): Decision<NamespaceFact> {
+  const record = requireTarget(host, call, targetPath);
+  if (record.lock !== undefined)
+    throw new LockstepError('failed-precondition', `cannot lock namespace "${record.path}": is already locked`);
+  const locked = record.ancestorIds.map((id) => readNamespace(call.state, id)).find((one) => one?.lock !== undefined);
+  if (locked !== undefined)
+    throw new LockstepError(
+      'failed-precondition',
+      `cannot lock namespace "${record.path}": ancestor namespace "${locked.path}" is already locked`,
+    );
+  const key = generateAlphanumeric(call.random);
+  const lockedBy = findHighestGrantor(host, call, `lock/${targetPath}`, 'update')?.id ?? call.namespace.id;
+  return {
+    facts: [{ type: 'namespaceLockSet', id: record.id, lock: { keyHash: hashKey(key), lockedBy } }],
+    expects: [expectUnchanged(call.state, namespaceRecordKey(record.id))],
+    reply: { data: { unlock_key: key } },
+    isSecret: true,
+  };
+}
+
+function unlock(host: Host, call: Call, targetPath: string, key: string): Decision<NamespaceFact> {
+  const record = requireTarget(host, call, targetPath);
+  if (record.lock === undefined)
+    throw new LockstepError('failed-precondition', `namespace "${record.path}" is not locked`);
+  if (key === '') requireSudoOverLock(host, call, targetPath, record.lock);
+  else if (!timingSafeEqual(hashKey(key), record.lock.keyHash)) throw fieldError('unlock_key', 'is incorrect');
+  return {
+    facts: [{ type: 'namespaceLockSet', id: record.id, lock: undefined }],
+    expects: [expectUnchanged(call.state, namespaceRecordKey(record.id))],
+    reply: key === '' ? { warnings: ['Namespace unlocked using sudo capabilities'] } : {},
+  };
+}
+
+/** Stops a tenant from removing a lock that was placed from above with a policy that the tenant wrote itself. */
+function requireSudoOverLock(host: Host, call: Call, targetPath: string, { lockedBy }: NamespaceLock): void {
+  if (call.caller?.hasSudo !== true) throw fieldError('unlock_key', 'is required without the sudo capability');
+  const grantor = findHighestGrantor(host, call, `unlock/${targetPath}`, 'sudo');
+  if (grantor === undefined || !isWithin(readScope(host, NamespaceId(lockedBy)), grantor.id))
+    throw fieldError('unlock_key', 'is required, because an administrator of an ancestor namespace placed the lock');
+}
+
+/** Returns the highest namespace whose own policies give the caller a capability on a path below `api-lock/`. */
+function findHighestGrantor(host: Host, call: Call, below: string, capability: Capability): Scope | undefined {
+  const fullPath = `${call.namespace.path}sys/namespaces/api-lock/${below}`.replace(/\/$/, '');
+  return resolveCallerPermissions(host, call, getCallScope(call))?.grants.find(({ scope, acl }) =>
+    acl.capabilities(fullPath.slice(scope.path.length)).some((name) => name === capability || name === 'root'),
+  )?.scope;
+}
+
+function requireTarget(host: Host, call: Call, targetPath: string): Namespace {
+  const { scope, path: rest } = descendByPath(host, getCallScope(call), targetPath);
+  if (rest === '' && scope.id === rootNamespace)
+    throw new LockstepError('invalid-input', 'root namespace cannot be locked/unlocked');
+  const record = rest === '' ? readNamespace(call.state, scope.id) : undefined;
+  if (record === undefined || record.deletion !== undefined)
+    throw new LockstepError('invalid-input', 'requested namespace does not exist');
+  return record;
+}
+
+function hashKey(key: string): Buffer {
+  return createHash('sha256').update(key).digest();
+}

@@ -1,0 +1,189 @@
+import {
+  type Call,
+  type Decision,
+  type Engine,
+  type Route,
+  allowInNamespaces,
+  createRouteFactory,
+  defineEngine,
+  expectUnchanged,
+} from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { applyNamespaceFact } from '@lockstep/engine-system/namespaces/apply';
+import { booleanField, objectField, textField } from '@lockstep/contract/fields';
+import {
+  findChildNamespace,
+  listChildNamespaces,
+  listDescendantNamespaces,
+} from '@lockstep/engine-system/namespaces/read-namespaces';
+import { listPageFields } from '@lockstep/contract/list-page';
+import { listedNamespaceMetadataLengthMax, namespacesPerListMax } from '@lockstep/engine-system/namespaces/limits';
+import { namespaceRecordKey } from '@lockstep/engine-system/namespaces/keys';
+import { requireNamespaceName } from '@lockstep/engine-system/namespaces/namespace-name';
+import { type Namespace, type NamespaceFact, namespaceFacts } from '@lockstep/engine-system/namespaces/facts.generated';
+import type { Host } from '../../request/host.ts';
+import { createNamespace } from './create-namespace.ts';
+import { describeDeletion, forceDeletion, startDeletion } from './deletion.ts';
+import { formatMetadata, formatNamespace, getMetadataLength, parseNamespaceMetadata } from './format-namespace.ts';
+import { lockRoutes } from './lock-routes.ts';
+import { visibleNamespacesRoute } from './visible-namespaces.ts';
+
+const route = createRouteFactory<NamespaceFact>();
+const name = textField({ description: "Name of a direct child of the request's namespace", required: true });
+const path = 'namespaces/:name*';
+
+/** Returns the routes of `sys/namespaces`. Each acts only on descendants of the request's namespace. */
+export function namespaceRoutes(host: Host): Engine {
+  return defineEngine<NamespaceFact>({
+    kind: 'namespace',
+    description: 'namespaces',
+    facts: namespaceFacts,
+    // A new namespace must not overlap a mount that is enabled concurrently.
+    dependsOnOptions: true,
+    routes: allowInNamespaces([
+      ...listRoutes,
+      ...writeRoutes(host),
+      ...childRoutes(host),
+      ...lockRoutes(host),
+      visibleNamespacesRoute(host),
+    ]),
+    apply: applyNamespaceFact,
+  });
+}
+
+const listRoutes: readonly Route<NamespaceFact>[] = [
+  route({
+    operation: 'list',
+    path: 'namespaces',
+    summary: 'List the child namespaces',
+    fields: listPageFields,
+    handle: async (call, page) => replyWithList(call, await listChildNamespaces(call.state, call.namespace.id, page)),
+  }),
+  route({
+    operation: 'scan',
+    path: 'namespaces',
+    summary: 'List all descendant namespaces',
+    fields: {},
+    handle: async (call) => {
+      const found = await listDescendantNamespaces(call.state, call.namespace.id, namespacesPerListMax);
+      if (found.length > namespacesPerListMax)
+        throw new LockstepError(
+          'failed-precondition',
+          `cannot scan more than ${namespacesPerListMax} namespaces; list each level instead`,
+        );
+      return replyWithList(
+        call,
+        found.toSorted((a, b) => (a.path < b.path ? -1 : 1)),
+      );
+    },
+  }),
+];
+
+function writeRoutes(host: Host): readonly Route<NamespaceFact>[] {
+  return [
+    route({
+      operation: 'write',
+      path,
+      summary: 'Create a namespace, or replace its custom metadata',
+      fields: {
+        name,
+        custom_metadata: objectField({
+          description: 'String keys and values that describe the namespace',
+          default: {},
+        }),
+      },
+      handle: (call, fields) => {
+        const existing = findChild(call, fields.name);
+        const metadata = parseNamespaceMetadata(fields.custom_metadata);
+        return existing === undefined
+          ? createNamespace(host, call, fields.name, metadata)
+          : setMetadata(call, existing, metadata);
+      },
+    }),
+    route({
+      operation: 'patch',
+      path,
+      summary: "Change some keys of a namespace's custom metadata",
+      fields: { name, custom_metadata: objectField({ description: 'Keys to set; null removes a key', default: {} }) },
+      handle: (call, fields) => {
+        const existing = findChild(call, fields.name);
+        if (existing === undefined) throw new LockstepError('invalid-input', 'namespace not found');
+        const merged = Object.entries({ ...formatMetadata(existing), ...fields.custom_metadata });
+        return setMetadata(
+          call,
+          existing,
+          parseNamespaceMetadata(Object.fromEntries(merged.filter(([, value]) => value !== null))),
+        );
+      },
+    }),
+  ];
+}
+
+function childRoutes(host: Host): readonly Route<NamespaceFact>[] {
+  return [
+    route({
+      operation: 'read',
+      path,
+      summary: 'Read a namespace, with the progress of its deletion',
+      fields: { name },
+      handle: async (call, fields) => {
+        const found = findChild(call, fields.name);
+        if (found === undefined) throw new LockstepError('not-found', '');
+        return { reply: { data: { ...formatNamespace(found), ...(await describeDeletion(host, call, found)) } } };
+      },
+    }),
+    route({
+      operation: 'delete',
+      path,
+      summary: 'Start deleting a namespace, which revokes its tokens and leases',
+      fields: {
+        name,
+        force: booleanField({
+          description: 'Finish a deletion that has started, without revoking the remaining leases (sudo)',
+          default: false,
+        }),
+      },
+      handle: async (call, fields) => {
+        const found = findChild(call, fields.name);
+        if (found === undefined) return { reply: { warnings: ['requested namespace does not exist'] } };
+        return fields.force ? await forceDeletion(host, call, found) : startDeletion(call, found);
+      },
+    }),
+  ];
+}
+
+function findChild(call: Call, childName: string): Namespace | undefined {
+  requireNamespaceName(childName);
+  return findChildNamespace(call.state, call.namespace.id, childName);
+}
+
+function setMetadata(
+  call: Call,
+  record: Namespace,
+  customMetadata: Namespace['customMetadata'],
+): Decision<NamespaceFact> {
+  if (record.deletion !== undefined)
+    throw new LockstepError(
+      'failed-precondition',
+      `namespace "${record.path}" is being deleted; read it to see the progress`,
+    );
+  return {
+    facts: [{ type: 'namespaceMetadataSet', id: record.id, customMetadata }],
+    expects: [expectUnchanged(call.state, namespaceRecordKey(record.id))],
+    reply: { data: formatNamespace({ ...record, customMetadata }) },
+  };
+}
+
+function replyWithList({ namespace }: Call, records: readonly Namespace[]): Decision<NamespaceFact> {
+  if (records.length === 0) throw new LockstepError('not-found', '');
+  if (
+    records.reduce((sum, record) => sum + getMetadataLength(record.customMetadata), 0) >
+    listedNamespaceMetadataLengthMax
+  )
+    throw new LockstepError(
+      'too-large',
+      'these namespaces do not fit in one response; list them in pages with after and limit',
+    );
+  const entries = records.map((record) => [record.path.slice(namespace.path.length), formatNamespace(record)] as const);
+  return { reply: { data: { keys: entries.map(([key]) => key), key_info: Object.fromEntries(entries) } } };
+}

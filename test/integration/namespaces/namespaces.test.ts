@@ -1,0 +1,372 @@
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { getAt } from '../../support/login-mfa.fixture.ts';
+import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { adminPolicy, allCapabilities, Session } from './tenants.fixture.ts';
+
+let node: RealNode;
+let root: Session;
+/** The administrators of `team/`, `team/dev/` and `team2/`. */
+let team: Session;
+let dev: Session;
+let team2: Session;
+
+beforeAll(async () => {
+  node = await openRealNode();
+  root = new Session(node, node.rootToken);
+  team = await root.createTenant('team');
+  team2 = await root.createTenant('team2');
+  dev = await team.createTenant('dev');
+  await root.write('sys/mounts/kv', { type: 'kv' });
+  await root.write('kv/secret', { owner: 'root' });
+}, 60_000);
+afterAll(() => node.close());
+
+const readRule = (path: string): string => `path "${path}" { capabilities = ["read"] }`;
+const getError = async (response: ReturnType<Session['call']>): Promise<string> => {
+  const { status, body } = await response;
+  return `${status} ${JSON.stringify(body['errors'])}`;
+};
+
+describe('sys/namespaces', () => {
+  test('creates, replaces, patches, lists and scans', async () => {
+    const created = await team2.write('sys/namespaces/a', { custom_metadata: { x: '1' } });
+    expect(created['data']).toMatchObject({
+      path: 'team2/a/',
+      locked: false,
+      tainted: false,
+      custom_metadata: { x: '1' },
+    });
+    await team2.write('sys/namespaces/a', { custom_metadata: { y: '2', z: '3' } });
+    await team2.send('PATCH', 'sys/namespaces/a', { custom_metadata: { y: null, q: '4' } });
+    expect(await team2.read('data', 'sys/namespaces/a')).toEqual({
+      ...(created['data'] as object),
+      custom_metadata: { q: '4', z: '3' },
+    });
+    await team2.write('a/sys/namespaces/b');
+    expect(await team2.read('data.keys', 'sys/namespaces?list=true')).toEqual(['a/']);
+    expect(await team2.read('data.keys', 'sys/namespaces?scan=true')).toEqual(['a/', 'a/b/']);
+    expect(await root.read('data.keys', 'sys/namespaces?list=true&after=team/&limit=1')).toEqual(['team2/']);
+    expect(await getError(team2.call('DELETE', 'sys/namespaces/a'))).toContain('containing child namespaces');
+  });
+
+  test.each([
+    'root',
+    'Root',
+    'sys',
+    'auth',
+    'audit',
+    'identity',
+    'cubbyhole',
+    'a+b',
+    'a*',
+    'a%20b',
+    'dev/x',
+    'DEV',
+    'kv',
+    'KV',
+  ])('refuses the name %s', async (name) => expect(await team.status('POST', `sys/namespaces/${name}`, {})).toBe(400));
+
+  test('sys/namespaces/root never means the current namespace (CVE-2026-55775)', async () => {
+    for (const method of ['GET', 'DELETE', 'PATCH', 'POST'])
+      expect(await getError(team.call(method, 'sys/namespaces/root', method.startsWith('P') ? {} : undefined))).toMatch(
+        /^400 .*reserved/,
+      );
+    expect(await team.status('POST', 'sys/namespaces/api-lock/lock/root', {})).toBe(400);
+    expect(await team.in('team/root').status('GET', 'kv/secret')).toBe(404);
+  });
+
+  test('refuses a seal, and nesting beyond the limit', async () => {
+    expect(await getError(team.call('POST', 'sys/namespaces/s', { seal: 'seal "shamir" {}' }))).toContain('no seals');
+    expect(await getError(team.call('POST', 'sys/namespaces/dev/seal', {}))).toContain('lock it instead');
+    for (let depth = 0; depth < 8; depth++) await root.write(`${'n/'.repeat(depth)}sys/namespaces/n`);
+    expect(await getError(root.call('POST', `${'n/'.repeat(8)}sys/namespaces/n`, {}))).toContain('8 levels');
+  });
+
+  test('a mount and a namespace never overlap, even if both are created at once', async () => {
+    for (const path of ['dev', 'Dev/x'])
+      expect(await team.status('POST', `sys/mounts/${path}`, { type: 'kv' })).toBe(400);
+    expect(await team.status('POST', 'sys/remount', { from: 'kv', to: 'dev/moved' })).toBe(400);
+    for (const name of ['r1', 'r2', 'r3']) {
+      const statuses = await Promise.all([
+        dev.status('POST', `sys/mounts/${name}/x`, { type: 'kv' }),
+        dev.status('POST', `sys/namespaces/${name}`, {}),
+      ]);
+      expect(statuses.filter((status) => status === 400)).toHaveLength(1);
+    }
+  });
+});
+
+describe('selection', () => {
+  const spellings = [
+    ['team/dev', ''],
+    ['/team/dev/', ''],
+    ['team', 'dev/'],
+    ['', 'team/dev/'],
+    ['root', 'team/dev/'],
+  ] as const;
+
+  test('header, path prefix and any mix give the same decision and audit line', async () => {
+    const reader = await root.grant('dev-reader', readRule('team/dev/kv/secret'));
+    const lines = [];
+    for (const [header, prefix] of spellings) {
+      const body = await reader.in(header).send('GET', `${prefix}kv/secret`);
+      expect(body['data']).toEqual({ owner: 'team/dev/' });
+      const line = node.audited.split('\n').find((text) => text.includes(String(body['request_id'])));
+      lines.push({ ...JSON.parse(line ?? '').request, id: '' });
+      expect(await reader.in(header).status('GET', `${prefix}kv/other`)).toBe(403);
+      expect(await root.in(header).status('GET', `${prefix}sys/seal-status`)).toBe(200);
+      expect(await getError(root.in(header).call('POST', `${prefix}sys/step-down`, {}))).toContain(
+        'only available in root',
+      );
+      expect(await root.in(header).status('POST', `${prefix}sys/wrapping/wrap`, { a: 1 })).toBe(400);
+      expect(await root.in(header).read('help', `${prefix}sys/mounts?help=1`)).toContain('sys/mounts');
+    }
+    const id = await team.read('data.id', 'sys/namespaces/dev');
+    expect(lines[0]).toMatchObject({ path: 'kv/secret', mount_point: 'kv/', namespace: { id, path: 'team/dev/' } });
+    expect(new Set(lines.map((line) => JSON.stringify(line))).size).toBe(1);
+  });
+
+  test('all spellings share one rate limit quota', async () => {
+    await root.write('sys/quotas/rate-limit/all', { rate: 2, interval: '1h' });
+    const statuses = [];
+    for (const [header, prefix] of spellings) statuses.push(await root.in(header).status('GET', `${prefix}kv/secret`));
+    await root.send('DELETE', 'sys/quotas/rate-limit/all');
+    expect(statuses).toEqual([200, 200, 429, 429, 429]);
+  });
+
+  test('team/ never matches team2/', async () => {
+    const reader = await root.grant('team-reader', readRule('team/*'));
+    expect([await reader.status('GET', 'team/kv/secret'), await reader.status('GET', 'team2/kv/secret')]).toEqual([
+      200, 403,
+    ]);
+    for (const other of ['', 'team2']) expect(await team.in(other).status('GET', 'kv/secret')).toBe(403);
+    expect(await dev.in('team').status('GET', 'kv/secret')).toBe(403);
+  });
+
+  test.each(['nope', 'Team', 'team/nope', 'team/../team2', 'team/kv', 'root/team'])(
+    'the header %s is not found',
+    async (header) =>
+      expect(await getError(root.in(header).call('GET', 'sys/mounts'))).toMatch(/^404 .*namespace not found/),
+  );
+
+  test('a mount keeps a path that looks like a node route', async () => {
+    await team.write('kv/sys/health', { a: 'b' });
+    expect(await team.read('data', 'kv/sys/health')).toEqual({ a: 'b' });
+  });
+
+  test('the mount lookup, capabilities and the namespace picker follow the path', async () => {
+    expect(await team.read('data.path', 'sys/internal/ui/mounts/dev/kv/x')).toBe('dev/kv/');
+    expect(await team2.in('').status('GET', 'sys/internal/ui/mounts/team/kv/x')).toBe(403);
+    const paths = ['kv/x', 'team/kv/x', 'team/dev/kv/x'];
+    const { data } = await root.write('sys/capabilities', { token: dev.token, paths });
+    expect(data).toEqual({
+      'kv/x': ['deny'],
+      'team/kv/x': ['deny'],
+      'team/dev/kv/x': expect.arrayContaining(['read']),
+    });
+    expect(await dev.in('').read('data', 'sys/internal/ui/namespaces')).toEqual({ keys: ['team/'] });
+    expect(await dev.in('team2').read('data', 'sys/internal/ui/namespaces')).toEqual({});
+    expect(await dev.as('').status('GET', 'sys/internal/ui/namespaces')).toBe(403);
+  });
+
+  test('an idempotency key is scoped to the namespace', async () => {
+    for (const namespace of ['team', 'team2'])
+      await root.in(namespace).call('POST', 'kv/once', { a: 'b' }, { 'idempotency-key': 'k' });
+    expect(await team2.read('data', 'kv/once')).toEqual({ a: 'b' });
+  });
+});
+
+describe('policies', () => {
+  test('no policy name reaches another namespace, cached or not (CVE-2026-105820, CVE-2026-115365)', async () => {
+    const [id, uuid] = [
+      await root.read('data.id', 'sys/namespaces/team'),
+      await root.read('data.uuid', 'sys/namespaces/team'),
+    ];
+    const names = [
+      'a/../shared',
+      'a/../../shared',
+      'team/shared',
+      `${String(id)}/shared`,
+      `${String(uuid)}/shared`,
+      'shared',
+    ];
+    for (const name of names) {
+      const tenant = await team2.createToken({ policies: [name] });
+      const before = await tenant.status('GET', 'kv/secret');
+      for (const owner of [root, team]) await (await owner.grant('shared', adminPolicy)).send('GET', 'kv/secret');
+      expect([before, await tenant.status('GET', 'kv/secret')], name).toEqual([403, 403]);
+    }
+    await team.write('sys/policies/acl/local', { policy: adminPolicy });
+    expect(await (await team.createToken({ policies: ['a/../local'] })).status('GET', 'kv/secret')).toBe(403);
+  });
+
+  test('each namespace has its own default policy, and only root has the root policy', async () => {
+    const tenant = await root.createTenant('defaults');
+    await tenant.write('sys/policies/acl/default', { policy: readRule('kv/*') });
+    expect(await (await tenant.createToken({ policies: ['default'] })).status('GET', 'kv/secret')).toBe(200);
+    expect(await (await team.createToken({ policies: ['default'] })).status('GET', 'kv/secret')).toBe(403);
+    expect(await tenant.read('data.keys', 'sys/policies/acl?list=true')).toEqual(['admin', 'default']);
+    for (const creator of [tenant, root.in('defaults')])
+      expect(await creator.status('POST', 'auth/token/create', { policies: ['Root'] })).toBe(400);
+  });
+
+  test("a denial is explained only from the token's namespace or above", async () => {
+    const reader = await team.grant('narrow', readRule('dev/kv/secret'));
+    const id = /explain ([\w-]+)/.exec(await getError(reader.call('DELETE', 'dev/kv/secret')))?.[1];
+    for (const explainer of [root, team])
+      expect((await explainer.write('sys/policies/explain', { id }))['data']).toMatchObject({
+        namespace: 'team/dev/',
+        token_namespace: 'team/',
+        suggested_rule: expect.stringContaining('"dev/kv/secret"'),
+      });
+    const unknown = await getError(dev.call('POST', 'sys/policies/explain', { id: 'x' }));
+    for (const explainer of [dev, team2])
+      expect(await getError(explainer.call('POST', 'sys/policies/explain', { id }))).toBe(unknown);
+    const misdirected = /explain ([\w-]+)/.exec(await getError(reader.in('').call('GET', 'kv/secret')))?.[1];
+    expect(await team.writeFor('data.reason', 'sys/policies/explain', { id: misdirected })).toContain(
+      'belongs to the namespace "team/"',
+    );
+  });
+});
+
+describe('tokens', () => {
+  test('a token for a descendant needs sudo, inherits no policy and cannot choose its id', async () => {
+    const creator = await team.grant('creator', 'path "dev/auth/token/create" { capabilities = ["update"] }');
+    expect(await getError(creator.call('POST', 'dev/auth/token/create', {}))).toContain('sudo');
+    expect(getAt(await team.write('dev/auth/token/create'), 'auth.policies')).toEqual(['default']);
+    expect(await getError(team.call('POST', 'auth/token/create', { id: 'mine' }))).toContain('root namespace');
+  });
+
+  test("a token in a descendant stops with its parent's entity, and ends with its parent", async () => {
+    await team.write('sys/auth/userpass', { type: 'userpass' });
+    const { session, entityId } = await team.logIn('ann', ['admin']);
+    const child = await session.in('team/dev').createToken({ policies: ['admin'] });
+    const tokens = [child, await child.createToken({}), await child.createToken({ type: 'batch' })];
+    const check = (): Promise<number[]> => Promise.all(tokens.map((token) => token.status('GET', 'kv/secret')));
+    await team.write(`identity/entity/id/${entityId}`, { disabled: true });
+    expect(await check()).toEqual([403, 403, 403]);
+    await team.write(`identity/entity/id/${entityId}`, { disabled: false });
+    expect(await check()).toEqual([200, 200, 200]);
+    await session.write('auth/token/revoke-self');
+    expect(await check()).toEqual([403, 403, 403]);
+  });
+
+  test("self routes and routes that name a token run in the token's namespace", async () => {
+    const token = await dev.createToken({ ttl: '1h' });
+    expect(await token.in('').read('data.namespace_path', 'auth/token/lookup-self')).toBe('team/dev/');
+    const onlyHere = await team.grant('lookup', 'path "auth/token/*" { capabilities = ["update"] }');
+    expect(await onlyHere.status('POST', 'auth/token/revoke', { token: token.token })).toBe(403);
+    await root.write('auth/token/revoke', { token: token.token });
+    expect(await token.status('GET', 'kv/secret')).toBe(403);
+  });
+
+  test('a wrapping token can be unwrapped from any namespace, unless its own is locked', async () => {
+    const wrap = async (): Promise<string> =>
+      String(
+        getAt((await dev.call('GET', 'kv/secret', undefined, { 'x-vault-wrap-ttl': '1m' })).body, 'wrap_info.token'),
+      );
+    const [first, second] = [await wrap(), await wrap()];
+    await team.write('sys/namespaces/api-lock/lock/dev');
+    expect(await team2.status('POST', 'sys/wrapping/unwrap', { token: first })).toBe(503);
+    await team.write('sys/namespaces/api-lock/unlock/dev');
+    expect(await team2.writeFor('data.owner', 'sys/wrapping/unwrap', { token: first })).toBe('team/dev/');
+    expect(await root.as(second).writeFor('data.owner', 'sys/wrapping/unwrap')).toBe('team/dev/');
+  });
+
+  test("a tenant sees its own failed logins and no others'", async () => {
+    await team.as('').call('POST', 'auth/userpass/login/ann', { password: 'wrong' });
+    for (const viewer of [root, team])
+      expect(await viewer.read('data.failures', 'sys/login-failures')).toMatchObject([
+        { mount: 'team/auth/userpass/' },
+      ]);
+    expect(await team2.read('data.failures', 'sys/login-failures')).toEqual([]);
+  });
+});
+
+describe('lock', () => {
+  test('closes the subtree until the key is presented', async () => {
+    const key = await team.writeFor('data.unlock_key', 'sys/namespaces/api-lock/lock');
+    for (const session of [team, dev, root.in('team/dev')]) expect(await session.status('GET', 'kv/secret')).toBe(503);
+    expect(await team.status('GET', 'sys/login-failures')).toBe(503);
+    expect(await dev.status('POST', 'sys/namespaces/api-lock/unlock', {})).toBe(503);
+    expect(await team2.status('GET', 'kv/secret')).toBe(200);
+    expect(await root.read('data.locked', 'sys/namespaces/team')).toBe(true);
+    expect(await team.status('POST', 'sys/namespaces/api-lock/unlock', { unlock_key: 'wrong' })).toBe(400);
+    await team.write('sys/namespaces/api-lock/unlock', { unlock_key: key });
+    expect(await dev.status('GET', 'kv/secret')).toBe(200);
+    expect(node.audited).not.toContain(key);
+  });
+
+  test.each([
+    ['', 'lock/team'],
+    ['team', 'lock'],
+  ])('a tenant cannot remove a lock from above (%s %s)', async (header, path) => {
+    await root.in(header).write(`sys/namespaces/api-lock/${path}`);
+    expect(await getError(team.call('POST', 'sys/namespaces/api-lock/unlock', {}))).toContain('ancestor namespace');
+    await root.write('sys/namespaces/api-lock/unlock/team');
+  });
+});
+
+describe('one login for all namespaces', () => {
+  test("a child's group grants access there and below, and a deny in any namespace wins", async () => {
+    await root.write('sys/auth/userpass', { type: 'userpass' });
+    await root.write('sys/policies/acl/staff', {
+      policy: 'path "team/kv/hidden" { capabilities = ["deny"] }' + readRule('team/kv/shared'),
+    });
+    const { session, entityId } = await root.logIn('bob', ['staff']);
+    const staff = await root.writeFor('data.id', 'identity/group', { name: 'staff', member_entity_ids: [entityId] });
+    expect(await session.status('GET', 'team/kv/secret')).toBe(403);
+    await team.write('sys/policies/acl/members', { policy: `path "*" { capabilities = ${allCapabilities} }` });
+    await team.write('identity/group/name/members', { member_group_ids: [staff], policies: ['members'] });
+    expect(await team.read('data.member_group_ids', 'identity/group/name/members')).toEqual([staff]);
+    const check = (paths: readonly string[]): Promise<number[]> =>
+      Promise.all(paths.map((path) => session.status('GET', path)));
+    expect(
+      await check(['team/kv/secret', 'team/dev/kv/secret', 'team2/kv/secret', 'kv/secret', 'team/kv/hidden']),
+    ).toEqual([200, 200, 403, 403, 403]);
+    expect(await session.read('data.keys', 'sys/internal/ui/namespaces')).toEqual(['team/']);
+
+    await dev.write('sys/policies/acl/blocked', { policy: 'path "kv/*" { capabilities = ["deny"] }' });
+    await dev.write('identity/group/name/blocked', { member_entity_ids: [entityId], policies: ['blocked'] });
+    expect(await check(['team/kv/secret', 'team/dev/kv/secret'])).toEqual([200, 403]);
+
+    await root.write('identity/group/name/staff', { member_entity_ids: [] });
+    expect(await check(['team/kv/secret', 'team/kv/shared'])).toEqual([403, 404]);
+  });
+
+  test('a group cannot list an entity of a sibling or a descendant', async () => {
+    const id = await dev.writeFor('data.id', 'identity/entity', { name: 'inner' });
+    for (const session of [team, team2])
+      expect(await session.status('POST', 'identity/group', { member_entity_ids: [id] })).toBe(400);
+  });
+});
+
+describe('cleanup', () => {
+  test('a namespace can move and disable its mounts', async () => {
+    await team2.write('sys/auth/userpass', { type: 'userpass' });
+    const { session } = await team2.logIn('cat');
+    const migration = await team2.writeFor('data.migration_id', 'sys/remount', {
+      from: 'auth/userpass',
+      to: 'auth/moved',
+    });
+    await waitUntil(
+      async () => (await team2.read('data.migration_info.status', `sys/remount/status/${migration}`)) === 'success',
+    );
+    expect(await session.status('GET', 'auth/token/lookup-self')).toBe(403);
+    await team2.send('DELETE', 'sys/auth/moved');
+  });
+
+  test('deletion ends the tokens at once, and a recreated name revives nothing', async () => {
+    const tenant = await root.createTenant('brief');
+    const tokens = [tenant, await tenant.createToken({ type: 'batch', no_parent: true })];
+    expect(await root.status('DELETE', 'sys/namespaces/brief?force=true')).toBe(400);
+    expect((await root.send('DELETE', 'sys/namespaces/brief'))['data']).toEqual({ status: 'in-progress' });
+    expect(await tenant.in('').status('GET', 'auth/token/lookup-self')).toBe(403);
+    await waitUntil(async () => (await root.status('GET', 'sys/namespaces/brief')) === 404);
+    await root.write('sys/namespaces/brief');
+    expect(await root.read('data.keys', 'brief/sys/policies/acl?list=true')).toEqual(['default']);
+    expect(await root.status('GET', 'brief/kv/secret')).toBe(404);
+    await root.write('brief/sys/policies/acl/admin', { policy: adminPolicy });
+    for (const token of tokens) expect(await token.status('GET', 'sys/mounts')).toBe(403);
+  });
+});
