@@ -80,6 +80,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/plugin-file',
     'contract/secret',
     'contract/secret-fields',
+    'contract/uuid',
     'contract/vault-fields',
     'database-plugin',
     'policy',

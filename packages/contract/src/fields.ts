@@ -1,5 +1,5 @@
 import { parseDuration } from './duration.ts';
-import { fieldError } from './errors.ts';
+import { fieldError, LockstepError } from './errors.ts';
 import { isRawNumber, type Json, type JsonObject } from './json.ts';
 
 /** The type of a request field, as listed in the API reference. */
@@ -228,6 +228,30 @@ export function objectField(options: WithDefault<JsonObject> | (RequiredOptions 
 export function objectField(options: BaseOptions): FieldSpec<JsonObject | undefined>;
 export function objectField(options: BaseOptions): FieldSpec<JsonObject | undefined> {
   return createField('object', options, parseObject);
+}
+
+/**
+ * Declares a list of at most `max` objects, each with the fields `item`. An error names the object's index.
+ *
+ * @example
+ * const users = objectListField({ description: 'Users', max: 100, item: { name: nameField } });
+ */
+export function objectListField<S extends Fields>(
+  options: BaseOptions & { readonly max: number; readonly item: S },
+): FieldSpec<readonly FieldValues<S>[]> {
+  const parse = (name: string, raw: unknown): readonly FieldValues<S>[] => {
+    if (!Array.isArray(raw) || raw.length > options.max)
+      return throwFieldError(name, `must be a list of at most ${options.max} objects`);
+    return raw.map((item: unknown, index) => {
+      try {
+        return parseFields(options.item, parseObject('item', item)).values;
+      } catch (error) {
+        if (!(error instanceof LockstepError)) throw error;
+        return throwFieldError(name, `has an invalid object at index ${index}: ${error.message}`);
+      }
+    });
+  };
+  return { type: 'list', description: options.description, isRequired: false, initial: [], parse };
 }
 
 /** Declares a field that receives the whole request body, with any keys. Path parameters are not included. */

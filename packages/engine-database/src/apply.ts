@@ -137,7 +137,7 @@ function putConnection(state: WritableState, changed: Connection, at: FactApplyC
   const { nextPassword, isRotationDisabled, rotateAtMs } = changed;
   scheduleRotation(state, key, {
     isUnfinished: nextPassword !== undefined,
-    rotateAtMs: isRotationDisabled ? 0 : rotateAtMs,
+    rotateAtMs: isRotationDisabled || changed.isRotatedBySource ? 0 : rotateAtMs,
     at,
   });
 }
@@ -145,7 +145,8 @@ function putConnection(state: WritableState, changed: Connection, at: FactApplyC
 function putStaticRole(state: WritableState, changed: StaticRole, at: FactApplyContext): undefined {
   const key = staticRoleStorageKey(changed.name);
   state.put(key, staticRoleCodec.encode(changed));
-  scheduleRotation(state, key, { isUnfinished: changed.next !== undefined, rotateAtMs: changed.rotateAtMs, at });
+  const rotateAtMs = changed.isRotatedBySource ? 0 : changed.rotateAtMs;
+  scheduleRotation(state, key, { isUnfinished: changed.next !== undefined, rotateAtMs, at });
 }
 
 /**

@@ -29,6 +29,7 @@ import {
 import { nameField } from './names.ts';
 import { roleRoutes } from './roles/role-routes.ts';
 import { findStaticRole } from './roles/find-role.ts';
+import { importRoutes } from './rotations/import-routes.ts';
 import { rotateStaticRoleIfDue } from './static-roles/rotate.ts';
 import { staticRoleRoutes } from './static-roles/static-role-routes.ts';
 
@@ -74,7 +75,7 @@ export const database: Engine = defineEngine<DatabaseFact>({
   kind: 'database',
   description: 'dynamic database credentials',
   facts: databaseFacts,
-  routes: [...connectionRoutes, ...roleRoutes, issueRoute, tryRoute, ...staticRoleRoutes],
+  routes: [...connectionRoutes, ...roleRoutes, issueRoute, tryRoute, ...staticRoleRoutes, ...importRoutes],
   apply,
   renew: renewLeasedUser,
   revoke: dropLeasedUser,

@@ -24,6 +24,8 @@ export interface Connection {
   readonly isRotationDisabled: boolean;
   /** The time of the next rotation; 0 means never. */
   readonly rotateAtMs: number;
+  /** True while the source Vault of an import may use or rotate the root password. This cluster must not rotate it. */
+  readonly isRotatedBySource: boolean;
 }
 export const connectionCodec: wire.MessageCodec<Connection> = wire.message({
   name: wire.text(1),
@@ -41,6 +43,7 @@ export const connectionCodec: wire.MessageCodec<Connection> = wire.message({
   rotationWindowSeconds: wire.uint(13),
   isRotationDisabled: wire.bool(14),
   rotateAtMs: wire.uint(15),
+  isRotatedBySource: wire.bool(16),
 });
 
 export interface ConnectionDeleted {
@@ -170,6 +173,8 @@ export interface StaticRole {
    * rotation periods.
    */
   readonly secondUsername: string;
+  /** True while the source Vault of an import may rotate the credential. This cluster must not rotate it. */
+  readonly isRotatedBySource: boolean;
 }
 export const staticRoleCodec: wire.MessageCodec<StaticRole> = wire.message({
   name: wire.text(1),
@@ -185,6 +190,7 @@ export const staticRoleCodec: wire.MessageCodec<StaticRole> = wire.message({
   rotationSchedule: wire.text(11),
   rotationWindowSeconds: wire.uint(12),
   secondUsername: wire.text(13),
+  isRotatedBySource: wire.bool(14),
 });
 
 export interface StaticRoleDeleted {

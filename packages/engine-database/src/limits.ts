@@ -112,3 +112,7 @@ export const redisReplyDepthMax = 8;
 export const orphanedAccountNameLengthMax = 255;
 /** Number of usernames to check before the scan for orphaned accounts yields to the event loop. */
 export const orphanedAccountScanBatchSize = 50;
+/** Maximum length of an imported password or private key. A 4096-bit RSA key in PEM has about 3,300 characters. */
+export const importedCredentialLengthMax = 16_384;
+/** Maximum passwords whose rotation one request takes over, which bounds the size of its log entry. */
+export const takeOversPerRequestMax = 1_000;

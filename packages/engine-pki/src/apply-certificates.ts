@@ -1,5 +1,4 @@
 import { encodeCounter, readCounter } from '@lockstep/contract/counter';
-import type { FactApplyContext } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { certificateOwnerStorageKey } from './acme/keys.ts';
@@ -27,7 +26,11 @@ export function putCertificate(state: WritableState, serial: string, certificate
 }
 
 /** Marks a certificate as revoked. If it already is, changes nothing and returns the original revocation time. */
-export function applyRevocation(state: WritableState, fact: CertificateRevoked, at: FactApplyContext): JsonObject {
+export function applyRevocation(
+  state: WritableState,
+  fact: Omit<CertificateRevoked, 'type'>,
+  at: { readonly timeMs: number },
+): JsonObject {
   const { serial, issuerId, notAfterSeconds } = fact;
   const before = state.get(key.certificateStorageKey(serial));
   const existing = before === undefined ? undefined : certificateCodec.decode(before);

@@ -48,6 +48,9 @@ export function applyPkiFact(state: WritableState, fact: PkiFact, at: FactApplyC
       return applyCertificateIssued(state, fact);
     case 'certificateRevoked':
       return applyRevocation(state, fact, at);
+    case 'revocationImported':
+      applyRevocation(state, { ...fact, certificate: undefined }, { timeMs: fact.revokedAtMs });
+      return undefined;
     case 'crlRotated':
       return updateCrlConfig(state, at, {});
     case 'tidyAdvanced':

@@ -18,6 +18,7 @@ import {
   importKey,
   keyImportFields,
 } from './issuers/import-bundle.ts';
+import { storedIssuerImportRoutes } from './issuers/import-stored-issuers.ts';
 import * as keys from './issuers/manage-keys.ts';
 import * as issuers from './issuers/read-issuers.ts';
 import { revokeIssuer } from './issuers/revoke-issuer.ts';
@@ -25,6 +26,7 @@ import { signIntermediate, signIntermediateFields } from './issuers/sign-interme
 import { signSelfIssuedFields, signSelfIssued } from './issuers/sign-self-issued.ts';
 import { issuerUpdateFields, patchIssuer, updateIssuer } from './issuers/update-issuer.ts';
 import { certificateGauges } from './certificates/expiring.ts';
+import { importCertificatesRoute } from './certificates/import-certificates.ts';
 import { issueCertificate, revokeLeasedCertificate } from './certificates/issue-certificate.ts';
 import { issueFields, issuerPathFields, rolePathFields, signFields } from './certificates/issue-fields.ts';
 import { issueCertificateBatch, batchIssuanceFields, signCsrBatch } from './certificates/issue-many.ts';
@@ -228,6 +230,8 @@ export const pki: Engine = defineEngine<PkiFact>({
     ...celRoutes,
     ...configRoutes,
     ...acmeRoutes,
+    ...storedIssuerImportRoutes,
+    importCertificatesRoute,
   ].map((row) => ({ ...row, handle: withRevocationEvents(row.handle) })),
   apply: applyPkiFact,
   gauges: certificateGauges,

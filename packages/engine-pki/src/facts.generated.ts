@@ -740,6 +740,21 @@ export const expiryScanCodec: wire.MessageCodec<ExpiryScan> = wire.message({
   dueMs: wire.uint(8),
 });
 
+/** Revokes a stored certificate with the time of its revocation in the source Vault. */
+export interface RevocationImported {
+  readonly serial: string;
+  readonly issuerId: string;
+  readonly notAfterSeconds: number;
+  /** Never earlier than the issuer's previous revocation. */
+  readonly revokedAtMs: number;
+}
+export const revocationImportedCodec: wire.MessageCodec<RevocationImported> = wire.message({
+  serial: wire.text(1),
+  issuerId: wire.text(2),
+  notAfterSeconds: wire.uint(3),
+  revokedAtMs: wire.uint(4),
+});
+
 export type PkiFact =
   | ({ readonly type: 'roleWritten' } & RoleWritten)
   | ({ readonly type: 'roleDeleted' } & RoleDeleted)
@@ -773,7 +788,8 @@ export type PkiFact =
   | ({ readonly type: 'celRoleWritten' } & CelRoleWritten)
   | ({ readonly type: 'celRoleDeleted' } & CelRoleDeleted)
   | ({ readonly type: 'acmeAccountsDeleted' } & AcmeAccountsDeleted)
-  | ({ readonly type: 'expiryScanChanged' } & ExpiryScan);
+  | ({ readonly type: 'expiryScanChanged' } & ExpiryScan)
+  | ({ readonly type: 'revocationImported' } & RevocationImported);
 export const pkiFacts: wire.Codec<PkiFact> = wire.createFactCodec({
   roleWritten: [1, roleWrittenCodec],
   roleDeleted: [2, roleDeletedCodec],
@@ -808,6 +824,7 @@ export const pkiFacts: wire.Codec<PkiFact> = wire.createFactCodec({
   celRoleDeleted: [31, celRoleDeletedCodec],
   acmeAccountsDeleted: [32, acmeAccountsDeletedCodec],
   expiryScanChanged: [33, expiryScanCodec],
+  revocationImported: [34, revocationImportedCodec],
 });
 
 /** An issued certificate, stored at `cert/<serial>`. */

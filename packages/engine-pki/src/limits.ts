@@ -115,3 +115,7 @@ export const pauseBetweenExpiryScanBatchesMs = 500;
 export const rolesPerExpiryEventFilterMax = 64;
 /** Interval between repeated warning events for an issuer that is about to expire. */
 export const issuerExpiryReminderIntervalMs: number = 24 * 3600_000;
+/** Maximum certificates per import request, which keeps the log entry below the request size limit. */
+export const certificatesPerImportMax = 100;
+/** Highest CRL number of a source Vault that the numbers of this mount are certain to exceed. */
+export const importedCrlNumberMax: number = 2 ** 32 - 1;

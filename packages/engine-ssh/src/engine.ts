@@ -17,6 +17,7 @@ import {
   requireIssuer,
   addIssuerFields,
 } from './issuers.ts';
+import { importIssuerRoute } from './import-issuer.ts';
 import { roleOrIssuerNameLengthMax, rolesListedMax } from './limits.ts';
 import { revokeOtp, findRolesByAddress, generateOtp, listRoleNames, verifyOtp } from './one-time-passwords.ts';
 import { readIssuers, readRole, readZeroAddressRoles } from './records.ts';
@@ -64,6 +65,7 @@ const caRoutes: readonly Route<SshFact>[] = [
 ];
 
 const issuers: readonly Route<SshFact>[] = [
+  importIssuerRoute,
   route({
     operation: 'list',
     path: 'issuers',

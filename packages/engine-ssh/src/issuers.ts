@@ -55,7 +55,7 @@ export const issuerRefField: FieldSpec<string> = textField({
 export async function addIssuer(
   call: Call,
   request: AddIssuerRequest,
-  { isDefault }: { readonly isDefault: boolean },
+  { isDefault, id = generateUuid(call.random) }: { readonly isDefault: boolean; readonly id?: string },
 ): Promise<Decision<SshFact>> {
   const before = readIssuers(call.state);
   const expects = [expectUnchanged(call.state, issuersStorageKey)];
@@ -75,7 +75,6 @@ export async function addIssuer(
       reply: { data: formatIssuer(existing), warnings },
     };
   }
-  const id = generateUuid(call.random);
   const issuer: Issuer = { id, name: request.issuer_name, ...pair };
   return {
     facts: [{ type: 'issuerAdded', ...issuer, isDefault: isDefault || before.issuers.length === 0 }],

@@ -5,6 +5,7 @@ import { listPage, listPageFields } from '@lockstep/contract/list-page';
 import { applyTransitFact } from './apply.ts';
 import { backupKey, restoreFields, restoreKey } from './backup-key.ts';
 import { exportWrappedKey, byokExportFields } from './byok-export.ts';
+import { importStoredKeyRoute } from './import-stored-key.ts';
 import { certificateRoutes } from './certificates.ts';
 import {
   configureKey,
@@ -202,6 +203,7 @@ const importExportRoutes: readonly Route<TransitFact>[] = [
       handle: restoreKey,
     }),
   ),
+  importStoredKeyRoute,
 ];
 
 const cryptoRoutes: readonly Route<TransitFact>[] = [

@@ -18,6 +18,7 @@ const facts: readonly DatabaseFact[] = [
   ...['billing', 'gone'].map(
     (name): DatabaseFact => ({
       type: 'staticRoleWritten',
+      isRotatedBySource: false,
       name,
       connection: 'shop',
       username: name,

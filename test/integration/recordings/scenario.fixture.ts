@@ -17,6 +17,7 @@ import { accessScenarioVerificationRequests, runAccessScenario } from './access-
 import { runMfaScenario } from './mfa-scenario.fixture.ts';
 import { secretsScenarioVerificationRequests, runSecretsEnginesScenario } from './secrets-engines-scenario.fixture.ts';
 import { issuanceLimitScenarioFacts } from './backpressure-scenario.fixture.ts';
+import { runRawImportScenario } from './raw-import-scenario.fixture.ts';
 import { acmeScenarioFacts } from './acme-scenario.fixture.ts';
 import { databaseScenarioVerificationRequests, runDatabaseScenario } from './database-scenario.fixture.ts';
 import { awsScenarioVerificationRequests, runAwsScenario } from './aws-scenario.fixture.ts';
@@ -76,6 +77,7 @@ export class BackwardCompatibilityScenario {
     await runLdapScenario((request) => this.#send(request), record);
     await runDatabaseScenario((request) => this.#send(request), record);
     await runSecretsEnginesScenario((request) => this.#send(request));
+    await runRawImportScenario((request) => this.#send(request));
     await runAccessScenario({
       send: (request) => this.#send(request),
       record: (mount, facts) => this.#recordFacts({ facts: facts.map((fact) => ({ mount, factVersion: 1, fact })) }),

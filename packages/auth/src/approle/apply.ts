@@ -1,7 +1,8 @@
 import { encodeCounter, readCounter } from '@lockstep/contract/counter';
 import type { FactApplyContext } from '@lockstep/contract/engine';
+import { assert } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { WritableState } from '@lockstep/contract/state';
+import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { roleStorageKey } from '../roles/role-name.ts';
 import {
   type AppRole,
@@ -12,6 +13,7 @@ import {
 } from './facts.generated.ts';
 import {
   accessorIndexKey,
+  importMarkerKey,
   rolePurgeTimerKey,
   roleIdIndexKey,
   saltStorageKey,
@@ -42,6 +44,9 @@ export function applyAppRoleFact(
       return deleteRole(state, fact.name, at);
     case 'secretIdIssued':
       return issue(state, fact);
+    case 'secretIdImported':
+      assert(fact.secretId !== undefined, 'the imported secret ID must be present');
+      return importSecretId(state, fact.secretId);
     case 'secretIdUsed':
       return consumeUse(state, fact, at);
     case 'secretIdsDeleted':
@@ -77,6 +82,22 @@ function issue(state: WritableState, issued: IssuedSecretId): JsonObject {
   state.put(accessorIndexKey(issued.uid, issued.accessor), Buffer.from(issued.hash));
   if (issued.expiresMs > 0) state.wake(key, issued.expiresMs);
   return { uid: issued.uid, hash: issued.hash };
+}
+
+function importSecretId(state: WritableState, imported: IssuedSecretId): undefined {
+  const marker = importMarkerKey(imported.accessor);
+  if (state.get(marker) === undefined) {
+    state.put(marker, emptyValue);
+    deleteSecretId(state, imported);
+    issue(state, imported);
+    return;
+  }
+  const stored = state.get(secretIdStorageKey(imported));
+  const before = stored === undefined ? undefined : issuedSecretIdCodec.decode(stored);
+  if (before?.accessor !== imported.accessor || imported.numUses === 0 || imported.numUses >= before.numUses) return;
+  // The limit is the number of uses that remain in the source Vault, so the uses of both servers add up.
+  if (readCounter(state.get(secretIdUseCountStorageKey(imported))) >= imported.numUses) deleteSecretId(state, imported);
+  else issue(state, { ...before, numUses: imported.numUses });
 }
 
 interface SecretIdRef {

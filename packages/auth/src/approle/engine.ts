@@ -18,6 +18,7 @@ import { destroySecretId, purgeSecretIds } from './destroy-secret-ids.ts';
 import { type AppRoleFact, appRoleFacts } from './facts.generated.ts';
 import { appRoles, requireRole } from './find-role.ts';
 import { findSecretIdByAccessor, findSecretId, type FoundSecretId, formatSecretId } from './find-secret-id.ts';
+import { importSecretIdsRoute } from './import-secret-ids.ts';
 import { issueSecretId } from './issue-secret-id.ts';
 import { accessorPrefix } from './keys.ts';
 import { roleOrSecretIdLengthMax } from './limits.ts';
@@ -85,7 +86,7 @@ function deleteRole(call: Call, name: string): Decision<AppRoleFact> {
 function findBySecretId(call: Call, fields: BySecretId): FoundSecretId | undefined {
   const { role } = requireRole(call.state, fields.role_name);
   if (fields.secret_id === '') throw new LockstepError('invalid-input', 'missing secret_id');
-  return findSecretId(call, { uid: role.uid, secretId: fields.secret_id });
+  return findSecretId(call, { role, secretId: fields.secret_id });
 }
 
 /**
@@ -124,7 +125,7 @@ export const approle: Engine = defineEngine<AppRoleFact>({
   kind: 'approle',
   description: 'Application login with a role ID and secret ID',
   facts: appRoleFacts,
-  routes: [...roles, ...roleSettingRoutes, ...secretIds, login],
+  routes: [...roles, ...roleSettingRoutes, ...secretIds, importSecretIdsRoute, login],
   apply: applyAppRoleFact,
   renew: renewLogin,
   due: purgeSecretIds,

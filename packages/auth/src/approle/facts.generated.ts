@@ -26,6 +26,8 @@ export interface AppRole {
   readonly terms: StoredTokenTerms | undefined;
   /** Fields that were last set through their deprecated API names. */
   readonly legacyFieldNames: readonly string[];
+  /** The key with which the source Vault hashed the role's imported secret IDs. Empty if none was imported. */
+  readonly importedHmacKey: string;
 }
 export const appRoleCodec: wire.MessageCodec<AppRole> = wire.message({
   name: wire.text(1),
@@ -39,6 +41,7 @@ export const appRoleCodec: wire.MessageCodec<AppRole> = wire.message({
   hasLocalSecretIds: wire.bool(9),
   terms: wire.embed(10, storedTokenTermsCodec),
   legacyFieldNames: wire.repeatedText(11),
+  importedHmacKey: wire.text(12),
 });
 
 /** Deletes a role. Its secret IDs become invalid immediately and are then deleted in batches. */
@@ -112,13 +115,22 @@ export const secretIdsDeletedCodec: wire.MessageCodec<SecretIdsDeleted> = wire.m
   hasMore: wire.bool(3),
 });
 
+/** Imports a secret ID from the source Vault. If its accessor was imported before, only lowers its use limit. */
+export interface SecretIdImported {
+  readonly secretId: IssuedSecretId | undefined;
+}
+export const secretIdImportedCodec: wire.MessageCodec<SecretIdImported> = wire.message({
+  secretId: wire.embed(1, issuedSecretIdCodec),
+});
+
 export type AppRoleFact =
   | ({ readonly type: 'saltGenerated' } & SaltGenerated)
   | ({ readonly type: 'roleWritten' } & AppRole)
   | ({ readonly type: 'roleDeleted' } & RoleDeleted)
   | ({ readonly type: 'secretIdIssued' } & IssuedSecretId)
   | ({ readonly type: 'secretIdUsed' } & SecretIdUsed)
-  | ({ readonly type: 'secretIdsDeleted' } & SecretIdsDeleted);
+  | ({ readonly type: 'secretIdsDeleted' } & SecretIdsDeleted)
+  | ({ readonly type: 'secretIdImported' } & SecretIdImported);
 export const appRoleFacts: wire.Codec<AppRoleFact> = wire.createFactCodec({
   saltGenerated: [1, saltGeneratedCodec],
   roleWritten: [2, appRoleCodec],
@@ -126,6 +138,7 @@ export const appRoleFacts: wire.Codec<AppRoleFact> = wire.createFactCodec({
   secretIdIssued: [4, issuedSecretIdCodec],
   secretIdUsed: [5, secretIdUsedCodec],
   secretIdsDeleted: [6, secretIdsDeletedCodec],
+  secretIdImported: [7, secretIdImportedCodec],
 });
 
 /** Login data that is stored with a token for renewals. */

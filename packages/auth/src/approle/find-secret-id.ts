@@ -3,7 +3,7 @@ import { type Call, type Expectation, observe, expectUnchanged } from '@lockstep
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser } from '@lockstep/contract/state';
 import { type AppRole, type IssuedSecretId, issuedSecretIdCodec } from './facts.generated.ts';
-import { hashAppRoleCredential } from './id-hash.ts';
+import { computeVaultSecretIdHmac, hashAppRoleCredential, hashImportedSecretId } from './id-hash.ts';
 import { accessorIndexKey, saltStorageKey, secretIdStorageKey, secretIdUseCountStorageKey } from './keys.ts';
 
 /** A valid secret ID, and a precondition that its stored record is unchanged when the request commits. */
@@ -12,46 +12,56 @@ export interface FoundSecretId {
   readonly unchanged: Expectation;
 }
 
+type SecretIdName = Pick<IssuedSecretId, 'uid' | 'hash'>;
+
 const decodeSecretId = memoizeParser((bytes) => issuedSecretIdCodec.decode(bytes));
 
-/** Looks up a secret ID. Returns undefined if it is unknown or expired, even if it has not been purged yet. */
-export function findSecretId(
-  call: Call,
-  { uid, secretId }: { readonly uid: string; readonly secretId: string },
-): FoundSecretId | undefined {
+/** A secret ID as a client presents it. `role` is undefined if the client's role ID is unknown. */
+export interface PresentedSecretId {
+  readonly role: AppRole | undefined;
+  readonly secretId: string;
+}
+
+/**
+ * Returns the hashes under which a secret ID is stored if it was issued here or imported. Always computes both, so that
+ * the response time reveals nothing about the role.
+ */
+function listPossibleHashes(call: Call, { role, secretId }: PresentedSecretId): readonly SecretIdName[] {
   const salt = call.state.get(saltStorageKey);
-  return salt === undefined
-    ? undefined
-    : findByHash(call, { uid, hash: hashAppRoleCredential(salt, { scope: uid, id: secretId }) });
+  if (salt === undefined) return [];
+  const uid = role?.uid ?? '';
+  return [
+    hashAppRoleCredential(salt, { scope: uid, id: secretId }),
+    hashImportedSecretId(salt, computeVaultSecretIdHmac(role?.importedHmacKey ?? '', secretId)),
+  ].map((hash) => ({ uid, hash }));
+}
+
+/** Looks up a secret ID. Returns undefined if it is unknown or expired, even if it has not been purged yet. */
+export function findSecretId(call: Call, presented: PresentedSecretId): FoundSecretId | undefined {
+  return listPossibleHashes(call, presented)
+    .map((name) => findByHash(call, name))
+    .find((found) => found !== undefined);
 }
 
 /** Reports whether a secret ID has expired but has not been purged yet. */
-export function isSecretIdExpired(
-  call: Call,
-  { uid, secretId }: { readonly uid: string; readonly secretId: string },
-): boolean {
-  const salt = call.state.get(saltStorageKey);
-  if (salt === undefined) return false;
-  const hash = hashAppRoleCredential(salt, { scope: uid, id: secretId });
-  const record = call.state.get(secretIdStorageKey({ uid, hash }));
-  return record !== undefined && !isSecretIdLive(call, record);
+export function isSecretIdExpired(call: Call, presented: PresentedSecretId): boolean {
+  return listPossibleHashes(call, presented)
+    .map((name) => call.state.get(secretIdStorageKey(name)))
+    .some((record) => record !== undefined && !isSecretIdLive(call, record));
 }
 
 /**
  * Finds the secret ID that an earlier attempt of this login used up. Attempts are matched by idempotency key. This lets
  * a client retry with a single-use secret ID after a lost response.
  */
-export function findSecretIdForRetriedLogin(
-  call: Call,
-  { uid, secretId }: { readonly uid: string; readonly secretId: string },
-): FoundSecretId | undefined {
+export function findSecretIdForRetriedLogin(call: Call, presented: PresentedSecretId): FoundSecretId | undefined {
   const [spent] = (call.supersedes ?? []).flatMap((result) =>
     typeof result?.['spentSecretId'] === 'string' ? [Buffer.from(result['spentSecretId'], 'base64')] : [],
   );
-  const salt = call.state.get(saltStorageKey);
-  if (spent === undefined || salt === undefined || !isSecretIdLive(call, spent)) return undefined;
+  if (spent === undefined || !isSecretIdLive(call, spent)) return undefined;
   const issued = decodeSecretId(spent);
-  if (issued.uid !== uid || issued.hash !== hashAppRoleCredential(salt, { scope: uid, id: secretId })) return undefined;
+  if (!listPossibleHashes(call, presented).some(({ uid, hash }) => uid === issued.uid && hash === issued.hash))
+    return undefined;
   return { issued, unchanged: expectUnchanged(call.state, secretIdStorageKey(issued)) };
 }
 
@@ -60,7 +70,7 @@ export function findSecretIdByAccessor(call: Call, { uid }: AppRole, accessor: s
   return hash === undefined ? undefined : findByHash(call, { uid, hash: Buffer.from(hash).toString('utf8') });
 }
 
-function findByHash(call: Call, name: { readonly uid: string; readonly hash: string }): FoundSecretId | undefined {
+function findByHash(call: Call, name: SecretIdName): FoundSecretId | undefined {
   const { value, unchanged } = observe(call.state, secretIdStorageKey(name));
   return isSecretIdLive(call, value) ? { issued: decodeSecretId(value), unchanged } : undefined;
 }

@@ -12,6 +12,19 @@ export function hashAppRoleCredential(
   return createHmac('sha256', createSecretKey(salt)).update(`${scope}\0${id}`).digest('base64url');
 }
 
+/** Prefix of the hashes of imported secret IDs. No other hash contains a colon. */
+export const importedHashPrefix = 'imported:';
+
+/** Returns the stored hash of an imported secret ID, given its hex HMAC in the source Vault. */
+export function hashImportedSecretId(salt: Uint8Array, sourceHmac: string): string {
+  return importedHashPrefix + hashAppRoleCredential(salt, { scope: 'imported', id: sourceHmac });
+}
+
+/** Computes the hex HMAC under which Vault stores a secret ID. */
+export function computeVaultSecretIdHmac(roleHmacKey: string, secretId: string): string {
+  return createHmac('sha256', roleHmacKey).update(secretId).digest('hex');
+}
+
 /** Generates a random ID in Vault's format, such as 9f886697-eca4-1ec4-8469-83d0c6d32cb9. */
 export function generateRandomId(random: (size: number) => Buffer, size: number): string {
   return formatUuid(random(size));

@@ -4,7 +4,7 @@ import { type Call, type Decision, type Expectation, observe } from '@lockstep/c
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { AppRole, AppRoleFact, IssuedSecretId } from './facts.generated.ts';
 import { requireRole } from './find-role.ts';
-import { isSecretIdLive } from './find-secret-id.ts';
+import { findSecretId, isSecretIdLive } from './find-secret-id.ts';
 import { generateRandomId, hashAppRoleCredential } from './id-hash.ts';
 import { saltStorageKey, secretIdStorageKey, secretIdUseCountStorageKey } from './keys.ts';
 import { generatedIdBytes } from './limits.ts';
@@ -51,7 +51,7 @@ export function issueSecretId(
   };
   const former = observe(call.state, secretIdStorageKey(issued));
   const repeated = listSupersededHashes(call, role);
-  if (isSecretIdLive(call, former.value) && !repeated.includes(issued.hash))
+  if (findSecretId(call, { role, secretId }) !== undefined && !repeated.includes(issued.hash))
     throw new LockstepError('invalid-input', 'secret_id is already registered');
   const replaced = former.value === undefined ? repeated : [...repeated, issued.hash];
   return {

@@ -34,6 +34,14 @@ export function secretIdUseCountStorageKey({ uid, hash }: { readonly uid: string
   return `uses/${uid}/${hash}`;
 }
 
+/**
+ * Returns the storage key that marks a secret ID as imported. The marker outlives the secret ID and its role, so that a
+ * repeated import cannot revive a secret ID that was used up or destroyed here.
+ */
+export function importMarkerKey(accessor: string): string {
+  return `imported/${accessor}`;
+}
+
 export const rolePurgeTimerPrefix = 'gone/';
 
 /** Returns the identifier of the timer that purges a deleted role's secret IDs. No value is stored under it. */

@@ -19,3 +19,5 @@ export const secretIdPurgeBatchSizeMax = 100;
  * Equals the lifetime of an idempotency key.
  */
 export const usedSecretIdRetryWindowMs = 600_000;
+/** Maximum secret IDs imported or removed per request, which keeps the log entry small. */
+export const secretIdsPerImportMax = 100;

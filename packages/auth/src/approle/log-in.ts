@@ -27,7 +27,7 @@ export function logIn(
   const salt = call.state.get(saltStorageKey) ?? new Uint8Array(1);
   const found = findRoleByRoleId(call.state, { salt, roleId: fields.role_id });
   call.noteLogin({ role: found?.role.name });
-  const credentials = { uid: found?.role.uid ?? '', secretId: fields.secret_id };
+  const credentials = { role: found?.role, secretId: fields.secret_id };
   const unspent = findSecretId(call, credentials);
   const presented = unspent ?? findSecretIdForRetriedLogin(call, credentials);
   const needsSecretId = found?.role.needsSecretId ?? true;

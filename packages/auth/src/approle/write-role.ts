@@ -37,6 +37,7 @@ export function writeRole(
     secretIdNumUses: fields.secret_id_num_uses ?? before?.secretIdNumUses ?? 0,
     secretIdTtlSeconds: fields.secret_id_ttl ?? before?.secretIdTtlSeconds ?? 0,
     hasLocalSecretIds: fields.local_secret_ids ?? before?.hasLocalSecretIds ?? false,
+    importedHmacKey: before?.importedHmacKey ?? '',
     terms,
     legacyFieldNames: listLegacyFieldNamesInUse(before?.legacyFieldNames ?? [], fields),
   };

@@ -7,7 +7,8 @@ import {
   expectUnchanged,
 } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { textField } from '@lockstep/contract/fields';
+import { listField, textField } from '@lockstep/contract/fields';
+import { createImportRoute, type ImportDecision, overwriteField } from '@lockstep/contract/import-route';
 import { memoizeParser } from '@lockstep/contract/state';
 import { readCrl } from '@lockstep/x509/crl';
 import { canonicalizeDistinguishedName } from '@lockstep/x509/path/distinguished-name';
@@ -16,14 +17,26 @@ import { parsePemBlocks } from '@lockstep/x509/pem';
 import { roleNameField } from '../roles/role-name.ts';
 import { type CertFact, type StoredCrl, storedCrlCodec } from './facts.generated.ts';
 import { crlChangeMarkerStorageKey, crlStorageKey, crlPrefix } from './keys.ts';
-import { revocationFetchTimeoutMs, crlBytesMax, crlRefreshMsMax, crlRefreshMsMin, crlsPerMountMax } from './limits.ts';
+import {
+  revocationFetchTimeoutMs,
+  crlBytesMax,
+  crlRefreshMsMax,
+  crlRefreshMsMin,
+  crlsPerMountMax,
+  importedSerialsMax,
+} from './limits.ts';
 import { verifyCrl } from './verify-crl.ts';
 
 const route = createRouteFactory<CertFact>();
 
-/** Parses a stored CRL into its issuer and set of serials. The result is cached until the CRL changes. */
+/**
+ * Parses a stored CRL into its issuer and set of serials. The result is cached until the CRL changes. An imported CRL has
+ * no issuer name, and applies to every issuer, as in Vault.
+ */
 const indexCrl = memoizeParser((stored) => {
-  const { issuer, entries } = readCrl(storedCrlCodec.decode(stored).der, 'crl');
+  const { der, importedSerials } = storedCrlCodec.decode(stored);
+  if (der.length === 0) return { issuerName: undefined, serials: new Set(importedSerials) };
+  const { issuer, entries } = readCrl(der, 'crl');
   return { issuerName: canonicalizeDistinguishedName(issuer), serials: new Set(entries.map(({ serial }) => serial)) };
 });
 
@@ -43,7 +56,7 @@ export async function loadRevocationChecker(call: Call): Promise<{
   });
   return {
     isRevoked: ({ issuerName, serial }) =>
-      lists.some((list) => list.issuerName === issuerName && list.serials.has(serial)),
+      lists.some((list) => (list.issuerName ?? issuerName) === issuerName && list.serials.has(serial)),
     unchanged: crlsUnchanged,
   };
 }
@@ -77,7 +90,8 @@ function buildCrlFact(
   canonicalizeDistinguishedName(issuer);
   const soonest = call.now + crlRefreshMsMin;
   const next = Math.min(Math.max(nextUpdateMs ?? soonest, soonest), call.now + crlRefreshMsMax);
-  return { type: 'crlStored', name: options.name, url: options.url, der, refreshMs: options.url === '' ? 0 : next };
+  const { name, url } = options;
+  return { type: 'crlStored', name, url, der, refreshMs: url === '' ? 0 : next, importedSerials: [] };
 }
 
 async function writeCrl(
@@ -87,11 +101,7 @@ async function writeCrl(
   const { name, url } = fields;
   if (fields.crl === '' && url === '')
     throw new LockstepError('invalid-input', "one of 'crl' or 'url' must be provided");
-  if (call.state.get(crlStorageKey(name)) === undefined) {
-    const others = await call.state.keys({ prefix: crlPrefix, limit: crlsPerMountMax });
-    if (others.length >= crlsPerMountMax)
-      throw new LockstepError('invalid-input', `a mount has at most ${crlsPerMountMax} CRLs`);
-  }
+  await requireRoomForCrl(call, name);
   const bytes = fields.crl === '' ? await fetchCrl(call, url) : Buffer.from(fields.crl, 'latin1');
   const fact = buildCrlFact(call, { name, url, bytes });
   const warnings = fields.crl === '' ? await verifyCrl(call, fact.der) : [];
@@ -100,6 +110,41 @@ async function writeCrl(
     expects: [expectUnchanged(call.state, crlStorageKey(name))],
     reply: warnings.length === 0 ? {} : { warnings },
   };
+}
+
+async function requireRoomForCrl(call: Call, name: string): Promise<void> {
+  if (call.state.get(crlStorageKey(name)) !== undefined) return;
+  const others = await call.state.keys({ prefix: crlPrefix, limit: crlsPerMountMax });
+  if (others.length >= crlsPerMountMax)
+    throw new LockstepError('invalid-input', `a mount has at most ${crlsPerMountMax} CRLs`);
+}
+
+/** Stores a CRL of which only the serial numbers are known. Without `overwrite`, it never drops a revoked serial. */
+async function importCrl(
+  call: Call,
+  request: { readonly name: string; readonly serials: readonly string[]; readonly overwrite: boolean },
+): Promise<ImportDecision<CertFact>> {
+  const { name } = request;
+  const serials = new Set(request.serials.map(parseDecimalSerial));
+  await requireRoomForCrl(call, name);
+  const stored = call.state.get(crlStorageKey(name));
+  if (stored !== undefined) {
+    const before = indexCrl(stored);
+    const isSubset = before.serials.isSubsetOf(serials);
+    if (isSubset && before.serials.size === serials.size) return {};
+    if (!request.overwrite && (!isSubset || before.issuerName !== undefined))
+      return { conflict: 'it has other serial numbers here' };
+  }
+  return {
+    facts: [{ type: 'crlStored', ...storedCrlCodec.initial, name, importedSerials: [...serials] }],
+    expects: [expectUnchanged(call.state, crlStorageKey(name))],
+  };
+}
+
+function parseDecimalSerial(text: string): string {
+  if (!/^\d+$/.test(text)) throw fieldError('serials', 'must contain only decimal numbers');
+  const hex = BigInt(text).toString(16);
+  return hex.length % 2 === 0 ? hex : `0${hex}`;
 }
 
 /** Refetches a CRL from its URL. The previous CRL stays in effect until the fetch succeeds. */
@@ -150,11 +195,27 @@ export const crlRoutes: readonly Route<CertFact>[] = [
     summary: 'Read the serial numbers in a CRL',
     fields: nameFields,
     handle: (call, { name }) => {
-      const { der, url, refreshMs } = requireCrl(call, name);
-      const serials = readCrl(der, 'crl').entries.map(({ serial }) => [BigInt(`0x${serial}`).toString(), {}] as const);
+      const { der, url, refreshMs, importedSerials } = requireCrl(call, name);
+      const hex = der.length === 0 ? importedSerials : readCrl(der, 'crl').entries.map(({ serial }) => serial);
+      const serials = hex.map((serial) => [BigInt(`0x${serial}`).toString(), {}] as const);
       const cdp = url === '' ? {} : { cdp: { url, valid_until: new Date(refreshMs).toISOString() } };
       return { reply: { data: { ...(serials.length === 0 ? {} : { serials: Object.fromEntries(serials) }), ...cdp } } };
     },
+  }),
+  createImportRoute({
+    path: 'crls/:name',
+    summary: 'Import the serial numbers of a CRL from another Vault',
+    fields: {
+      ...nameFields,
+      serials: listField({
+        description: 'Decimal serial numbers',
+        default: [],
+        max: importedSerialsMax,
+        elementMax: 64,
+      }),
+      overwrite: overwriteField,
+    },
+    handle: importCrl,
   }),
   route({
     operation: 'delete',

@@ -180,6 +180,13 @@ describe('a revocation list', () => {
     await expect(tried.request('read', 'crls/own')).rejects.toMatchObject({ code: 'invalid-input' });
   });
 
+  it('rejects the serial numbers that were imported from a Vault, and drops none without overwrite', async () => {
+    const { harness: tried, logInAs } = await createMount();
+    await tried.request('write', 'import/crls/old', { serials: [BigInt(`0x${web.parsed.serial}`).toString()] });
+    expect((await tried.request('write', 'import/crls/old', { serials: ['1'] })).data).toHaveProperty('conflict');
+    await expect(logInAs(web)).rejects.toMatchObject(invalidCertificate);
+  });
+
   it('is refetched from its URL when due, and stays in effect if the fetch fails', async () => {
     let published: string | undefined = await root.crl([], nowMs + 3_600_000);
     const { harness: tried, logInAs } = await createMount({}, (url) => {

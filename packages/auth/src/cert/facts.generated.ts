@@ -81,12 +81,15 @@ export interface StoredCrl {
   readonly der: Uint8Array;
   /** Time at which the CRL is next fetched from its URL, or 0 for never. */
   readonly refreshMs: number;
+  /** Serial numbers in hex, if the CRL was imported from a Vault, which stores neither the DER nor the issuer. */
+  readonly importedSerials: readonly string[];
 }
 export const storedCrlCodec: wire.MessageCodec<StoredCrl> = wire.message({
   name: wire.text(1),
   url: wire.text(2),
   der: wire.bytes(3),
   refreshMs: wire.uint(4),
+  importedSerials: wire.repeatedText(5),
 });
 
 export interface CrlDeleted {

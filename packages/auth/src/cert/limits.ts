@@ -25,3 +25,5 @@ export const clockSkewMs = 300_000;
 export const ocspResponseAgeMsMax = 86_400_000;
 /** Maximum extensions that a role can require or copy to metadata. */
 export const extensionsPerRoleMax = 64;
+/** Maximum serial numbers of an imported CRL: about as many as fit in `crlBytesMax`. */
+export const importedSerialsMax = 12_000;

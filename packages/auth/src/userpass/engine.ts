@@ -5,6 +5,7 @@ import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { applyUserpassFact } from './apply.ts';
 import { type UserpassFact, userpassFacts } from './facts.generated.ts';
+import { importPasswordRoute } from './import-password.ts';
 import { passwordBytesMax } from './limits.ts';
 import { logIn, renewLogin } from './log-in.ts';
 import { updateUser, passwordFields, policyFields, readUser, userFields, users, writeUser } from './users.ts';
@@ -72,6 +73,7 @@ export const userpass: Engine = defineEngine<UserpassFact>({
       isPublic: true,
       handle: logIn,
     }),
+    importPasswordRoute,
   ],
   apply: applyUserpassFact,
   renew: renewLogin,

@@ -12,6 +12,10 @@ export interface User {
   readonly passwordHash: string;
   readonly terms: StoredTokenTerms | undefined;
   readonly legacyFieldNames: readonly string[];
+  /** SHA-256 digest of the bcrypt hash that was last imported. It shows whether the source Vault's password has changed. */
+  readonly importedHashDigest: string;
+  /** True until the imported password is changed in this cluster. Rehashing does not change it. */
+  readonly hasImportedPassword: boolean;
 }
 export const userCodec: wire.MessageCodec<User> = wire.message({
   name: wire.text(1),
@@ -19,6 +23,8 @@ export const userCodec: wire.MessageCodec<User> = wire.message({
   passwordHash: wire.text(3),
   terms: wire.embed(4, storedTokenTermsCodec),
   legacyFieldNames: wire.repeatedText(5),
+  importedHashDigest: wire.text(6),
+  hasImportedPassword: wire.bool(7),
 });
 
 export interface UserRemoved {

@@ -15,7 +15,8 @@ import {
   lockedOutReason,
 } from '../lockout/failures.ts';
 import type { User, UserpassFact } from './facts.generated.ts';
-import { users, passwordWorkerUrl } from './users.ts';
+import { passwordBytesMax } from './limits.ts';
+import { hashPasswordInWorker, users, passwordWorkerUrl } from './users.ts';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
 
 /** Dummy hash that is checked if the user does not exist, so that response time does not reveal which users exist. */
@@ -52,11 +53,21 @@ export async function logIn(
       reply: {},
     };
   return {
-    facts: hadFailed ? [{ type: 'failuresReset', name: found.role.name }] : [],
+    facts: [
+      ...(hadFailed ? [{ type: 'failuresReset', name: found.role.name } as const] : []),
+      ...(await rehashImportedPassword(call, found.role, fields.password)),
+    ],
     expects: [found.unchanged, failures],
     reply: {},
     login: buildGrant(found.role),
   };
+}
+
+/** Replaces a bcrypt hash with an Argon2id hash of the verified password. */
+async function rehashImportedPassword(call: Call, user: User, password: string): Promise<readonly UserpassFact[]> {
+  // bcrypt ignores the bytes after the limit, so a longer password is not necessarily the user's.
+  if (!user.passwordHash.startsWith('$2') || Buffer.byteLength(password) > passwordBytesMax) return [];
+  return [{ type: 'userStored', ...user, passwordHash: await hashPasswordInWorker(call, password) }];
 }
 
 function invalidCredentialsError(reason: string): LockstepError {

@@ -1,3 +1,4 @@
+import { hash as computeDigest } from 'node:crypto';
 import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, type FieldValues, parseFields, textField } from '@lockstep/contract/fields';
@@ -29,7 +30,7 @@ export const userFields: typeof tokenSettingFields &
   ...legacyTokenFields,
   username: lowerCaseField(roleNameField),
   password: textField({ description: 'The password', default: '', max: passwordBytesMax }),
-  password_hash: textField({ description: 'bcrypt hash to use instead of password', default: '' }),
+  password_hash: textField({ description: 'bcrypt hash to use instead of password; needs sudo', default: '' }),
 };
 
 /**
@@ -56,10 +57,13 @@ export async function writeUser(call: Call, fields: UserInput): Promise<Decision
   const hasPassword = fields.password !== '' || fields.password_hash !== '';
   if (before === undefined && !hasPassword) throw new LockstepError('invalid-input', 'missing password');
   const passwordHash = hasPassword ? await resolvePasswordHash(call, fields) : (before?.passwordHash ?? '');
+  const isImported = fields.password_hash !== '' && call.factVersion >= 5;
   const stored: User = {
     name: fields.username.toLowerCase(),
     uid: before?.uid ?? call.random(8).toString('hex'),
     passwordHash,
+    importedHashDigest: isImported ? digestHash(passwordHash) : (before?.importedHashDigest ?? ''),
+    hasImportedPassword: hasPassword ? isImported : (before?.hasImportedPassword ?? false),
     terms: updateTokenSettings(parseStoredTokenSettings(before?.terms), resolveLegacyFields(fields)),
     legacyFieldNames: listLegacyFieldNamesInUse(before?.legacyFieldNames ?? [], fields),
   };
@@ -86,12 +90,26 @@ async function resolvePasswordHash(call: Call, fields: Pick<UserInput, 'password
   const { password, password_hash: hash } = fields;
   if (password !== '' && hash !== '')
     throw new LockstepError('invalid-input', 'give password or password_hash, not both');
-  if (hash === '') {
-    if (Buffer.byteLength(password) > passwordBytesMax)
-      throw fieldError('password', `must be at most ${passwordBytesMax} bytes long`);
-    const argument = { password, salt: call.random(saltBytes) };
-    return await call.offload<string>({ module: passwordWorkerUrl, exportName: 'hashPassword', argument });
+  if (hash !== '') {
+    if (call.caller?.hasSudo !== true)
+      throw new LockstepError('denied', 'permission denied', { hint: 'password_hash needs sudo on this path' });
+    return requireBcryptHash(hash);
   }
+  if (Buffer.byteLength(password) > passwordBytesMax)
+    throw fieldError('password', `must be at most ${passwordBytesMax} bytes long`);
+  return await hashPasswordInWorker(call, password);
+}
+
+export async function hashPasswordInWorker(call: Call, password: string): Promise<string> {
+  const argument = { password, salt: call.random(saltBytes) };
+  return await call.offload<string>({ module: passwordWorkerUrl, exportName: 'hashPassword', argument });
+}
+
+export function digestHash(hash: string): string {
+  return computeDigest('sha256', hash, 'base64url');
+}
+
+export function requireBcryptHash(hash: string): string {
   const cost = Number(/^\$2[aby]\$(\d\d)\$[./A-Za-z0-9]{53}$/.exec(hash)?.[1] ?? Number.NaN);
   if (!(cost >= 4 && cost <= bcryptCostMax))
     throw fieldError('password_hash', `must be a bcrypt hash with a cost from 4 to ${bcryptCostMax}`);

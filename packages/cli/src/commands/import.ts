@@ -9,6 +9,7 @@ import type { MigrationContext } from '../import/migration.ts';
 import { importAll, importChildNamespaces, reportUnforwardedNamespaces } from '../import/namespaces.ts';
 import { reportUnsupportedPathsInAuditLog } from '../import/used-paths.ts';
 import { reportPathsMissingFromSourceVault, switchOverMount } from '../import/switch-over.ts';
+import { openNamespaceStorage } from '../import/raw/storage.ts';
 import { ImportReport } from '../import/report.ts';
 import { type MigrationClient, ResponseError, createClientFromSettings } from '../import/migration-client.ts';
 import { parseNamespacePath } from '../namespace-path.ts';
@@ -22,6 +23,7 @@ interface ImportOptions extends GlobalOptions {
   readonly fromTokenFile?: string;
   readonly fromNamespace?: string;
   readonly recursive: boolean;
+  readonly raw?: boolean;
   readonly mount?: string;
   readonly secrets?: string;
   readonly used?: string;
@@ -42,7 +44,8 @@ export function buildImportCommand(terminal: Terminal, exitWith: (code: number) 
     'import data from Vault or OpenBao; the source is only read, and existing data is not overwritten by default',
     [
       'lockstep import vault --dry-run',
-      'lockstep import vault --mount secret',
+      'lockstep import vault --raw',
+      'lockstep import vault --raw --mount pki --switch',
       'lockstep import vault --from-namespace admin/shop --namespace shop',
       'lockstep import vault --secrets passwords.yaml --json',
     ],
@@ -53,6 +56,7 @@ export function buildImportCommand(terminal: Terminal, exitWith: (code: number) 
     .option('--from-namespace <path>', "the source's namespace (VAULT_NAMESPACE), and the default of --namespace")
     .option('--no-recursive', 'do not import child namespaces')
     .option('--mount <path>', 'import only this mount, such as secret or auth/approle', singleMount)
+    .option('--raw', 'also import keys and passwords, from sys/raw; needs raw_storage_endpoint and a root token')
     .option('--forward', "forward requests for the source's mounts to it instead of copying data")
     .option('--switch', 'with --mount: stop forwarding the mount and serve it from this cluster')
     .option('--accept-loss <names...>', 'switch without these restrictions: paths or field names from the report')
@@ -140,9 +144,12 @@ async function createMigration(options: ImportOptions, terminal: Terminal): Prom
     throw createLocalError(`the source and the destination are both ${to.address}`, 'Set LOCKSTEP_ADDR or --address.');
   await requireNamespace(from, sourceNamespace, 'Check VAULT_NAMESPACE or --from-namespace.');
   await requireNamespace(to, settings.namespace, `Create it: lockstep namespace create ${settings.namespace}`);
+  const raw = createClientFromSettings({ ...settings, ...source, namespace: '' }, 'VAULT_TOKEN');
+  if (options.raw === true) await openNamespaceStorage(raw, { sourceNamespace });
   return {
     from,
     to,
+    ...(options.raw === true ? { raw } : {}),
     sourceNamespace,
     parallel,
     report: new ImportReport((line) => terminal.printError(`${line}\n`)),

@@ -5,7 +5,7 @@ import { formatValue } from '../output.ts';
 
 /** Returns whether every namespace has a mount of this type. Outside the root namespace, the types start with `ns_`. */
 export function isBuiltInMountType(type: string): boolean {
-  return /^(?:ns_)?(?:system|identity|cubbyhole|token)$/.test(type);
+  return /^(?:ns_)?(?:system|identity|cubbyhole|token|agent_registry)$/.test(type);
 }
 
 export const builtInPolicies: ReadonlySet<string> = new Set(['root', 'default']);

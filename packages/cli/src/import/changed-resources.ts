@@ -1,7 +1,12 @@
 import { importIssuers, importTransitKey, importTransitKeys } from './keys.ts';
-import { importableObjectsByAuthType, type ImportableObjectKind, importableObjectsByEngineType } from './kinds.ts';
+import {
+  importableObjectsByAuthType,
+  type ImportableObjectKind,
+  importableObjectsByEngineType,
+  normalizeAuthType,
+} from './kinds.ts';
 import { importKvSettings, importKvV1Secret, importKvV2Secret, walkSecrets } from './kv-secrets.ts';
-import { normalizeAuthType, type Mount, getKvVersion } from './mounts.ts';
+import { type Mount, getKvVersion } from './mounts.ts';
 import { type MigrationContext, listNames } from './migration.ts';
 import { importObject } from './objects.ts';
 import type { MigrationClient } from './migration-client.ts';

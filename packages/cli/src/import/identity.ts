@@ -1,4 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
+import { getObjectField } from '../api.ts';
 import { forEachConcurrently, type MigrationContext, listNames, runImportStepAndReportFailure } from './migration.ts';
 import { writeObjectToTarget } from './objects.ts';
 import { type MigrationClient, getStringField } from './migration-client.ts';
@@ -75,11 +76,11 @@ async function importGroup(migration: MigrationContext, name: string): Promise<b
   if (source === undefined) return true;
   const { policies, metadata, type } = source;
   if (type === 'external') {
-    migration.report.addFinding(
+    await writeObjectToTarget(migration, {
       path,
-      'cannot-move',
-      'external groups are not imported: create the group and its alias here',
-    );
+      wanted: { type, policies: policies ?? [], metadata: metadata ?? {} },
+    });
+    await importGroupAlias(migration, path, getObjectField(source, 'alias') ?? {});
     return true;
   }
   const members = await mapToTargetIds(migration, 'entity', getStringArrayField(source, 'member_entity_ids'));
@@ -97,6 +98,22 @@ async function importGroup(migration: MigrationContext, name: string): Promise<b
   if (!hasAllMembers && !migration.isDryRun) return false;
   await writeObjectToTarget(migration, { path, wanted: desired });
   return true;
+}
+
+/** Imports the alias of an external group. Its members are not imported, because each login determines them. */
+async function importGroupAlias(
+  { to, report, isDryRun }: MigrationContext,
+  path: string,
+  alias: JsonObject,
+): Promise<void> {
+  const [name, mountPath] = [getStringField(alias, 'name'), getStringField(alias, 'mount_path')];
+  if (isDryRun || name === '') return;
+  const mount_accessor = (await readAuthAccessors(to)).get(mountPath);
+  if (mount_accessor === undefined)
+    return report.addFinding(path, 'incomplete', `the auth method ${mountPath} of its alias is not mounted here`);
+  const target = (await to.request('GET', path)) ?? {};
+  if (target['type'] === 'external' && getStringField(getObjectField(target, 'alias'), 'name') === '')
+    await to.request('POST', 'identity/group-alias', { name, mount_accessor, canonical_id: target['id'] });
 }
 
 /** Maps source ids to target ids by name, omitting entries that the target lacks. */

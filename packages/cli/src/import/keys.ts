@@ -27,7 +27,7 @@ export async function importTransitKey(migration: MigrationContext, mount: strin
     return report.addFinding(
       path,
       'cannot-move',
-      "the key can't be exported: set exportable and allow_plaintext_backup in the old Vault, or leave the mount forwarded",
+      "the key can't be exported: import it with --raw, or leave the mount forwarded",
     );
   if (!migration.isDryRun) {
     const backup = await from.request('GET', `${mount}backup/${name}`);
@@ -70,7 +70,7 @@ export async function importIssuers(migration: MigrationContext, mount: string):
       report.addFinding(
         path,
         'cannot-move',
-        `its private key can't be exported, so it can't sign here: set private_key under "${path}" in the --secrets file, or leave the mount forwarded`,
+        `its private key can't be exported, so it can't sign here: import the mount with --raw, or set private_key under "${path}" in the --secrets file`,
       );
     if (key === '' && hasKeyHere.has(pem)) continue;
     if (!migration.isDryRun) {

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { JsonObject } from '@lockstep/client/client';
 
 /** Describes how to import a kind of role or configuration that is read and written at the same path. */
@@ -17,6 +18,8 @@ export interface ImportableObjectKind {
    * password.
    */
   readonly requiresWriteOnlyField?: boolean;
+  /** Recognizes the default values that a server returns for a configuration that was never written. */
+  readonly isUnconfigured?: (read: JsonObject) => boolean;
   /** The reason why this kind cannot be imported. */
   readonly unsupportedReason?: string;
   /** A child path that is copied with the object, such as `role-id`. */
@@ -25,7 +28,7 @@ export interface ImportableObjectKind {
    * Credentials that Vault cannot export, such as AppRole secret IDs. `path` lists them. If any exist, the importer
    * reports `reason`.
    */
-  readonly sourceOnlyList?: { readonly path: string; readonly reason: string };
+  readonly sourceOnlyList?: { readonly path: string; readonly reason: string } | undefined;
 }
 
 const requiredIfSet = (field: string, hidden: string) => (read: JsonObject) =>
@@ -40,7 +43,7 @@ export const importableObjectsByAuthType: { readonly [type: string]: readonly Im
       subresource: 'role-id',
       sourceOnlyList: {
         path: 'secret-id',
-        reason: 'secret ids exist only in the old Vault: leave the mount forwarded until they are replaced',
+        reason: 'secret ids exist only in the old Vault: import them with --raw',
       },
     },
   ],
@@ -51,7 +54,12 @@ export const importableObjectsByAuthType: { readonly [type: string]: readonly Im
   ],
   aws: [
     { path: 'config/client', is: 'one', writeOnlyField: requiredIfSet('access_key', 'secret_key') },
-    { path: 'config/identity', is: 'one' },
+    {
+      path: 'config/identity',
+      is: 'one',
+      isUnconfigured: (read) =>
+        read['iam_alias'] === 'role_id' && isDeepStrictEqual(read['iam_metadata'], ['account_id', 'auth_type']),
+    },
     { path: 'config/sts', is: 'many' },
     { path: 'role', is: 'many', toRequest: toAwsRoleRequest },
   ],
@@ -64,11 +72,17 @@ export const importableObjectsByAuthType: { readonly [type: string]: readonly Im
     {
       path: 'crls',
       is: 'many',
-      unsupportedReason: 'Vault does not return a CRL, and the certificates on it could log in here',
+      unsupportedReason:
+        'Vault does not return a CRL, and the certificates on it could log in here: import it with --raw',
     },
   ],
   ldap: [
-    { path: 'config', is: 'one', writeOnlyField: requiredIfSet('binddn', 'bindpass') },
+    {
+      path: 'config',
+      is: 'one',
+      writeOnlyField: requiredIfSet('binddn', 'bindpass'),
+      isUnconfigured: ({ url, userdn, upndomain }) => url === 'ldap://127.0.0.1' && !userdn && !upndomain,
+    },
     { path: 'groups', is: 'many' },
     { path: 'users', is: 'many' },
   ],
@@ -93,14 +107,14 @@ export const importableObjectsByEngineType: { readonly [type: string]: readonly 
     {
       path: 'static-roles',
       is: 'many',
-      unsupportedReason: 'creating it here rotates its password: create it when you switch the mount',
+      unsupportedReason: 'creating it here rotates its password: import it with --raw',
     },
   ],
   ssh: [{ path: 'roles', is: 'many' }],
 };
 
 /** Converts a database connection's read response to a write request. */
-function toConnectionRequest({
+export function toConnectionRequest({
   connection_details,
   root_credentials_rotate_statements,
   ...read
@@ -119,4 +133,8 @@ function toConnectionRequest({
  */
 function toAwsRoleRequest({ role_id, bound_iam_principal_id, ...read }: JsonObject): JsonObject {
   return { ...read, imported_role_id: role_id ?? '', imported_principal_ids: bound_iam_principal_id ?? [] };
+}
+
+export function normalizeAuthType(type: string): string {
+  return type === 'oidc' ? 'jwt' : type;
 }

@@ -43,3 +43,14 @@ export const auditedApiPathsToCheckMax = 200_000;
 /** Maximum audited paths checked per request. Matches the server's list limit. */
 export const auditedApiPathsPerRequestMax = 500;
 export const importProgressIntervalMs = 2_000;
+/** Secret IDs, certificates or names per request to an `import/…` route. Matches the server's limit. */
+export const rawImportBatchSize = 100;
+/**
+ * Largest collection that is read completely while client writes are paused, which takes about a second. This also finds
+ * changes that bypassed the cluster.
+ */
+export const rawEntriesAlwaysReadMax = 200;
+/** Maximum cost of an imported bcrypt hash. Matches the server's limit. */
+export const bcryptCostMax = 14;
+/** Minimum time from a switch to the source's next rotation of a static role, for the operator to delete it there. */
+export const staticRotationMarginMs: number = 10 * 60_000;

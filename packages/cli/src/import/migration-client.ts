@@ -119,8 +119,9 @@ function parse(body: Buffer, url: string): JsonObject {
   if (body.length === 0) return {};
   try {
     return parseExactJson(body.toString('utf8')) as JsonObject;
-  } catch (cause) {
-    throw new CliError(remoteErrorExitCode, `${url} returned invalid JSON`, String(cause));
+  } catch {
+    // The parser's message quotes the body, which can hold a secret.
+    throw new CliError(remoteErrorExitCode, `${url} returned invalid JSON`);
   }
 }
 

@@ -7,6 +7,8 @@ export interface MigrationContext {
   readonly from: MigrationClient;
   readonly to: MigrationClient;
   readonly report: ImportReport;
+  /** With `--raw`, a client for the source's root namespace, which has `sys/raw`. */
+  readonly raw?: MigrationClient;
   /** Path of the source's namespace, with a trailing slash. Empty or absent for the root namespace. */
   readonly sourceNamespace?: string;
   /** The import of the parent namespace, if this one is part of it. */
@@ -30,6 +32,8 @@ export interface MigrationContext {
   readonly accepted?: ReadonlySet<string>;
   /** Whether to report objects missing from the target as differences instead of copying them. */
   readonly comparesOnly?: boolean;
+  /** Whether to write an object even if the target has equal fields, because its write-only fields may differ. */
+  readonly rewrites?: boolean;
   readonly parallel: number;
   /** Operator-supplied passwords and keys that Vault does not return, by API path. */
   readonly given: ReadonlyMap<string, JsonObject>;

@@ -2,10 +2,11 @@ import type { JsonObject } from '@lockstep/client/client';
 import { isSecretField } from '@lockstep/contract/secret-fields';
 import { isBuiltInMountType } from '../declarative/list-resources.ts';
 import { importIssuers, importTransitKeys } from './keys.ts';
-import { importableObjectsByAuthType, importableObjectsByEngineType } from './kinds.ts';
+import { importableObjectsByAuthType, importableObjectsByEngineType, normalizeAuthType } from './kinds.ts';
 import { importKvSecrets } from './kv-secrets.ts';
 import { type MigrationContext, runImportStepAndReportFailure } from './migration.ts';
 import { importObjects } from './objects.ts';
+import { openRawMountCopier } from './raw/mount-copier.ts';
 import { getStringField } from './migration-client.ts';
 
 export interface Mount {
@@ -37,18 +38,26 @@ export async function listSourceMounts(
   return source;
 }
 
+/** Returns the target's mounts by path. */
+export async function listTargetMounts({ to }: MigrationContext): Promise<ReadonlyMap<string, Mount>> {
+  return new Map(
+    [
+      ...parseMounts(await to.request('GET', 'sys/auth'), 'auth/'),
+      ...parseMounts(await to.request('GET', 'sys/mounts'), ''),
+    ].map((mount) => [mount.path, mount]),
+  );
+}
+
 /** Imports secrets engines and auth methods with their contents. `only` restricts this to one mount. */
 export async function importMounts(migration: MigrationContext, only: string | undefined): Promise<void> {
   const source = await listSourceMounts(migration, only);
-  const target = new Map(
-    [
-      ...parseMounts(await migration.to.request('GET', 'sys/auth'), 'auth/'),
-      ...parseMounts(await migration.to.request('GET', 'sys/mounts'), ''),
-    ].map((mount) => [mount.path, mount]),
-  );
+  const target = await listTargetMounts(migration);
   for (const mount of source)
     await runImportStepAndReportFailure(migration.report, mount.path, async () => {
-      if (await ensureTargetMount(migration, mount, target.get(mount.path))) await importMountContent(migration, mount);
+      const ensureMount = (): Promise<boolean> => ensureTargetMount(migration, mount, target.get(mount.path));
+      const copier = await openRawMountCopier(migration, mount);
+      if (copier !== undefined) await copier.copy(migration, { isSwitching: false, ensureMount });
+      else if (await ensureMount()) await importMountContent(migration, mount);
     });
 }
 
@@ -116,10 +125,6 @@ export function getKvVersion({ type, info }: Mount): string {
   return type === 'kv' ? getStringField(info['options'] as JsonObject | null, 'version') || '1' : '';
 }
 
-export function normalizeAuthType(type: string): string {
-  return type === 'oidc' ? 'jwt' : type;
-}
-
 async function importMountContent(migration: MigrationContext, mount: Mount): Promise<void> {
   const { path, type } = mount;
   if (path.startsWith('auth/')) {
@@ -135,7 +140,7 @@ async function importMountContent(migration: MigrationContext, mount: Mount): Pr
     migration.report.addFinding(
       path,
       'cannot-move',
-      "its keys can't be exported: create new ones here, or leave it forwarded",
+      "its keys can't be exported: import it with --raw, or leave it forwarded",
     );
   if (type === 'pki')
     await runImportStepAndReportFailure(migration.report, `${path}issuers`, () => importIssuers(migration, path));

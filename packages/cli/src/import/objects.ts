@@ -40,13 +40,18 @@ export async function importObject(
   const input = migration.given.get(path);
   const hidden = kind.writeOnlyField?.(desired);
   const isFieldMissing = hidden !== undefined && input?.[hidden] === undefined;
-  const exists = (await migration.to.request('GET', path)) !== undefined;
+  const current = await migration.to.request('GET', path);
+  const exists = current !== undefined && kind.isUnconfigured?.(current) !== true;
   if (isFieldMissing && !exists) {
-    const message = `Vault does not return its ${hidden}: set it under "${path}" in the --secrets file, or write it here`;
+    const message = `Vault does not return its ${hidden}: import it with --raw, or set it under "${path}" in the --secrets file`;
     report.addFinding(path, kind.requiresWriteOnlyField === true ? 'cannot-move' : 'incomplete', message);
     if (kind.requiresWriteOnlyField === true) return;
   }
-  await writeObjectToTarget(migration, { path, wanted: desired, given: input, asRead: kind.toRequest });
+  const overwrites = migration.overwrites || !exists;
+  await writeObjectToTarget(
+    { ...migration, overwrites },
+    { path, wanted: desired, given: input, asRead: kind.toRequest },
+  );
   const { sourceOnlyList: stored } = kind;
   if (stored !== undefined) {
     const { length } = await listNames(migration.from, `${path}/${stored.path}`);
@@ -81,6 +86,8 @@ export async function writeObjectToTarget(
   const current = before === undefined ? undefined : asRead(before);
   const differing = current === undefined ? [] : findChangedFields(current, desired);
   if (current !== undefined && differing.length === 0) {
+    if (migration.rewrites === true && !migration.isDryRun)
+      await writeSupportedFields(to, path, { ...desired, ...input });
     reportUnknownFields(migration, path, current, desired);
     return report.count(group, 'same');
   }
@@ -121,16 +128,24 @@ async function writeSupportedFields(to: MigrationClient, path: string, body: Jso
 
 /**
  * Reports unsupported fields that might restrict access on the source Vault. A field is reported if it is non-empty, or
- * if it is an `allow_…` field set to false.
+ * if it is an `allow_…` field set to false, unless it has Vault's default value.
  */
 function reportUnknownFields(migration: MigrationContext, path: string, stored: JsonObject, desired: JsonObject): void {
   const known = withLegacyFieldNames(stored);
   const unknown = Object.entries(desired)
     .filter(([field, value]) => !isEmpty(value) || (value === false && field.startsWith('allow_')))
+    .filter(([field, value]) => !isVaultDefault(path, field, value))
     .map(([field]) => field)
     .filter((field) => !Object.hasOwn(known, field));
   if (unknown.length > 0)
     reportUnenforcedRestriction(migration, path, `Lockstep doesn't know ${unknown.join(', ')}`, unknown);
+}
+
+/** Reports whether an unsupported field has Vault's default value, which Lockstep accepts. */
+function isVaultDefault(path: string, field: string, value: unknown): boolean {
+  return undeclaredVaultFieldRules.some(
+    (rule) => rule.path.test(path) && rule.fields.includes(field) && rule.rejection?.defaultValue === value,
+  );
 }
 
 /** Returns the differing fields among those that both servers support. */

@@ -45,10 +45,10 @@ export class ImportReport {
     this.#progress = progress;
   }
 
-  count(group: string, outcome: keyof ImportCounts): void {
+  count(group: string, outcome: keyof ImportCounts, amount = 1): void {
     const tally = this.#tallies.get(group) ?? { moved: 0, same: 0 };
     this.#tallies.set(group, tally);
-    tally[outcome] += 1;
+    tally[outcome] += amount;
     if (performance.now() - this.#lastProgressMs < importProgressIntervalMs) return;
     this.#lastProgressMs = performance.now();
     this.#progress(`${group}: ${tally.moved} moved, ${tally.same} the same`);
@@ -79,6 +79,13 @@ export class ImportReport {
       this.#counts[found.kind] -= 1;
       this.#findings.splice(this.#findings.indexOf(found), 1);
     }
+  }
+
+  /** Reports whether a failure or difference is recorded for a path, or may be among the unlisted problems. */
+  hasFailures(path: string): boolean {
+    if (this.isConsistent) return false;
+    const isFailure = (item: ImportFinding): boolean => item.path === path && ['differs', 'failed'].includes(item.kind);
+    return this.#findings.length === importReportFindingsMax || this.#findings.some(isFailure);
   }
 
   /** The problems found, limited to the first `importReportFindingsMax`. */

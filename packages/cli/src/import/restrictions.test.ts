@@ -152,7 +152,7 @@ test('a locked user, a disabled entity and an external group block the switch', 
   const before = String(await trySwitch('auth/staff', { given: input }).catch(String));
   for (const path of ['sys/locked-users', 'entity/name/ann', 'group/name/guests']) expect(before).toContain(path);
   await importIdentity(createMigration());
-  expect(await trySwitch('auth/staff', { given: input }).catch(String)).not.toContain('entity/name/ann');
+  expect(await trySwitch('auth/staff', { given: input }).catch(String)).not.toMatch(/entity\/name\/ann|group\/name/);
 });
 
 test('an unknown field or an unreadable restriction blocks every attempt until it is accepted', async () => {

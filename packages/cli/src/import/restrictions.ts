@@ -4,7 +4,8 @@ import { reportIdentityDifferences } from './compare-identity.ts';
 import { getObjectArrayField, getStringArrayField } from './identity.ts';
 import { importReportFindingsMax } from './limits.ts';
 import { importMfaEnforcement, importMfaMethod, mfaEnforcementsPath } from './login-mfa.ts';
-import { normalizeAuthType, type Mount } from './mounts.ts';
+import { normalizeAuthType } from './kinds.ts';
+import type { Mount } from './mounts.ts';
 import { type MigrationContext, listNames, reportUnenforcedRestriction } from './migration.ts';
 import { isEmpty, importObjects } from './objects.ts';
 import { reportIneffectiveDenyRules, importPolicies } from './policies.ts';
@@ -111,7 +112,8 @@ export async function compareEngineSettings(migration: MigrationContext, { path,
     if (type === 'cert') await compareAt(migration, `${path}config`, exemptFields.certConfig);
     if (type === 'transit') {
       await compareAt(migration, `${path}config/keys`);
-      for (const name of await listNames(migration.to, `${path}keys`)) {
+      // With `--raw`, a key's settings are copied with it.
+      for (const name of migration.raw === undefined ? await listNames(migration.to, `${path}keys`) : []) {
         const key = `${path}keys/${name}`;
         const [old, local] = await readBoth(migration, key);
         compare(migration, key, { old, local }, exemptFields.transitKey);

@@ -10,7 +10,8 @@ import {
   switchoverWritePauseSeconds,
   waitForInFlightWritesMs,
 } from './limits.ts';
-import { type Mount, listSourceMounts, importMounts } from './mounts.ts';
+import { type Mount, ensureTargetMount, listSourceMounts, listTargetMounts, importMounts } from './mounts.ts';
+import { openRawMountCopier, type RawMountCopier } from './raw/mount-copier.ts';
 import { forEachConcurrently, type MigrationContext } from './migration.ts';
 import { ImportReport } from './report.ts';
 import { compareEngineSettings, checkMountRestrictionsPreserved } from './restrictions.ts';
@@ -20,6 +21,8 @@ interface SwitchContext {
   readonly migration: MigrationContext;
   readonly mount: Mount;
   readonly journal: ForwardedWriteJournalReader;
+  /** Set if the mount is copied from raw storage. */
+  readonly copier: RawMountCopier | undefined;
   /** The mount's path in `sys/forwarding`. */
   readonly entry: string;
   readonly logProgress: (line: string) => void;
@@ -41,15 +44,21 @@ export async function switchOverMount(
   const [mount] = await listSourceMounts(base, mountPath);
   if (mount === undefined) return;
   const entry = `sys/forwarding/mounts/${mount.path.slice(0, -1)}`;
-  if (!(await isForwarded(base, mount)))
-    throw createLocalError(
-      `${mount.path} is not forwarded, so there is nothing to switch`,
-      `lockstep write -force ${entry}`,
-    );
+  if (!(await isForwarded(base, mount))) {
+    if (base.raw === undefined || !(await listTargetMounts(base)).has(mount.path))
+      throw createLocalError(
+        `${mount.path} is not forwarded, so there is nothing to switch`,
+        `lockstep write -force ${entry}`,
+      );
+    // An earlier switch may have been killed before its last step, or have left passwords to the source.
+    logProgress(`${mount.path}: this cluster already serves it; nothing is copied`);
+    return await (await openRawMountCopier(base, mount))?.importer.takeOver?.(base);
+  }
   const copied: Digests = new Map();
   const journal = new ForwardedWriteJournalReader(base.to, mount.path);
   const migration = { ...base, to: journal.guardedServer, replaces: base.overwrites, onRead: recordDigests(copied) };
-  const context: SwitchContext = { migration, mount, journal, entry, logProgress };
+  const copier = await openRawMountCopier(migration, mount);
+  const context: SwitchContext = { migration, mount, journal, copier, entry, logProgress };
   await journal.start();
   try {
     await journal.pollDuring(copyAll(context));
@@ -59,6 +68,7 @@ export async function switchOverMount(
       await journal.pollDuring(copyChanges(context, paths));
       if (paths.length <= pathsCopiedWhileWritesPausedMax) break;
     }
+    await journal.pollDuring(checkRawSwitch(context));
     await pauseWritesAndSwitch(context);
   } catch (error) {
     // Resume writes only if the mount is still forwarded to the source Vault. After a completed switchover, this
@@ -67,7 +77,17 @@ export async function switchOverMount(
     await journal.end();
     throw error;
   }
-  await findBypassingWrites(context, copied);
+  logProgress(`${mount.path}: checking the old Vault for writes that bypassed this cluster`);
+  if (copier === undefined) return await findBypassingWrites(context, copied);
+  // Clients now write here, so merge the source's last changes without overwriting anything.
+  await copier.copy({ ...migration, overwrites: false }, { isSwitching: false });
+  await copier.importer.takeOver?.(migration);
+}
+
+async function checkRawSwitch(context: SwitchContext): Promise<void> {
+  if (context.copier === undefined) return;
+  await context.copier.importer.checkSwitch?.(context.migration);
+  requireComplete(context);
 }
 
 async function isForwarded({ to }: MigrationContext, { path }: Mount): Promise<boolean> {
@@ -87,7 +107,14 @@ function recordDigests(digests: Digests): NonNullable<MigrationContext['onRead']
  * have been created there on purpose.
  */
 async function copyAll(context: SwitchContext): Promise<void> {
-  const { migration, mount } = context;
+  const { migration, mount, copier } = context;
+  if (copier !== undefined) {
+    const ensureMount = async (): Promise<boolean> =>
+      await ensureTargetMount(migration, mount, (await listTargetMounts(migration)).get(mount.path));
+    await copier.copy(migration, { isSwitching: true, ensureMount });
+    if (migration.report.hasFailures(mount.path)) requireComplete(context);
+    return await checkMountRestrictionsPreserved(migration, mount);
+  }
   await importMounts(migration, mount.path);
   await checkMountRestrictionsPreserved(migration, mount);
   if (!migration.report.isAllMoved) requireComplete(context);
@@ -122,7 +149,18 @@ export async function reportPathsMissingFromSourceVault(migration: MigrationCont
       );
 }
 
-async function copyChanges({ migration, mount }: SwitchContext, written: readonly string[]): Promise<void> {
+async function copyChanges({ migration, mount, copier }: SwitchContext, written: readonly string[]): Promise<void> {
+  if (copier === undefined) await copyWrittenResources(migration, mount, written);
+  else await copier.copy(migration, { isSwitching: true, written });
+  if (written.some((path) => /^(?:config(?:\/|$)|root$|issuer\/[^/]+$)/.test(path)))
+    await compareEngineSettings(migration, mount);
+}
+
+async function copyWrittenResources(
+  migration: MigrationContext,
+  mount: Mount,
+  written: readonly string[],
+): Promise<void> {
   const resources = new Map(
     written
       .flatMap((path) => findResourceChangedByWrite(mount, path) ?? [])
@@ -135,8 +173,6 @@ async function copyChanges({ migration, mount }: SwitchContext, written: readonl
       await copy({ ...migration, overwrites: true, replaces: true, trustsTimestamps: true });
     },
   });
-  if (written.some((path) => /^(?:config(?:\/|$)|root$|issuer\/[^/]+$)/.test(path)))
-    await compareEngineSettings(migration, mount);
 }
 
 /**
@@ -176,8 +212,7 @@ function requireComplete({ migration: { report }, mount }: SwitchContext): void 
  * Rescans the source Vault after the migration, and reports changes that clients made there directly. Those changes
  * bypassed Lockstep, so they were not copied.
  */
-async function findBypassingWrites({ migration, mount, logProgress }: SwitchContext, copied: Digests): Promise<void> {
-  logProgress(`${mount.path}: checking the old Vault for writes that bypassed this cluster`);
+async function findBypassingWrites({ migration, mount }: SwitchContext, copied: Digests): Promise<void> {
   const now: Digests = new Map();
   const scan = { isDryRun: true, replaces: false, trustsTimestamps: true, onRead: recordDigests(now) };
   await importMounts({ ...migration, ...scan, report: new ImportReport(() => {}) }, mount.path);

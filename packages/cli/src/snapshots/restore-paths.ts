@@ -1,8 +1,8 @@
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
 import { importConcurrencyDefault } from '../import/limits.ts';
-import { importableObjectsByAuthType, importableObjectsByEngineType } from '../import/kinds.ts';
+import { importableObjectsByAuthType, importableObjectsByEngineType, normalizeAuthType } from '../import/kinds.ts';
 import { isJsonEqual, importKvV1Secret, walkSecrets } from '../import/kv-secrets.ts';
-import { normalizeAuthType, type Mount, parseMounts, getKvVersion } from '../import/mounts.ts';
+import { type Mount, parseMounts, getKvVersion } from '../import/mounts.ts';
 import { forEachConcurrently, type MigrationContext, runImportStepAndReportFailure } from '../import/migration.ts';
 import { importObject, importObjects } from '../import/objects.ts';
 import { importPolicy } from '../import/policies.ts';

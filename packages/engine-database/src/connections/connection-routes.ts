@@ -6,6 +6,7 @@ import { isSecretSetting } from '@lockstep/database-plugin/secret-settings';
 import type { Connection, DatabaseFact } from '../facts.generated.ts';
 import { connectionStoragePrefix } from '../keys.ts';
 import { listNamesUnderPrefix, nameField } from '../names.ts';
+import { formatRotationOwner } from '../rotations/rotation-owner.ts';
 import { hasAutomaticRotation, formatRotationPlan } from '../rotations/rotation-plan.ts';
 import { connectionFields } from './connection-fields.ts';
 import { deleteConnection } from './delete-connection.ts';
@@ -40,6 +41,7 @@ function readConnection(call: Call, { name }: { readonly name: string }): Decisi
         connection_details: redactDetails(connection),
         password_policy: connection.passwordPolicy,
         root_credentials_rotate_statements: connection.rootRotationStatements,
+        ...formatRotationOwner(connection),
         ...(hasAutomaticRotation(connection)
           ? { ...formatRotationPlan(connection), disable_automated_rotation: connection.isRotationDisabled }
           : {}),

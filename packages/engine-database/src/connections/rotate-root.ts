@@ -9,6 +9,7 @@ import { resolvePasswordPolicy } from '../credentials/password-policy.ts';
 import type { Connection, DatabaseFact } from '../facts.generated.ts';
 import { overwrittenPasswordRestoreAttemptsMax } from '../limits.ts';
 import { isConnectionUri } from '../postgresql/connection-string.ts';
+import { requireRotatedHere } from '../rotations/rotation-owner.ts';
 import { isInRotationWindow, getNextRotationMs } from '../rotations/rotation-plan.ts';
 import { readBooleanSetting, readStringSetting } from './detail-fields.ts';
 import { findConnection, requireConnection } from './find-connection.ts';
@@ -21,6 +22,7 @@ import { prefixErrorMessage, withTemporaryDatabase, withDatabase } from './open-
  */
 export function rotateRootPassword(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
   const { connection, unchanged } = requireConnection(call.state, name);
+  requireRotatedHere(connection);
   requireRotatableRootPassword(connection);
   const start = (): Decision<DatabaseFact> => ({
     facts: [{ type: 'rootPasswordGenerated', connection: name, password: generateRootPassword(call, connection) }],
@@ -42,7 +44,7 @@ export function rotateRootPassword(call: Call, { name }: { readonly name: string
 /** Starts a scheduled root rotation, or resumes an unfinished one. */
 export function rotateRootPasswordIfDue(call: Call, name: string): Decision<DatabaseFact> {
   const connection = findConnection(call.state, name)?.connection;
-  if (connection === undefined) return { reply: {} };
+  if (connection === undefined || connection.isRotatedBySource) return { reply: {} };
   const { rotateAtMs, nextPassword } = connection;
   if (nextPassword !== undefined) return { reply: {}, effect: (during) => finishRootRotation(during, name) };
   if (connection.isRotationDisabled || rotateAtMs === 0 || rotateAtMs > call.now) return { reply: {} };

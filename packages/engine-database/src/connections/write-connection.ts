@@ -53,6 +53,7 @@ export async function writeConnection(
     rootRotationStatements: fields.root_rotation_statements ?? before?.rootRotationStatements ?? [],
     passwordPolicy: fields.password_policy ?? before?.passwordPolicy ?? '',
     resets: before?.resets ?? 0,
+    isRotatedBySource: before?.isRotatedBySource ?? false,
     // An explicit password supersedes any rotation in progress.
     nextPassword: provided === '' ? before?.nextPassword : undefined,
     ...plan,

@@ -7,6 +7,7 @@ import { generateCredential } from '../credentials/generate-credential.ts';
 import { requireDatabaseKind } from '../databases.ts';
 import type { DatabaseFact, StaticCredential, StaticRole } from '../facts.generated.ts';
 import { overwrittenPasswordRestoreAttemptsMax } from '../limits.ts';
+import { requireRotatedHere } from '../rotations/rotation-owner.ts';
 import { isInRotationWindow, getNextRotationMs } from '../rotations/rotation-plan.ts';
 import { findStaticRole } from '../roles/find-role.ts';
 import { setCredential } from './set-credential.ts';
@@ -17,6 +18,7 @@ import { testLogin } from './login-check.ts';
  * crash could lose it.
  */
 export async function generateNextCredential(call: Call, role: Omit<StaticRole, 'next'>): Promise<StaticCredential> {
+  requireRotatedHere(role);
   const { connection } = requireConnectionForRole(call, role);
   const { credentialType, credentialConfig: settings } = role;
   const kind = requireDatabaseKind(call, connection);
@@ -42,7 +44,8 @@ function getNextUsername({ username, secondUsername, current }: Omit<StaticRole,
 /** Starts a static role's scheduled rotation, or resumes an unfinished one. */
 export async function rotateStaticRoleIfDue(call: Call, name: string): Promise<Decision<DatabaseFact>> {
   const role = findStaticRole(call.state, name)?.role;
-  if (role === undefined || (role.next === undefined && role.rotateAtMs > call.now)) return { reply: {} };
+  if (role === undefined || role.isRotatedBySource) return { reply: {} };
+  if (role.next === undefined && role.rotateAtMs > call.now) return { reply: {} };
   if (role.next !== undefined || isInRotationWindow(role, role.rotateAtMs, call.now))
     return await rotateStaticRole(call, name);
   const rotateAtMs = getNextRotationMs(role, call.now);

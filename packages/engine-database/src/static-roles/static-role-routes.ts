@@ -1,6 +1,6 @@
 import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldValues, textField } from '@lockstep/contract/fields';
+import { booleanField, type FieldSpec, type FieldValues, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { Secret } from '@lockstep/contract/secret';
@@ -28,6 +28,7 @@ import {
   rotationPlanFields,
   formatRotationPlan,
 } from '../rotations/rotation-plan.ts';
+import { formatRotationOwner, requireRotatedHere } from '../rotations/rotation-owner.ts';
 import { credentialFields } from '../roles/role-routes.ts';
 import { createStatementsField } from '../statements/statement-fields.ts';
 import { createStaticRoleForAccount } from './import-account.ts';
@@ -37,7 +38,17 @@ import { selectWorkingStaticCredential } from './select-credential.ts';
 const route = createRouteFactory<DatabaseFact>();
 const named = { name: nameField };
 
-const staticRoleFields = {
+export const staticRoleFields: typeof rotationPlanFields &
+  typeof credentialFields & {
+    readonly name: FieldSpec<string>;
+    readonly db_name: FieldSpec<string | undefined>;
+    readonly username: FieldSpec<string | undefined>;
+    readonly second_username: FieldSpec<string | undefined>;
+    readonly rotation_statements: FieldSpec<readonly string[] | undefined>;
+    readonly skip_import_rotation: FieldSpec<boolean | undefined>;
+    readonly password: FieldSpec<string>;
+    readonly self_managed_password: FieldSpec<string>;
+  } = {
   name: nameField,
   db_name: textField({ description: 'Name of the database connection', max: connectionOrRoleNameLengthMax }),
   username: textField({ description: 'Name of an existing database account; cannot be changed later' }),
@@ -69,9 +80,33 @@ async function writeStaticRole(
   fields: FieldValues<typeof staticRoleFields>,
 ): Promise<Decision<DatabaseFact>> {
   const { name } = fields;
-  requireUniqueRoleName(findRole(call.state, name));
   const found = findStaticRole(call.state, name);
-  const before = found?.role;
+  const role = await validateStaticRole(call, fields, found?.role);
+  if (found === undefined)
+    return await createStaticRoleForAccount(call, { ...role, next: undefined, rotateAtMs: 0 }, fields);
+  if (fields.password !== '') throw fieldError('password', 'can be set only when the role is created');
+  const { current } = role;
+  // If the role moves to another connection, set its current credential there too, because that may be a different
+  // server.
+  const isMoved = role.connection !== found.role.connection && current !== undefined;
+  if (isMoved) requireRotatedHere(role);
+  const next = found.role.next ?? (isMoved ? { ...current, rotation: current.rotation + 1 } : undefined);
+  const rotateAtMs = getNextRotationMs(role, current?.sinceMs ?? call.now);
+  return {
+    facts: [{ type: 'staticRoleWritten', ...role, next, rotateAtMs }],
+    expects: [found.unchanged],
+    reply: {},
+    ...(isMoved || current === undefined ? { effect: (during: Call) => finishStaticRoleRotation(during, name) } : {}),
+  };
+}
+
+/** Applies request fields to a static role, and checks the result against its connection and the other roles. */
+export async function validateStaticRole(
+  call: Call,
+  fields: FieldValues<typeof staticRoleFields>,
+  before: StaticRole | undefined,
+): Promise<Omit<StaticRole, 'next' | 'rotateAtMs'>> {
+  requireUniqueRoleName(findRole(call.state, fields.name));
   const role = { ...parseStaticRoleFields(fields, before), current: before?.current };
   const { connection } = requireConnectionForRole(call, role);
   if ([role.username, role.secondUsername].includes(readStringSetting(JSON.parse(connection.details), 'username')))
@@ -81,21 +116,7 @@ async function writeStaticRole(
     );
   if (role.connection !== before?.connection || role.secondUsername !== before.secondUsername)
     await requireUnmanagedAccounts(call, role);
-  if (found === undefined)
-    return await createStaticRoleForAccount(call, { ...role, next: undefined, rotateAtMs: 0 }, fields);
-  if (fields.password !== '') throw fieldError('password', 'can be set only when the role is created');
-  const { current } = role;
-  // If the role moves to another connection, set its current credential there too, because that may be a different
-  // server.
-  const isMoved = role.connection !== found.role.connection && current !== undefined;
-  const next = found.role.next ?? (isMoved ? { ...current, rotation: current.rotation + 1 } : undefined);
-  const rotateAtMs = getNextRotationMs(role, current?.sinceMs ?? call.now);
-  return {
-    facts: [{ type: 'staticRoleWritten', ...role, next, rotateAtMs }],
-    expects: [found.unchanged],
-    reply: {},
-    ...(isMoved || current === undefined ? { effect: (during: Call) => finishStaticRoleRotation(during, name) } : {}),
-  };
+  return role;
 }
 
 /** Rejects a role whose account belongs to another static role. Each rotation would invalidate the other's password. */
@@ -147,6 +168,7 @@ function parseStaticRoleFields(
     connection,
     username,
     secondUsername,
+    isRotatedBySource: before?.isRotatedBySource ?? false,
     ...plan,
     rotationStatements: fields.rotation_statements ?? before?.rotationStatements ?? [],
     credentialType: type,
@@ -169,6 +191,7 @@ function readStaticRole(call: Call, { name }: { readonly name: string }): Decisi
         credential_type: role.credentialType,
         ...formatCredentialConfig(role.credentialConfig),
         ...formatRotationStatus(role),
+        ...formatRotationOwner(role),
       },
     },
   };
@@ -189,10 +212,13 @@ function deleteStaticRole(call: Call, { name }: { readonly name: string }): Deci
 async function readCredential(call: Call, { name }: { readonly name: string }): Promise<Decision<DatabaseFact>> {
   const { role } = requireRoleForCredentialRequest(findStaticRole(call.state, name), name);
   const { credential: current, ...warnings } = await selectWorkingStaticCredential(call, role);
+  const isOverdue = role.isRotatedBySource && role.rotateAtMs <= call.now;
   return {
     isSecret: true,
     reply: {
-      ...warnings,
+      ...(isOverdue
+        ? { warnings: ['the old Vault may have rotated this credential; finish the migration'] }
+        : warnings),
       data: {
         username: current.username,
         ...buildCredentialFromSecret(role.credentialType, new Secret(Buffer.from(current.secret))).reply(),

@@ -144,7 +144,7 @@ function getKeyUsageWarnings({ extensions, serial }: ParsedCertificate): readonl
 /** Returns null for an empty list, as Vault's clients expect in this response. */
 const listOrNull = (ids: readonly string[]): readonly string[] | null => (ids.length === 0 ? null : ids);
 
-const isSameKey = (a: PublicKey, b: PublicKey): boolean => Buffer.compare(a.spki, b.spki) === 0;
+export const isSameKey = (a: PublicKey, b: PublicKey): boolean => Buffer.compare(a.spki, b.spki) === 0;
 
 function resolveImportedKey(call: Call, block: PemBlock, { keys }: IssuersAndKeys): ImportedKey {
   const { key, publicKey } = importPrivateKey(block, 'pem_bundle');
@@ -156,7 +156,7 @@ function resolveImportedKey(call: Call, block: PemBlock, { keys }: IssuersAndKey
 /**
  * Parses and deduplicates CA certificates. Rejects leaf certificates, which would otherwise cause errors much later.
  */
-async function parseCaCertificates(blocks: readonly PemBlock[]): Promise<readonly ParsedCertificate[]> {
+export async function parseCaCertificates(blocks: readonly PemBlock[]): Promise<readonly ParsedCertificate[]> {
   const found: ParsedCertificate[] = [];
   await mapYielding(blocks, ({ label, der }) => {
     if (label.endsWith('PRIVATE KEY') || label === 'EC PARAMETERS') return;
@@ -209,14 +209,16 @@ export const keyImportFields: { readonly [K in keyof KeyImportParams]: FieldSpec
   key_name: textField({ default: '', max: 128, description: 'name of the key' }),
 };
 
-export async function importKey(call: Call, values: KeyImportParams): Promise<Decision<PkiFact>> {
+/** Imports a private key. If the mount does not have it yet, it gets the ID `newId`, by default a random one. */
+export async function importKey(call: Call, values: KeyImportParams, newId?: string): Promise<Decision<PkiFact>> {
   const blocks = parsePemBlocks(values.pem_bundle, 'pem_bundle');
   const [block] = blocks.filter(isPrivateKey);
   if (block === undefined || blocks.length > 1)
     throw new LockstepError('invalid-input', 'only a single key can be present within the pem_bundle for importing');
   const before = await loadIssuersAndKeys(call.state);
   checkIssuerAndKeyLimit(issuersPerMountMax - 1, before);
-  const { id, publicKey, added } = resolveImportedKey(call, block, before);
+  const { publicKey, added, ...resolved } = resolveImportedKey(call, block, before);
+  const id = added === undefined ? resolved.id : (newId ?? resolved.id);
   const data = { key_id: id, key_name: values.key_name, key_type: publicKey.type };
   if (added === undefined) {
     const name = before.keys.find((key) => key.id === id)?.record.name ?? '';

@@ -110,7 +110,7 @@ export async function buildIssuerChain(
  * key.
  */
 export function findParentIssuers(
-  child: IssuerEntry,
+  child: { readonly id: string; readonly issuer: Pick<ParsedIssuer, 'certificate'> },
   candidates: readonly IssuerEntry[],
   verified: Map<string, boolean> = new Map(),
 ): Promise<readonly IssuerEntry[]> {

@@ -70,18 +70,8 @@ async function decideIssuerUpdate(
   const expects: Expectation[] = [expectUnchanged(call.state, issuerStorageKey(id))];
   const name = values.issuer_name ?? before.name;
   if (name !== issuer.record.name) expects.push(...reserveIssuerName(call.state, name));
-  const urls = mergeUrls(before.urls ?? storedUrlsCodec.initial, values, values.enable_aia_url_templating);
-  const { isTemplated, ...lists } = urls;
-  const hasUrls = isTemplated || Object.values(lists).some((list) => list.length > 0);
-  const updated: Issuer = {
-    ...issuer.record,
-    ...parseUsage(values.usage, before),
-    name,
-    leafNotAfterBehavior: values.leaf_not_after_behavior ?? before.leafNotAfterBehavior,
-    urls: hasUrls ? urls : undefined,
-    manualChain: resolveChainIds(call, id, values.manual_chain) ?? before.manualChain,
-    revocationSignatureAlgorithm: values.revocation_signature_algorithm ?? before.revocationSignatureAlgorithm,
-  };
+  const manual_chain = resolveChainIds(call, id, values.manual_chain);
+  const updated: Issuer = { ...issuer.record, ...mergeIssuerSettings({ ...values, manual_chain }, before) };
   checkSignatureAlgorithm(call, updated);
   if (updated.revokedAtMs !== undefined && updated.mayIssue && !issuer.record.mayIssue)
     throw new LockstepError('invalid-input', 'usage must not have issuing-certificates: the issuer is revoked');
@@ -92,6 +82,21 @@ async function decideIssuerUpdate(
     facts: [{ type: 'issuerUpdated', issuerId: id, issuer: record }],
     expects: [...expects, existing.unchanged],
     reply: { data: formatIssuer({ id, issuer: parseIssuerRecord(record) }) },
+  };
+}
+
+/** Applies request fields to an issuer's settings. `manual_chain` must hold issuer IDs. */
+export function mergeIssuerSettings(values: IssuerUpdate, before: Settings = defaults): Settings {
+  const urls = mergeUrls(before.urls ?? storedUrlsCodec.initial, values, values.enable_aia_url_templating);
+  const { isTemplated, ...lists } = urls;
+  const hasUrls = isTemplated || Object.values(lists).some((list) => list.length > 0);
+  return {
+    ...parseUsage(values.usage, before),
+    name: values.issuer_name ?? before.name,
+    leafNotAfterBehavior: values.leaf_not_after_behavior ?? before.leafNotAfterBehavior,
+    urls: hasUrls ? urls : undefined,
+    manualChain: values.manual_chain ?? before.manualChain,
+    revocationSignatureAlgorithm: values.revocation_signature_algorithm ?? before.revocationSignatureAlgorithm,
   };
 }
 
@@ -133,7 +138,7 @@ function resolveChainIds(call: Call, id: string, refs: readonly string[] | undef
   return ids;
 }
 
-function checkSignatureAlgorithm(call: Call, record: Issuer): void {
+export function checkSignatureAlgorithm(call: Call, record: Issuer): void {
   const { revocationSignatureAlgorithm: name, keyId } = record;
   if (name === '' || keyId === '') return;
   const key = getIssuerSigningKey(call.state, parseIssuerRecord(record)).record;

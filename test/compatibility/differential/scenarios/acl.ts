@@ -1,12 +1,12 @@
 import { type ApiRequest, type Fields, get, defineOperation, post, remove, type Scenario } from '../scenario.ts';
-import { createDelegateTokenRequest, buildEnableAuthRequests, passwordHashes, writePolicy } from './steps.ts';
+import { createDelegateTokenRequest, buildEnableAuthRequests, writePolicy } from './steps.ts';
 
 const asDelegate = { token: '$delegate', isIndependent: true };
 const write = ['create', 'read', 'update', 'delete'];
 
 /** API paths under which objects can be created, each paired with a valid request body. */
 const collections = [
-  ['auth/$run/users', { password_hash: passwordHashes.first }],
+  ['auth/$run/users', { password: 'first' }],
   ['sys/policies/acl', { policy: '# empty' }],
   ['sys/policy', { policy: '# empty' }],
   ['auth/token/roles', { orphan: true }],

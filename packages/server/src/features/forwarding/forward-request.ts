@@ -160,10 +160,11 @@ function isWrite({ operation }: ApiRequest): boolean {
 
 /**
  * Returns whether the request changes data that a migration must copy. Logins and unauthenticated requests do not,
- * except for ACME revocations.
+ * except for ACME revocations, and AppRole logins, which can use up a secret ID.
  */
 function changesMount(host: Host, request: ApiRequest, destination: ForwardingDestination): boolean {
-  if (!isWrite(request) || isForwardedLogin(request, destination)) return false;
+  if (!isWrite(request)) return false;
+  if (isForwardedLogin(request, destination)) return request.data['secret_id'] !== undefined;
   return request.path.endsWith('/revoke-cert') || !isPublic(host, request);
 }
 

@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict';
+import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
+
+type Fields = { readonly [name: string]: unknown };
+
+/** A mount of a source Vault, with the clients that use it. */
+export interface MountScenario {
+  /** The mount path, without a trailing slash. */
+  readonly path: string;
+  /** Makes one round of changes, as clients do during a migration. */
+  readonly work?: (api: VaultApi) => Promise<void>;
+  /** Checks that everything from the source and from `work` is usable. */
+  readonly verify: (api: VaultApi) => Promise<void>;
+}
+
+/** A client that never retries. It sends requests to its servers in turn. */
+export class VaultApi {
+  requestCount = 0;
+  readonly #addresses: readonly string[];
+  readonly #token: string;
+
+  constructor(addresses: readonly string[], token: string) {
+    this.#addresses = addresses;
+    this.#token = token;
+  }
+
+  /** Returns the response's `auth` or `data`. Rejects with the status and body of an error response. */
+  async request(method: string, path: string, body?: Fields): Promise<ResponseFields> {
+    const address = this.#addresses[this.requestCount++ % this.#addresses.length] ?? '';
+    const token = /\/login(?:\/|$)/.test(path) ? {} : { token: this.#token };
+    const request = { address, caFile: '', method, path, withinMs: 60_000, ...token, ...(body && { body }) };
+    const response = await sendAdminRequest(request);
+    if (response.status > 299) throw new Error(`${method} ${path}: ${response.status} ${response.text}`);
+    return new ResponseFields(Object(response.body['auth'] ?? response.body['data']));
+  }
+
+  read(path: string): Promise<ResponseFields> {
+    return this.request('GET', path);
+  }
+
+  write(path: string, body: Fields = {}): Promise<ResponseFields> {
+    return this.request('POST', path, body);
+  }
+
+  async mount(path: string, type: string, options: Fields = {}): Promise<void> {
+    await this.write(path.startsWith('auth/') ? `sys/${path}` : `sys/mounts/${path}`, { type, ...options });
+  }
+}
+
+export class ResponseFields {
+  readonly all: Fields;
+
+  constructor(all: Fields) {
+    this.all = all;
+  }
+
+  text(name: string): string {
+    const value = this.all[name];
+    assert(typeof value === 'string', `the response has no ${name}`);
+    return value;
+  }
+}
