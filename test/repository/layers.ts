@@ -82,6 +82,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/secret-fields',
     'contract/uuid',
     'contract/vault-fields',
+    'contract/wire',
     'database-plugin',
     'policy',
     'protos',

@@ -96,6 +96,7 @@ async function fill(source: VaultApi, resources: AsyncDisposableStack): Promise<
     await logins.fillOidc(source, provider),
     await logins.fillKubernetes(source, kubernetes),
     await logins.fillCert(source),
+    await logins.fillLoginMfa(source),
   ];
   // OpenBao 2.7 has no built-in AWS and LDAP auth methods.
   const builtIn = String((await source.read('sys/plugins/catalog')).all['auth']).split(',');

@@ -8,6 +8,7 @@ import type { FakeApiServer } from '@lockstep/auth/kubernetes/api-server.fixture
 import type { TestLdapServer } from '@lockstep/auth/ldap/slapd.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { type AwsAccounts, homeAccount } from '../aws-accounts.fixture.ts';
+import { computePasscode } from '../login-mfa.fixture.ts';
 import type { MountScenario, ResponseFields, VaultApi } from './mount-scenario.fixture.ts';
 
 export async function fillAppRole(source: VaultApi): Promise<MountScenario> {
@@ -63,6 +64,39 @@ export async function fillUserpass(source: VaultApi): Promise<MountScenario> {
       await assert.rejects(logIn(api, 'bob', `bob-${changes - 1}`), /invalid username or password/);
     },
   };
+}
+
+/** Fills a userpass mount that requires a TOTP code. One user's secret is destroyed, which leaves its key in storage. */
+export async function fillLoginMfa(source: VaultApi): Promise<MountScenario> {
+  await source.mount('auth/staff', 'userpass');
+  const mount_accessor = (await source.read('sys/auth/staff')).text('accessor');
+  const method = { issuer: 'shop', algorithm: 'SHA256', digits: 8 };
+  const method_id = (await source.write('identity/mfa/method/totp', method)).text('method_id');
+  const enroll = async (name: string): Promise<{ readonly url: string; readonly entity_id: string }> => {
+    await source.write(`auth/staff/users/${name}`, { password: 'password' });
+    const entity_id = (await source.write('identity/entity', { name })).text('id');
+    await source.write('identity/entity-alias', { name, mount_accessor, canonical_id: entity_id });
+    const generated = await source.write('identity/mfa/method/totp/admin-generate', { method_id, entity_id });
+    return { url: generated.text('url'), entity_id };
+  };
+  const [carl, dora] = [await enroll('carl'), await enroll('dora')];
+  // Existing secrets keep the settings with which they were generated.
+  await source.write(`identity/mfa/method/totp/${method_id}`, { issuer: 'shop', algorithm: 'SHA1', digits: 6 });
+  await source.write('identity/mfa/method/totp/admin-destroy', { method_id, entity_id: dora.entity_id });
+  const enforcement = { mfa_method_ids: [method_id], auth_method_accessors: [mount_accessor] };
+  await source.write('identity/mfa/login-enforcement/staff', enforcement);
+  const logIn = async (api: VaultApi, name: string, url: string): Promise<string> => {
+    const { all } = await api.write(`auth/staff/login/${name}`, { password: 'password' });
+    assert.equal(all['client_token'], '');
+    const { mfa_request_id } = Object(all['mfa_requirement']);
+    const body = { mfa_request_id, mfa_payload: { [method_id]: [computePasscode(url)] } };
+    return (await api.write('sys/mfa/validate', body)).text('client_token');
+  };
+  const verify = async (api: VaultApi): Promise<void> => {
+    assert.notEqual(await logIn(api, 'carl', carl.url), '');
+    await assert.rejects(logIn(api, 'dora', dora.url), /: 40[03] /);
+  };
+  return { path: 'auth/staff', verify };
 }
 
 export async function fillLdap(source: VaultApi, ldap: TestLdapServer): Promise<MountScenario> {

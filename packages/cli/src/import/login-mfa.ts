@@ -4,6 +4,7 @@ import { getStringArrayField } from './identity.ts';
 import { listNames, type MigrationContext, runImportStepAndReportFailure } from './migration.ts';
 import { getStringField, type MigrationClient } from './migration-client.ts';
 import { writeObjectToTarget } from './objects.ts';
+import { importMfaSecrets } from './raw/mfa-secrets.ts';
 
 const methods = 'identity/mfa/method';
 export const mfaEnforcementsPath = 'identity/mfa/login-enforcement';
@@ -60,10 +61,7 @@ export async function importMfaMethod(migration: MigrationContext, id: string): 
       },
     );
   }
-  await importMfaSecrets(migration, path);
-}
-
-async function importMfaSecrets({ report }: MigrationContext, path: string): Promise<void> {
+  if (migration.raw !== undefined) return await importMfaSecrets(migration, migration.raw, id);
   report.addFinding(
     path,
     'cannot-move',

@@ -7,7 +7,7 @@ import {
   type Route,
 } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { durationField, type FieldValues, integerField, textField } from '@lockstep/contract/fields';
+import { booleanField, durationField, type FieldValues, integerField, textField } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import { renderQrCodePng } from '@lockstep/otp/barcode';
 import { decodeBase32 } from '@lockstep/otp/base32';
@@ -36,6 +36,8 @@ const importFields = {
   digits: integerField({ description: "Number of digits in a code; defaults to the method's" }),
   period: durationField({ description: "Validity period of each code; defaults to the method's" }),
   skew: integerField({ description: "Allowed clock skew in periods; defaults to the method's", max: 1 }),
+  replace: booleanField({ description: 'Replace another secret of the entity', default: true }),
+  dry_run: booleanField({ description: 'Validate and compare, but change nothing', default: false }),
 };
 
 /** An entity's enrollment in a method. */
@@ -150,7 +152,11 @@ function importSecret(
     period: input.period ?? method.periodSeconds,
     skew: input.skew ?? method.skew,
   });
-  return { ...storeSecret(call, enrollment, { ...parameters, secret }), reply: {} };
+  const isSameKey = enrollment.secret?.key.equals(new Secret(Buffer.from(secret))) === true;
+  if (enrollment.secret !== undefined && !isSameKey && !input.replace)
+    return { reply: { data: { changed: false, conflict: 'the entity has another secret here' } } };
+  const reply = { data: { changed: !isSameKey } };
+  return input.dry_run ? { reply } : { ...storeSecret(call, enrollment, { ...parameters, secret }), reply };
 }
 
 function storeSecret(call: Call, enrollment: Enrollment, totp: TotpParameters): Omit<Decision<IdentityFact>, 'reply'> {

@@ -7,6 +7,8 @@ import { VaultApi } from '@lockstep/test/support/migration/mount-scenario.fixtur
 import { type OpenBaoDevServer, startOpenBaoDevServer } from '@lockstep/test/support/old-vault.fixture';
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { importIdentity } from '../identity.ts';
+import { importLoginMfa } from '../login-mfa.ts';
 import type { MigrationContext } from '../migration.ts';
 import { createMigrationClient, type MigrationClient } from '../migration-client.ts';
 import { importMounts } from '../mounts.ts';
@@ -218,4 +220,29 @@ test.concurrent('every import route and password_hash need sudo', async () => {
   await expect(cluster.write('auth/sudo-userpass/import/passwords/a', { password_hash })).rejects.toThrow(
     /cost from 4 to 14/,
   );
+});
+
+test('login MFA blocks a switch until its secrets are imported, and a destroyed secret does not survive', async () => {
+  const { path, verify } = await logins.fillLoginMfa(source);
+  const importUsers = async (): Promise<void> => {
+    const migration = createMigration();
+    await importIdentity(migration);
+    await importLoginMfa(migration);
+    expect(migration.report.findings.filter(({ kind }) => kind !== 'incomplete')).toEqual([]);
+  };
+  const change = async (action: string): Promise<unknown> => {
+    const method_id = String((await source.request('LIST', 'identity/mfa/method')).all['keys']);
+    const entity_id = (await source.read('identity/entity/name/dora')).text('id');
+    return await source.write(`identity/mfa/method/totp/admin-${action}`, { method_id, entity_id });
+  };
+  await importMount(path);
+  await importUsers();
+  await change('generate');
+  await expect(switchMount(path)).rejects.toThrow(/dora +it has not been imported/);
+  await importUsers();
+  await change('destroy');
+  await expect(switchMount(path)).rejects.toThrow(/dora +it was destroyed/);
+  await importUsers();
+  await switchMount(path);
+  await verify(cluster);
 });
