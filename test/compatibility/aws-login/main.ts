@@ -156,16 +156,18 @@ for (const [client, credentials, role, serverId, isAdmitted] of cases) {
 }
 
 await configure(vault, 'moved');
-const imported = await runProgram([...lockstepProgram, 'import', 'vault', '--mount', 'auth/moved'], {
-  env: {
-    ...environment,
-    VAULT_ADDR: vault.address,
-    VAULT_TOKEN: vault.token,
-    LOCKSTEP_ADDR: lockstep.address,
-    LOCKSTEP_TOKEN: lockstep.token,
-  },
-});
-console.log(imported.output);
+const runImport = (...args: readonly string[]) =>
+  runProgram([...lockstepProgram, 'import', ...args], {
+    env: {
+      ...environment,
+      VAULT_ADDR: vault.address,
+      VAULT_TOKEN: vault.token,
+      LOCKSTEP_ADDR: lockstep.address,
+      LOCKSTEP_TOKEN: lockstep.token,
+    },
+  });
+const imported = await runImport('vault', '--mount', 'auth/moved');
+assert.equal(imported.status, 0, imported.output);
 assert.match(imported.output, /does not return its secret_key/);
 for (const path of ['config/client', 'config/identity', `config/sts/${otherAccountId}`, 'role/web', 'role/named']) {
   const [source, target] = await Promise.all(
@@ -176,7 +178,18 @@ for (const path of ['config/client', 'config/identity', `config/sts/${otherAccou
   const known = Object.entries(Object(target.body['data'])).filter(
     ([name, value]) => JSON.stringify(value) !== '[]' && name !== 'token_strictly_bind_ip',
   );
-  assert.partialDeepStrictEqual(source?.body['data'], Object.fromEntries(known));
+  for (const [name, value] of known) assert.deepEqual(value, Object(source?.body['data'])[name], `${path}: ${name}`);
 }
 assert(await logIn(lockstep, clients.hvac('web', 'here', 'moved'), aws.homeWeb));
 console.log('ok: the imported mount has the same roles and IDs, and admits the same principal');
+
+const withTokens = await runImport('status', '--ignore', 'secret');
+assert.equal(withTokens.status, 3, withTokens.output);
+assert.match(
+  withTokens.output,
+  new RegExp(`live tokens: ${cases.filter(([, , , , isAdmitted]) => isAdmitted).length};`),
+);
+await send(vault, 'PUT', 'sys/leases/revoke-prefix/auth/aws', { sync: true });
+const withoutTokens = await runImport('status', '--ignore', 'secret');
+assert.equal(withoutTokens.status, 0, withoutTokens.output);
+console.log("ok: import status reports Vault's tokens until they are revoked");

@@ -84,6 +84,7 @@ async function recordForwarding({ record }: ScenarioContext): Promise<void> {
     { type: 'journalEnded', mount: 'fourth/' },
     { type: 'journalStarted', mount: 'fourth/', id: 'second' },
     { type: 'writeJournaled', mount: 'fourth/', path: 'data/b' },
+    { type: 'sourceVaultUsed', kind: 'request', mount: 'fourth/', operation: 'read', remoteAddress: '::1', timeMs: 1 },
   ];
   await record(
     rootNamespaceMounts.forwarding,

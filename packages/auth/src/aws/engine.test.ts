@@ -4,12 +4,13 @@ import { TimeMs } from '@lockstep/contract/ids';
 import type { OutboundRequest } from '@lockstep/contract/outbound-request';
 import { harnessCaller, tryEngine, type TryEngineOptions } from '@lockstep/contract/try-engine';
 import { sendRequest } from '@lockstep/net/http-client';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { certificate, listenTls } from '../signed-token/tls-server.fixture.ts';
 import { aws } from './engine.ts';
 
 // Tests hostile requests and responses with a stand-in for AWS, which accepts every signature and opens no connection.
 // test/integration/aws tests real signatures.
+vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
 const account = 'arn:aws:iam::111122223333';
 const sessionToken = 'SessionTokenCanary';
 const scope = 'AKIDEXAMPLE/20260101/us-east-1/sts/aws4_request';

@@ -16,6 +16,7 @@ import { parseNamespacePath } from '../namespace-path.ts';
 import { formatJson } from '../output.ts';
 import { findNamespaceSetting, type GlobalOptions, resolveOutputFormat, resolveClientSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
+import { buildImportStatusCommand } from './import-status.ts';
 
 interface ImportOptions extends GlobalOptions {
   readonly from?: string;
@@ -82,7 +83,10 @@ export function buildImportCommand(terminal: Terminal, exitWith: (code: number) 
       terminal.print(isJson ? formatJson(report.asJson(isDryRun)) : report.asText(isDryRun));
       if (!report.isConsistent) exitWith(remoteErrorExitCode);
     });
-  return command('import', 'import data from another server', []).addCommand(vault);
+  const status = buildImportStatusCommand(terminal, exitWith, (options) =>
+    createMigration({ ...options, namespace: '', fromNamespace: '', recursive: true, parallel: '1' }, terminal),
+  );
+  return command('import', 'import data from another server', []).addCommand(vault).addCommand(status);
 }
 
 function rethrowAsCliError(error: unknown): never {

@@ -7,8 +7,17 @@ import {
   isMountForwarded,
   sourceVaultStorageKey,
   readForwardedMounts,
+  readSourceVaultUse,
+  sourceVaultUseKey,
 } from './records.ts';
-import { type ForwardedMount, type ForwardingFact, oldVaultCodec, storedMountsCodec } from './facts.generated.ts';
+import {
+  type ForwardedMount,
+  type ForwardingFact,
+  oldVaultCodec,
+  type SourceVaultUse,
+  sourceVaultUseCodec,
+  storedMountsCodec,
+} from './facts.generated.ts';
 
 export function applyForwardingFact(state: WritableState, fact: ForwardingFact): JsonObject | undefined {
   switch (fact.type) {
@@ -37,9 +46,17 @@ export function applyForwardingFact(state: WritableState, fact: ForwardingFact):
       return { forwarded: isMountForwarded(state, fact.mount) };
     case 'journalEnded':
       return deleteWriteJournal(state, fact.mount);
+    case 'sourceVaultUsed':
+      return putLatestUse(state, fact);
     default:
       return fact satisfies never;
   }
+}
+
+/** Keeps the later use, because the records of several nodes can arrive in any order. */
+function putLatestUse(state: WritableState, use: SourceVaultUse): undefined {
+  const key = sourceVaultUseKey(use);
+  if (use.timeMs >= (readSourceVaultUse(state, key)?.timeMs ?? 0)) state.put(key, sourceVaultUseCodec.encode(use));
 }
 
 function toForwardedMount({ path, isHeld, heldUntilMs }: ForwardedMount): ForwardedMount {

@@ -78,6 +78,30 @@ export const journalEndedCodec: wire.MessageCodec<JournalEnded> = wire.message({
   mount: wire.text(1),
 });
 
+/** The latest use of the source Vault for one kind and target. Requires fact version 5. */
+export interface SourceVaultUse {
+  /**
+   * "request" for a forwarded request, "token" for an accepted token of the source Vault, or "start" for the start of
+   * these records.
+   */
+  readonly kind: string;
+  /**
+   * For a request, the forwarded mount or the built-in mount, such as auth/token/. Never the whole path, which can
+   * contain a token.
+   */
+  readonly mount: string;
+  readonly operation: string;
+  readonly remoteAddress: string;
+  readonly timeMs: number;
+}
+export const sourceVaultUseCodec: wire.MessageCodec<SourceVaultUse> = wire.message({
+  kind: wire.text(1),
+  mount: wire.text(2),
+  operation: wire.text(3),
+  remoteAddress: wire.text(4),
+  timeMs: wire.uint(5),
+});
+
 export type ForwardingFact =
   | ({ readonly type: 'oldVaultConfigured' } & OldVault)
   | ({ readonly type: 'oldVaultRemoved' } & OldVaultRemoved)
@@ -85,7 +109,8 @@ export type ForwardingFact =
   | ({ readonly type: 'mountMoved' } & MountMoved)
   | ({ readonly type: 'journalStarted' } & JournalStarted)
   | ({ readonly type: 'writeJournaled' } & WriteJournaled)
-  | ({ readonly type: 'journalEnded' } & JournalEnded);
+  | ({ readonly type: 'journalEnded' } & JournalEnded)
+  | ({ readonly type: 'sourceVaultUsed' } & SourceVaultUse);
 export const forwardingFacts: wire.Codec<ForwardingFact> = wire.createFactCodec({
   oldVaultConfigured: [1, oldVaultCodec],
   oldVaultRemoved: [2, oldVaultRemovedCodec],
@@ -94,6 +119,7 @@ export const forwardingFacts: wire.Codec<ForwardingFact> = wire.createFactCodec(
   journalStarted: [5, journalStartedCodec],
   writeJournaled: [6, writeJournaledCodec],
   journalEnded: [7, journalEndedCodec],
+  sourceVaultUsed: [8, sourceVaultUseCodec],
 });
 
 export interface StoredMounts {

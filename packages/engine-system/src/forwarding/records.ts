@@ -1,9 +1,21 @@
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
-import { type ForwardedMount, type OldVault, oldVaultCodec, storedMountsCodec } from './facts.generated.ts';
+import {
+  type ForwardedMount,
+  type OldVault,
+  oldVaultCodec,
+  type SourceVaultUse,
+  sourceVaultUseCodec,
+  storedMountsCodec,
+} from './facts.generated.ts';
 
 /** Storage key of the connection settings for the Vault server being migrated from. */
 export const sourceVaultStorageKey = 'old-vault';
 export const forwardedMountsKey = 'mounts';
+export const sourceVaultUsePrefix = 'use/';
+
+export function sourceVaultUseKey({ kind, mount }: Pick<SourceVaultUse, 'kind' | 'mount'>): string {
+  return `${sourceVaultUsePrefix}${kind}/${mount}`;
+}
 
 /** A migration can pause writes to a mount. Returns the key of the scheduled job that resumes them. */
 export function resumeMountWritesJobKey(path: string): string {
@@ -40,4 +52,10 @@ export function readForwardedMounts(state: Readable): readonly ForwardedMount[] 
  */
 export function isMountForwarded(state: Readable, mount: string): boolean {
   return readForwardedMounts(state).some(({ path }) => path === mount);
+}
+
+/** Returns the latest recorded use of the source Vault at a key from {@link sourceVaultUseKey}. */
+export function readSourceVaultUse(state: Readable, key: string): SourceVaultUse | undefined {
+  const stored = state.get(key);
+  return stored === undefined ? undefined : sourceVaultUseCodec.decode(stored);
 }

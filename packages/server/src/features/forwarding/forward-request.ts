@@ -22,6 +22,7 @@ import { cleanUpAfterForwardedRevocation, rejectUnmountOfForwardedMount } from '
 import { authorizeForwardedRequest, isForwardedLogin, requireSudoToBypassForwarding } from './authorize-forwarded.ts';
 import type { ForwardingLimitersAndCaches } from './forwarding.ts';
 import { rootScope } from '../../request/scope.ts';
+import { unwrapPaths } from './token-bindings.ts';
 
 /**
  * Header that disables forwarding for a request. The importer sends it to write to this cluster's copy of a forwarded
@@ -69,10 +70,11 @@ export async function forwardRequest(
     caller,
     mount: { engine: { kind: 'old-vault' }, view: { path: destination.mount?.path ?? '' } },
   });
+  await recordUse(forwarding, request, destination, now);
   if (token !== undefined) await host.recordFacts(host.buildTokenUse(principal?.token), deadline);
   host.chargedRequests.add(request);
   const client = identifyClient(forwarding, request, destination);
-  const reply = await forwarding.requests.run(client, () => send(forwarding, request, { ...destination, token }));
+  const reply = await forwarding.requests.run(client, () => send(forwarding, request, { ...destination, token }, now));
   if (destination.as === 'caller' && token !== undefined && provesTokenValid(request, reply))
     forwarding.tokens.markValid(token);
   const status = reply.http?.status ?? 0;
@@ -90,15 +92,29 @@ export async function forwardRequest(
   return { kind: 'reply', reply, requestId: request.requestId };
 }
 
+/** Records only the mount, because the rest of the path can contain a token or a mistyped password. */
+async function recordUse(
+  forwarding: ForwardingLimitersAndCaches,
+  { path, operation, remoteAddress }: ApiRequest,
+  destination: ForwardingDestination,
+  now: TimeMs,
+): Promise<void> {
+  const mount = destination.mount?.path ?? /^(?:auth\/token|cubbyhole)\//.exec(path)?.[0] ?? 'sys/';
+  await forwarding.uses.record({ kind: 'request', mount, operation, remoteAddress, timeMs: now });
+}
+
 async function send(
   forwarding: ForwardingLimitersAndCaches,
   request: ApiRequest,
   destination: ForwardingDestination,
+  now: TimeMs,
 ): Promise<Reply> {
   const { vault } = destination;
   const usesOldToken =
     destination.as === 'caller' && destination.token === request.token && !isForwardedLogin(request, destination);
   const token = usesOldToken ? await forwarding.bindings.enforce(vault, request) : destination.token;
+  if (usesOldToken && token !== undefined && !unwrapPaths.test(request.path))
+    await forwarding.recordTokenUse(request.remoteAddress, now);
   try {
     return toReply(
       await fetchFromSourceVault(

@@ -38,6 +38,7 @@ import {
   migrationWritePauseSecondsDefault,
   migrationWritePauseSecondsMax,
 } from './limits.ts';
+import { createForwardingStatusRoute, startUsageRecords } from './source-usage.ts';
 
 const route = createRouteFactory<ForwardingFact>();
 const tokenLengthMax = 512;
@@ -72,6 +73,7 @@ function vaultRoutes(host: Pick<Host, 'areExternalCallsAllowed'>): readonly Rout
       },
     }),
     configureRoute(host),
+    createForwardingStatusRoute(host),
     route({
       operation: 'delete',
       path: 'forwarding',
@@ -122,7 +124,7 @@ function configureRoute(host: Pick<Host, 'areExternalCallsAllowed'>): Route<Forw
       };
       await requireVault(vault, call.signal);
       return {
-        facts: [{ type: 'oldVaultConfigured', ...vault }],
+        facts: [{ type: 'oldVaultConfigured', ...vault }, ...startUsageRecords(call)],
         expects: [expectUnchanged(call.state, sourceVaultStorageKey)],
         reply: {},
       };

@@ -14,6 +14,7 @@ import {
 } from './limits.ts';
 import { ForwardingLimiter } from './forwarding-limiter.ts';
 import { SourceVaultTokenCache } from './old-tokens.ts';
+import { SourceVaultUseRecorder } from './source-usage.ts';
 import { TokenCidrEnforcer } from './token-bindings.ts';
 import { rootScope } from '../../request/scope.ts';
 
@@ -24,12 +25,14 @@ export class ForwardingLimitersAndCaches {
   readonly heldWrites: ForwardingLimiter = createLimiter(writesAwaitingMigrationMax);
   readonly tokens: SourceVaultTokenCache;
   readonly bindings: TokenCidrEnforcer;
+  readonly uses: SourceVaultUseRecorder;
   readonly #requestTokens = new WeakMap<ApiRequest, Token>();
 
   constructor(host: Host, nowMs: () => number) {
     this.host = host;
     this.tokens = new SourceVaultTokenCache(nowMs);
     this.bindings = new TokenCidrEnforcer(nowMs);
+    this.uses = new SourceVaultUseRecorder(host);
   }
 
   /** Looks up a non-local token at the source Vault and stores the result for `getResolvedToken`. */
@@ -48,7 +51,14 @@ export class ForwardingLimitersAndCaches {
     if (token === undefined || vault?.isTrusted !== true || !host.areExternalCallsAllowed()) return undefined;
     if (findValidToken(host, token, now) !== undefined) return undefined;
     const hasPolicy = (name: string): boolean => readPolicy(host.state(rootScope.mounts.policy), name) !== undefined;
-    return await this.tokens.find(vault, token, { now, signal, address: remoteAddress, hasPolicy });
+    const found = await this.tokens.find(vault, token, { now, signal, address: remoteAddress, hasPolicy });
+    if (found !== undefined) await this.recordTokenUse(remoteAddress, now);
+    return found;
+  }
+
+  /** Records that a client presented a valid token of the source Vault. */
+  async recordTokenUse(remoteAddress: string, now: TimeMs): Promise<void> {
+    await this.uses.record({ kind: 'token', mount: '', operation: '', remoteAddress, timeMs: now });
   }
 
   getResolvedToken(request: ApiRequest): Token | undefined {

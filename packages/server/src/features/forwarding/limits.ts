@@ -43,3 +43,7 @@ export const forwardingTimeoutSecondsMax = 90;
  * different CIDRs.
  */
 export const tokenCidrCacheTtlMs = 60_000;
+/** Minimum time between two records of the use of one forwarded mount, or of the source Vault's tokens. */
+export const sourceVaultUseIntervalMs = 60_000;
+/** Maximum uses in `sys/forwarding/status`. There is one for each mount that was ever forwarded. */
+export const listedSourceVaultUsesMax: number = 4 * forwardedMountsMax;

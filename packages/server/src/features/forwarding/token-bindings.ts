@@ -11,7 +11,7 @@ import { parseBoundCidrs, parseTokenLookupResponse } from './old-tokens.ts';
 /**
  * Paths that take a wrapping token. Such a token has no `bound_cidrs`, and `lookup-self` would consume its only use.
  */
-const unwrapPaths = /^(?:sys\/wrapping\/(?:unwrap|lookup|rewrap)|cubbyhole\/response)$/;
+export const unwrapPaths: RegExp = /^(?:sys\/wrapping\/(?:unwrap|lookup|rewrap)|cubbyhole\/response)$/;
 
 /**
  * Checks the client's address against its token's `bound_cidrs` before a request is forwarded. The source Vault cannot

@@ -1,0 +1,97 @@
+import { isBuiltInMountType } from '../../declarative/list-resources.ts';
+import { listNames } from '../migration.ts';
+import { getStringField } from '../migration-client.ts';
+import { type Mount, parseMounts } from '../mounts.ts';
+import { readRequired, runCheck, type StatusContext } from './migration-status.ts';
+
+/** Reports the mounts of one namespace that exist only in the source, or that still rely on it. */
+export async function checkMounts(context: StatusContext): Promise<void> {
+  const { from, to, namespace, status, ignored } = context;
+  await runCheck(context, 'sys/mounts', 'read on sys/mounts and sys/auth in both servers', async () => {
+    const source = [
+      ...parseMounts(await readRequired(from, `${namespace}sys/auth`), `${namespace}auth/`),
+      ...parseMounts(await readRequired(from, `${namespace}sys/mounts`), namespace),
+    ].filter(({ path, type }) => !isBuiltInMountType(type) && !status.forwarded_mounts.includes(path));
+    const target = [
+      ...parseMounts(await to.request('GET', `${namespace}sys/auth`), `${namespace}auth/`),
+      ...parseMounts(await to.request('GET', `${namespace}sys/mounts`), namespace),
+    ];
+    const isIncluded = ({ path }: Mount): boolean => !ignored.has(path.slice(0, -1));
+    for (const mount of source.filter(isIncluded)) {
+      if (!target.some(({ path, type }) => path === mount.path && type === mount.type))
+        reportMissingMount(context, mount);
+      else if (mount.type === 'database') await checkMount(context, mount, checkRotations);
+    }
+    for (const mount of target.filter(isIncluded))
+      if (['jwt', 'oidc'].includes(mount.type)) await checkMount(context, mount, checkIssuer);
+  });
+}
+
+async function checkMount(
+  context: StatusContext,
+  { path }: Mount,
+  check: (context: StatusContext, mount: string) => Promise<void>,
+): Promise<void> {
+  const relative = path.slice(context.namespace.length);
+  await runCheck(context, relative, 'read and list on this mount in both servers', () => check(context, path));
+}
+
+function reportMissingMount({ status }: StatusContext, { path, type }: Mount): void {
+  status.findings.push({
+    kind: 'in-use',
+    path,
+    problem: `this ${type} mount exists only in the old Vault`,
+    next: `Import it. If it is not needed, pass --ignore ${path.slice(0, -1)}.`,
+  });
+}
+
+/** Reports static roles whose current password only the source has, and the rotations that the cluster must take over. */
+async function checkRotations({ from, to, status }: StatusContext, mount: string): Promise<void> {
+  for (const name of await listNames(from, `${mount}static-roles`)) {
+    const path = `${mount}static-roles/${name}`;
+    const [source, target] = await Promise.all([from.request('GET', path), to.request('GET', path)]);
+    if (source === undefined) continue;
+    const [sourceMs = 0, targetMs = 0] = [source, target].map(
+      (role) => Date.parse(getStringField(role, 'last_vault_rotation')) || 0,
+    );
+    // The source reports nanoseconds, and the cluster milliseconds.
+    if (target !== undefined && sourceMs <= targetMs + 1) continue;
+    status.findings.push({
+      kind: 'in-use',
+      path,
+      problem:
+        target === undefined
+          ? 'only the old Vault rotates this password'
+          : 'the old Vault rotated this password after the import',
+      next: 'Import the mount again with --raw, or delete the role in the old Vault and create it in Lockstep.',
+    });
+  }
+  for (const folder of ['config', 'static-roles'])
+    for (const name of await listNames(to, `${mount}${folder}`)) {
+      if ((await to.request('GET', `${mount}${folder}/${name}`))?.['rotated_by_old_vault'] !== true) continue;
+      const next = `Run: lockstep write -force ${mount}import/take-over`;
+      status.findings.push({
+        kind: 'afterwards',
+        path: mount,
+        problem: 'the old Vault owns the rotation of passwords',
+        next,
+      });
+      return;
+    }
+}
+
+/** Reports a JWT or OIDC method that fetches its keys from the identity provider of a Vault at the source's address. */
+async function checkIssuer({ from, to, status }: StatusContext, mount: string): Promise<void> {
+  const config = await to.request('GET', `${mount}config`);
+  const source = URL.parse(from.address.includes('://') ? from.address : `https://${from.address}`);
+  const url = ['jwks_url', 'oidc_discovery_url']
+    .map((field) => URL.parse(getStringField(config, field)))
+    .find((parsed) => parsed !== null && parsed.host === source?.host);
+  if (url === undefined) return;
+  status.findings.push({
+    kind: 'in-use',
+    path: mount,
+    problem: 'the auth method fetches its keys from the old Vault',
+    next: `Configure another issuer. If Lockstep takes over that address, pass --ignore ${mount.slice(0, -1)}.`,
+  });
+}
