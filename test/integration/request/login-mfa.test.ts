@@ -147,10 +147,11 @@ describe('two-phase login', () => {
       node.call('POST', 'sys/wrapping/unwrap', { body: {}, token: String(getAt(body, 'wrap_info.token')) });
     const first = await unwrap(await logIn(user, wrapped));
     expect(summarize(first)).toBe('pending');
-    const token = getToken(await unwrap(await validate(getRequestId(first), code(user), wrapped)));
+    const used = code(user);
+    const token = getToken(await unwrap(await validate(getRequestId(first), used, wrapped)));
     expect(getAt((await lookUp(token)).body, 'data.type')).toBe('batch');
     expect(summarize(await validate(getRequestId(first), code(user, 1)))).toMatch(/^400 invalid request ID/);
-    expect(summarize(await logIn(user, { 'x-vault-mfa': `app:${code(user)}` }))).toMatch(/code already used/);
+    expect(summarize(await logIn(user, { 'x-vault-mfa': `app:${used}` }))).toMatch(/code already used/);
   });
 });
 

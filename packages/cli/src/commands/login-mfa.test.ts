@@ -62,7 +62,7 @@ test('login prompts again after a wrong code, takes -mfa, and names the method i
   expect(prompted).toMatchObject({ code: 0, err: expect.stringContaining('failed to validate TOTP passcode') });
   expect((await node.call('GET', 'auth/token/lookup-self', { token: prompted.out })).status).toBe(200);
   expect((await lockstep(`${login} -mfa=app:0`)).code).toBe(2);
-  expect((await lockstep(`${login} -mfa=app:${computePasscode(url, Date.now() + 30_000)}`)).code).toBe(0);
+  expect((await lockstep(`${login} -mfa=team/app:passcode=${computePasscode(url, Date.now() + 30_000)}`)).code).toBe(0);
   const { out } = await lockstep('write auth/userpass/login/ann password=pw');
   expect(out).toMatch(new RegExp(`mfa_request_id +[\\w-]{36}\\nmfa_constraint_people .*${methodId}`));
 });

@@ -18,7 +18,8 @@ export function parseMfaOptions(values: readonly string[]): ReadonlyMap<string, 
       const [, method, code] = /^(.+):(?:passcode=)?([^:]+)$/.exec(value) ?? [];
       if (method === undefined || code === undefined)
         throw createLocalError('-mfa must be METHOD:CODE', 'METHOD is the ID or name of the MFA method.');
-      return [method, code];
+      // The API qualifies a name with its namespace, as in `team/app`, but a login's response does not.
+      return [method.slice(method.lastIndexOf('/') + 1), code];
     }),
   );
 }
@@ -33,7 +34,10 @@ export async function completeLogin(
   if (pending === undefined) return response;
   const validate = async (getPasscode: PasscodeProvider): Promise<NodeResponse> =>
     await api.withToken(undefined).call('write', 'sys/mfa/validate', await buildMfaValidation(pending, getPasscode));
-  if (codes.size > 0) return await validate(({ methodId, methodName }) => codes.get(methodId) ?? codes.get(methodName));
+  if (codes.size > 0)
+    return await validate(
+      ({ methodId, methodName }) => codes.get(methodId) ?? codes.get(methodName.slice(methodName.lastIndexOf('/') + 1)),
+    );
   const { promptHidden } = terminal;
   if (promptHidden === undefined) throw createMissingCodeError(pending);
   for (let attempt = 1; ; attempt++) {
