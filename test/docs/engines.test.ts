@@ -26,6 +26,7 @@ test.for([
   ['engines/transit.md', 'Success! Enabled the transit secrets engine at: other/'],
   ['reference/events.md', 'verified kv-v2/data-write shop/data/web/db'],
   ['engines/totp.md', 'otpauth://totp/Example:ada'],
+  ['operations/namespace-limits.md', '104857600'],
   ['operations/quotas.md', 'block_interval    300'],
   ['engines/ssh.md', 'Type: ssh-ed25519-cert-v01@openssh.com user certificate'],
 ])(

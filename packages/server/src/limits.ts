@@ -65,6 +65,13 @@ export const concurrentExternalJobsMax = 1_024;
  * an unresponsive system from starving the others.
  */
 export const sharedExternalJobSlots = 64;
+/**
+ * Maximum concurrent scheduled jobs of a top-level namespace and its descendants that call external systems. It is twice
+ * the limit per system, so that one hung database does not stop the tenant's other jobs.
+ */
+export const externalJobsPerTenantMax = 32;
+/** How long the resolved addresses of the members are cached. A pod's address changes when it is recreated. */
+export const clusterAddressesTtlMs = 5_000;
 /** Maximum concurrent scheduled jobs per external system, such as one database connection. */
 export const jobsPerExternalSystemMax = 16;
 /**

@@ -8,9 +8,19 @@ import { internalMountId } from './mounts.ts';
 import { setJobRunTime } from './schedule-index.ts';
 
 interface UndoRecord {
+  readonly mount: MountId;
+  readonly key: string;
   readonly fullKey: string;
   /** This entry's previous write to the key, if any. */
   readonly before: BufferedWrite | undefined;
+}
+
+/** The values of a key before and after a transaction. An absent key has the value undefined. */
+export interface KeyChange {
+  readonly mount: MountId;
+  readonly key: string;
+  readonly before: Uint8Array | undefined;
+  readonly after: Uint8Array | undefined;
 }
 
 /** A write that is not stored yet. An undefined value is a deletion. */
@@ -71,12 +81,24 @@ export class LogEntryWriteBuffer {
     const prefix = mountPrefix(mount);
     const state: WritableState = {
       get: (key) => this.#read(prefix + key),
-      put: (key, value) => this.#put(prefix, key, value),
-      delete: (key) => this.#write(prefix, key, undefined),
+      put: (key, value) => this.#put(mount, prefix, key, value),
+      delete: (key) => this.#write(mount, prefix, key, undefined),
       wake: (key, atMs) => setJobRunTime(this.mount(internalMountId), { mount, key }, atMs),
     };
     this.#mounts.set(mount, state);
     return state;
+  }
+
+  /** Lists the selected keys that the open transaction has written, once each and in the order of their first write. */
+  listTransactionChanges(isSelected: (mount: MountId, key: string) => boolean): readonly KeyChange[] {
+    assert(this.#savepoint !== undefined, 'listing changes requires an open transaction');
+    let changes: Map<string, KeyChange> | undefined;
+    for (const { mount, key, fullKey, before } of this.#undo.slice(this.#savepoint)) {
+      if (!isSelected(mount, key) || changes?.has(fullKey) === true) continue;
+      changes ??= new Map();
+      changes.set(fullKey, { mount, key, before: (before ?? this.before(fullKey))?.value, after: this.#read(fullKey) });
+    }
+    return changes === undefined ? [] : [...changes.values()];
   }
 
   /** Returns a key's version, including this entry's writes, or 0 if the key is absent. */
@@ -108,19 +130,19 @@ export class LogEntryWriteBuffer {
     return written === undefined ? this.before(fullKey)?.value : written.value;
   }
 
-  #put(prefix: string, key: string, value: Uint8Array): void {
+  #put(mount: MountId, prefix: string, key: string, value: Uint8Array): void {
     if (value.length > stateValueBytesMax)
       throw new LockstepError(
         'too-large',
         `a state value must be at most ${stateValueBytesMax} bytes, got ${value.length}`,
       );
-    this.#write(prefix, key, value);
+    this.#write(mount, prefix, key, value);
   }
 
-  #write(prefix: string, key: string, value: Uint8Array | undefined): void {
+  #write(mount: MountId, prefix: string, key: string, value: Uint8Array | undefined): void {
     validateStateKey(key);
     const fullKey = prefix + key;
-    if (this.#savepoint !== undefined) this.#undo.push({ fullKey, before: this.#writes.get(fullKey) });
+    if (this.#savepoint !== undefined) this.#undo.push({ mount, key, fullKey, before: this.#writes.get(fullKey) });
     this.#writes.set(fullKey, { value });
   }
 }

@@ -14,6 +14,10 @@ import { encodeTransaction, type FactRecord, type TransactionExpectation } from 
 import { saveSnapshotToBuffer } from '../../support/save-to-memory.fixture.ts';
 import { ldapScenarioVerificationRequests, runLdapScenario } from './ldap-scenario.fixture.ts';
 import { accessScenarioVerificationRequests, runAccessScenario } from './access-scenario.fixture.ts';
+import {
+  namespaceLimitsVerificationRequests,
+  runNamespaceLimitsScenario,
+} from './namespace-limits-scenario.fixture.ts';
 import { runMfaScenario } from './mfa-scenario.fixture.ts';
 import { secretsScenarioVerificationRequests, runSecretsEnginesScenario } from './secrets-engines-scenario.fixture.ts';
 import { issuanceLimitScenarioFacts } from './backpressure-scenario.fixture.ts';
@@ -74,6 +78,7 @@ export class BackwardCompatibilityScenario {
       this.#recordFacts({ facts: facts.map((fact) => ({ mount: this.#mountId(path), factVersion: 1, fact })) });
     await runLoginScenario((request) => this.#send(request), record);
     await runAwsScenario((request) => this.#send(request));
+    await runNamespaceLimitsScenario((request) => this.#send(request));
     await runLdapScenario((request) => this.#send(request), record);
     await runDatabaseScenario((request) => this.#send(request), record);
     await runSecretsEnginesScenario((request) => this.#send(request));
@@ -131,6 +136,7 @@ export class BackwardCompatibilityScenario {
       }),
       ...loginScenarioVerificationRequests,
       ...awsScenarioVerificationRequests,
+      ...namespaceLimitsVerificationRequests,
       ...secretsScenarioVerificationRequests,
       ...databaseScenarioVerificationRequests,
       ...accessScenarioVerificationRequests,

@@ -10,6 +10,11 @@ export function namespaceTokenKeysPrefix(namespace: NamespaceId): string {
   return namespace === rootNamespace ? '' : `ns/${namespace}/`;
 }
 
+/** Returns the namespace of a key that starts with {@link namespaceTokenKeysPrefix}. */
+export function parseNamespaceOfTokenKey(key: string): NamespaceId {
+  return key.startsWith('ns/') ? NamespaceId(key.slice('ns/'.length, key.indexOf('/', 'ns/'.length))) : rootNamespace;
+}
+
 /** Returns the prefix of the accessor index, which has one entry for each stored token of the namespace. */
 export function accessorPrefix(namespace: NamespaceId): string {
   return `${namespaceTokenKeysPrefix(namespace)}accessor/`;

@@ -9,6 +9,7 @@ import {
   namespaceCountKey,
   namespaceRecordKey,
   namespaceSweepPrefix,
+  namespaceAccessKey,
 } from './keys.ts';
 import { readNamespace } from './read-namespaces.ts';
 import {
@@ -17,6 +18,8 @@ import {
   type NamespaceFact,
   namespaceCodec,
   namespaceDeletionCodec,
+  namespaceAccessCodec,
+  type NamespaceAccessSet,
 } from './facts.generated.ts';
 
 export function applyNamespaceFact(
@@ -25,6 +28,7 @@ export function applyNamespaceFact(
   { timeMs }: Pick<FactApplyContext, 'timeMs'>,
 ): undefined {
   if (fact.type === 'namespaceCreated') return createNamespace(state, fact);
+  if (fact.type === 'namespaceAccessSet') return setAccess(state, fact);
   const record = readNamespace(state, fact.id);
   if (record === undefined) return undefined;
   switch (fact.type) {
@@ -32,6 +36,8 @@ export function applyNamespaceFact(
       return store(state, { ...record, customMetadata: fact.customMetadata });
     case 'namespaceLockSet':
       return store(state, { ...record, lock: fact.lock });
+    case 'namespaceQuotaSet':
+      return store(state, { ...record, quota: fact.quota });
     case 'namespaceClosed':
       markNamespaceForSweep(state, record.id);
       return store(state, {
@@ -67,6 +73,11 @@ function createNamespace(state: WritableState, record: Namespace): undefined {
   return store(state, record);
 }
 
+function setAccess(state: WritableState, { id, access }: NamespaceAccessSet): undefined {
+  if (access === undefined) state.delete(namespaceAccessKey(id));
+  else state.put(namespaceAccessKey(id), namespaceAccessCodec.encode(access));
+}
+
 function freeName(state: WritableState, record: Namespace): undefined {
   // A repeated fact must not remove the name of a newer namespace.
   if (record.deletion?.isNameFreed !== false) return undefined;
@@ -78,6 +89,7 @@ function freeName(state: WritableState, record: Namespace): undefined {
 function removeNamespace(state: WritableState, record: Namespace): undefined {
   if (record.deletion?.isPurging !== true) return undefined;
   state.delete(namespaceRecordKey(record.id));
+  state.delete(namespaceAccessKey(record.id));
   state.delete(namespaceSweepPrefix + record.id);
   for (const key of [namespaceCountKey, childRecordCountKey(getParentId(record))]) adjustCounter(state, key, -1);
   return undefined;

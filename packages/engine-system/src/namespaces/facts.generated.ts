@@ -35,6 +35,25 @@ export const namespaceDeletionCodec: wire.MessageCodec<NamespaceDeletion> = wire
   isPurging: wire.bool(4),
 });
 
+/** Limits for a namespace together with its descendants. 0 is unlimited. */
+export interface NamespaceQuota {
+  /** Counted by each node separately. */
+  readonly requestsPerSecond: number;
+  readonly leases: number;
+  readonly tokens: number;
+  readonly mounts: number;
+  readonly namespaces: number;
+  readonly storageBytes: number;
+}
+export const namespaceQuotaCodec: wire.MessageCodec<NamespaceQuota> = wire.message({
+  requestsPerSecond: wire.uint(1),
+  leases: wire.uint(2),
+  tokens: wire.uint(3),
+  mounts: wire.uint(4),
+  namespaces: wire.uint(5),
+  storageBytes: wire.uint(6),
+});
+
 /** A namespace other than root. Used both in the log and in the state. */
 export interface Namespace {
   /** Random ID, which is never reused. */
@@ -49,6 +68,7 @@ export interface Namespace {
   readonly createdMs: number;
   readonly lock: NamespaceLock | undefined;
   readonly deletion: NamespaceDeletion | undefined;
+  readonly quota: NamespaceQuota | undefined;
 }
 export const namespaceCodec: wire.MessageCodec<Namespace> = wire.message({
   id: wire.text(1),
@@ -60,6 +80,7 @@ export const namespaceCodec: wire.MessageCodec<Namespace> = wire.message({
   createdMs: wire.uint(7),
   lock: wire.embed(8, namespaceLockCodec),
   deletion: wire.embed(9, namespaceDeletionCodec),
+  quota: wire.embed(20, namespaceQuotaCodec),
 });
 
 export interface NamespaceMetadataSet {
@@ -88,6 +109,40 @@ export const namespaceReferenceCodec: wire.MessageCodec<NamespaceReference> = wi
   id: wire.text(1),
 });
 
+/** Replaces a namespace's quota, or removes it if `quota` is absent. */
+export interface NamespaceQuotaSet {
+  readonly id: string;
+  readonly quota: NamespaceQuota | undefined;
+}
+export const namespaceQuotaSetCodec: wire.MessageCodec<NamespaceQuotaSet> = wire.message({
+  id: wire.text(1),
+  quota: wire.embed(2, namespaceQuotaCodec),
+});
+
+/** The external resources that a namespace's mounts may use. */
+export interface NamespaceAccess {
+  /** IP addresses or CIDR blocks, with optional ports. */
+  readonly allowedAddresses: readonly string[];
+  readonly deniedAddresses: readonly string[];
+  /** Names of external plugins. */
+  readonly plugins: readonly string[];
+}
+export const namespaceAccessCodec: wire.MessageCodec<NamespaceAccess> = wire.message({
+  allowedAddresses: wire.repeatedText(1),
+  deniedAddresses: wire.repeatedText(2),
+  plugins: wire.repeatedText(3),
+});
+
+/** Replaces a namespace's access settings, or removes them if `access` is absent. The ID "root" sets the default. */
+export interface NamespaceAccessSet {
+  readonly id: string;
+  readonly access: NamespaceAccess | undefined;
+}
+export const namespaceAccessSetCodec: wire.MessageCodec<NamespaceAccessSet> = wire.message({
+  id: wire.text(1),
+  access: wire.embed(2, namespaceAccessCodec),
+});
+
 export type NamespaceFact =
   | ({ readonly type: 'namespaceCreated' } & Namespace)
   | ({ readonly type: 'namespaceMetadataSet' } & NamespaceMetadataSet)
@@ -103,7 +158,9 @@ export type NamespaceFact =
   /** Deletes the record of a namespace that has no keys left. */
   | ({ readonly type: 'namespaceRemoved' } & NamespaceReference)
   /** Records that the namespace's mounts need no more cleanup. */
-  | ({ readonly type: 'namespaceSwept' } & NamespaceReference);
+  | ({ readonly type: 'namespaceSwept' } & NamespaceReference)
+  | ({ readonly type: 'namespaceQuotaSet' } & NamespaceQuotaSet)
+  | ({ readonly type: 'namespaceAccessSet' } & NamespaceAccessSet);
 export const namespaceFacts: wire.Codec<NamespaceFact> = wire.createFactCodec({
   namespaceCreated: [1, namespaceCodec],
   namespaceMetadataSet: [2, namespaceMetadataSetCodec],
@@ -114,4 +171,22 @@ export const namespaceFacts: wire.Codec<NamespaceFact> = wire.createFactCodec({
   namespacePurgeStarted: [7, namespaceReferenceCodec],
   namespaceRemoved: [8, namespaceReferenceCodec],
   namespaceSwept: [9, namespaceReferenceCodec],
+  namespaceQuotaSet: [20, namespaceQuotaSetCodec],
+  namespaceAccessSet: [21, namespaceAccessSetCodec],
+});
+
+/** The resources of a namespace together with its descendants. Stored only in the state. */
+export interface NamespaceUsage {
+  readonly leases: number;
+  readonly tokens: number;
+  readonly mounts: number;
+  readonly namespaces: number;
+  readonly storageBytes: number;
+}
+export const namespaceUsageCodec: wire.MessageCodec<NamespaceUsage> = wire.message({
+  leases: wire.uint(1),
+  tokens: wire.uint(2),
+  mounts: wire.uint(3),
+  namespaces: wire.uint(4),
+  storageBytes: wire.uint(5),
 });

@@ -28,3 +28,13 @@ export function childNameCountKey(parentId: string): string {
 export function childRecordCountKey(parentId: string): string {
   return `records/${parentId}`;
 }
+
+/** Returns the storage key of the resource counts of a namespace and its descendants. */
+export function namespaceUsageKey(id: string): string {
+  return `usage/${id}`;
+}
+
+/** Returns the storage key of the addresses and plugins that a namespace may use. It is absent if they are inherited. */
+export function namespaceAccessKey(id: string): string {
+  return `access/${id}`;
+}

@@ -20,3 +20,6 @@ export const namespaceMetadataLengthMax = 4_096;
 
 /** Maximum total length of the custom metadata in one list response. */
 export const listedNamespaceMetadataLengthMax: number = 8 * 1024 * 1024;
+
+/** Maximum entries in each list of a namespace's access settings. Every outbound connection scans the addresses. */
+export const accessListLengthMax = 256;

@@ -50,7 +50,7 @@ export const quotaRoutes: readonly Route<SystemFact>[] = [
       }),
       type: textField({ description: 'Quota type; must be rate-limit', default: 'rate-limit', oneOf: ['rate-limit'] }),
       inheritable: booleanField({
-        description: 'Accepted for OpenBao compatibility; there is only one namespace',
+        description: 'Ignored: a global rate limit always covers all namespaces',
         default: true,
       }),
     },

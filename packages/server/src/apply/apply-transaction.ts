@@ -10,6 +10,7 @@ import { type EventRecord, hostFacts } from './facts.generated.ts';
 import { writeIdempotencyRecord } from './idempotency.ts';
 import { fillEventMetadataFromWriteResult } from './event-history.ts';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
+import { updateNamespaceUsage } from './namespace-usage.ts';
 import { OutdatedBuildError } from './outdated-build.ts';
 import type { LogEntryWriteBuffer } from '@lockstep/storage/state-db';
 import type { TransactionExpectation, Transaction } from './transaction.ts';
@@ -26,6 +27,7 @@ export type TransactionResult =
       readonly expect:
         | TransactionExpectation
         | { readonly kind: 'mount-gone'; readonly mount: MountId }
+        | { readonly kind: 'quota-exceeded'; readonly message: string }
         | { readonly kind: 'restored' };
     }
   /** An engine's `apply` function threw an error, and the transaction was rolled back. The mount remains usable. */
@@ -96,15 +98,27 @@ export function applyTransaction(
       return { kind: 'failed', mount: record.mount, cause };
     }
   }
-  if (transaction.idempotency !== undefined) {
-    const isFirst = writeIdempotencyRecord(writer, transaction.idempotency, results, at.timeMs);
-    if (!isFirst) {
-      writer.rollback();
-      return { kind: 'conflict', expect: { kind: 'absent', mount: internalMountId, key: transaction.idempotency.key } };
-    }
+  return completeTransaction(writer, transaction, { results, events }, at.timeMs);
+}
+
+/** Updates the usage of namespaces and the idempotency record, and then commits or rolls back the open transaction. */
+function completeTransaction(
+  writer: LogEntryWriteBuffer,
+  { expects, idempotency }: Transaction,
+  output: { readonly results: readonly FactApplyResult[]; readonly events: readonly EventRecord[] },
+  timeMs: FactApplyContext['timeMs'],
+): TransactionResult {
+  if (idempotency !== undefined && !writeIdempotencyRecord(writer, idempotency, output.results, timeMs)) {
+    writer.rollback();
+    return { kind: 'conflict', expect: { kind: 'absent', mount: internalMountId, key: idempotency.key } };
+  }
+  const message = updateNamespaceUsage(writer, expects);
+  if (message !== undefined) {
+    writer.rollback();
+    return { kind: 'conflict', expect: { kind: 'quota-exceeded', message } };
   }
   writer.commit();
-  return { kind: 'applied', results, events };
+  return { kind: 'applied', ...output };
 }
 
 /** Throws `OutdatedBuildError` if this build does not support `factVersion`. */

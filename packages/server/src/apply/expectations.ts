@@ -25,6 +25,9 @@ export function isExpectationMet(state: MountStorageReader, expect: TransactionE
       return isTokenAlive({ get: (key) => state.get(rootNamespaceMounts.token, key) }, expect.tokenId, timeMs);
     case 'before':
       return timeMs < expect.timeMs;
+    case 'within-quotas':
+      // `updateNamespaceUsage` checks this, because it depends on the writes.
+      return true;
     default:
       return expect satisfies never;
   }

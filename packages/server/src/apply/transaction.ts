@@ -11,7 +11,9 @@ export type TransactionExpectation =
   | (Expectation & { readonly mount: MountId })
   | { readonly kind: 'token-alive'; readonly tokenId: string }
   /** Met if the timestamp of the log entry is earlier than `timeMs`. */
-  | { readonly kind: 'before'; readonly timeMs: number };
+  | { readonly kind: 'before'; readonly timeMs: number }
+  /** Checked after the facts: they increase no namespace's usage beyond its quota. Requires fact version 5. */
+  | { readonly kind: 'within-quotas'; readonly limitsStorage: boolean };
 
 export interface FactRecord {
   readonly mount: MountId;
@@ -31,7 +33,7 @@ export interface Transaction {
   readonly restoredIndex: number;
 }
 
-const kinds = ['unchanged', 'absent', 'below', 'token-alive', 'before'] as const;
+const kinds = ['unchanged', 'absent', 'below', 'token-alive', 'before', 'within-quotas'] as const;
 
 function toWire(expect: TransactionExpectation): ExpectWire {
   const kind = kinds.indexOf(expect.kind) + 1;
@@ -46,6 +48,8 @@ function toWire(expect: TransactionExpectation): ExpectWire {
       return { kind, mount: '', key: expect.tokenId, number: 0 };
     case 'before':
       return { kind, mount: '', key: '', number: expect.timeMs };
+    case 'within-quotas':
+      return { kind, mount: '', key: '', number: Number(expect.limitsStorage) };
     default:
       return expect satisfies never;
   }
@@ -65,6 +69,8 @@ function fromWire(wire: ExpectWire): TransactionExpectation {
       return { kind: 'token-alive', tokenId: wire.key };
     case 'before':
       return { kind: 'before', timeMs: wire.number };
+    case 'within-quotas':
+      return { kind: 'within-quotas', limitsStorage: wire.number !== 0 };
     case undefined:
       // Stop the node instead of ignoring a precondition that this build cannot check.
       throw new OutdatedBuildError(`a transaction has an expectation of the unknown kind ${wire.kind}`);

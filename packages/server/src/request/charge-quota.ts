@@ -1,4 +1,5 @@
 import { findRoleByRoleId } from '@lockstep/auth/approle/find-role';
+import { chargeNamespaceRates } from './namespace-quotas.ts';
 import { saltStorageKey } from '@lockstep/auth/approle/keys';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { readDefaultRole } from '@lockstep/auth/jwt/config';
@@ -21,6 +22,7 @@ export function chargeRateLimitQuota(host: Host, request: MaybeScopedRequest, no
   const path = scope.path + request.path;
   const role = (): string => getLoginRole(host, scope, request);
   host.rateLimits.take(host.state(clusterMounts.system), { path, remoteAddress, role });
+  chargeNamespaceRates(host, scope, path);
 }
 
 /**

@@ -3,7 +3,7 @@ import { createTokenEngine } from '@lockstep/auth/token/engine';
 import { type Token, buildTokenUsedFact } from '@lockstep/auth/token/lookup';
 import type { Call, Caller, RequestNetworkOrigin, Engine, MountView } from '@lockstep/contract/engine';
 import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
-import { unrestrictedNetwork } from '@lockstep/contract/outbound-network';
+import type { NodeEnvironment } from '@lockstep/contract/node-environment';
 import { type MountId, TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import { type ReadableState, trackReadVersions } from '@lockstep/contract/state';
@@ -29,7 +29,7 @@ import { jobDeadlineMs } from '../limits.ts';
 import type { MountResourceCache } from './mount-resource-cache.ts';
 import { RateLimiter } from './rate-limits.ts';
 import type { WorkerPool, OffloadTask } from './offload.ts';
-import { outboundFetch } from '../outbound-fetch.ts';
+import { OutboundAccess } from './outbound-access.ts';
 import type { PendingWrites, WriteOutcome } from '../apply/pending-writes.ts';
 import { UnauthenticatedQueue } from './unauthenticated-queue.ts';
 import type { StateDb } from '@lockstep/storage/state-db';
@@ -48,7 +48,7 @@ export interface HostOptions {
   readonly offload: WorkerPool;
   readonly resources: MountResourceCache;
   readonly sealController: SealController;
-  readonly environment: Call['environment'];
+  readonly environment: NodeEnvironment;
   /** Source of random bytes for handlers. */
   readonly random: Call['random'];
   readonly clusterId: string;
@@ -74,6 +74,7 @@ export class Host {
   readonly tokens: TokenEngineHost;
   readonly tokenEngine: Engine;
   readonly #options: HostOptions;
+  readonly #outbound: OutboundAccess;
 
   constructor(options: HostOptions) {
     this.audit = options.audit;
@@ -81,6 +82,12 @@ export class Host {
     this.tokens = createTokenEngineHost(this, options.sealController);
     this.tokenEngine = createTokenEngine(this.tokens);
     this.#options = options;
+    this.#outbound = new OutboundAccess({
+      namespaces: () => this.state(clusterMounts.namespace),
+      consensus: options.consensus,
+      environment: options.environment,
+      databasePlugins: () => this.features.databasePlugins(),
+    });
     this.features = options.features(this);
   }
 
@@ -243,12 +250,9 @@ export class Host {
       body: options.body,
       lease: undefined,
       signal,
-      network: unrestrictedNetwork,
-      fetch: (url, requestOptions = {}) => outboundFetch(url, requestOptions, signal),
+      ...this.#outbound.forNamespace(scope, signal),
       keep: this.#options.resources.forMount(options.mount.view.id),
       passwordPolicy: (name) => loadPasswordPolicy(this.state(scope.mounts.policy), name),
-      environment: this.#options.environment,
-      databasePlugins: this.features.databasePlugins,
       offload: (work) =>
         work.isSlow === true || work.isIsolated === true
           ? this.#runSlow(work, options.caller?.tokenId ?? '', signal, options.deadline)

@@ -6,7 +6,10 @@ import { findQuotaForRequest, readRateLimitExemptPaths } from '@lockstep/engine-
 import { rateLimitAddressesMax } from '../limits.ts';
 import type { ApiRequest } from './api-request.ts';
 
-type RateQuota = Pick<Quota, 'name' | 'milliRate' | 'intervalSeconds' | 'blockSeconds'>;
+type RateQuota = Pick<Quota, 'name' | 'milliRate' | 'intervalSeconds' | 'blockSeconds'> & {
+  /** Replaces Vault's error message. */
+  readonly message?: string;
+};
 
 interface Window {
   endsMs: number;
@@ -41,7 +44,7 @@ export class RateLimiter {
     // Start the block only once, so that further requests do not extend it.
     if (quota.blockSeconds > 0 && !window.isBlocked) window.endsMs = this.#nowMs() + quota.blockSeconds * 1_000;
     window.isBlocked = true;
-    throw new LockstepError('rate-limited', `request path "${path}": rate limit quota exceeded`);
+    throw new LockstepError('rate-limited', quota.message ?? `request path "${path}": rate limit quota exceeded`);
   }
 
   #getWindow(quota: RateQuota, address: string): Window {

@@ -23,6 +23,7 @@ import type { WriteOutcome } from '../apply/pending-writes.ts';
 import { buildEventFacts } from '../apply/event-facts.ts';
 import { chargeIssuanceLimit } from './charge-issuance.ts';
 import { chargeRateLimitQuota } from './charge-quota.ts';
+import { expectWithinQuotas, requireRoomForWrapping } from './namespace-quotas.ts';
 import { runEffects } from './run-effects.ts';
 import { finalizeResponse } from './finalize-response.ts';
 import { consumeTokenUseOnFailure, type RequestProgressAtFailure } from './token-uses.ts';
@@ -76,6 +77,7 @@ export async function handleRequest(host: Host, received: ApiRequest, trace?: Re
       progress = { now, deadline, token: admitted.token };
       if (attempt === 1) await audited.request(admitted);
       trace?.endStep('audit');
+      if (request.wrapTtl) requireRoomForWrapping(host, admitted.scope);
       const outcome = await decideAndRecord(host, { request, admitted, deadline, number: attempt, trace, noteLogin });
       if (outcome.kind === 'retry') continue;
       const result = { reply: withWarnings(outcome.reply, admitted, request), leased: outcome.leased };
@@ -216,6 +218,8 @@ function toOutcome(recorded: WriteOutcome, decision: Decision<Uint8Array>): Outc
     case 'applied':
       return { kind: 'completed', reply: resolveReply(decision, recorded.results) };
     case 'conflict':
+      if (recorded.expect.kind === 'quota-exceeded') throw new LockstepError('rate-limited', recorded.expect.message);
+      return { kind: 'retry' };
     case 'not-appended':
       return { kind: 'retry' };
     case 'failed':
@@ -299,7 +303,12 @@ function bindExpectations(
 
 function buildTransaction({ admitted, decision, idempotency, hostChanges }: TransactionInput): Buffer {
   const mount = admitted.mount.view.id;
-  const expects = [...admitted.expects, ...hostChanges.expects, ...bindExpectations(admitted, decision)];
+  const expects = [
+    ...admitted.expects,
+    ...hostChanges.expects,
+    ...bindExpectations(admitted, decision),
+    ...expectWithinQuotas(admitted.scope, admitted.route, decision),
+  ];
   const { factVersion } = admitted.call;
   const facts = (decision.facts ?? []).map((fact): FactRecord => ({ mount, factVersion, fact }));
   const eventRecords = buildEventFacts(admitted.mount.view, decision.events, factVersion);

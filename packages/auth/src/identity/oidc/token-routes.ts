@@ -33,7 +33,7 @@ function readConfig(call: Pick<Call, 'state'>): { readonly config: OidcConfig; r
 /** Returns the `iss` claim, which is also the base URL of the discovery documents. */
 function getIssuerUrl(call: Call): string {
   const { issuer, defaultIssuer } = readConfig(call).config;
-  return `${issuer || defaultIssuer || call.cluster.address()}/v1/${call.mount.path}oidc`;
+  return `${issuer || defaultIssuer || call.cluster.address()}/v1/${call.namespace.path}${call.mount.path}oidc`;
 }
 
 /**
@@ -76,7 +76,7 @@ async function signToken(call: Call, input: { readonly name: string }): Promise<
     aud: role.clientId,
     iat: seconds,
     exp: seconds + role.ttlSeconds,
-    namespace: 'root',
+    namespace: call.namespace.id,
   };
   const token = await new SignJWT(claims)
     .setProtectedHeader({ alg: key.algorithm, kid: signing.id })

@@ -25,6 +25,7 @@ import type { Host } from '../../request/host.ts';
 import { createNamespace } from './create-namespace.ts';
 import { describeDeletion, forceDeletion, startDeletion } from './deletion.ts';
 import { formatMetadata, formatNamespace, getMetadataLength, parseNamespaceMetadata } from './format-namespace.ts';
+import { accessRoutes, quotaRoutes } from './limit-routes.ts';
 import { lockRoutes } from './lock-routes.ts';
 import { visibleNamespacesRoute } from './visible-namespaces.ts';
 
@@ -40,13 +41,17 @@ export function namespaceRoutes(host: Host): Engine {
     facts: namespaceFacts,
     // A new namespace must not overlap a mount that is enabled concurrently.
     dependsOnOptions: true,
-    routes: allowInNamespaces([
-      ...listRoutes,
-      ...writeRoutes(host),
-      ...childRoutes(host),
-      ...lockRoutes(host),
-      visibleNamespacesRoute(host),
-    ]),
+    routes: [
+      ...allowInNamespaces([
+        ...listRoutes,
+        ...writeRoutes(host),
+        ...childRoutes(host),
+        ...lockRoutes(host),
+        visibleNamespacesRoute(host),
+      ]),
+      ...quotaRoutes(host),
+      ...accessRoutes(host),
+    ],
     apply: applyNamespaceFact,
   });
 }

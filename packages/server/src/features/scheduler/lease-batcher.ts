@@ -1,6 +1,6 @@
 import type { DueJob } from '@lockstep/storage/schedule-index';
 import { concurrentLeaseBatchesMax, queuedLeaseBatchesPerMountMax, leasesPerExpiryBatchMax } from '../../limits.ts';
-import { FairQueue } from './fair-queue.ts';
+import { FairQueue, type QueuedJob } from './fair-queue.ts';
 
 /** Groups the due leases of each mount into batches, and lets the mounts take turns. */
 export class LeaseExpiryBatcher {
@@ -26,13 +26,17 @@ export class LeaseExpiryBatcher {
    *
    * @param run - Ends one batch. Must not reject.
    */
-  add(mount: string, leases: readonly DueJob[], run: (batch: readonly DueJob[]) => Promise<void>): void {
+  add(
+    mount: Pick<QueuedJob, 'group' | 'tenant'>,
+    leases: readonly DueJob[],
+    run: (batch: readonly DueJob[]) => Promise<void>,
+  ): void {
     for (let at = 0; at < leases.length; at += leasesPerExpiryBatchMax) {
       const batch = leases.slice(at, at + leasesPerExpiryBatchMax);
       const release = (): void => {
         for (const { key } of batch) this.#keys.delete(key);
       };
-      const job = { name: batch[0]?.key ?? '', group: mount, run: () => run(batch).finally(release) };
+      const job = { name: batch[0]?.key ?? '', ...mount, run: () => run(batch).finally(release) };
       if (!this.#queue.add(job)) return;
       for (const { key } of batch) this.#keys.add(key);
     }

@@ -1,4 +1,5 @@
 import type { ScheduledJob } from '@lockstep/contract/scheduled-job';
+import { findTenant } from './find-tenant.ts';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type TimeMs, MountId } from '@lockstep/contract/ids';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
@@ -12,6 +13,7 @@ import {
   concurrentInternalJobsMax,
   jobRetryMsMax,
   concurrentExternalJobsMax,
+  externalJobsPerTenantMax,
   jobsPerExternalSystemMax,
   sharedExternalJobSlots,
 } from '../../limits.ts';
@@ -23,7 +25,7 @@ import { buildEventFacts } from '../../apply/event-facts.ts';
 import { buildStuckLeaseEventFacts } from '../events/stuck-lease.ts';
 import { getLeaseIssuanceGroup } from '../../apply/issuance-limits.ts';
 import type { RemovalListener } from '../cleanup/backpressure.ts';
-import { FairQueue } from './fair-queue.ts';
+import { FairQueue, type FairQueueLimits } from './fair-queue.ts';
 import { LeaseExpiryBatcher } from './lease-batcher.ts';
 import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { jobDeferredCodec, type HostFact, hostFacts } from '../../apply/facts.generated.ts';
@@ -76,18 +78,21 @@ export class ScheduledJobWorker {
     const onDrained = (): void => {
       if (this.#wasQueueFull) this.#scheduleScan(0);
     };
-    const createQueue = (runningMax: number, sharedMax: number, runningPerGroupMax: number): FairQueue =>
-      new FairQueue(
-        { runningMax, sharedMax, runningPerGroupMax, waitingPerGroupMax: scheduledJobsPerScanMax },
-        onDrained,
-      );
-    this.#externalQueue = createQueue(concurrentExternalJobsMax, sharedExternalJobSlots, jobsPerExternalSystemMax);
-    this.#internalQueue = createQueue(concurrentInternalJobsMax, concurrentInternalJobsMax, concurrentInternalJobsMax);
-    this.#untrustedQueue = createQueue(
-      concurrentExternalJobsMax,
-      concurrentInternalJobsMax,
-      concurrentInternalJobsMax / 2,
-    );
+    const createQueue = (limits: Omit<FairQueueLimits, 'waitingPerGroupMax'>): FairQueue =>
+      new FairQueue({ ...limits, waitingPerGroupMax: scheduledJobsPerScanMax }, onDrained);
+    const external = { runningMax: concurrentExternalJobsMax, runningPerTenantMax: externalJobsPerTenantMax };
+    const internalMax = concurrentInternalJobsMax;
+    this.#externalQueue = createQueue({
+      ...external,
+      sharedMax: sharedExternalJobSlots,
+      runningPerGroupMax: jobsPerExternalSystemMax,
+    });
+    this.#internalQueue = createQueue({
+      runningMax: internalMax,
+      sharedMax: internalMax,
+      runningPerGroupMax: internalMax,
+    });
+    this.#untrustedQueue = createQueue({ ...external, sharedMax: internalMax, runningPerGroupMax: internalMax / 2 });
     this.#scheduleScan(jobScanIntervalMs);
   }
 
@@ -134,7 +139,9 @@ export class ScheduledJobWorker {
       const leasesByMount = new Map<string, DueJob[]>();
       for (const due of keys) if (!this.#enqueue(due, now, leasesByMount)) this.#wasQueueFull = true;
       for (const [mount, leases] of leasesByMount)
-        this.#leaseBatcher.add(mount, leases, (batch) => this.#runLeaseBatch(batch, now));
+        this.#leaseBatcher.add({ group: mount, tenant: findTenant(this.#host, mount) }, leases, (batch) =>
+          this.#runLeaseBatch(batch, now),
+        );
       if (keys.length === scheduledJobsPerScanMax) this.#cursor = `${keys.at(-1)?.indexKey}\0`;
     } catch (error) {
       // Errors such as a lost leader or quorum are expected. The next scan finds the same jobs.
@@ -161,6 +168,7 @@ export class ScheduledJobWorker {
     const work = {
       name: `${due.mount}/${key}`,
       group: `${mountId}/${system ?? ''}`,
+      tenant: findTenant(host, due.mount),
       run: () => this.#runJob(due, now),
     };
     if (mount?.engine.isSelfContained !== true) return this.#externalQueue.add(work);

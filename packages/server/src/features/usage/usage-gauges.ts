@@ -1,4 +1,6 @@
 import { entityPrefix } from '@lockstep/auth/identity/keys';
+import { rootNamespace } from '@lockstep/contract/ids';
+import { type ResourceCounts, readUsage } from '@lockstep/engine-system/namespaces/usage';
 import { tokenPrefix } from '@lockstep/auth/token/keys';
 import type { ReadableState } from '@lockstep/contract/state';
 import { countLeases } from '@lockstep/engine-system/leases/read-leases';
@@ -24,8 +26,14 @@ const keysPerRead = 1_000;
  */
 export function registerUsageGauges(registry: Registry, source: GaugeDependencies, isReporting: () => boolean): void {
   const { host, sealController, wallMs } = source;
+  const readTenants = (): ResourceCounts => readUsage(host.state(clusterMounts.namespace), rootNamespace);
   const rows = [
-    ['vault_expire_num_leases', 'Secret leases', async () => countLeases(host.state(rootScope.mounts.lease))],
+    ['lockstep_namespaces', 'Namespaces other than root', async () => readTenants().namespaces],
+    [
+      'vault_expire_num_leases',
+      'Secret leases',
+      async () => countLeases(host.state(rootScope.mounts.lease)) + readTenants().leases,
+    ],
     [
       'vault_token_count',
       'Stored tokens',

@@ -1,0 +1,141 @@
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+
+let node: RealNode;
+beforeAll(async () => {
+  node = await openRealNode();
+});
+afterAll(() => node.close());
+
+type Body = { readonly [name: string]: unknown };
+const post = (path: string, body: Body = {}) => node.call('POST', path, { body });
+const setQuota = (namespace: string, body: Body) => write(`sys/quotas/namespace/${namespace}`, body);
+const exceeded = (quota: string) => ({ status: 429, text: expect.stringContaining(quota) });
+
+async function write(path: string, body: Body = {}): Promise<Body> {
+  const response = await post(path, body);
+  expect(response.status, response.text).toBeLessThan(300);
+  return response.body;
+}
+
+async function readUsage(namespace: string): Promise<{ readonly [name: string]: number }> {
+  return JSON.parse((await node.call('GET', `${namespace}sys/quotas/usage`)).text).data.usage;
+}
+
+/** Creates a namespace with a child named `dev`. */
+async function createTeam(name: string): Promise<void> {
+  await write(`sys/namespaces/${name}`);
+  await write(`${name}/sys/namespaces/dev`);
+}
+
+async function enableLeases(namespace: string): Promise<() => ReturnType<typeof post>> {
+  await write(`${namespace}/sys/mounts/ssh`, { type: 'ssh' });
+  await write(`${namespace}/ssh/roles/otp`, { key_type: 'otp', default_user: 'ann', cidr_list: '127.0.0.0/8' });
+  return () => post(`${namespace}/ssh/creds/otp`, { ip: '127.0.0.1' });
+}
+
+const createToken = (namespace: string) => post(`${namespace}/auth/token/create`, { policies: ['default'] });
+
+it('sets a quota only from above', async () => {
+  await createTeam('above');
+  await setQuota('above', { max_mounts: 3 });
+  await setQuota('above', { max_tokens: 5 });
+  await write('above/sys/policies/acl/admin', {
+    policy: 'path "*" { capabilities = ["read", "update", "delete", "sudo"] }',
+  });
+  const token = JSON.parse((await post('above/auth/token/create', { policies: ['admin'] })).text).auth.client_token;
+  const call = (method: string, path: string) => node.call(method, path, { token, body: { max_mounts: 9 } });
+  for (const method of ['POST', 'DELETE']) {
+    expect((await call(method, 'sys/quotas/namespace/above')).status).toBe(403);
+    for (const name of ['', 'above', 'root', '%2e', '%2e%2e/above', '%2f'])
+      expect((await call(method, `above/sys/quotas/namespace/${name}`)).status).toBeGreaterThanOrEqual(400);
+  }
+  expect((await call('POST', 'above/sys/quotas/namespace/dev')).status).toBe(204);
+  expect((await node.call('GET', 'above/sys/quotas/usage', { token })).body['data']).toMatchObject({
+    max_mounts: 3,
+    max_tokens: 5,
+    max_leases: 0,
+    usage: { tokens: 1, namespaces: 1, mounts: 0 },
+  });
+  await node.call('DELETE', 'sys/quotas/namespace/above');
+  expect((await node.call('GET', 'sys/quotas/namespace/above')).body['data']).toMatchObject({ max_mounts: 0 });
+});
+
+it('counts mounts and namespaces for the subtree', async () => {
+  await createTeam('tree');
+  await setQuota('tree', { max_mounts: 1, max_namespaces: 1 });
+  await write('tree/sys/quotas/namespace/dev', { max_mounts: 100 });
+  await write('tree/sys/auth/userpass', { type: 'userpass' });
+  expect(await post('tree/dev/sys/mounts/kv', { type: 'kv' })).toMatchObject(exceeded('max_mounts (1)'));
+  expect(await post('tree/dev/sys/namespaces/more')).toMatchObject(exceeded('max_namespaces (1)'));
+  expect((await node.call('GET', 'tree/dev/sys/namespaces/more')).status).toBe(404);
+  await node.call('DELETE', 'tree/sys/auth/userpass');
+  await write('tree/dev/sys/mounts/kv', { type: 'kv' });
+});
+
+it('admits exactly as many concurrent leases and tokens as the quota allows', async () => {
+  await createTeam('race');
+  const createLease = await enableLeases('race/dev');
+  await setQuota('race', { max_leases: 3, max_tokens: 4 });
+  const countCreated = async (create: typeof createLease): Promise<number> => {
+    const statuses = (await Promise.all(Array.from({ length: 12 }, create))).map(({ status }) => status);
+    expect(new Set(statuses)).toEqual(new Set([200, 429]));
+    return statuses.filter((status) => status === 200).length;
+  };
+  expect(await countCreated(createLease)).toBe(3);
+  expect(await countCreated(() => createToken('race/dev'))).toBe(4);
+  const headers = { 'x-vault-wrap-ttl': '1m' };
+  expect(await node.call('POST', 'race/sys/wrapping/wrap', { body: { a: 1 }, headers })).toMatchObject(
+    exceeded('max_tokens'),
+  );
+  const { text } = await node.call('GET', 'sys/metrics?format=prometheus', { token: node.metricsToken });
+  expect(text).toContain('\nvault_expire_num_leases 3\n');
+  await write('race/dev/sys/leases/revoke-prefix/ssh', { sync: true });
+  await waitUntil(async () => (await readUsage('race/'))['leases'] === 0);
+  expect((await createLease()).status).toBe(200);
+});
+
+it('refuses growth of a full namespace, but not deletions or the record of a failed login', async () => {
+  await createTeam('full');
+  await write('full/sys/mounts/kv', { type: 'kv' });
+  await write('full/sys/auth/userpass', { type: 'userpass' });
+  await write('full/auth/userpass/users/ann', { password: 'right' });
+  const before = (await readUsage('full/'))['storage_bytes'] ?? 0;
+  await setQuota('full', { max_storage_bytes: before + 15_000 });
+  const value = 'x'.repeat(10_000);
+  await write('full/kv/one', { value });
+  expect(await post('full/kv/two', { value })).toMatchObject(exceeded('max_storage_bytes'));
+  expect((await node.call('GET', 'full/kv/two')).status).toBe(404);
+  await setQuota('full', { max_storage_bytes: 1 });
+  expect(await post('full/auth/token/roles/web')).toMatchObject(exceeded('max_storage_bytes'));
+  await write('full/kv/one', { value: 'smaller' });
+  expect((await node.call('DELETE', 'full/kv/one')).status).toBe(204);
+  expect((await post('full/auth/userpass/login/ann', { password: 'wrong' })).status).toBe(400);
+});
+
+it('limits the request rate of a subtree, and of no other namespace', async () => {
+  await createTeam('busy');
+  await setQuota('busy', { max_requests_per_second: 2 });
+  const send = (path: string) => Promise.all(Array.from({ length: 20 }, () => node.call('GET', path)));
+  expect(await send('busy/dev/sys/mounts')).toContainEqual(
+    expect.objectContaining(exceeded('max_requests_per_second')),
+  );
+  expect((await send('sys/quotas/namespace/busy')).filter(({ status }) => status !== 200)).toEqual([]);
+});
+
+it('returns the usage of a deleted namespace to its ancestors', async () => {
+  await write('sys/namespaces/parent');
+  const before = await Promise.all(['', 'parent/'].map(readUsage));
+  await write('parent/sys/namespaces/dev');
+  expect((await (await enableLeases('parent/dev'))()).status).toBe(200);
+  expect((await createToken('parent/dev')).status).toBe(200);
+  await write('parent/dev/auth/token/roles/web');
+  await write('parent/dev/identity/entity', { name: 'ann' });
+  await node.stop();
+  await node.open();
+  await expect
+    .poll(() => readUsage('parent/'), { timeout: 20_000 })
+    .toMatchObject({ leases: 1, tokens: 1, mounts: 1, namespaces: 1 });
+  await node.call('DELETE', 'parent/sys/namespaces/dev');
+  await expect.poll(() => Promise.all(['', 'parent/'].map(readUsage)), { timeout: 20_000 }).toEqual(before);
+}, 60_000);
