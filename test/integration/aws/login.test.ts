@@ -1,7 +1,7 @@
 import { STSClient } from '@aws-sdk/client-sts';
 import { openClient, requireApplied, signAwsLogin } from '@lockstep/client';
 import { findMotoServerCommand } from '@lockstep/seal/aws-kms/moto.fixture';
-import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { readFileSync } from 'node:fs';
 import {
   type AwsAccounts,
@@ -30,6 +30,7 @@ describe('AWS login', { timeout: 60_000 }, () => {
   beforeEach((context) => context.skip(motoCommand === undefined, 'moto is not installed (pip install moto[server])'));
   beforeAll(async () => {
     if (motoCommand === undefined) return;
+    vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
     [aws, node] = await Promise.all([startAwsAccounts(motoCommand), openRealNode({ hasTls: true })]);
     await node.call('POST', 'sys/auth/aws', { body: { type: 'aws' } });
     expect((await write('config/client', { ...aws.clientConfig, iam_server_id_header_value: serverId })).status).toBe(
@@ -38,6 +39,7 @@ describe('AWS login', { timeout: 60_000 }, () => {
     const role = { bound_iam_principal_arn: `${homeAccount}:role/shop/web`, token_policies: 'web' };
     expect((await write('role/web', role)).text).toBe('');
   }, 120_000);
+  afterAll(() => void vi.unstubAllEnvs());
   afterAll(() => Promise.all(motoCommand === undefined ? [] : [aws.close(), node.close()]));
 
   test('admits the bound role by its own name, and renews the token', async () => {
@@ -76,6 +78,26 @@ describe('AWS login', { timeout: 60_000 }, () => {
     expect((await logIn(aws.otherWeb, 'any')).body['auth']).toMatchObject({ metadata: { account_id: otherAccountId } });
     await node.call('DELETE', `auth/aws/config/sts/${otherAccountId}`);
     expect((await logIn(aws.otherWeb, 'any')).status).toBe(400);
+  });
+
+  test("gives the node's credentials and loopback addresses only to the root namespace", async () => {
+    vi.stubEnv('AWS_ACCESS_KEY_ID', aws.clientConfig['access_key']);
+    vi.stubEnv('AWS_SECRET_ACCESS_KEY', aws.clientConfig['secret_key']);
+    const writeAsTenant = (path: string, body: { readonly [name: string]: unknown }) =>
+      node.call('POST', `tenant/${path}`, { body });
+    await node.call('POST', 'sys/namespaces/tenant', { body: {} });
+    await writeAsTenant('sys/auth/aws', { type: 'aws' });
+    const role = { bound_iam_principal_arn: `${homeAccount}:role/shop/web` };
+    await write('config/client', { access_key: '', secret_key: '' });
+    expect((await write('role/ambient', role)).status).toBe(204);
+    await write('config/client', aws.clientConfig);
+    expect(
+      (await writeAsTenant('auth/aws/config/client', { ...aws.clientConfig, access_key: '', secret_key: '' })).status,
+    ).toBe(204);
+    expect((await writeAsTenant('auth/aws/role/web', role)).text).toContain('only the root namespace');
+    await writeAsTenant('auth/aws/config/client', aws.clientConfig);
+    expect((await writeAsTenant('auth/aws/role/web', role)).text).toMatch(/127\.0\.0\.1.*allow/);
+    expect((await writeAsTenant('auth/aws/login', await sign(aws.homeWeb, 'web'))).text).toMatch(/127\.0\.0\.1.*allow/);
   });
 
   test('works over gRPC', async () => {
