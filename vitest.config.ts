@@ -39,6 +39,8 @@ export default defineConfig({
     testTimeout: 20_000,
     // Hooks start real nodes and databases, which is slow on a busy machine.
     hookTimeout: 60_000,
+    // The AWS SDK would otherwise query the instance metadata service when it finds no credentials.
+    env: { AWS_EC2_METADATA_DISABLED: 'true' },
     pool: 'forks',
     maxWorkers: 2,
     server: { deps: { external: native } },
