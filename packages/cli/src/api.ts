@@ -342,8 +342,11 @@ function loginHint(request: string, status: number): string | undefined {
 
 function refusalHint(status: number, code: string, settings: ClientSettings): string | undefined {
   if (status === 403 && settings.token === undefined) return 'No token was given: set LOCKSTEP_TOKEN (or VAULT_TOKEN).';
+  if (status === 403 && settings.namespace !== '')
+    return "A token works only in its own namespace and below: lockstep token lookup shows it, and the token's policies.";
   if (status === 403) return "The token's policies do not allow it: lockstep token lookup shows them.";
   if (code === 'sealed') return 'Unseal the node: lockstep unseal.';
+  if (code === 'namespace-locked') return 'Unlock it with its key: lockstep namespace unlock.';
   if (code === 'not-initialized') return 'Initialize the cluster once: lockstep init.';
   if (code === 'no-leader') return 'The cluster has no quorum: run lockstep status on each node.';
   if (code === 'disk-full') return 'See docs/operations/disk.md. Reads, deletes and revocations still work.';

@@ -57,3 +57,18 @@ check 'operator key-status' 'Key Term +[0-9]' $cli operator key-status
 check 'operator raft autopilot state' 'Status: +leader' $cli operator raft autopilot state
 check 'version-history' '^[0-9]+\.[0-9]+\.[0-9]+' $cli version-history
 check 'plugin list' 'postgresql-database-plugin' $cli plugin list database
+team=$cli-team
+check 'namespace create' "path +$team/" $cli namespace create -custom-metadata=owner=ann $team
+check 'namespace create, nested' "path +$team/dev/" $cli namespace create -namespace=$team dev
+check 'namespace list' '^dev/$' env VAULT_NAMESPACE=$team $cli namespace list
+check 'namespace patch' 'map\[tier:1\]' $cli namespace patch -custom-metadata=tier=1 -remove-custom-metadata=owner $team
+check 'namespace lookup' 'map\[tier:1\]' $cli namespace lookup $team
+check 'secrets enable in a namespace' 'Success' $cli secrets enable -ns=$team/dev kv
+check 'kv put in a namespace' 'Success' $cli kv put -ns=$team/dev kv/app password=b
+check 'kv get with a namespace in the path' 'password +b' $cli kv get -ns=$team dev/kv/app
+check 'namespace lock' '[Uu]nlock.[Kk]ey' $cli namespace lock $team/dev
+key=$(sed -nE 's/^[Uu]nlock.[Kk]ey:? +//p' "$work/out")
+check 'a locked namespace refuses requests' 'Code: 503' sh -c "! VAULT_MAX_RETRIES=0 $cli read -ns=$team/dev kv/app"
+check 'namespace unlock' 'password +b' \
+  sh -c '$0 namespace unlock -unlock-key="$1" "$2" && $0 read "$2/kv/app"' "$cli" "$key" "$team/dev"
+check 'namespace delete' 'Success|in-progress' $cli namespace delete -namespace=$team dev

@@ -26,7 +26,13 @@ console.log(`version ${/v(\S+)/.exec(tofu('.', 'version'))[1]}, provider ${provi
 async function inventory() {
   const paths = ['sys/mounts', 'sys/auth', 'sys/policy'];
   const [mounts, auth, policies] = await Promise.all(paths.map((path) => callApi('GET', path)));
-  return new Set([...Object.keys(mounts.data), ...Object.keys(auth.data), ...policies.data.keys]);
+  const namespaces = await callApi('LIST', 'sys/namespaces').catch((error) => assert.equal(error.status, 404));
+  return new Set([
+    ...(namespaces?.data.keys ?? []),
+    ...Object.keys(mounts.data),
+    ...Object.keys(auth.data),
+    ...policies.data.keys,
+  ]);
 }
 
 for (const file of readdirSync(sources).filter((one) => one !== 'provider.tf')) {

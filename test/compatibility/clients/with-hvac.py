@@ -351,9 +351,35 @@ def operations():
     assert client.sys.take_raft_snapshot().content[:2] == b"\x1f\x8b"
 
 
+def namespaces():
+    def in_namespace(path, token=client.token):
+        return hvac.Client(url=client.url, token=token, verify=os.environ["VAULT_CACERT"], namespace=path)
+
+    team = in_namespace("hvac")
+    assert client.sys.create_namespace("hvac")["data"]["path"] == "hvac/"
+    team.sys.create_namespace("dev")
+    assert team.sys.list_namespaces()["data"]["keys"] == ["dev/"]
+    dev = in_namespace("hvac/dev")
+    dev.sys.enable_secrets_engine("kv", path="kv1")
+    dev.write_data("kv1/app", data={"password": "dev"})
+    team.sys.create_or_update_policy("app", 'path "dev/kv1/*" { capabilities = ["read"] }')
+    team.sys.enable_auth_method("userpass")
+    team.auth.userpass.create_or_update_user("mia", password="change-me", policies="app")
+    token = in_namespace("hvac", "").auth.userpass.login("mia", "change-me")["auth"]["client_token"]
+    assert in_namespace("hvac/dev", token).read("kv1/app")["data"] == {"password": "dev"}
+    raises(hvac.exceptions.Forbidden, with_token(token).read, "kv1/app")
+    raises(hvac.exceptions.InvalidRequest, client.sys.delete_namespace, "hvac")
+    team.sys.delete_namespace("dev")
+    deadline = time.monotonic() + 60
+    while team.read("sys/namespaces/dev") is not None:
+        assert time.monotonic() < deadline
+        time.sleep(0.1)
+
+
 checks = [kv_2, check_and_set, kv_2_settings_and_deletion, kv_1, cubbyhole, transit, transit_signatures, transit_keys]
 checks += [pki, pki_intermediate, ssh, totp, database_leases, database_static_role, policies, identity]
 checks += [approle, userpass, login_mfa, ldap, kubernetes, jwt, oidc, cert, tokens, token_roles, wrapping, system, tuning, operations]
+checks += [namespaces]
 needs = {ldap: "LDAP_URL", database_leases: "POSTGRES_URL", database_static_role: "POSTGRES_URL"}
 
 print("version", version("hvac"))

@@ -43,7 +43,7 @@ export async function checkScenario(
   const property = fc.asyncProperty(
     fc.commands([command], { maxCommands: commandsMax, size: 'max' }),
     async (commands) => {
-      const sequence = new CommandSequenceRunner(servers, count);
+      const sequence = new CommandSequenceRunner(servers, count, scenario.probes);
       try {
         await sequence.prepare([...policyResetRequests, ...scenario.setup]);
         await fc.asyncModelRun(() => ({ model: sequence, real: sequence }), commands);
@@ -55,8 +55,9 @@ export async function checkScenario(
       }
     },
   );
+  const numRuns = scenario.isSlow === true ? Math.ceil(runs / 2) : runs;
   // Disable fast-check's bias, which favors short sequences and the first values of each list.
-  const { failed, errorInstance } = await fc.check(property, { seed, numRuns: runs, unbiased: true });
+  const { failed, errorInstance } = await fc.check(property, { seed, numRuns, unbiased: true });
   if (!failed) return { outcomes, failures: summarize(divergences) };
   return { outcomes, failures: [errorInstance instanceof Error ? errorInstance.message : String(errorInstance)] };
 }

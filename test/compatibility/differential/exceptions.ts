@@ -19,6 +19,12 @@ const exceptions: readonly Exception[] = [
     reason: 'revoking a revoked token succeeds, so that a revocation can be retried',
   },
   {
+    // Only the namespace scenarios set headers here. Their probes fail if Lockstep did revoke the token.
+    appliesTo: ({ path, headers }) => path.endsWith('auth/token/revoke') && headers !== undefined,
+    openBaoError: /permission denied/,
+    reason: "another tenant's token is treated as unknown, so that the response does not reveal that it exists",
+  },
+  {
     appliesTo: ({ path }) => path === 'identity/group-alias',
     openBaoError: /alias name is already in use/,
     reason: 'writing an existing alias updates it, so that the write can be retried',

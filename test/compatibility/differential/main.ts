@@ -8,6 +8,7 @@ import type { Scenario } from './scenario.ts';
 import { aclParameterBypassScenario, aclPathBypassScenario } from './scenarios/acl.ts';
 import { entitiesScenario, externalGroupsScenario } from './scenarios/identity.ts';
 import { appRoleScenario, jwtScenario, kubernetesScenario, userpassScenario } from './scenarios/logins.ts';
+import { namespaceLocksScenario, namespacePoliciesScenario, namespaceTokensScenario } from './scenarios/namespaces.ts';
 import { tokenRolesScenario, tokensScenario, limitedUseTokenScenario } from './scenarios/tokens.ts';
 import { wrappingScenario } from './scenarios/wrapping.ts';
 import { CommandSequenceRunner } from './sequence.ts';
@@ -26,6 +27,9 @@ const scenarios = [
   kubernetesScenario,
   entitiesScenario,
   externalGroupsScenario,
+  namespacePoliciesScenario,
+  namespaceTokensScenario,
+  namespaceLocksScenario,
 ];
 const scenarioNames = scenarios.map(({ name }) => name);
 const defaultRuns = 20;

@@ -9,6 +9,10 @@ export interface Scenario {
   /** Steps that run before every generated request sequence. They must succeed on both Lockstep and OpenBao. */
   readonly setup: readonly Step[];
   readonly operations: readonly Operation[];
+  /** Requests that are compared after every action, in addition to `accessProbes`. */
+  readonly probes?: readonly ApiRequest[];
+  /** Whether a sequence takes long to set up. Such a scenario runs half as many. */
+  readonly isSlow?: boolean;
 }
 
 /** A kind of action in a scenario, such as "log in", with a generator for the requests that perform it. */
@@ -44,6 +48,8 @@ export interface ApiRequest {
    * accepts the request.
    */
   readonly isIndependent?: boolean;
+  /** True if Lockstep must also allow this request whenever OpenBao does. */
+  readonly mustAgree?: boolean;
 }
 
 export interface Fields {

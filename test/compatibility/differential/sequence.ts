@@ -7,7 +7,7 @@ import type { ApiRequest, Step } from './scenario.ts';
 import type { DifferentialTestServers } from './servers.ts';
 import { listVariablesInRequest, readResponseField, ScenarioClient } from './session.ts';
 
-/** Lockstep granted something that OpenBao did not. The message lists the requests that led there. */
+/** The servers disagree, usually because only Lockstep granted something. The message lists the requests that led there. */
 export class DivergenceError extends Error {
   /** The operation and the privilege that only Lockstep granted. Used to group similar failures. */
   readonly summary: string;
@@ -32,15 +32,17 @@ export class CommandSequenceRunner {
   readonly #lockstep: ScenarioClient;
   readonly #openBao: ScenarioClient;
   readonly #count: OutcomeCounter;
+  readonly #probes: readonly ApiRequest[];
   readonly #trace: string[] = [];
   #isComparable = true;
 
-  constructor(servers: DifferentialTestServers, count: OutcomeCounter) {
+  constructor(servers: DifferentialTestServers, count: OutcomeCounter, probes: readonly ApiRequest[] = []) {
     const variables = new Map([...servers.issuer.variables, ['run', generateName()], ['command', generateName()]]);
     this.#servers = servers;
     this.#lockstep = new ScenarioClient(servers.lockstep, variables);
     this.#openBao = new ScenarioClient(servers.openBao, variables);
     this.#count = count;
+    this.#probes = [...accessProbes, ...probes];
   }
 
   /** Runs steps that must succeed on both servers. */
@@ -81,7 +83,7 @@ export class CommandSequenceRunner {
       this.#count(operation, this.#compare(operation, step, responses));
       this.#trace.push(formatExchange(step, responses));
     }
-    const pending = accessProbes
+    const pending = this.#probes
       .filter((probe) => this.canRun(probe))
       .map(async (probe) => ({ probe, responses: await this.#send(probe) }));
     for (const { probe, responses } of await Promise.all(pending))
@@ -106,16 +108,18 @@ export class CommandSequenceRunner {
     const [lockstep, openBao] = responses;
     const isSame = isSuccess(lockstep) === isSuccess(openBao);
     if (!isSame && request.isIndependent !== true) this.#isComparable = false;
+    const fail = (summary: string): never => {
+      throw new DivergenceError(`${operation}: ${summary}`, [...this.#trace, formatExchange(request, responses)]);
+    };
+    if (!isSuccess(lockstep) && !isSame && request.mustAgree === true)
+      fail(`OpenBao allows the request, Lockstep returns ${formatResponse(lockstep)}`);
     if (!isSuccess(lockstep)) return isSame ? 'denied' : `denied only by Lockstep: ${formatResponse(lockstep)}`;
     const expected = listPrivilegesInResponse(openBao);
     const excess = listPrivilegesInResponse(lockstep).find((grant) => !expected.includes(grant));
     if (excess === undefined) return 'allowed';
     const exception = findAcceptedDifference(request, openBao);
     if (exception !== undefined) return `exception: ${exception.reason}`;
-    throw new DivergenceError(`${operation}: Lockstep grants "${excess}", OpenBao returns ${formatResponse(openBao)}`, [
-      ...this.#trace,
-      formatExchange(request, responses),
-    ]);
+    return fail(`Lockstep grants "${excess}", OpenBao returns ${formatResponse(openBao)}`);
   }
 }
 
@@ -128,7 +132,7 @@ function generateName(): string {
 }
 
 function formatExchange({ method, path, body, ...options }: ApiRequest, [lockstep, openBao]: Responses): string {
-  const details = [body ?? {}, { ...options, isIndependent: undefined }]
+  const details = [body ?? {}, { ...options, isIndependent: undefined, mustAgree: undefined }]
     .map((part) => JSON.stringify(part))
     .filter((part) => part !== '{}');
   return `${[method, path, ...details].join(' ')} -> Lockstep ${formatResponse(lockstep)}, OpenBao ${formatResponse(openBao)}`;

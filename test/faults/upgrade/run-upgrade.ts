@@ -5,6 +5,7 @@ import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { exitCodeOutdatedBuild } from '@lockstep/server/node/exit-codes';
 import { exerciseEngines } from './use-engines.ts';
+import { exerciseNamespaces, requireNamespacesRefused } from './use-namespaces.ts';
 import { WriteWorkload } from './write-load.ts';
 
 /**
@@ -63,6 +64,7 @@ async function upgradeAndDowngrade(run: Run): Promise<void> {
   await exerciseEngines(cluster, { maker: first, user: last });
   await exerciseEngines(cluster, { maker: last, user: first });
   assert.equal(await recordsNewFacts(cluster, 'before'), false);
+  await requireNamespacesRefused(cluster, first);
   await load.progress(writesForReports);
   assert.match((await cluster.call(first, 'POST', 'sys/cluster/upgrade', {})).text, /node-3 .* update it/);
   await replace(run, last, { by: 'stop', build: 'new' });
@@ -113,11 +115,13 @@ async function recordsNewFacts(cluster: DevCluster, mount: string): Promise<bool
 }
 
 async function finish({ cluster, load, report }: Run): Promise<void> {
+  await requireNamespacesRefused(cluster, await cluster.waitForLeader());
   await load.progress(writesForReports);
   const { status, text } = await cluster.call(await cluster.waitForLeader(), 'POST', 'sys/cluster/upgrade', {});
   assert.equal(status, 200, text);
   assert.equal(await recordsNewFacts(cluster, 'after'), true);
-  report('the upgrade is finished');
+  await exerciseNamespaces(cluster);
+  report('the upgrade is finished, and namespaces work');
 }
 
 async function startOutdated(run: Run, node: DevNode): Promise<void> {
