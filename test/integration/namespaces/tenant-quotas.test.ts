@@ -139,3 +139,26 @@ it('returns the usage of a deleted namespace to its ancestors', async () => {
   await node.call('DELETE', 'parent/sys/namespaces/dev');
   await expect.poll(() => Promise.all(['', 'parent/'].map(readUsage)), { timeout: 20_000 }).toEqual(before);
 }, 60_000);
+
+it('counts wrong MFA passcodes in a full namespace', async () => {
+  await write('sys/namespaces/guessed');
+  await write('guessed/sys/auth/userpass', { type: 'userpass' });
+  await write('guessed/auth/userpass/users/ann', { password: 'right' });
+  const login = { body: { password: 'right' }, token: '' };
+  const { entity_id } = JSON.parse((await node.call('POST', 'guessed/auth/userpass/login/ann', login)).text).auth;
+  const method = await post('guessed/identity/mfa/method/totp', { issuer: 'test', max_validation_attempts: 1 });
+  const { method_id } = JSON.parse(method.text).data;
+  await write('guessed/identity/mfa/method/totp/admin-generate', { method_id, entity_id });
+  await write('guessed/identity/mfa/login-enforcement/all', {
+    mfa_method_ids: method_id,
+    auth_method_types: 'userpass',
+  });
+  await setQuota('guessed', { max_storage_bytes: 1 });
+  const guess = (passcode: string) =>
+    node.call('POST', 'guessed/auth/userpass/login/ann', {
+      ...login,
+      headers: { 'x-vault-mfa': `${method_id}:${passcode}` },
+    });
+  expect((await guess('000000')).status).toBe(403);
+  expect((await guess('000001')).text).toContain('maximum TOTP validation attempts exceeded');
+});

@@ -1,4 +1,4 @@
-import type { Decision, Route } from '@lockstep/contract/engine';
+import type { Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { rootNamespace } from '@lockstep/contract/ids';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
@@ -25,10 +25,10 @@ export function chargeNamespaceRates(host: Pick<Host, 'state' | 'rateLimits'>, s
 export function expectWithinQuotas(
   scope: Scope,
   route: Pick<Route<unknown>, 'allowedWhenDiskFull'>,
-  decision: Pick<Decision<unknown>, 'refusal'>,
+  { isRefused }: { readonly isRefused: boolean },
 ): readonly TransactionExpectation[] {
-  // A failed login must always count toward the lockout. Otherwise a full namespace would allow unlimited guesses.
-  if (scope.id === rootNamespace || decision.refusal !== undefined) return [];
+  // A wrong password or passcode must count toward the lockout. Otherwise a full namespace allows unlimited guesses.
+  if (scope.id === rootNamespace || isRefused) return [];
   return [{ kind: 'within-quotas', limitsStorage: !route.allowedWhenDiskFull }];
 }
 

@@ -307,7 +307,7 @@ function buildTransaction({ admitted, decision, idempotency, hostChanges }: Tran
     ...admitted.expects,
     ...hostChanges.expects,
     ...bindExpectations(admitted, decision),
-    ...expectWithinQuotas(admitted.scope, admitted.route, decision),
+    ...expectWithinQuotas(admitted.scope, admitted.route, hostChanges),
   ];
   const { factVersion } = admitted.call;
   const facts = (decision.facts ?? []).map((fact): FactRecord => ({ mount, factVersion, fact }));
