@@ -28,6 +28,7 @@ test.for([
   ['engines/totp.md', 'otpauth://totp/Example:ada'],
   ['operations/namespace-limits.md', '104857600'],
   ['operations/quotas.md', 'block_interval    300'],
+  ['operations/namespaces.md', 'unlock_key'],
   ['engines/ssh.md', 'Type: ssh-ed25519-cert-v01@openssh.com user certificate'],
 ])(
   'every command of docs/%s does what the page says',

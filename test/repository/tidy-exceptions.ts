@@ -7,6 +7,22 @@ export interface TidyException {
 
 export const tidyExceptions: readonly TidyException[] = [
   {
+    rule: 'mocks',
+    path: 'test/integration/namespaces/deletion.test.ts',
+    because: 'injects a fault: every commit after the first fails, as if the leader had died',
+  },
+  {
+    rule: 'mocks',
+    path: 'test/integration/namespaces/idle-cost.test.ts',
+    because: 'records the reads of the real state database',
+  },
+  {
+    rule: 'mocks',
+    path: 'test/integration/namespaces/tenants.fixture.ts',
+    because: 'finds the Host of a real node, and replaces nothing',
+  },
+
+  {
     rule: 'file-name',
     path: 'packages/client/src/wrap-info.ts',
     because: "named after Vault's wrap_info field",

@@ -12,6 +12,7 @@ export interface ReceivedEvent {
   readonly data: {
     readonly event: { readonly id: string; readonly metadata: { readonly [name: string]: string } };
     readonly event_type: string;
+    readonly namespace?: string;
     readonly plugin_info: { readonly [name: string]: string };
   };
 }
@@ -27,12 +28,13 @@ export interface TestSubscriber {
 
 /** Subscribes over a WebSocket. Rejects with the response's status and body if the upgrade fails. */
 export async function subscribeToEvents(
-  node: RealNode,
+  node: Pick<RealNode, 'files' | 'rootToken'> & { readonly namespace?: string },
   types: string,
   token: string = node.rootToken,
   extraQuery = '',
 ): Promise<TestSubscriber> {
-  const address = `${node.files.http.replace(/^http/, 'ws')}/v1/sys/events/subscribe/${types}?json=true${extraQuery}`;
+  const { namespace = '' } = node;
+  const address = `${node.files.http.replace(/^http/, 'ws')}/v1/${namespace}sys/events/subscribe/${types}?json=true${extraQuery}`;
   const socket = new WebSocket(address, { headers: { 'X-Vault-Token': token } });
   const events: ReceivedEvent[] = [];
   let end: string | undefined;

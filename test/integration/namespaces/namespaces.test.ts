@@ -1,9 +1,14 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { getNamespaceMounts } from '@lockstep/storage/mounts';
+import { parseLeaseIdSuffix } from '@lockstep/engine-system/leases/keys';
+import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { getAt } from '../../support/login-mfa.fixture.ts';
 import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
-import { adminPolicy, allCapabilities, Session } from './tenants.fixture.ts';
+import { adminPolicy, allCapabilities, observeHost, Session } from './tenants.fixture.ts';
+import { subscribeToEvents } from '../../support/subscriber.fixture.ts';
 
 let node: RealNode;
+let observed: ReturnType<typeof observeHost>;
 let root: Session;
 /** The administrators of `team/`, `team/dev/` and `team2/`. */
 let team: Session;
@@ -11,6 +16,7 @@ let dev: Session;
 let team2: Session;
 
 beforeAll(async () => {
+  observed = observeHost();
   node = await openRealNode();
   root = new Session(node, node.rootToken);
   team = await root.createTenant('team');
@@ -148,6 +154,14 @@ describe('selection', () => {
     async (header) =>
       expect(await getError(root.in(header).call('GET', 'sys/mounts'))).toMatch(/^404 .*namespace not found/),
   );
+
+  test('the audit log can be searched by namespace, but only from the root namespace', async () => {
+    await dev.write('kv/audited', { a: 'b' });
+    const search = (namespace: string): Promise<unknown> =>
+      root.read('data.requests', `sys/audit-query?path=kv/audited&namespace=${namespace}`);
+    expect(await search('team')).toMatchObject([{ namespace: 'team/dev/' }]);
+    expect([await search('team2'), await search('root')]).toEqual([[], []]);
+  });
 
   test('a mount keeps a path that looks like a node route', async () => {
     await team.write('kv/sys/health', { a: 'b' });
@@ -338,6 +352,101 @@ describe('one login for all namespaces', () => {
     const id = await dev.writeFor('data.id', 'identity/entity', { name: 'inner' });
     for (const session of [team, team2])
       expect(await session.status('POST', 'identity/group', { member_entity_ids: [id] })).toBe(400);
+  });
+});
+
+describe('events', () => {
+  const subscribe = (session: Session, query: string): ReturnType<typeof subscribeToEvents> =>
+    subscribeToEvents(
+      { files: node.files, rootToken: node.rootToken, namespace: session.namespace },
+      'kv-v1/*',
+      session.token,
+      query,
+    );
+
+  test('are filtered by subtree and by policy', async () => {
+    const rule = (path: string): string =>
+      `path "${path}" { capabilities = ${allCapabilities} subscribe_event_types = ["*"] }`;
+    const narrow = await root.grant(
+      'watcher',
+      ['sys/events/*', 'team/dev/*', 'team/kv/*', 'kv/last'].map(rule).join('\n'),
+    );
+    const subscribers = await Promise.all([
+      subscribe(root, ''),
+      subscribe(root, '&namespaces=team/*,team2'),
+      subscribe(team, '&namespaces=*'),
+      subscribe(team, ''),
+      subscribe(narrow, '&namespaces=*'),
+    ]);
+    for (const session of [team2, dev, root, team]) await session.write('kv/event', { a: 'b' });
+    await root.write('kv/last', { a: 'b' });
+    const expected = [
+      ['kv/event', 'kv/last'],
+      ['team2/kv/event', 'team/dev/kv/event', 'kv/event', 'kv/last'],
+      ['team/dev/kv/event', 'team/kv/event'],
+      ['team/kv/event'],
+      // This token may not subscribe in `team/`.
+      ['team/dev/kv/event', 'kv/last'],
+    ];
+    for (const [at, subscriber] of subscribers.entries()) {
+      for (const path of expected[at] ?? []) {
+        const { data } = await subscriber.next();
+        expect(`${data.namespace ?? ''}${data.event.metadata['path']}`).toBe(path);
+      }
+      subscriber.close();
+    }
+    await expect(subscribe(team.in('team2/'), '')).rejects.toThrow('403');
+  });
+
+  test('a lock ends a subscription', async () => {
+    const subscriber = await subscribe(team2, '');
+    await root.write('sys/namespaces/api-lock/lock/team2');
+    await root.write('kv/event', { a: 'c' });
+    expect(await subscriber.ended()).toContain('locked');
+    await root.write('sys/namespaces/api-lock/unlock/team2');
+  });
+});
+
+describe('leases', () => {
+  const issue = (session: Session): Promise<string> =>
+    session.writeFor('lease_id', 'ssh/creds/otp', { ip: '127.0.0.1' });
+  const exists = async (id: string): Promise<boolean> =>
+    (await root.status('POST', 'sys/leases/lookup', { lease_id: id })) === 200;
+
+  beforeAll(async () => {
+    for (const session of [team, dev]) {
+      await session.write('sys/mounts/ssh', { type: 'ssh' });
+      await session.write('ssh/roles/otp', { key_type: 'otp', default_user: 'web', cidr_list: '127.0.0.0/8' });
+    }
+  });
+
+  test('revoking a token revokes its leases in every namespace', async () => {
+    const token = await team.createToken({});
+    const ids = [await issue(token), await issue(token.in('team/dev'))];
+    expect(ids[1]?.split('.')[1]).toBe(await team.read('data.id', 'sys/namespaces/dev'));
+    expect(await Promise.all(ids.map(exists))).toEqual([true, true]);
+    await token.write('auth/token/revoke-self');
+    await waitUntil(async () => !(await Promise.all(ids.map(exists))).includes(true));
+  });
+
+  test("a lease is managed with the policies of its own namespace's paths", async () => {
+    const id = await issue(dev);
+    const onlyHere = await team.grant('revoker', 'path "sys/leases/*" { capabilities = ["update", "sudo"] }');
+    expect(await onlyHere.status('POST', 'sys/leases/revoke', { lease_id: id })).toBe(403);
+    await onlyHere.write('sys/leases/revoke-prefix/ssh');
+    expect(await exists(id)).toBe(true);
+    await team.write(`sys/revoke/${id}`);
+    expect(await exists(id)).toBe(false);
+  });
+
+  test('the leases of a locked namespace still expire', async () => {
+    await dev.write('sys/mounts/ssh/tune', { default_lease_ttl: '1h' });
+    const id = await issue(dev);
+    await team.write('sys/namespaces/api-lock/lock/dev');
+    node.advance(3_601_000);
+    const leases = observed.host().state(getNamespaceMounts(parseLeaseIdSuffix(id)!).lease);
+    await waitUntil(async () => readLease(leases, id) === undefined);
+    await team.write('sys/namespaces/api-lock/unlock/dev');
   });
 });
 

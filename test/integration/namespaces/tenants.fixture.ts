@@ -1,3 +1,5 @@
+import { Host } from '@lockstep/server/request/host';
+import { vi } from 'vitest';
 import { getAt } from '../../support/login-mfa.fixture.ts';
 import type { RealNode } from '../../support/real-node.fixture.ts';
 
@@ -95,4 +97,18 @@ export class Session {
       entityId: String(getAt(body, 'auth.entity_id')),
     };
   }
+}
+
+/** Gives a test read access to the state of the node that serves the next request. The spy changes no behavior. */
+export function observeHost(): { readonly host: () => Host } {
+  const spy = vi.spyOn(Host.prototype, 'confirmRead');
+  let found: Host | undefined;
+  return {
+    host: () => {
+      found ??= spy.mock.contexts.find((context) => context instanceof Host);
+      spy.mockRestore();
+      if (found === undefined) throw new Error('no node has served a request');
+      return found;
+    },
+  };
 }

@@ -29,6 +29,7 @@ import { ldapFacts } from '@lockstep/auth/ldap/facts.generated';
 import { certFacts } from '@lockstep/auth/cert/facts.generated';
 import { openStateDb, type StateDb } from '@lockstep/storage/state-db';
 import { getSnapshotsDirectory } from '@lockstep/storage/state-directory';
+import { namespaceFacts } from '@lockstep/engine-system/namespaces/facts.generated';
 import { takeSnapshot } from './record.fixture.ts';
 import { type LogReplayStartPoint, playRecording } from '../../support/play-recording.fixture.ts';
 import type { RecordReplayNode } from '../../support/recorded-node.fixture.ts';
@@ -170,6 +171,7 @@ describe('the set of recordings', () => {
     identity: identityFacts,
     audit: auditFacts,
     event: webhookFacts,
+    namespace: namespaceFacts,
     kv: kvFacts,
     pki: pkiFacts,
     approle: appRoleFacts,

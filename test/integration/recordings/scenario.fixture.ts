@@ -18,6 +18,7 @@ import {
   namespaceLimitsVerificationRequests,
   runNamespaceLimitsScenario,
 } from './namespace-limits-scenario.fixture.ts';
+import { namespaceScenarioVerificationRequests, runNamespaceScenario } from './namespace-scenario.fixture.ts';
 import { runMfaScenario } from './mfa-scenario.fixture.ts';
 import { secretsScenarioVerificationRequests, runSecretsEnginesScenario } from './secrets-engines-scenario.fixture.ts';
 import { issuanceLimitScenarioFacts } from './backpressure-scenario.fixture.ts';
@@ -101,6 +102,7 @@ export class BackwardCompatibilityScenario {
     this.#node.clock.advance(idempotencyTtlMs + 60_000);
     await sweepExpiredRecords(this.#node.host, performance.now() + scenarioStepTimeoutMs);
     await sweepExpiredRecords(this.#node.host, performance.now() + scenarioStepTimeoutMs);
+    await runNamespaceScenario(this.#node, this.#rootToken);
   }
 
   /** Returns the requests whose responses later versions must reproduce. */
@@ -141,6 +143,7 @@ export class BackwardCompatibilityScenario {
       ...databaseScenarioVerificationRequests,
       ...accessScenarioVerificationRequests,
       ...ldapScenarioVerificationRequests,
+      ...namespaceScenarioVerificationRequests,
       read('sys/policies/acl/reader'),
       read('sys/mounts/secret/tune'),
       read('sys/mounts/pki'),

@@ -23,6 +23,9 @@ import { policyFacts } from '@lockstep/policy/facts.generated';
 import { verifySnapshotWithShares } from '@lockstep/storage/snapshot-archive/verify-with-shares';
 import { encodeTransaction } from '@lockstep/server/apply/transaction';
 import { restoreDiskReserveBytes } from '@lockstep/server/features/snapshots/restore/limits';
+import { encodeFactVersionUpgrade } from '@lockstep/engine-system/fact-version';
+import { readMountTable } from '@lockstep/engine-system/mount-table';
+import { systemFacts } from '@lockstep/engine-system/facts.generated';
 import { openRestoreTestNode, recordedClusterId, type RestoreTestNode } from '../../support/restoring-node.fixture.ts';
 
 let restoring: RestoreTestNode;
@@ -307,7 +310,7 @@ describe('a restore', () => {
   });
 
   test("adopts the file's seal when forced, and the node unseals with the file's key shares", async () => {
-    const { node, save, restore } = await open();
+    const { node, ask, save, restore } = await open();
     const file = await save();
     const plain = decryptFile(file, node.sealController.barrier.snapshots());
 
@@ -337,6 +340,16 @@ describe('a restore', () => {
     await expect(verify(tampered)).rejects.toThrow(/was modified/);
     await expect(restore(genuine, { force: true })).rejects.toThrow(/-force -verify/);
     await expect(restore(tampered, { force: true, verifiedId })).rejects.toThrow(/-force -verify/);
+    // A cluster whose data is all in namespaces is not a new cluster either.
+    const { host } = node;
+    const { mounts } = readMountTable(host.state(rootNamespaceMounts.system));
+    const facts = [
+      encodeFactVersionUpgrade(newestFactVersion),
+      ...mounts.map(({ id }) => systemFacts.encode({ type: 'mountDisabled', id })),
+    ].map((fact) => ({ mount: rootNamespaceMounts.system, factVersion: 1, fact }));
+    await host.recordFacts({ facts, expects: [] }, performance.now() + 30_000);
+    await ask({ operation: 'write', path: 'sys/namespaces/team' });
+    await expect(restore(genuine, { force: true })).rejects.toThrow(/-force -verify/);
 
     const { isSealed, index } = await restore(genuine, { force: true, verifiedId });
     expect([isSealed, node.sealController.isSealed]).toEqual([true, true]);

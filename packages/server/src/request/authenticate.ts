@@ -162,7 +162,7 @@ export function resolvePermissions(
     acl: isRoot || scope.id === rootNamespace ? grants[0].acl : combineNamespaceAcls(layers(), scope.path),
     grants,
     identity,
-    expects: grants.flatMap(({ expects }) => expects),
+    expects: grants.length === 1 ? own.expects : [...new Set(grants.flatMap(({ expects }) => expects))],
   };
 }
 
@@ -198,15 +198,15 @@ function resolveGroupGrants(
 ): readonly NamespaceGrant[] {
   if (scope.id === home.id) return [];
   const memberIds = [owner.identity.entity.id, ...owner.identity.groups.map(({ id }) => id)];
+  // Each level depends on the keys of all levels above it, because they determine which groups it reaches.
+  const expects = [...owner.expects];
   return [...scope.ancestors, scope.id].slice(home.ancestors.length + 1).map((id) => {
     const level = readScope(host, id);
     const { groups, keys } = resolveDescendantGroups(host.state(level.mounts.identity), memberIds);
     memberIds.push(...groups.map((group) => group.id));
     requireGroupsWithinLimit(memberIds.length - 1);
-    const expects = expectKeysUnchanged(host, level.mounts.identity, keys);
-    // The entity is part of the result, so that a cached ACL is expanded again when the entity changes.
-    const entityExpects = owner.expects.slice(0, 1);
-    const member = { ...owner, identity: { ...owner.identity, groups }, expects: [...entityExpects, ...expects] };
+    expects.push(...expectKeysUnchanged(host, level.mounts.identity, keys));
+    const member = { ...owner, identity: { ...owner.identity, groups }, expects: [...expects] };
     return buildGrant(host, level, groups.flatMap(({ policies }) => policies).sort(), member);
   });
 }

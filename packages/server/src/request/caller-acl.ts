@@ -35,7 +35,7 @@ export type KeyVersion = Extract<TransactionExpectation, { readonly kind: 'uncha
 /** A caller's entity and groups, with the versions of the storage keys that they were read from. */
 export interface VersionedIdentity {
   readonly identity: Identity;
-  /** Starts with the entity's key. */
+
   readonly expects: readonly KeyVersion[];
   readonly aliasExpects: readonly KeyVersion[];
 }

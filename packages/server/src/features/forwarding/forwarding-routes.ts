@@ -27,6 +27,7 @@ import {
 } from '@lockstep/engine-system/forwarding/records';
 import { caBundleLengthMax, checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import { trimmedField } from '@lockstep/contract/canonical';
+import { requirePathOutsideNamespaces } from '@lockstep/engine-system/mount-path';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import type { Host } from '../../request/host.ts';
 import { fetchFromSourceVault } from './fetch-old-vault.ts';
@@ -132,8 +133,9 @@ function configureRoute(host: Pick<Host, 'areExternalCallsAllowed'>): Route<Forw
   });
 }
 
+const mountPathField = textField({ description: 'Path of the mount, such as secret or auth/approle', required: true });
+
 function mountRoutes(): readonly Route<ForwardingFact>[] {
-  const path = textField({ description: 'Path of the mount, such as secret or auth/approle', required: true });
   return [
     route({
       operation: 'write',
@@ -141,7 +143,7 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
       summary: 'Forward a mount to the old Vault, even if a local mount has the same path',
       needsSudo: true,
       fields: {
-        path,
+        path: mountPathField,
         hold: booleanField({ description: 'Hold writes while the mount is migrated', default: false }),
         hold_for: durationField({
           description: 'Maximum duration of the hold, after which writes are forwarded again',
@@ -151,6 +153,7 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
       handle: (call, fields) => {
         requireConfigured(call);
         const mount = parseMountPath(fields.path);
+        requirePathOutsideNamespaces(call, mount);
         if (fields.hold_for < 1 || fields.hold_for > migrationWritePauseSecondsMax)
           throw fieldError('hold_for', `must be from 1s to ${migrationWritePauseSecondsMax}s`);
         if (fields.hold) requireFactVersion(call, 3, 'holding the writes to a mount');
@@ -170,7 +173,7 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
       summary: 'Stop forwarding a mount and serve it locally',
       needsSudo: true,
       fields: {
-        path,
+        path: mountPathField,
         held_until: textField({
           description: 'Value returned for `hold`; the request fails if that hold has ended',
         }),

@@ -75,7 +75,8 @@ function unlock(host: Host, call: Call, targetPath: string, key: string): Decisi
   if (record.lock === undefined)
     throw new LockstepError('failed-precondition', `namespace "${record.path}" is not locked`);
   if (key === '') requireSudoOverLock(host, call, targetPath, record.lock);
-  else if (!timingSafeEqual(hashKey(key), record.lock.keyHash)) throw fieldError('unlock_key', 'is incorrect');
+  else if (!timingSafeEqual(hashKey(key), record.lock.keyHash))
+    throw new LockstepError('invalid-input', 'incorrect unlock key', { field: 'unlock_key' });
   return {
     facts: [{ type: 'namespaceLockSet', id: record.id, lock: undefined }],
     expects: [expectUnchanged(call.state, namespaceRecordKey(record.id))],

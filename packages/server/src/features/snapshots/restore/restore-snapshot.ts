@@ -10,12 +10,13 @@ import { Barrier } from '@lockstep/seal/barrier';
 import { unwrapRootKeyWithAutoSeals } from '@lockstep/seal/open-root-key';
 import { decodeSealConfiguration, type SealConfiguration, findShamirSeal } from '@lockstep/seal/seal-configuration';
 import { encodeControlEntry } from '../../../apply/control-entry.ts';
-import { rootNamespaceMounts } from '@lockstep/storage/mounts';
+import { rootNamespaceMounts, clusterMounts } from '@lockstep/storage/mounts';
 import type { PendingWrites } from '../../../apply/pending-writes.ts';
 import { decryptSnapshotFile } from '@lockstep/storage/snapshot-archive/decrypt-snapshot';
 import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 import type { SealController } from '../../../apply/seal-controller.ts';
 import type { StateDb } from '@lockstep/storage/state-db';
+import { namespaceCountKey } from '@lockstep/engine-system/namespaces/keys';
 import { requestDeadlineMs } from '../../../limits.ts';
 import { restoreInstallTimeoutMs, snapshotCopiesDuringRestore, restoreReplicationTimeoutMs } from './limits.ts';
 import type { MembershipPreserver } from './membership-carryover.ts';
@@ -195,12 +196,13 @@ export class SnapshotRestorer {
 
   /**
    * Throws unless the cluster's current keyring can decrypt the snapshot. Skips the check if this cluster has no mounts
-   * and the snapshot comes from another cluster. Vault's disaster recovery procedure relies on this exception.
+   * or namespaces, and the snapshot comes from another cluster. Vault's disaster recovery procedure relies on this exception.
    */
   async #verifyWithoutShares(id: string, saved: SavedSnapshot): Promise<void> {
     const { state, sealController, clusterId } = this.#deps;
     const { mounts } = readMountTable(state.mountState(rootNamespaceMounts.system));
-    if (mounts.length === 0 && saved.clusterId !== clusterId) return;
+    const hasNamespaces = state.mountState(clusterMounts.namespace).get(namespaceCountKey) !== undefined;
+    if (mounts.length === 0 && !hasNamespaces && saved.clusterId !== clusterId) return;
     try {
       await this.#requireDecrypts(id, sealController.barrier);
     } catch (cause) {
