@@ -114,3 +114,12 @@ test('logins are denied after an ancestor deletes the method of their enforcemen
   expect(hasToken(await logIn('other/', user))).toBe(false);
   expect((await logIn('other/', user, `${methodId}:${computePasscode(user.url)}`)).status).toBe(403);
 });
+
+test('wrong codes count toward the lockout in a namespace that has reached its storage quota', async () => {
+  const user = await createUser('team/', 'eve', rootMethod);
+  await enforce('', rootMethod);
+  await write('sys/quotas/namespace/team', { max_storage_bytes: 1 });
+  onTestFinished(async () => void (await write('sys/quotas/namespace/team', { max_storage_bytes: 0 })));
+  for (let count = 0; count < 5; count++) expect((await logIn('team/', user, 'app:wrong!')).status).toBe(403);
+  expect((await logIn('team/', user, `app:${computePasscode(user.url)}`)).text).toContain('maximum TOTP validation');
+});
