@@ -1,7 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { getNamespaceMounts } from '@lockstep/storage/mounts';
+import { getNamespaceMounts, clusterMounts } from '@lockstep/storage/mounts';
 import { parseLeaseIdSuffix } from '@lockstep/engine-system/leases/keys';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
+import { namespaceSweepPrefix } from '@lockstep/engine-system/namespaces/keys';
 import { getAt } from '../../support/login-mfa.fixture.ts';
 import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 import { adminPolicy, allCapabilities, observeHost, Session } from './tenants.fixture.ts';
@@ -463,6 +464,9 @@ describe('cleanup', () => {
     );
     expect(await session.status('GET', 'auth/token/lookup-self')).toBe(403);
     await team2.send('DELETE', 'sys/auth/moved');
+    // Once the mount's data is deleted, the sweeper stops visiting the namespace.
+    const state = observed.host().state(clusterMounts.namespace);
+    await waitUntil(async () => (await state.keys({ prefix: namespaceSweepPrefix, limit: 1 })).length === 0);
   });
 
   test('deletion ends the tokens at once, and a recreated name revives nothing', async () => {

@@ -1,4 +1,4 @@
-import { sweepExpiredRecords } from '@lockstep/server/features/cleanup/sweep';
+import { sweepExpiredRecords, newSweepCursor } from '@lockstep/server/features/cleanup/sweep';
 import {
   type RecordedRequest,
   type RecordReplayNode,
@@ -25,8 +25,9 @@ export async function runNamespaceScenario(node: RecordReplayNode, token: string
   await write('shop/sys/remount', { from: 'kv', to: 'moved' });
   for (const force of [false, true])
     await node.send({ operation: 'delete', path: 'sys/namespaces/gone', data: { force }, token });
+  const cursor = newSweepCursor();
   for (let round = 0; round < sweepRounds; round++)
-    await sweepExpiredRecords(node.host, performance.now() + scenarioStepTimeoutMs);
+    await sweepExpiredRecords(node.host, performance.now() + scenarioStepTimeoutMs, cursor);
 }
 
 export const namespaceScenarioVerificationRequests: readonly RecordedRequest[] = [
