@@ -140,7 +140,8 @@ test('the other nodes finish the setup if the bootstrap node is killed', { timeo
   expect((await lockstep('node-1', 'login', rootToken)).code).toBe(0);
   await until('all nodes are voters', areAllVoters);
   await kill('node-1');
-  writeFileSync(file, `${cluster}${example}`);
+  const namespaces = 'namespaces: { shop: { mounts: { kv: { type: kv } }, secrets: { kv/db: { user: shop } } } }';
+  writeFileSync(file, `${cluster}${example}${namespaces}`);
   await until('the setup finishes', () => names.some((name) => readLog(name).includes('first-start-done')));
   expect((await lockstep('node-2', 'token', 'lookup')).err).toMatch(/permission denied/);
   expect(names.map(readLog).join()).not.toContain(rootToken);
@@ -162,6 +163,7 @@ test('every node serves the declared resources to a declared user', { timeout: w
   );
   expect(login).toMatchObject({ code: 0 });
   expect((await lockstep('node-2', 'kv', 'get', '-field=password', 'apps/web/db')).out).toMatch(/^[\w-]{32}$/m);
+  expect((await lockstep('node-2', 'kv', 'get', '-ns=shop', '-field=user', 'kv/db')).out).toBe('shop');
   expect((await lockstep('node-1', 'write', 'pki/issue/web', 'common_name=a.example.com')).out).toContain(
     'BEGIN CERTIFICATE',
   );

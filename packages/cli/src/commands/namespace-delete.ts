@@ -46,7 +46,7 @@ async function deleteNamespace(
   else if (isStarted) terminal.print(`Success! Namespace ${wait ? 'deleted' : 'deletion scheduled'}: ${name}\n`);
 }
 
-/** Prints each change of the deletion's progress. Throws if only leases that cannot be revoked remain. */
+/** Prints each change of the deletion's progress. Throws if it has stalled on leases that cannot be revoked now. */
 async function waitForDeletion(parent: ApiClient, entry: string, print: (text: string) => void): Promise<void> {
   let printed = '';
   for (let delayMs = pollMsInitial; ; delayMs = Math.min(2 * delayMs, pollMsMax)) {
@@ -59,14 +59,21 @@ async function waitForDeletion(parent: ApiClient, entry: string, print: (text: s
     const { mounts_remaining: mounts, leases_remaining: leases } = deletion;
     const progress = `deleting: ${formatValue(mounts)} mounts and ${formatValue(leases)} leases remain\n`;
     if (progress !== printed) print(progress);
-    else requireNoStuckLeases(deletion);
+    else requireProgress(deletion);
     printed = progress;
   }
 }
 
-function requireNoStuckLeases({ stuck_leases: leases, forced }: JsonObject): void {
+function requireProgress({ stuck_leases: leases, leases_remaining: remaining, forced, paused }: JsonObject): void {
+  if (forced === true) return;
+  if (paused === true && remaining !== 0)
+    throw new CliError(
+      remoteErrorExitCode,
+      'the deletion waits, because revocations are paused after a restore or recovery',
+      'It continues after lockstep lease resume.',
+    );
   const stuck = [leases].flat().filter(isObject);
-  if (stuck.length === 0 || forced === true) return;
+  if (stuck.length === 0) return;
   const lines = stuck.map(({ lease_id: id, error }) => `* ${formatValue(id)}: ${formatValue(error)}`);
   throw new CliError(
     remoteErrorExitCode,

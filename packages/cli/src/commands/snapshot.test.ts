@@ -162,7 +162,10 @@ test("restore --path restores only the given paths, with the caller's permission
   await put('sys/mounts/two', { type: 'kv', options: { version: '2' } });
   await put('sys/mounts/one', { type: 'kv' });
   await put('sys/auth/approle', { type: 'approle' });
+  await put('sys/namespaces/shop', {});
+  await put('shop/sys/mounts/one', { type: 'kv' });
   const write = async (password: string): Promise<void> => {
+    await put('shop/one/app', { shop: password });
     for (const name of ['db', 'deep/er'])
       await put(`two/data/app/${name}`, { data: { password: `canary-${password}` } });
     await put('one/app', { password: `canary-${password}` });
@@ -210,6 +213,8 @@ test("restore --path restores only the given paths, with the caller's permission
     expect(await read(path), path).toContain('first');
   expect(await read('two/data/other')).toContain('later');
   expect(await restore(paths)).toMatchObject({ code: 0 });
+  expect(await restore(['--namespace=shop', '--overwrite', '--path=one/app'])).toMatchObject({ code: 0 });
+  expect(await read('shop/one/app')).toBe('{"shop":"first"}');
   expect(dry.out + narrow.out + all.out).not.toContain('canary');
   expect(await restore(['--path=sys/mounts'])).toMatchObject({
     code: 1,
