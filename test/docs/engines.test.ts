@@ -24,11 +24,12 @@ afterAll(async () => {
 test.for([
   ['engines/kv.md', 'Success! Tuned the secrets engine at: team/'],
   ['engines/transit.md', 'Success! Enabled the transit secrets engine at: other/'],
+  // This page creates and deletes the namespace `shop`. The next page leaves a mount at that path.
+  ['operations/namespaces.md', 'unlock_key'],
   ['reference/events.md', 'verified kv-v2/data-write shop/data/web/db'],
   ['engines/totp.md', 'otpauth://totp/Example:ada'],
   ['operations/namespace-limits.md', '104857600'],
   ['operations/quotas.md', 'block_interval    300'],
-  ['operations/namespaces.md', 'unlock_key'],
   ['engines/ssh.md', 'Type: ssh-ed25519-cert-v01@openssh.com user certificate'],
 ])(
   'every command of docs/%s does what the page says',
