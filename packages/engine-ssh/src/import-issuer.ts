@@ -39,9 +39,13 @@ async function importIssuer(call: Call, request: FieldValues<typeof fields>): Pr
   const takesDefault = request.set_default && defaultId !== id;
   if (before === undefined) {
     const imported = { ...request, generate_signing_key: false, key_type: '', key_bits: 0 };
-    const { facts = [] } = await addIssuer(call, imported, { isDefault: takesDefault, id });
-    const isAdded = facts.some(({ type }) => type === 'issuerAdded');
-    return isAdded ? { facts, expects } : { conflict: 'its key belongs to another issuer here; delete that issuer' };
+    const [added] = (await addIssuer(call, imported, { isDefault: false, id })).facts ?? [];
+    if (added?.type !== 'issuerAdded')
+      return { conflict: 'its key belongs to another issuer here; delete that issuer' };
+    // A CA that was replaced here must not become the default again.
+    const isDefault = takesDefault && (defaultId === '' || request.overwrite);
+    const conflict = isDefault === takesDefault ? {} : { conflict: 'the default issuer differs here' };
+    return { facts: [{ ...added, isDefault }], expects, ...conflict };
   }
   const facts: readonly SshFact[] = [
     ...(before.name === name ? [] : (renameIssuer(call, { issuer_ref: id, issuer_name: name }).facts ?? [])),

@@ -6,6 +6,9 @@ import type { PostgresqlTestServer } from '@lockstep/engine-database/test-server
 import { waitUntil } from '../real-node.fixture.ts';
 import type { MountScenario, VaultApi } from './mount-scenario.fixture.ts';
 
+// For the CLI's tests, whose package does not depend on the database engine.
+export { startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
+
 const plaintext = btoa('card number');
 const context = btoa('tenant');
 

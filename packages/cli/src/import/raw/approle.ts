@@ -20,8 +20,9 @@ interface SecretId extends JsonObject {
 
 /** Returns a collection with one entry for each role, which holds all of the role's secret IDs. */
 export function createSecretIdCollection(mount: RawMount): RawCollection {
-  // A secret ID without a use limit never changes, so it is read once.
-  const unlimitedByKey = new Map<string, SecretId>();
+  // A secret ID with one use or without a limit can only be deleted, so it is read once.
+  const unchangingByKey = new Map<string, SecretId>();
+  const sentUsesByAccessor = new Map<string, number>();
   return {
     path: 'secret-ids',
     list: () => listNames(mount.from, `${mount.path}role`),
@@ -30,19 +31,19 @@ export function createSecretIdCollection(mount: RawMount): RawCollection {
       const targetAccessors = await listNames(mount.to, `${mount.path}role/${role}/secret-id`);
       if ((await mount.from.request('GET', `${mount.path}role/${role}`)) === undefined) return undefined;
       const stored = await mount.storage.require(`role/${role}`);
-      const secretIds = await readSecretIds(mount, { role, stored, unlimitedByKey });
+      const secretIds = await readSecretIds(mount, { role, stored, unchangingByKey });
       const accessors = new Set(secretIds.map(({ accessor }) => accessor));
       const removed = targetAccessors.filter((accessor) => !accessors.has(accessor));
-      return createEntry(mount, { role, hmacKey: stored.text('hmac_key'), secretIds, removed });
+      return createEntry(mount, { role, hmacKey: stored.text('hmac_key'), secretIds, removed }, sentUsesByAccessor);
     },
   };
 }
 
 async function readSecretIds(
   { storage, from, path, parallel }: RawMount,
-  options: { readonly role: string; readonly stored: StoredObject; readonly unlimitedByKey: Map<string, SecretId> },
+  options: { readonly role: string; readonly stored: StoredObject; readonly unchangingByKey: Map<string, SecretId> },
 ): Promise<readonly SecretId[]> {
-  const { role, stored, unlimitedByKey } = options;
+  const { role, stored, unchangingByKey } = options;
   if (stored.json['lower_case_role_name'] !== true) stored.reject('has a case-sensitive name, as before Vault 0.9.1');
   const prefix = stored.text('secret_id_prefix', /^(?:secret_id(?:_local)?\/)?$/) || 'secret_id/';
   const folder = `${prefix}${createHmac('sha256', stored.text('hmac_key')).update(role).digest('hex')}/`;
@@ -53,14 +54,14 @@ async function readSecretIds(
     if (hmacs.length === 0 && (await countListed()) > 0) stored.reject('has secret IDs in an unknown location');
   }
   // A custom secret ID can be registered again with another accessor, which the accessor list reveals.
-  const accessors = new Set(unlimitedByKey.size === 0 ? [] : await listNames(from, `${path}role/${role}/secret-id`));
+  const accessors = new Set(unchangingByKey.size === 0 ? [] : await listNames(from, `${path}role/${role}/secret-id`));
   const secretIds = await mapConcurrently(hmacs, parallel, async (hmac) => {
-    const known = unlimitedByKey.get(`${folder}${hmac}`);
+    const known = unchangingByKey.get(`${folder}${hmac}`);
     if (known !== undefined && accessors.has(known.accessor)) return [known];
     const entry = await storage.read(`${folder}${hmac}`);
     if (entry === undefined) return [];
     const secretId = parseSecretId(hmac, entry);
-    if (secretId.num_uses === 0) unlimitedByKey.set(`${folder}${hmac}`, secretId);
+    if (secretId.num_uses <= 1) unchangingByKey.set(`${folder}${hmac}`, secretId);
     return [secretId];
   });
   return secretIds.flat();
@@ -92,7 +93,12 @@ interface RoleSecretIds {
   readonly removed: readonly string[];
 }
 
-function createEntry(mount: RawMount, { role, hmacKey, secretIds, removed }: RoleSecretIds): RawEntry {
+/** Returns an entry that sends only the secret IDs whose remaining uses differ from those in `sentUsesByAccessor`. */
+function createEntry(
+  mount: RawMount,
+  { role, hmacKey, secretIds, removed }: RoleSecretIds,
+  sentUsesByAccessor: Map<string, number>,
+): RawEntry {
   return {
     state: secretIds,
     // A login does not name its role.
@@ -101,9 +107,11 @@ function createEntry(mount: RawMount, { role, hmacKey, secretIds, removed }: Rol
       const send = (body: JsonObject) =>
         sendImport(migration, `${mount.path}import/secret-ids/${role}`, { hmac_secret: hmacKey, ...body });
       for (const batch of splitIntoBatches(removed, rawImportBatchSize)) await send({ removed_accessors: batch });
-      for (const credentials of splitIntoBatches(secretIds, rawImportBatchSize)) {
+      const changed = secretIds.filter(({ accessor, num_uses }) => sentUsesByAccessor.get(accessor) !== num_uses);
+      for (const credentials of splitIntoBatches(changed, rawImportBatchSize)) {
         const { isChanged, conflict } = await send({ credentials });
         migration.report.count(`${mount.path}secret-ids`, isChanged ? 'moved' : 'same', credentials.length);
+        for (const { accessor, num_uses } of credentials) sentUsesByAccessor.set(accessor, num_uses);
         // After a switch, it is normal that clients have used up secret IDs that the source still has.
         if (conflict !== '' && migration.isSwitching) reportUnenforcedRestriction(migration, path, conflict);
       }
