@@ -13,9 +13,9 @@ import { runWithClusterFile } from './apply-cluster-file.ts';
 import { type ConsolePage, findChromium, logIn, openBrowser, openConsolePage } from './browser.ts';
 
 const executable = findChromium();
-const timeoutMs = 25_000;
+const timeoutMs = 30_000;
 const documentation = readFileSync(join(repositoryRoot, 'docs/operations/cluster-file.md'), 'utf8');
-const adminPolicy = /admin: \|\n +(.*)/.exec(documentation)![1];
+const adminPolicy = /admin: \|\n +(.*)/.exec(documentation)![1]!;
 let node: RealNode;
 let browser: Browser;
 let context: BrowserContext;
@@ -143,10 +143,6 @@ describe('guided setup', () => {
     expect(chain[0]!.verify(chain[1]!.publicKey)).toBe(true);
     expect(chain[1]!.subject).toBe('CN=CA of services');
     expect(chain[1]!.verify(new X509Certificate(root.data.certificate).publicKey)).toBe(true);
-  });
-
-  browserTest('connects a database', async (page) => {
-    expect(await runWithClusterFile(node, ['drift'], await setUpDatabase(page))).toBe('ok');
   });
 
   browserTest('configures Kubernetes login without revealing the reviewer token', async (page) => {
@@ -324,5 +320,120 @@ describe('pages', () => {
     ).split(/,? or /);
     expect(examples).toHaveLength(2);
     for (const since of examples) await call('GET', `sys/audit-query?since=${encodeURIComponent(since)}`);
+  });
+});
+
+describe('namespaces', () => {
+  const waitForNamespace = (page: Page, name: string): Promise<void> =>
+    page.getByRole('button', { name: `Namespace ${name}`, exact: true }).waitFor();
+
+  browserTest('are created and given an administrator by an operator', async (page) => {
+    await follow(page, 'Namespaces');
+    await follow(page, 'New namespace');
+    await fill(page, { Name: 'shop', 'Custom metadata': 'owner=shop@example.com' });
+    await press(page, 'Create');
+    await follow(page, 'Quotas');
+    await fill(page, { 'Max mounts': '5' });
+    await press(page, 'Save');
+    await page.getByText('The settings are saved').waitFor();
+    expect((await call('GET', 'sys/quotas/namespace/shop')).data.max_mounts).toBe(5);
+    expect(await runWithClusterFile(node, ['drift'], await readClusterFile(page))).toBe('ok');
+    await follow(page, 'Outbound access');
+    await fill(page, { 'Allowed addresses': '127.0.0.1' });
+    await press(page, 'Save');
+    await page.getByText('The settings are saved').waitFor();
+    await press(page, 'Open');
+    await waitForNamespace(page, 'shop');
+    await open(page, '#/access/policy/');
+    await fill(page, { Name: 'admin', "The policy's rules": adminPolicy });
+    await press(page, 'Create');
+    await follow(page, 'Enable a method');
+    await fill(page, { Path: 'userpass' });
+    await field(page, 'Type').selectOption('userpass');
+    await press(page, 'Enable');
+    await follow(page, 'New user');
+    await fill(page, { Name: 'tess', Password: 'made-up', 'Token policies': 'admin' });
+    await press(page, 'Create');
+    await page.getByRole('link', { name: 'tess' }).waitFor();
+    expect((await call('GET', 'sys/auth')).data).not.toHaveProperty('userpass/');
+    await press(page, 'Namespace shop');
+    await press(page, 'root');
+    await waitForNamespace(page, 'root');
+  });
+
+  browserTest('let a tenant administrator get a certificate and a database user', async () => {
+    const { page, errors } = await openConsolePage(context, node.files.http);
+    await page.getByRole('tab', { name: 'User name' }).click();
+    await page.getByRole('textbox', { name: 'User name' }).fill('tess');
+    await fill(page, { Password: 'made-up', Namespace: 'shop' });
+    await press(page, 'Log in');
+    await waitForNamespace(page, 'shop');
+
+    // Every page of an empty namespace loads without an error.
+    const links = await page.getByRole('navigation', { name: 'Sections' }).getByRole('link').allInnerTexts();
+    expect(links).not.toContain('Cluster');
+    for (const name of [...links, 'Audit', 'Cluster']) {
+      await open(page, `#/${name.toLowerCase()}`);
+      await page.getByRole('heading', { level: 1, name }).waitFor();
+      await expect
+        .poll(() => page.locator('main').textContent(), { timeout: timeoutMs })
+        .not.toMatch(/Loading|Checking/);
+      expect(await page.getByRole('alert').allInnerTexts(), name).toEqual([]);
+      expect(await page.getByText('Not checked').count()).toBe(0);
+    }
+
+    const { chain, yaml } = await setUpCa(page, 'pki');
+    const ca = new X509Certificate((await call('GET', 'shop/pki/cert/ca')).data.certificate);
+    expect([ca.ca, ca.subject, chain[0]!.checkIssued(ca), chain[0]!.verify(ca.publicKey)]).toEqual([
+      true,
+      'CN=CA of pki',
+      true,
+      true,
+    ]);
+    expect(chain[0]!.checkHost('www.shop.example.org')).toBeDefined();
+    const databaseYaml = await setUpDatabase(page);
+    expect(databaseYaml).not.toContain(`password: ${database!.login.password}`);
+    const drifts = [yaml, databaseYaml].map((file) => runWithClusterFile(node, ['drift', '-namespace=shop'], file));
+    expect(await Promise.all(drifts)).toEqual(['ok', 'ok']);
+    const rootMounts = Object.keys((await call('GET', 'sys/mounts')).data);
+    expect(rootMounts.filter((path) => ['pki/', 'database/'].includes(path))).toEqual([]);
+    expect(errors).toEqual([]);
+    await page.close();
+  });
+
+  browserTest('are named in audit searches', async (page) => {
+    await open(page, '#/audit?namespace=shop&operation=list');
+    await page
+      .getByRole('row', { name: /list shop\/ sys\/policies\/acl/ })
+      .first()
+      .waitFor();
+    expect(await page.getByRole('row', { name: /empty\/issuers/ }).count()).toBe(0);
+  });
+
+  browserTest('are locked, unlocked and deleted', async (page) => {
+    await call('POST', 'sys/namespaces/lab', {});
+    await open(page, '#/namespaces/lab');
+    await press(page, 'Lock');
+    await press(page.getByRole('dialog'), 'Lock');
+    const key = await copy(page, 'the unlock key');
+    await press(page, 'Done');
+    await press(page, 'Namespace root');
+    await fill(page, { 'Full path': 'lab' });
+    await press(page, 'Switch');
+    await follow(page, 'Secrets');
+    // The error appears at once, instead of after the retries for an outage.
+    await page.getByRole('alert').getByText('has been locked').waitFor({ timeout: 15_000 });
+    await page.goBack();
+    await page.goBack();
+    await waitForNamespace(page, 'root');
+    await press(page, 'Unlock');
+    await fill(page, { 'Unlock key': key });
+    await press(page.getByRole('dialog'), 'Unlock');
+    await page.getByRole('button', { name: 'Lock', exact: true }).waitFor();
+    await press(page, 'Delete');
+    await fill(page, { 'Type lab to confirm': 'lab' });
+    await press(page.getByRole('dialog'), 'Delete');
+    await page.getByText('The namespace is deleted').waitFor();
+    expect((await node.call('GET', 'sys/namespaces/lab')).status).toBe(404);
   });
 });

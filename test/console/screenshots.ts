@@ -1,4 +1,5 @@
 // `npm run generate -- screenshots` captures the light and dark images for docs/operations/console.md.
+// With a folder as its argument, it captures every page there, for review.
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,20 +9,66 @@ import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import type { Browser, Page } from 'playwright-core';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { findChromium, logIn, openBrowser, openConsolePage } from './browser.ts';
-import { seedCluster } from './seed-cluster.ts';
+import { seedAdministration, seedCluster } from './seed-cluster.ts';
 
-const folder = join(repositoryRoot, 'docs', 'images');
-const shots: readonly { readonly name: string; readonly hash: string; readonly ready: string }[] = [
+interface Shot {
+  readonly name: string;
+  readonly hash: string;
+  /** Text that appears when the page has loaded. */
+  readonly ready: string;
+  readonly prepare?: (page: Page) => Promise<void>;
+}
+
+const click = (page: Page, name: string): Promise<void> => page.getByRole('button', { name, exact: true }).click();
+const expand = (page: Page, text: string): Promise<void> => page.locator('summary', { hasText: text }).click();
+
+const documentedShots: readonly Shot[] = [
+  { name: 'home', hash: '#/home', ready: 'None in the' },
   { name: 'find', hash: '#/find?q=shop', ready: 'found among' },
   { name: 'secret', hash: '#/secrets/secret/web/session-key', ready: 'Versions' },
-  { name: 'certificates', hash: '#/certificates', ready: 'node-1.example.com' },
-  { name: 'credentials', hash: '#/credentials', ready: 'Leases' },
+  { name: 'certificates', hash: '#/certificates/pki', ready: 'node-1.example.com' },
+  { name: 'credentials', hash: '#/credentials', ready: 'Leases', prepare: getCredentials },
+  { name: 'form', hash: '#/engines/database/roles/app', ready: 'Cluster file', prepare: showClusterFile },
+  { name: 'guide', hash: '#/setup/database', ready: 'Mount path', prepare: followDatabaseGuide },
+  { name: 'namespace', hash: '#/namespaces/shop/quotas', ready: 'In use' },
   { name: 'access', hash: '#/access/policy/web', ready: 'deny' },
   { name: 'audit', hash: '#/audit?path=secret%2F*', ready: 'secret/metadata' },
-  { name: 'cluster', hash: '#/cluster', ready: 'voters are reachable' },
+  { name: 'cluster', hash: '#/cluster', ready: 'voters are reachable', prepare: generateLoad },
 ];
+// biome-ignore format: a table, one row for each page
+const otherShots: readonly Shot[] = [
+  { name: 'mounts', hash: '#/secrets', ready: 'Team secrets' },
+  { name: 'folder', hash: '#/secrets/secret/web/', ready: 'cdn-token' },
+  { name: 'import', hash: '#/secrets/secret/web/cdn-token?edit=yes', ready: 'Import', prepare: (page) => click(page, 'Import .env') },
+  { name: 'engines', hash: '#/engines', ready: 'Team secrets' },
+  { name: 'enable', hash: '#/engines?enable=yes', ready: 'More settings' },
+  { name: 'mount', hash: '#/engines/pki', ready: 'web' },
+  { name: 'configurations', hash: '#/engines/pki/-configuration', ready: 'config/urls' },
+  { name: 'tune', hash: '#/engines/pki/-settings', ready: 'More settings' },
+  { name: 'role', hash: '#/engines/pki/roles/web', ready: 'More settings', prepare: (page) => expand(page, 'More settings') },
+  { name: 'connection', hash: '#/engines/database/config/postgresql', ready: 'More settings' },
+  { name: 'methods', hash: '#/access', ready: 'Employee logins' },
+  { name: 'user', hash: '#/access/method/userpass/users/ada', ready: 'More settings' },
+  { name: 'explain', hash: '#/access/why', ready: 'ID from the error' },
+  { name: 'identity', hash: '#/identity', ready: 'Mia' },
+  { name: 'group', hash: '#/identity/group%2Fname/', ready: 'Mia' },
+  { name: 'enforcement', hash: '#/identity/mfa%2Flogin-enforcement/', ready: 'Mia' },
+  { name: 'ca-guide', hash: '#/setup/ca?mount=services', ready: 'Mount path', prepare: (page) => click(page, 'Continue') },
+  { name: 'kubernetes-guide', hash: '#/setup/kubernetes', ready: 'Mount path', prepare: (page) => click(page, 'Continue') },
+  { name: 'transit', hash: '#/tools', ready: 'Plaintext', prepare: (page) => click(page, 'Encrypt') },
+  { name: 'wrap', hash: '#/tools/wrap', ready: 'JSON object', prepare: wrapSecret },
+  { name: 'unwrap', hash: '#/tools/unwrap', ready: 'Wrapping token' },
+  { name: 'namespaces', hash: '#/namespaces', ready: 'billing/' },
+  { name: 'outbound', hash: '#/namespaces/shop/access', ready: 'Allowed addresses' },
+  { name: 'picker', hash: '#/namespaces/shop', ready: 'Custom metadata', prepare: (page) => click(page, 'Namespace root') },
+  { name: 'tenant', hash: '#/namespaces/billing', ready: 'Custom metadata', prepare: (page) => click(page, 'Open') },
+  { name: 'root-only', hash: '#/cluster', ready: 'root namespace' },
+];
+const [reviewFolder] = process.argv.slice(2);
+const folder = reviewFolder ?? join(repositoryRoot, 'docs', 'images');
+const shots = reviewFolder === undefined ? documentedShots : [...documentedShots, ...otherShots];
 /** Duration of the load that populates the graphs. */
-const loadDurationMs = 20_000;
+const loadDurationMs = 12_000;
 
 const executable = findChromium();
 if (executable === undefined) throw new Error('Chromium is not installed; install the Debian package chromium');
@@ -37,7 +84,8 @@ try {
   if ('missing' in database) throw new Error(database.missing);
   await enableDatabaseEngine(cluster, database);
   mkdirSync(folder, { recursive: true });
-  for (const colorScheme of ['light', 'dark'] as const) await takeScreenshots(browser, colorScheme);
+  await seedAdministration(cluster);
+  await takeScreenshots(browser);
 } finally {
   await browser.close();
   await cluster.stop();
@@ -45,30 +93,73 @@ try {
   rmSync(data, { recursive: true, force: true });
 }
 
-async function takeScreenshots(browser: Browser, colorScheme: 'light' | 'dark'): Promise<void> {
+async function takeScreenshots(browser: Browser): Promise<void> {
+  const viewport = { width: 1180, height: 760 };
   const context = await browser.newContext({
     ignoreHTTPSErrors: true,
     locale: 'en-GB',
-    colorScheme,
-    viewport: { width: 1180, height: 760 },
+    viewport,
+    reducedMotion: 'reduce',
   });
   const { page } = await openConsolePage(context, cluster.nodes[0]?.http ?? '');
   await page.getByRole('heading', { name: /^Log in to/ }).waitFor();
-  await page.screenshot({ path: join(folder, `console-login-${colorScheme}.png`) });
+  await capture(page, 'login');
   await logIn(page, cluster.rootToken);
-  for (const { name, hash, ready } of shots) {
+  for (const { name, hash, ready, prepare } of shots) {
     await page.evaluate(`location.hash = ${JSON.stringify(hash)}`);
-    await page.getByText(ready).first().waitFor();
-    if (name === 'credentials') {
-      await page.getByRole('button', { name: 'Get credentials' }).click();
-      await page.getByText('database/creds/app/').first().waitFor();
-    }
-    if (name === 'cluster') await generateLoad(page);
-    await page.waitForLoadState('networkidle');
-    await page.screenshot({ path: join(folder, `console-${name}-${colorScheme}.png`) });
-    console.log(`${name}, ${colorScheme}`);
+    await page.locator('main').getByText(ready).first().waitFor();
+    await prepare?.(page);
+    await capture(page, name);
+    if (name === 'import' || name === 'picker') await page.keyboard.press('Escape');
   }
   await context.close();
+}
+
+async function capture(page: Page, name: string): Promise<void> {
+  const pending = page.getByText(/^(Loading|Checking)/).or(page.locator('[type=submit]:disabled'));
+  await pending.first().waitFor({ state: 'detached' });
+  await page.mouse.move(0, 0);
+  for (const colorScheme of ['light', 'dark'] as const) {
+    await page.emulateMedia({ colorScheme });
+    await page.screenshot({ path: join(folder, `console-${name}-${colorScheme}.png`) });
+  }
+  console.log(name);
+}
+
+async function getCredentials(page: Page): Promise<void> {
+  await click(page, 'Get credentials');
+  await page.getByText('database/creds/app/').first().waitFor();
+}
+
+async function showClusterFile(page: Page): Promise<void> {
+  await expand(page, 'Cluster file');
+  await page.getByRole('button', { name: 'Save' }).scrollIntoViewIfNeeded();
+}
+
+async function wrapSecret(page: Page): Promise<void> {
+  await page.getByLabel('Secret', { exact: true }).fill('made-up');
+  await click(page, 'Wrap');
+}
+
+async function followDatabaseGuide(page: Page): Promise<void> {
+  if ('missing' in database) return;
+  await click(page, 'Continue');
+  const url = `postgresql://{{username}}:{{password}}@127.0.0.1:${database.port}/postgres`;
+  const { username, password } = database.login;
+  const values = {
+    Name: 'shop',
+    'Connection URL': url,
+    Username: username,
+    Password: password,
+    'Allowed roles': 'reader',
+  };
+  for (const [label, value] of Object.entries(values)) await page.getByLabel(label, { exact: true }).fill(value);
+  await click(page, 'Continue');
+  await page.getByLabel('Default TTL').waitFor();
+  await click(page, 'Continue');
+  await page.getByText('Dynamic credentials work').waitFor();
+  await expand(page, 'Create');
+  await page.evaluate('scrollTo(0, 0)');
 }
 
 async function generateLoad(page: Page): Promise<void> {

@@ -76,3 +76,19 @@ async function seedCertificates(write: Write): Promise<void> {
       ttl: `${((index * index * 7) % 700) + 5}h`,
     });
 }
+
+/** Writes the namespaces, identities and problems that the screenshots show. */
+export async function seedAdministration(cluster: DevCluster): Promise<void> {
+  const write = createWriter(cluster);
+  for (const name of ['billing', 'shop'])
+    await write(`sys/namespaces/${name}`, { custom_metadata: { owner: `${name}@example.com` } });
+  await write('sys/quotas/namespace/shop', { max_leases: 10_000, max_mounts: 20 });
+  await write('shop/sys/mounts/apps', { type: 'kv-v2' });
+  for (const name of ['Ada', 'Mia']) await write(`identity/entity/name/${name}`, { policies: ['web'] });
+  await write('sys/mounts/transit', { type: 'transit' });
+  await write('transit/keys/orders', {});
+  await write('sys/mounts/pki-legacy', { type: 'pki' });
+  await write('pki-legacy/root/generate/internal', { common_name: 'Legacy Root', key_type: 'ec', ttl: '500h' });
+  const [node] = cluster.nodes;
+  if (node !== undefined) await cluster.call(node, 'POST', 'auth/userpass/login/ada', { password: 'wrong' });
+}

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { decodeBase64Text, encodeBase64 } from './api/base64.ts';
 import { readNotAfterMs } from './api/certificate-validity.ts';
 import { buildKvGetCommand } from './api/kv.ts';
+import { isWithinNamespace, listAncestors } from './api/namespace-path.ts';
 import { parseHashRoute } from './router.ts';
 import { bucketByExpiry } from './pages/expiry-histogram.tsx';
 import { secretToRows, rowsToSecret } from './pages/edit-secret.tsx';
@@ -49,8 +50,9 @@ describe('row editor', () => {
 
 it('shell-quotes the secret name in a copied command', () => {
   const mount = { path: 'team/kv', description: '', isVersioned: true };
-  expect(buildKvGetCommand(mount, 'web/app')).toBe('lockstep kv get -mount=team/kv web/app');
-  expect(buildKvGetCommand(mount, "it's; $(reboot)")).toBe(`lockstep kv get -mount=team/kv 'it'\\''s; $(reboot)'`);
+  expect(buildKvGetCommand('', mount, 'web/app')).toBe('lockstep kv get -mount=team/kv web/app');
+  expect(buildKvGetCommand('shop', mount, 'app')).toBe('lockstep kv get -namespace=shop -mount=team/kv app');
+  expect(buildKvGetCommand('', mount, "it's; $(reboot)")).toBe(`lockstep kv get -mount=team/kv 'it'\\''s; $(reboot)'`);
 });
 
 it('classifies field changes between two versions', () => {
@@ -93,4 +95,15 @@ it('encodes text as UTF-8 in base64, and does not decode binary data as text', (
   expect(encodeBase64(text)).toBe(Buffer.from(text).toString('base64'));
   expect(decodeBase64Text(encodeBase64(text))).toBe(text);
   expect(decodeBase64Text('/w==')).toBeUndefined();
+});
+
+it('compares namespaces by whole segments', () => {
+  expect(['shop', 'shop/dev', 'shop2', ''].map((path) => isWithinNamespace(path, 'shop'))).toEqual([
+    true,
+    true,
+    false,
+    false,
+  ]);
+  expect(listAncestors('a/b/c', '')).toEqual(['', 'a', 'a/b']);
+  expect(listAncestors('a/b/c', 'a/b')).toEqual(['a/b']);
 });

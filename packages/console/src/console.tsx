@@ -2,12 +2,14 @@ import type { JSX } from 'preact';
 import { useCallback, useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { type ApiResponse, callApi, ApiError } from './api/request.ts';
 import { type JsonObject, asNumber, asString } from './api/fields.ts';
+import { isWithinNamespace, normalizeNamespace } from './api/namespace-path.ts';
 import { lookUpOwnToken, type Session, SessionContext } from './api/session.ts';
 import { useQuery } from './api/use-query.ts';
 import { Layout } from './layout.tsx';
 import { LoginPage } from './pages/login.tsx';
 import { UnsealPage } from './pages/unseal.tsx';
 import { ApiErrorNotice } from './components/notices.tsx';
+import { useSelectedNamespace } from './router.ts';
 
 const pollIntervalMs = 3_000;
 
@@ -22,7 +24,11 @@ export function Console(): JSX.Element {
     setCredentials(undefined);
     setLogoutReason(reason);
   }, []);
-  const session = useMemo(() => credentials && createSession(credentials, { setWaiting, end }), [credentials, end]);
+  const selected = useSelectedNamespace();
+  const session = useMemo(
+    () => credentials && createSession(credentials, selected, { setWaiting, end }),
+    [credentials, selected, end],
+  );
   useExpiry(credentials?.self, end);
 
   // Keep the last known status during an outage, so that unsaved edits are not lost.
@@ -55,15 +61,20 @@ interface SessionCallbacks {
 
 function createSession(
   { token, self }: { readonly token: string; readonly self: JsonObject },
+  selected: string,
   { setWaiting, end }: SessionCallbacks,
 ): Session {
+  const tokenNamespace = normalizeNamespace(asString(self['namespace_path']));
+  const namespace = isWithinNamespace(selected, tokenNamespace) ? selected : tokenNamespace;
   return {
     token,
     self,
+    namespace,
+    tokenNamespace,
     end,
     request: async (path, options) => {
       try {
-        return await callApi(path, { ...options, token }, setWaiting);
+        return await callApi(path, { namespace, ...options, token }, setWaiting);
       } catch (error) {
         // A 403 means either an invalid token or a missing permission. Look up the token to find out which.
         if (error instanceof ApiError && error.status === 403 && !(await isTokenValid(token)))

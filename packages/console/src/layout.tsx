@@ -11,18 +11,23 @@ import { CredentialsPage } from './pages/credentials.tsx';
 import { SetupPage } from './pages/guides/setup.tsx';
 import { HomePage } from './pages/home/home.tsx';
 import { EnginesPage, IdentityPage } from './pages/mounts/engines.tsx';
+import { NamespacePicker } from './pages/namespaces/namespace-picker.tsx';
+import { NamespacesPage } from './pages/namespaces/namespaces.tsx';
 import { ToolsPage } from './pages/tools/tools.tsx';
 import { SearchPage } from './pages/search.tsx';
 import { SecretsPage } from './pages/secrets.tsx';
 import { TwoFactorPage } from './pages/two-factor.tsx';
 import { ClusterLogo, type ClusterLogoMember } from './components/cluster-logo.tsx';
+import { EmptyState } from './components/notices.tsx';
 import { ExpiryBar, useNow } from './components/time.tsx';
-import { navigate, buildLink, type HashRoute, useHashRoute } from './router.ts';
+import { navigate, buildLink, type HashRoute, selectNamespace, useHashRoute } from './router.ts';
 
 interface Section {
   readonly section: string;
   /** Text of the navigation link. A section without one is reached from other pages. */
   readonly name?: string;
+  /** True for a page about the whole cluster, which other namespaces cannot access. */
+  readonly isRootOnly?: boolean;
   readonly Page: (route: HashRoute) => JSX.Element;
 }
 
@@ -36,8 +41,9 @@ const sections: readonly Section[] = [
   { section: 'engines', name: 'Engines', Page: EnginesPage },
   { section: 'access', name: 'Access', Page: AccessPage },
   { section: 'identity', name: 'Identity', Page: IdentityPage },
-  { section: 'audit', name: 'Audit', Page: AuditPage },
-  { section: 'cluster', name: 'Cluster', Page: ClusterPage },
+  { section: 'namespaces', name: 'Namespaces', Page: NamespacesPage },
+  { section: 'audit', name: 'Audit', Page: AuditPage, isRootOnly: true },
+  { section: 'cluster', name: 'Cluster', Page: ClusterPage, isRootOnly: true },
   { section: 'find', Page: SearchPage },
   { section: 'setup', Page: SetupPage },
   { section: 'two-factor', Page: TwoFactorPage },
@@ -52,10 +58,12 @@ interface LayoutProps {
 /** Renders the navigation, cluster status and session status around the current page. */
 export function Layout({ isWaiting, onTokenRenewed }: LayoutProps): JSX.Element {
   const route = useHashRoute();
+  const { namespace } = useSession();
+  const isAvailable = ({ isRootOnly = false }: Section): boolean => !isRootOnly || namespace === '';
   const active = sections.find(({ section }) => section === route.section) ?? home;
   const isSearching = route.section === 'find';
   const heading = useRef<HTMLElement>(null);
-  const routeKey = [route.section, ...route.parts].join('/');
+  const routeKey = [namespace, route.section, ...route.parts].join('/');
   // Move focus after navigation, so that screen readers announce the new page.
   useEffect(() => {
     heading.current?.focus({ preventScroll: true });
@@ -68,10 +76,11 @@ export function Layout({ isWaiting, onTokenRenewed }: LayoutProps): JSX.Element 
       </a>
       <header class="side">
         <HeaderLogo />
+        <NamespacePicker />
         <SearchBox query={isSearching ? (route.query.get('q') ?? '') : ''} />
         <nav aria-label="Sections">
           {sections
-            .filter(({ name }) => name !== undefined)
+            .filter((item) => item.name !== undefined && isAvailable(item))
             .map(({ section, name }) => (
               <a key={section} href={buildLink(section)} aria-current={section === active.section ? 'page' : undefined}>
                 {name}
@@ -86,17 +95,36 @@ export function Layout({ isWaiting, onTokenRenewed }: LayoutProps): JSX.Element 
             The cluster is electing a leader, or this node is unreachable. Retrying automatically.
           </p>
         ) : null}
-        <active.Page {...route} />
+        {/* The key discards the data and the unsaved input of another namespace. */}
+        {isAvailable(active) ? <active.Page key={namespace} {...route} /> : <RootOnlyPage name={active.name ?? ''} />}
       </main>
     </div>
   );
 }
 
+function RootOnlyPage({ name }: { readonly name: string }): JSX.Element {
+  const { tokenNamespace } = useSession();
+  return (
+    <>
+      <h1>{name}</h1>
+      <EmptyState title="This page belongs to the root namespace">
+        <p>It covers the whole cluster, so only the cluster's operators can use it.</p>
+      </EmptyState>
+      {tokenNamespace === '' ? (
+        <button type="button" onClick={() => selectNamespace('', location.hash)}>
+          Switch to root
+        </button>
+      ) : null}
+    </>
+  );
+}
+
 function HeaderLogo(): JSX.Element {
-  const { request } = useSession();
+  const { request, tokenNamespace } = useSession();
   const [state] = useQuery(
     'mark',
-    async (signal) => (await request('sys/cluster/members', { signal })).data,
+    async (signal): Promise<JsonObject> =>
+      tokenNamespace === '' ? (await request('sys/cluster/members', { signal, namespace: '' })).data : {},
     pollIntervalMs,
   );
   const members =
@@ -150,19 +178,21 @@ function SearchBox({ query }: { readonly query: string }): JSX.Element {
 }
 
 function SessionPanel({ onTokenRenewed }: { readonly onTokenRenewed: (self: JsonObject) => void }): JSX.Element {
-  const { self, request, end } = useSession();
+  // The selected namespace may be locked or deleted, so manage the token in its own one.
+  const { self, request, end, tokenNamespace: namespace } = useSession();
   const now = useNow(5000);
   const until = Date.parse(asString(self['expire_time']));
   const from = asNumber(self['creation_time']) * 1000;
   const isExpiringSoon = until - now < (until - from) / 3;
   const renewToken = async (): Promise<void> => {
-    await request('auth/token/renew-self', { method: 'POST', body: {} });
-    onTokenRenewed((await request('auth/token/lookup-self')).data);
+    await request('auth/token/renew-self', { method: 'POST', body: {}, namespace });
+    onTokenRenewed((await request('auth/token/lookup-self', { namespace })).data);
   };
   const logOut = async (): Promise<void> => {
     // Do not revoke a root token on logout, because it may be the only one.
     const isRoot = Array.isArray(self['policies']) && self['policies'].includes('root');
-    if (!isRoot) await request('auth/token/revoke-self', { method: 'POST', body: {} }).catch(() => undefined);
+    if (!isRoot)
+      await request('auth/token/revoke-self', { method: 'POST', body: {}, namespace }).catch(() => undefined);
     end();
   };
   return (

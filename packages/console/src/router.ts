@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
+import { normalizeNamespace } from './api/namespace-path.ts';
 
 /**
  * A parsed route, such as `#/secrets/team/app?version=2`. Routes contain secret names, so they use the URL fragment,
@@ -40,12 +41,35 @@ export function useHashRoute(): HashRoute {
   const [hash, setHash] = useState(location.hash);
   useEffect(() => {
     const onHashChange = (): void => setHash(location.hash);
-    addEventListener('hashchange', onHashChange);
-    return () => removeEventListener('hashchange', onHashChange);
+    // Unlike `hashchange`, this event also occurs if the namespace changes together with the fragment.
+    addEventListener('popstate', onHashChange);
+    return () => removeEventListener('popstate', onHashChange);
   }, []);
   return parseHashRoute(hash);
 }
 
 export function navigate(link: string): void {
   location.hash = link;
+}
+
+/** Returns the namespace that the page's URL selects. As in Vault's UI, it is the query parameter `namespace`. */
+export function getSelectedNamespace(): string {
+  return normalizeNamespace(new URLSearchParams(location.search).get('namespace') ?? '');
+}
+
+export function useSelectedNamespace(): string {
+  const [namespace, setNamespace] = useState(getSelectedNamespace);
+  useEffect(() => {
+    const onPopState = (): void => setNamespace(getSelectedNamespace());
+    addEventListener('popstate', onPopState);
+    return () => removeEventListener('popstate', onPopState);
+  }, []);
+  return namespace;
+}
+
+/** Opens a page of a namespace. Assigning to `location` would reload the console, which ends the session. */
+export function selectNamespace(namespace: string, link: string = buildLink('home')): void {
+  const search = namespace === '' ? '' : `?${new URLSearchParams({ namespace })}`;
+  history.pushState(null, '', `${location.pathname}${search}${link}`);
+  dispatchEvent(new PopStateEvent('popstate'));
 }

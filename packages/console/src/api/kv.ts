@@ -1,3 +1,4 @@
+import { formatCommand } from './command-line.ts';
 import { ApiError } from './request.ts';
 import { type JsonObject, asObject, asStringArray, asNumber, asString } from './fields.ts';
 import type { Session } from './session.ts';
@@ -115,13 +116,9 @@ export async function readSecret(
   return { fields: asObject(data['data']), version: asNumber(asObject(data['metadata'])['version']) };
 }
 
-/** Builds the CLI command that reads a secret. Names are untrusted, so they are shell-quoted. */
-export function buildKvGetCommand({ path }: KvMount, name: string): string {
-  return `lockstep kv get -mount=${shellQuote(path)} ${shellQuote(name)}`;
-}
-
-export function shellQuote(text: string): string {
-  return /^[\w./@:+-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
+/** Builds the CLI command that reads a secret. */
+export function buildKvGetCommand(namespace: string, { path }: KvMount, name: string): string {
+  return formatCommand('kv get', namespace, [`-mount=${path}`, name]);
 }
 
 /** Writes a secret. On a versioned mount, fails unless `cas` is the current version (0 for a new secret). */

@@ -6,7 +6,7 @@ const waitMs = 5 * 60_000;
 const closedSecondsMax = 3;
 
 /** Runs the OIDC login in a popup. Only the calling window receives the token. */
-export async function loginWithOidc(mount: string, role: string): Promise<JsonObject> {
+export async function loginWithOidc(namespace: string, mount: string, role: string): Promise<JsonObject> {
   // Open the window before the first await, or the popup blocker rejects it.
   const popup = open('about:blank', 'lockstep-login', 'popup,width=520,height=680');
   if (popup === null) throw new Error('the login window was blocked; allow pop-ups for this page');
@@ -15,6 +15,7 @@ export async function loginWithOidc(mount: string, role: string): Promise<JsonOb
     const redirect = `${location.origin}/ui/vault/auth/${mount}/oidc/callback`;
     const authUrlResponse = await callApi(`auth/${mount}/oidc/auth_url`, {
       method: 'POST',
+      namespace,
       body: { role, redirect_uri: redirect, client_nonce: nonce },
     });
     const address = asString(authUrlResponse.data['auth_url']);
@@ -25,7 +26,7 @@ export async function loginWithOidc(mount: string, role: string): Promise<JsonOb
     popup.location.href = address;
     const { state, code } = await callback;
     const query = { state, code, client_nonce: nonce };
-    const response = await callApi(`auth/${mount}/oidc/callback`, { query });
+    const response = await callApi(`auth/${mount}/oidc/callback`, { query, namespace });
     return response.auth ?? {};
   } finally {
     popup.close();

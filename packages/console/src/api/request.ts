@@ -59,7 +59,7 @@ export async function callApi(
       onWait?.(false);
       return response;
     } catch (error) {
-      const isTransient = error instanceof ApiError && [0, 472, 502, 503, 504].includes(error.status);
+      const isTransient = hasStatus(error, 0, 472, 502, 503, 504) && !isNamespaceLocked(error);
       if (!isTransient) onWait?.(false);
       if (!isTransient || !isRead || performance.now() - startedMs > retryTimeoutMs) throw error;
       onWait?.(true);
@@ -67,6 +67,11 @@ export async function callApi(
       options.signal?.throwIfAborted();
     }
   }
+}
+
+/** As in OpenBao, a locked namespace returns 503, and only the message distinguishes it from an outage. */
+function isNamespaceLocked(error: unknown): boolean {
+  return error instanceof ApiError && error.message.includes('namespace has been locked');
 }
 
 /**
@@ -80,6 +85,7 @@ async function callApiOnce(
   { method = 'GET', token, namespace = '', wrapTtl, query, body, signal }: RequestOptions,
 ): Promise<ApiResponse> {
   if (dotSegmentPattern.test(path)) throw new ApiError(400, 'paths must not contain "." or ".." segments');
+  if (/[^ -~]/.test(namespace)) throw new ApiError(400, 'a namespace path must consist of ASCII characters');
   const search = new URLSearchParams();
   for (const [name, value] of Object.entries(query ?? {})) if (value !== undefined) search.set(name, String(value));
   const contentType = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';

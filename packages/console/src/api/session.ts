@@ -8,6 +8,10 @@ export interface Session {
   readonly token: string;
   /** Response data of `auth/token/lookup-self`. */
   readonly self: JsonObject;
+  /** The namespace to which requests go unless they name another one. */
+  readonly namespace: string;
+  /** The namespace of the token, which works there and below. */
+  readonly tokenNamespace: string;
   readonly request: Requester;
   readonly end: () => void;
 }

@@ -5,7 +5,7 @@ import { formatSeconds, isEmptyValue, needsSecretAgain, pickReadableValues } fro
 import { getResourcePath, type ResourceRef } from './resources.ts';
 import type { Field } from './schema.ts';
 
-const sections = ['mounts', 'auth', 'pki', 'objects', 'identity'] as const;
+const sections = ['mounts', 'auth', 'pki', 'objects', 'identity', 'namespaces'] as const;
 
 export interface ClusterFileEntry {
   readonly section: (typeof sections)[number];

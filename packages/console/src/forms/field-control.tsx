@@ -68,8 +68,9 @@ export function FieldControl(props: FieldControlProps): JSX.Element {
 }
 
 function describeField({ field, input, storedSecret }: FieldControlProps): string {
+  const description = capitalize(field.description).replace(/\.$/, '');
   const notes = [
-    capitalize(field.description).replace(/\.$/, ''),
+    description === formatLabel(field.name) ? '' : description,
     field.type === 'list' && typeof input === 'string' ? 'Separate values with commas' : '',
     field.type === 'map' ? 'One key=value on each line' : '',
     field.type === 'object' ? 'A JSON object' : '',

@@ -1,6 +1,8 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import { formatCommand } from '../api/command-line.ts';
 import type { JsonObject } from '../api/fields.ts';
+import { useSession } from '../api/session.ts';
 import { toApiError } from '../api/use-query.ts';
 import { ActionForm, TextField } from '../components/forms.tsx';
 import { CopyButton } from '../components/masked-value.tsx';
@@ -101,6 +103,7 @@ function Preview({ declare }: { readonly declare: () => ClusterFileEntry | undef
 }
 
 export function ClusterFile({ entries }: { readonly entries: readonly ClusterFileEntry[] }): JSX.Element {
+  const command = formatCommand('apply', useSession().namespace, ['-f', 'cluster.yaml']);
   const yaml = formatClusterFile(entries);
   return (
     <figure class="cluster-file">
@@ -109,7 +112,7 @@ export function ClusterFile({ entries }: { readonly entries: readonly ClusterFil
       </pre>
       <figcaption class="title">
         <small>
-          For <code>lockstep apply -f cluster.yaml</code>. Secrets are read from environment variables.
+          For <code>{command}</code>
         </small>
         <CopyButton text={yaml} name="the cluster file" />
       </figcaption>

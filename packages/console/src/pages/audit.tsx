@@ -8,7 +8,7 @@ import { EmptyState, LoadingIndicator, ApiErrorNotice, ErrorMessage } from '../c
 import { formatLocalTime } from '../components/time.tsx';
 import { navigate, buildLink, type HashRoute } from '../router.ts';
 
-const filterNames = ['path', 'operation', 'display_name', 'since'] as const;
+const filterNames = ['path', 'namespace', 'operation', 'display_name', 'since'] as const;
 const operations = ['', 'read', 'list', 'scan', 'create', 'update', 'patch', 'delete'];
 
 interface Page {
@@ -51,32 +51,42 @@ export function AuditPage({ query }: HashRoute): JSX.Element {
             navigate(buildLink('audit', [], Object.fromEntries(filled)));
           }}
         >
-          <TextField
-            name="path"
-            label="Path"
-            value={query.get('path') ?? ''}
-            hint="End with * to match a prefix"
-            isMono
-            autoFocus
-          />
-          <SelectField
-            name="operation"
-            label="Operation"
-            value={query.get('operation') ?? ''}
-            choices={operations.map((name) => ({ value: name, label: name || 'any' }))}
-          />
-          <TextField
-            name="display_name"
-            label="User"
-            value={query.get('display_name') ?? ''}
-            hint="Token display name"
-          />
-          <TextField name="since" label="Since" value={query.get('since') ?? ''} hint="24h or 2026-03-01" />
+          <Filters query={query} />
         </ActionForm>
       </div>
       {first.kind === 'failed' ? <ApiErrorNotice error={first.error} resource="the audit log" /> : null}
       {first.kind === 'loading' ? <LoadingIndicator resource="the audit log" /> : null}
       {first.kind === 'loaded' ? <Requests key={key} first={first.value} query={query} /> : null}
+    </>
+  );
+}
+
+function Filters({ query }: { readonly query: URLSearchParams }): JSX.Element {
+  return (
+    <>
+      <TextField
+        name="path"
+        label="Path"
+        value={query.get('path') ?? ''}
+        hint="End with * to match a prefix"
+        isMono
+        autoFocus
+      />
+      <TextField
+        name="namespace"
+        label="Namespace"
+        value={query.get('namespace') ?? ''}
+        hint="And those below"
+        isMono
+      />
+      <SelectField
+        name="operation"
+        label="Operation"
+        value={query.get('operation') ?? ''}
+        choices={operations.map((name) => ({ value: name, label: name || 'any' }))}
+      />
+      <TextField name="display_name" label="User" value={query.get('display_name') ?? ''} hint="Display name" />
+      <TextField name="since" label="Since" value={query.get('since') ?? ''} hint="24h or 2026-03-01" />
     </>
   );
 }
@@ -158,7 +168,12 @@ function Request({ request }: { readonly request: JsonObject }): JSX.Element {
       <td>{asString(request['node'])}</td>
       <td title={asString(request['remote_address'])}>{asString(request['display_name']) || 'unauthenticated'}</td>
       <td>{asString(request['operation'])}</td>
-      <td class="mono path">{asString(request['path'])}</td>
+      <td class="mono path">
+        {asString(request['namespace']) === '' ? null : (
+          <small title="Namespace">{asString(request['namespace'])} </small>
+        )}
+        {asString(request['path'])}
+      </td>
       <td title={error}>
         {error === '' ? asString(request['outcome']) : <em class="gone">{asString(request['outcome'])}</em>}
       </td>

@@ -1,13 +1,15 @@
-import type { JSX } from 'preact';
+import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { callApi } from '../api/request.ts';
 import { type JsonObject, asObject, asString, isJsonObject } from '../api/fields.ts';
+import { isWithinNamespace, normalizeNamespace } from '../api/namespace-path.ts';
 import { loginWithOidc } from '../api/oidc.ts';
 import { lookUpOwnToken } from '../api/session.ts';
 import { toApiError } from '../api/use-query.ts';
 import { TextField } from '../components/forms.tsx';
 import { ClusterLogo } from '../components/cluster-logo.tsx';
 import { ErrorMessage } from '../components/notices.tsx';
+import { getSelectedNamespace, selectNamespace } from '../router.ts';
 import { LoginCodeForm } from './login-code.tsx';
 
 type LoginMethod = 'token' | 'userpass' | 'oidc';
@@ -26,6 +28,8 @@ interface LoginProps {
 
 export function LoginPage({ clusterName, logoutReason, onLogin }: LoginProps): JSX.Element {
   const [mfaRequirement, setMfaRequirement] = useState<JsonObject>();
+  const [namespaceText, setNamespaceText] = useState(getSelectedNamespace);
+  const namespace = normalizeNamespace(namespaceText);
 
   const handleAuth = async (auth: JsonObject): Promise<void> => {
     if (isJsonObject(auth['mfa_requirement'])) return setMfaRequirement(auth['mfa_requirement']);
@@ -33,10 +37,12 @@ export function LoginPage({ clusterName, logoutReason, onLogin }: LoginProps): J
     if (token === '') throw new Error('the login response contains no token');
     const self = await lookUpOwnToken(token);
     if (self === undefined) throw new Error('This token has expired, was revoked, or belongs to another cluster.');
+    // Keep the namespace of a link if the user logs in above it, as with a company-wide login.
+    if (!isWithinNamespace(getSelectedNamespace(), namespace)) selectNamespace(namespace, location.hash);
     onLogin({ token, self });
   };
   const validate = async (body: JsonObject): Promise<void> =>
-    await handleAuth((await callApi('sys/mfa/validate', { method: 'POST', body })).auth ?? {});
+    await handleAuth((await callApi('sys/mfa/validate', { method: 'POST', body, namespace })).auth ?? {});
 
   return (
     <main class="auth-page">
@@ -44,7 +50,16 @@ export function LoginPage({ clusterName, logoutReason, onLogin }: LoginProps): J
       <h1>Log in to {clusterName === '' ? 'Lockstep' : clusterName}</h1>
       {logoutReason === '' ? null : <p role="status">{logoutReason}</p>}
       {mfaRequirement === undefined ? (
-        <CredentialsForm onAuth={handleAuth} />
+        <CredentialsForm namespace={namespace} onAuth={handleAuth}>
+          <TextField
+            name="namespace"
+            label="Namespace"
+            value={namespaceText}
+            hint="Leave empty for the root namespace"
+            isMono
+            onInput={setNamespaceText}
+          />
+        </CredentialsForm>
       ) : (
         <LoginCodeForm requirement={mfaRequirement} onSubmit={validate} onCancel={() => setMfaRequirement(undefined)} />
       )}
@@ -52,8 +67,16 @@ export function LoginPage({ clusterName, logoutReason, onLogin }: LoginProps): J
   );
 }
 
-/** The first step of a login. `onAuth` receives the `auth` object of the response. */
-function CredentialsForm({ onAuth }: { readonly onAuth: (auth: JsonObject) => Promise<void> }): JSX.Element {
+interface CredentialsFormProps {
+  readonly namespace: string;
+  /** Receives the `auth` object of the response. */
+  readonly onAuth: (auth: JsonObject) => Promise<void>;
+  /** Fields that every method has. */
+  readonly children: ComponentChildren;
+}
+
+/** The first step of a login. */
+function CredentialsForm({ namespace, onAuth, children }: CredentialsFormProps): JSX.Element {
   const [method, setMethod] = useState<LoginMethod>('token');
   const [errorMessage, setErrorMessage] = useState('');
   const [isBusy, setBusy] = useState(false);
@@ -66,7 +89,7 @@ function CredentialsForm({ onAuth }: { readonly onAuth: (auth: JsonObject) => Pr
     setBusy(true);
     setErrorMessage('');
     try {
-      const auth = await authenticate(method, (name) => {
+      const auth = await authenticate(method, namespace, (name) => {
         const value = asString(form.get(name));
         return name === 'password' ? value : value.trim();
       });
@@ -87,6 +110,7 @@ function CredentialsForm({ onAuth }: { readonly onAuth: (auth: JsonObject) => Pr
       <MethodTabs method={method} onChoose={choose} />
       <form onSubmit={(event) => void submit(event)} autocomplete="off">
         <MethodFields method={method} mounts={mounts} />
+        {children}
         <ErrorMessage text={errorMessage} />
         <button type="submit" disabled={isBusy}>
           {isBusy ? 'Logging in …' : 'Log in'}
@@ -163,21 +187,27 @@ function MethodFields({ method, mounts }: { readonly method: LoginMethod; readon
   );
 }
 
-async function authenticate(method: LoginMethod, field: (name: string) => string): Promise<JsonObject> {
+async function authenticate(
+  method: LoginMethod,
+  namespace: string,
+  field: (name: string) => string,
+): Promise<JsonObject> {
   if (method === 'token') return { client_token: field('token') };
-  return method === 'oidc' ? await loginWithOidc(field('mount'), field('role')) : await loginByPassword(field);
+  return method === 'oidc'
+    ? await loginWithOidc(namespace, field('mount'), field('role'))
+    : await loginByPassword(namespace, field);
 }
 
-async function loginByPassword(field: (name: string) => string): Promise<JsonObject> {
+async function loginByPassword(namespace: string, field: (name: string) => string): Promise<JsonObject> {
   const path = `auth/${field('mount')}/login/${encodeURIComponent(field('username'))}`;
-  return (await callApi(path, { method: 'POST', body: { password: field('password') } })).auth ?? {};
+  return (await callApi(path, { method: 'POST', body: { password: field('password') }, namespace })).auth ?? {};
 }
 
 /** Fetches the auth mounts that `listing_visibility` exposes to unauthenticated users. */
 function usePublicAuthMounts(): JsonObject {
   const [mounts, setMounts] = useState<JsonObject>({});
   useEffect(() => {
-    callApi('sys/internal/ui/mounts').then(
+    callApi('sys/internal/ui/mounts', { namespace: getSelectedNamespace() }).then(
       ({ data }) => setMounts(asObject(data['auth'])),
       // Ignore the failure: the user can still enter the mount path.
       () => undefined,

@@ -31,6 +31,7 @@ const noHistory: SecretHistory = { versions: [], current: 0, customMetadata: {} 
 
 /** Page that shows a secret's masked value, versions and actions. */
 export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
+  const { namespace } = useSession();
   const secretLink = buildLink('secrets', [mount.path, ...name.split('/')]);
   const version = Number(query.get('version') ?? 0) || undefined;
   const { history, value, refresh } = useSecret(mount, name, version);
@@ -58,7 +59,7 @@ export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
       <header class="title">
         <h1 class="mono">{name.split('/').at(-1)}</h1>
         <span class="buttons">
-          {exists ? <CopyButton text={buildKvGetCommand(mount, name)} label="Copy command" /> : null}
+          {exists ? <CopyButton text={buildKvGetCommand(namespace, mount, name)} label="Copy command" /> : null}
           <a class="button" href={`${secretLink}?edit=yes`}>
             {exists ? 'Edit' : 'Create'}
           </a>

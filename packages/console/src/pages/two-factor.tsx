@@ -22,12 +22,17 @@ export function TwoFactorPage(): JSX.Element {
 }
 
 function EnrollmentForm({ onGenerated }: { readonly onGenerated: (secret: JsonObject) => void }): JSX.Element {
-  const { request } = useSession();
+  // The user's entity is in the namespace of the token.
+  const { request, tokenNamespace: namespace } = useSession();
   const [methods] = useQuery('mfa methods', async (signal) =>
-    asObject((await request(path, { query: { list: 'true' }, signal })).data['key_info']),
+    asObject((await request(path, { query: { list: 'true' }, signal, namespace })).data['key_info']),
   );
   const generate = async (field: (name: string) => string): Promise<void> => {
-    const { data } = await request(`${path}/generate`, { method: 'POST', body: { method_id: field('method').trim() } });
+    const { data } = await request(`${path}/generate`, {
+      method: 'POST',
+      body: { method_id: field('method').trim() },
+      namespace,
+    });
     if (data['url'] === undefined)
       throw new ApiError(
         0,

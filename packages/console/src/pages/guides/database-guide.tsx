@@ -7,6 +7,7 @@ import { useQuery } from '../../api/use-query.ts';
 import { SelectField } from '../../components/forms.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import type { Draft } from '../../forms/draft.ts';
+import { capitalize } from '../../forms/schema.ts';
 import { buildLink } from '../../router.ts';
 import { advance, Guide, initialProgress, MountStep, ResourceStep } from './steps.tsx';
 
@@ -158,13 +159,27 @@ function TestReport({ data }: { readonly data: JsonObject }): JSX.Element {
           <li key={asString(step)} class={error === '' ? 'ok' : 'failed'}>
             <span class="state">{error === '' ? 'OK' : 'Failed'}</span>
             <div>
-              <p>{asString(step)}</p>
-              {asStringArray(statements).length === 0 ? null : <pre>{asStringArray(statements).join('\n')}</pre>}
+              <Statements step={asString(step)} statements={asStringArray(statements)} isOpen={error !== ''} />
               {error === '' ? null : <p class="error">{asString(error)}</p>}
             </div>
           </li>
         ))}
       </ul>
     </>
+  );
+}
+
+function Statements(props: {
+  readonly step: string;
+  readonly statements: readonly string[];
+  readonly isOpen: boolean;
+}): JSX.Element {
+  const lines = props.statements.flatMap((text) => text.split('\n')).filter((line) => !/^\s*;?\s*$/.test(line));
+  if (lines.length === 0) return <p>{capitalize(props.step)}</p>;
+  return (
+    <details open={props.isOpen}>
+      <summary>{capitalize(props.step)}</summary>
+      <pre>{lines.join('\n')}</pre>
+    </details>
   );
 }

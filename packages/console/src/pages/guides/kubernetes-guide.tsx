@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { shellQuote } from '../../api/kv.ts';
+import { formatCommand } from '../../api/command-line.ts';
+import { useSession } from '../../api/session.ts';
 import { buildMountLink } from '../mounts/mount-list.tsx';
 import { advance, Guide, initialProgress, MountStep, ResourceStep } from './steps.tsx';
 
@@ -8,6 +9,7 @@ import { advance, Guide, initialProgress, MountStep, ResourceStep } from './step
 export function KubernetesGuide({ path }: { readonly path: string }): JSX.Element {
   const [progress, setProgress] = useState(initialProgress);
   const [role, setRole] = useState('');
+  const { namespace } = useSession();
   const { step, mount } = progress;
   return (
     <Guide title="Set up Kubernetes login" steps={['Mount', 'API server', 'Role', 'Done']} progress={progress}>
@@ -46,7 +48,11 @@ export function KubernetesGuide({ path }: { readonly path: string }): JSX.Elemen
         <>
           <p class="verdict">The login is configured. To test it, run this in a pod:</p>
           <pre>
-            lockstep login -method=kubernetes -path={shellQuote(mount.slice('auth/'.length))} role={shellQuote(role)}
+            {formatCommand('login', namespace, [
+              '-method=kubernetes',
+              `-path=${mount.slice('auth/'.length)}`,
+              `role=${role}`,
+            ])}
           </pre>
           <a href={buildMountLink(mount)}>Show its roles</a>
         </>

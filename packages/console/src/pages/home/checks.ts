@@ -34,8 +34,8 @@ export const checks: readonly Check[] = [
   { title: 'Leases', isRootOnly: false, href: buildLink('credentials'), run: checkLeases },
   {
     title: 'Failed logins',
-    isRootOnly: true,
-    href: buildLink('audit', [], { path: 'auth/*', since: '1h' }),
+    isRootOnly: false,
+    href: buildLink('access'),
     run: checkLogins,
   },
   { title: 'Locked users', isRootOnly: false, href: buildLink('access'), run: checkLockedUsers },

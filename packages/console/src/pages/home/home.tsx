@@ -13,13 +13,16 @@ const detailsMax = 5;
 
 /** Shows what needs attention, and links to the guided setups. */
 export function HomePage(): JSX.Element {
+  const { namespace } = useSession();
   return (
     <>
       <h1>Home</h1>
       <ul class="rows checks" aria-label="Status">
-        {checks.map((check) => (
-          <CheckRow key={check.title} check={check} />
-        ))}
+        {checks
+          .filter(({ isRootOnly }) => !isRootOnly || namespace === '')
+          .map((check) => (
+            <CheckRow key={check.title} check={check} />
+          ))}
       </ul>
       <section>
         <h2>Guided setup</h2>

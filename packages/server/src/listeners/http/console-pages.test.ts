@@ -48,6 +48,7 @@ it.each([
   ['/', '/ui/'],
   ['/ui', '/ui/'],
   ['/ui/vault/secrets/kv/show/team/app', '/ui/#/secrets/kv/team/app'],
+  ['/ui/vault/secrets/kv/show/app?namespace=a/b', '/ui/?namespace=a%2Fb#/secrets/kv/app'],
   ['/ui/vault/auth?with=token', '/ui/'],
 ])('redirects %s to %s', async (from, to) => {
   const response = await get(from);

@@ -53,7 +53,7 @@ export function createConsoleHandler(folder: string): ConsoleHandler {
     const [path = '', query] = (request.url ?? '').split('?', 2);
     if (path !== '/' && path !== '/ui' && !path.startsWith('/ui/')) return false;
     if (request.method !== 'GET' && request.method !== 'HEAD') return false;
-    const redirect = getRedirect(path);
+    const redirect = getRedirect(path, query);
     if (redirect !== undefined) {
       response.writeHead(307, { Location: redirect, 'Content-Length': 0 }).end();
       return true;
@@ -82,12 +82,14 @@ function readPages(folder: string): ReadonlyMap<string, Page> {
   );
 }
 
-function getRedirect(path: string): string | undefined {
-  if (path === '/' || path === '/ui') return '/ui/';
+function getRedirect(path: string, query = ''): string | undefined {
+  const isForeign = path === '/' || path === '/ui' || /^\/ui\/vault(?!.*\/oidc\/callback$)/.test(path);
+  if (!isForeign) return undefined;
+  const namespace = new URLSearchParams(query).get('namespace');
+  const target = namespace === null ? '/ui/' : `/ui/?namespace=${encodeURIComponent(namespace)}`;
   // Redirect the URLs of secrets in Vault's UI to the console, because other tools still generate such links.
   const secret = /^\/ui\/vault\/secrets\/([^/]+)\/(?:kv|show|edit|list)\/(.*)$/.exec(path);
-  if (secret !== null) return `/ui/#/secrets/${secret[1]}/${secret[2]}`;
-  return /^\/ui\/vault(?!.*\/oidc\/callback$)/.test(path) ? '/ui/' : undefined;
+  return secret === null ? target : `${target}#/secrets/${secret[1]}/${secret[2]}`;
 }
 
 function send(request: IncomingMessage, response: ServerResponse, page: Page | undefined): void {

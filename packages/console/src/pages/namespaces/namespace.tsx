@@ -1,0 +1,266 @@
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import { asNumber, asObject, asObjectArray, asString, type JsonObject } from '../../api/fields.ts';
+import { joinNamespace } from '../../api/namespace-path.ts';
+import { encodePath, hasStatus, type Requester } from '../../api/request.ts';
+import { useSession } from '../../api/session.ts';
+import { useQuery } from '../../api/use-query.ts';
+import { ConfirmButton } from '../../components/confirm-button.tsx';
+import { ActionForm, Dialog, TextField } from '../../components/forms.tsx';
+import { MaskedValue } from '../../components/masked-value.tsx';
+import { Breadcrumbs, Tabs } from '../../components/navigation.tsx';
+import { QueryResult } from '../../components/query-result.tsx';
+import { pickReadableValues } from '../../forms/draft.ts';
+import { GeneratedForm } from '../../forms/generated-form.tsx';
+import { formatLabel, type FormSchema, readRouteForm } from '../../forms/schema.ts';
+import { buildLink, selectNamespace } from '../../router.ts';
+
+/** Returns the API path of a child of the current namespace. */
+export function getNamespacePath(name: string): string {
+  return `sys/namespaces/${encodeURIComponent(name)}`;
+}
+
+export async function readMetadataForm(request: Requester, signal: AbortSignal): Promise<FormSchema> {
+  const form = await readRouteForm(request, 'sys/namespaces/name', signal);
+  return { ...form, fields: form.fields.filter(({ name }) => name === 'custom_metadata') };
+}
+
+/** A group of settings. `id` is its key in a cluster file, except for the metadata. */
+interface View {
+  readonly id: string;
+  readonly name: string;
+  readonly folder: string;
+  readonly isRootOnly: boolean;
+}
+
+const metadataView: View = { id: 'metadata', name: 'Metadata', folder: 'sys/namespaces', isRootOnly: false };
+const views: readonly View[] = [
+  metadataView,
+  { id: 'quotas', name: 'Quotas', folder: 'sys/quotas/namespace', isRootOnly: false },
+  { id: 'access', name: 'Outbound access', folder: 'sys/config/namespace-access', isRootOnly: true },
+];
+const deletionPollIntervalMs = 1_000;
+
+/** Page that configures, locks and deletes a child of the current namespace. */
+export function NamespacePage({ name, view }: { readonly name: string; readonly view: string }): JSX.Element {
+  const { request, namespace } = useSession();
+  const [record, refresh] = useQuery(name, async (signal) => (await request(getNamespacePath(name), { signal })).data);
+  const [isDeleting, setDeleting] = useState(false);
+  const offered = views.filter(({ isRootOnly }) => !isRootOnly || namespace === '');
+  const active = offered.find(({ id }) => id === view) ?? metadataView;
+  const isUsable = record.kind === 'loaded' && record.value['tainted'] !== true && !isDeleting;
+  const isLocked = isUsable && record.value['locked'] === true;
+  return (
+    <>
+      <Breadcrumbs links={[{ name: 'Namespaces', href: buildLink('namespaces') }]} current={name} />
+      <header class="title">
+        <h1 class="mono">{name}/</h1>
+        {isUsable ? (
+          <Actions name={name} isLocked={isLocked} onChange={refresh} onDelete={() => setDeleting(true)} />
+        ) : null}
+      </header>
+      {isLocked ? (
+        <p class="waiting">This namespace is locked. It refuses all requests, and its leases still expire.</p>
+      ) : null}
+      <QueryResult query={record} resource="this namespace">
+        {({ tainted, custom_metadata: metadata }) =>
+          tainted === true || isDeleting ? (
+            <DeletionProgress name={name} />
+          ) : (
+            <>
+              <Tabs
+                label="Views"
+                links={offered.map((item) => ({ name: item.name, href: buildLink('namespaces', [name, item.id]) }))}
+                current={buildLink('namespaces', [name, active.id])}
+              />
+              <Settings key={active.id} name={name} view={active} metadata={asObject(metadata)} onChange={refresh} />
+            </>
+          )
+        }
+      </QueryResult>
+    </>
+  );
+}
+
+interface SettingsProps {
+  readonly name: string;
+  readonly view: View;
+  readonly metadata: JsonObject;
+  readonly onChange: () => void;
+}
+
+function Settings({ name, view, metadata, onChange }: SettingsProps): JSX.Element {
+  const { request } = useSession();
+  const path = `${view.folder}/${name}`;
+  const [isSaved, setSaved] = useState(false);
+  const [query, refresh] = useQuery(path, async (signal) => ({
+    form: await (view === metadataView ? readMetadataForm(request, signal) : readRouteForm(request, path, signal)),
+    stored: (await request(encodePath(path), { signal })).data,
+  }));
+  const declareFields = (values: JsonObject): JsonObject =>
+    view === metadataView ? values : { custom_metadata: metadata, [view.id]: values };
+  return (
+    <QueryResult query={query} resource="these settings">
+      {({ form, stored }) => (
+        <>
+          <Usage usage={asObject(stored['usage'])} />
+          {stored['inherited'] === true ? <p class="muted">These values are inherited until you save them.</p> : null}
+          <GeneratedForm
+            key={JSON.stringify(pickReadableValues(form, stored))}
+            form={form}
+            stored={stored}
+            submitLabel="Save"
+            declare={({ changes }) => ({
+              section: 'namespaces',
+              name,
+              fields: declareFields({ ...pickReadableValues(form, stored), ...changes }),
+            })}
+            onSubmit={async ({ changes }) => {
+              setSaved(false);
+              // A write without metadata would remove it.
+              if (view !== metadataView || 'custom_metadata' in changes)
+                await request(encodePath(path), { method: 'POST', body: changes });
+              setSaved(true);
+              refresh();
+              onChange();
+            }}
+          />
+          {isSaved ? (
+            <p class="verdict" role="status">
+              The settings are saved.
+            </p>
+          ) : null}
+        </>
+      )}
+    </QueryResult>
+  );
+}
+
+function Usage({ usage }: { readonly usage: JsonObject }): JSX.Element | null {
+  if (Object.keys(usage).length === 0) return null;
+  return (
+    <p class="notes">
+      <span>In use:</span>
+      {Object.entries(usage).map(([name, value]) => (
+        <span key={name}>
+          {formatLabel(name)} <b>{asNumber(value).toLocaleString()}</b>
+        </span>
+      ))}
+    </p>
+  );
+}
+
+interface ActionsProps {
+  readonly name: string;
+  readonly isLocked: boolean;
+  readonly onChange: () => void;
+  readonly onDelete: () => void;
+}
+
+function Actions({ name, isLocked, onChange, onDelete }: ActionsProps): JSX.Element {
+  const { request, namespace } = useSession();
+  const [unlockKey, setUnlockKey] = useState('');
+  const lock = async (): Promise<void> => {
+    const { data } = await request(`sys/namespaces/api-lock/lock/${encodeURIComponent(name)}`, {
+      method: 'POST',
+      body: {},
+    });
+    setUnlockKey(asString(data['unlock_key']));
+    onChange();
+  };
+  const remove = async (): Promise<void> => {
+    await request(getNamespacePath(name), { method: 'DELETE' });
+    onDelete();
+  };
+  return (
+    <span class="buttons">
+      {isLocked ? (
+        <UnlockButton name={name} onChange={onChange} />
+      ) : (
+        <ConfirmButton label="Lock" question={`Lock ${name}?`} onConfirm={lock}>
+          All requests to it and to the namespaces below it fail until it is unlocked.
+        </ConfirmButton>
+      )}
+      <ConfirmButton label="Delete" question={`Delete ${name}?`} confirmation={name} onConfirm={remove}>
+        This deletes all of its secrets and keys, and revokes its tokens and leases. It cannot be undone.
+      </ConfirmButton>
+      <button type="button" disabled={isLocked} onClick={() => selectNamespace(joinNamespace(namespace, name))}>
+        Open
+      </button>
+      {unlockKey === '' ? null : (
+        <Dialog title={`${name} is locked`} onClose={() => setUnlockKey('')}>
+          <p>Copy the unlock key now. Without it, unlocking requires sudo.</p>
+          <MaskedValue text={unlockKey} name="the unlock key" />
+          <button type="button" onClick={() => setUnlockKey('')}>
+            Done
+          </button>
+        </Dialog>
+      )}
+    </span>
+  );
+}
+
+function UnlockButton({ name, onChange }: Pick<ActionsProps, 'name' | 'onChange'>): JSX.Element {
+  const { request } = useSession();
+  const [isOpen, setOpen] = useState(false);
+  const unlock = async (field: (name: string) => string): Promise<void> => {
+    const body = field('key').trim() === '' ? {} : { unlock_key: field('key').trim() };
+    await request(`sys/namespaces/api-lock/unlock/${encodeURIComponent(name)}`, { method: 'POST', body });
+    setOpen(false);
+    onChange();
+  };
+  return (
+    <>
+      <button type="button" class="quiet" onClick={() => setOpen(true)}>
+        Unlock
+      </button>
+      {isOpen ? (
+        <Dialog title={`Unlock ${name}?`} onClose={() => setOpen(false)}>
+          <ActionForm submitLabel="Unlock" onCancel={() => setOpen(false)} onSubmit={unlock}>
+            <TextField name="key" label="Unlock key" type="password" hint="Not needed with sudo" isMono />
+          </ActionForm>
+        </Dialog>
+      ) : null}
+    </>
+  );
+}
+
+function DeletionProgress({ name }: { readonly name: string }): JSX.Element {
+  const { request } = useSession();
+  const [isDone, setDone] = useState(false);
+  const read = async (signal: AbortSignal): Promise<JsonObject> => {
+    try {
+      return asObject((await request(getNamespacePath(name), { signal })).data['deletion']);
+    } catch (error) {
+      if (!hasStatus(error, 404)) throw error;
+      setDone(true);
+      return {};
+    }
+  };
+  const [deletion] = useQuery(name, read, isDone ? undefined : deletionPollIntervalMs);
+  if (isDone) return <Deleted />;
+  return (
+    <QueryResult query={deletion} resource="this namespace">
+      {({ mounts_remaining: mounts, leases_remaining: leases, stuck_leases: stuck }) => (
+        <>
+          <p class="waiting" role="status">
+            The namespace is being deleted. Mounts left: {asNumber(mounts)}. Leases left: {asNumber(leases)}.
+          </p>
+          {asObjectArray(stuck).map(({ lease_id: id, error }) => (
+            <p key={asString(id)} class="error">
+              <code>{asString(id)}</code> {asString(error)}
+            </p>
+          ))}
+        </>
+      )}
+    </QueryResult>
+  );
+}
+
+function Deleted(): JSX.Element {
+  return (
+    <p class="verdict" role="status">
+      The namespace is deleted.
+    </p>
+  );
+}
