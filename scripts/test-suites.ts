@@ -36,6 +36,7 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
     'test/integration/seals/ceremonies.test.ts',
     'test/integration/snapshots/restored-cluster.test.ts',
     'test/integration/upgrade/two-builds.test.ts',
+    'test/integration/workers',
   ],
   // Tests that need root, or programs or data that npm does not install.
   external: [

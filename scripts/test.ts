@@ -96,11 +96,19 @@ function printSkips(lines: readonly string[]): void {
 }
 
 /** Parses the command line. Exits with code 2 if an option or a suite is unknown. */
-function parseCommandLine(): { readonly hasChecks: boolean; readonly runnerArgs: readonly string[] } {
+function parseCommandLine(): {
+  readonly hasChecks: boolean;
+  readonly runnerArgs: readonly string[];
+  readonly workers: string | undefined;
+} {
   try {
     const { values, positionals } = parseArgs({
       allowPositionals: true,
-      options: { suite: { type: 'string', multiple: true }, coverage: { type: 'boolean' } },
+      options: {
+        suite: { type: 'string', multiple: true },
+        coverage: { type: 'boolean' },
+        workers: { type: 'string' },
+      },
     });
     const suites = values.suite ?? ['unit', 'integration'];
     const unknown = suites.find((suite) => !Object.hasOwn(suitePaths, suite));
@@ -108,16 +116,17 @@ function parseCommandLine(): { readonly hasChecks: boolean; readonly runnerArgs:
     const paths = positionals.length > 0 ? positionals : listSuiteTestFiles(suites);
     return {
       hasChecks: values.suite === undefined,
+      workers: values.workers,
       runnerArgs: values.coverage === true ? ['--coverage', ...paths] : paths,
     };
   } catch (error) {
-    console.error(`${String(error)}\nusage: npm test -- [--suite NAME]… [--coverage] [PATH…]`);
+    console.error(`${String(error)}\nusage: npm test -- [--suite NAME]… [--coverage] [--workers N] [PATH…]`);
     return process.exit(2);
   }
 }
 
 async function main(): Promise<number> {
-  const { hasChecks, runnerArgs } = parseCommandLine();
+  const { hasChecks, runnerArgs, workers } = parseCommandLine();
   process.chdir(root);
   const temporary = mkdtempSync(join(tmpdir(), 'lockstep-test-'));
   // Make the directory world-writable, like /tmp. When the tests run as root, the test databases run as another user.
@@ -126,6 +135,7 @@ async function main(): Promise<number> {
   // Keep all temporary files in one directory, which is removed at the end.
   const env: NodeJS.ProcessEnv = { ...process.env, NO_COLOR: '1', TMPDIR: temporary };
   delete env['FORCE_COLOR'];
+  if (workers !== undefined) env['LOCKSTEP_REQUEST_WORKERS'] = workers;
   try {
     const checks: boolean[] = [];
     if (hasChecks) for (const step of checkSteps(env)) checks.push(await runCheck(step));

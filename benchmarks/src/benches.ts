@@ -9,6 +9,7 @@ import { benchRaftClusterSize } from './raft/cluster-size.ts';
 import { scaleBenchmarks } from './scale/benches.ts';
 import { benchStorage } from './storage/bench-storage.ts';
 import { vaultApiBenchmarks } from './vault/benches.ts';
+import { benchRequestWorkers } from './workers/bench-workers.ts';
 
 /** A benchmark with its command-line options and its entry point. */
 export interface Benchmark {
@@ -77,6 +78,25 @@ export const benchmarks: { readonly [name: string]: Benchmark } = {
           bytes: args.count('bytes', 256, 1024 * 1024),
           snapshotMiB: args.count('snapshot-mib', 64, 4_096),
           directory: args.text('dir', tmpdir()),
+        },
+        report,
+      ),
+  },
+  workers: {
+    usage: `  workers     one node's rate and CPU time per request, with and without request workers (needs Linux)
+    --workers 2       number of request workers to compare with none
+    --seconds 3       duration of each round, after warming up
+    --rounds 2        number of rounds
+    --concurrency 64  connections
+`,
+    options: ['workers', 'seconds', 'rounds', 'concurrency'],
+    run: (args, report) =>
+      benchRequestWorkers(
+        {
+          workers: args.count('workers', 2, 16),
+          seconds: args.count('seconds', 3, secondsMax),
+          rounds: args.count('rounds', 2, 100),
+          connections: args.count('concurrency', 64, 1_024),
         },
         report,
       ),

@@ -20,6 +20,7 @@ import { RequestAuditor } from '@lockstep/server/request/request-auditor';
 import { decodeActiveSealConfiguration } from '@lockstep/server/apply/control-entry';
 import type { ApiRequest } from '@lockstep/server/request/api-request';
 import { getFreeDiskBytes } from '@lockstep/server/disk/node-disk';
+import { createReplicatedLog } from '@lockstep/server/request/replicated-log';
 import { Host } from '@lockstep/server/request/host';
 import { NodeStateMachine } from '@lockstep/server/apply/state-machine';
 import { MountResourceCache } from '@lockstep/server/request/mount-resource-cache';
@@ -103,8 +104,7 @@ export async function openRecordReplayNode(options: RecordReplayNodeOptions): Pr
   const members = { clusterId: options.clusterId, readBootstrapCa: () => undefined };
   const host = new Host({
     state,
-    consensus,
-    pendingWrites,
+    replicatedLog: createReplicatedLog(consensus, pendingWrites),
     audit,
     offload,
     sealController,

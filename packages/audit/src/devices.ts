@@ -41,13 +41,15 @@ export class AuditBroker {
   /**
    * Writes a line to every audit device. Resolves as soon as one write succeeds, and rejects if all writes fail.
    *
-   * @param formatMembers - Returns the line's JSON content, without the outer braces, in a device's format.
+   * @param formatMembers - Returns the line's JSON content, without the outer braces, in a device's format. If it
+   * throws, no device receives the line.
    */
   async record(type: AuditLineType, formatMembers: (form: AuditLineFormat) => string): Promise<void> {
     const [first, ...others] = this.#devices;
     if (first === undefined) throw new Error('invariant broken: no audit device');
     if (others.length === 0) return await this.#recordOn(first, type, formatMembers(first.form));
-    const recorded = this.#devices.map((device) => this.#recordOn(device, type, formatMembers(device.form)));
+    const lines = this.#devices.map((device) => ({ device, members: formatMembers(device.form) }));
+    const recorded = lines.map(({ device, members }) => this.#recordOn(device, type, members));
     try {
       await Promise.any(recorded);
     } catch (error) {

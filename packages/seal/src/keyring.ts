@@ -173,11 +173,15 @@ export function openKeyring(options: {
     context: { clusterId, purpose: keyringPurpose },
     getKey: (version) => (version === 0 ? key : undefined),
   });
-  const plain = opener.open(keyringPurpose, sealed);
+  return decodeKeyring(clusterId, new Secret(opener.open(keyringPurpose, sealed)));
+}
+
+/** Decodes the output of `Keyring.encode`, and wipes it. */
+export function decodeKeyring(clusterId: string, encoded: Secret): Keyring {
   try {
-    return new Keyring(clusterId, decodeVersions(plain));
+    return new Keyring(clusterId, decodeVersions(encoded.reveal()));
   } finally {
-    plain.fill(0);
+    encoded.wipe();
   }
 }
 

@@ -9,6 +9,8 @@ import type { StateDatabase } from './state-directory.ts';
  */
 export async function listKeysInRange(options: {
   readonly database: StateDatabase;
+  /** The LevelDB snapshot to read. Defaults to the current contents. */
+  readonly snapshot?: ReturnType<StateDatabase['snapshot']>;
   /**
    * Writes that have not reached LevelDB yet. Each key, with its mount prefix, maps to true for a put or false for a
    * deletion.
@@ -39,6 +41,7 @@ export async function listKeysInRange(options: {
     // value encoding, classic-level allocates an empty buffer for each key, even though no values are read.
     keyEncoding: 'utf8',
     valueEncoding: 'utf8',
+    snapshot: options.snapshot,
   };
   const stored = await database.keys(query).all();
   const merged =

@@ -14,6 +14,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { buildDatabaseFromPeerSnapshot } from './install-snapshot.ts';
 import { storageKeyBytesMax, keysPerRangeQueryMax, stateValueBytesMax } from './limits.ts';
 import { type LogEntryWriteBuffer, openStateDb, type StateDb } from './state-db.ts';
+import { StateReplica } from './state-replica.ts';
 import type { StateDbOptions } from './state-options.ts';
 import { setCurrentDatabase } from './state-directory.ts';
 
@@ -737,5 +738,75 @@ describe('snapshots', () => {
     await setCurrentDatabase(directory, 2);
     expect(await reopened()).toEqual([2, undefined, 'one', snapshot.id]);
     expect(readdirSync(directory).toSorted()).toEqual(['closed', 'current', 'snapshots', 'state-2']);
+  });
+});
+
+describe('a replica', () => {
+  /** Attaches a replica whose writes stay queued until `deliver` is called, like the messages to a busy thread. */
+  async function attach(state: StateDb): Promise<{ replica: StateReplica; deliver: (count?: number) => void }> {
+    const replica = new StateReplica({ values: () => sealer, onCorruption: rethrow, replicaCount: 1 });
+    const queued: (() => void)[] = [];
+    const deliver = (count = queued.length): void => {
+      for (const run of queued.splice(0, count)) run();
+    };
+    const activated = Promise.withResolvers<void>();
+    state.attachReplica({
+      hasExited: () => false,
+      open: (path) => replica.open(path),
+      activate: (position) => {
+        deliver();
+        return replica.activate(position).then(activated.resolve);
+      },
+      apply: (writes) => void queued.push(() => replica.apply(writes)),
+    });
+    await activated.promise;
+    return { replica, deliver };
+  }
+
+  it('shows exactly the entries that it has received, whatever LevelDB holds', async () => {
+    const state = await open(createDirectory(), { isShared: true });
+    const { replica, deliver } = await attach(state);
+    const names = ['a', 'b', 'c', 'd'];
+    const history: Record<string, string>[] = [{}];
+    const steps = fc.constantFrom('put', 'put', 'delete', 'deliver', 'deliver', 'flush', 'refresh', 'evict');
+    for (const [step, name] of fc.sample(fc.tuple(steps, fc.constantFrom(...names)), 1_000)) {
+      const { [name]: _, ...others } = history.at(-1)!;
+      if (step === 'put') {
+        history.push({ ...others, [name]: String(history.length) });
+        put(state, { [name]: history.at(-1)![name]! });
+      } else if (step === 'delete') {
+        history.push(others);
+        apply(state, (writer) => writer.mount(kv).delete(name));
+      } else if (step === 'deliver') deliver(2);
+      else if (step === 'flush') await state.sync();
+      else if (step === 'refresh') replica.refresh();
+      else replica.clearPlaintext();
+      const expected = history[replica.appliedIndex]!;
+      const view = replica.mountState(kv);
+      const listing = view.keys({ prefix: '', limit: 10 });
+      if (name === 'a') replica.refresh();
+      expect(names.map((key) => text(view.get(key)))).toEqual(names.map((key) => expected[key]));
+      expect(await listing).toEqual(Object.keys(expected).sort());
+    }
+    await replica.close();
+  });
+
+  it('switches to an installed snapshot, and drops its cached values', async () => {
+    const [source, state] = [await open(createDirectory()), await open(createDirectory(), { isShared: true })];
+    const { replica, deliver } = await attach(state);
+    put(state, { a: 'old' });
+    deliver();
+    const read = (): unknown => ['a', 'b'].map((key) => text(replica.mountState(kv).get(key)));
+    expect(read()).toEqual(['old', undefined]);
+    put(source, { a: 'new' });
+    put(source, { b: 'new' });
+    const meta = await takeSnapshot(source);
+    await transferSnapshot(meta.id, source, state);
+    expect(await install(state, meta)).toBe(true);
+    expect(read()).toEqual(['new', 'new']);
+    put(state, { a: 'later' });
+    deliver();
+    expect(read()).toEqual(['later', 'new']);
+    await replica.close();
   });
 });

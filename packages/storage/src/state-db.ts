@@ -8,6 +8,7 @@ import { StateValueReader } from './state-value-reader.ts';
 import { buildDatabaseFromSnapshot, buildDatabaseFromPeerSnapshot } from './install-snapshot.ts';
 import { cachedMountStatesMax } from './limits.ts';
 import { listKeysInRange } from './range-keys.ts';
+import { packEntryWrites, type ReplicaLink } from './replica-link.ts';
 import { SnapshotFolder } from './snapshot-folder.ts';
 import {
   resetStateDatabase,
@@ -43,13 +44,13 @@ export type { LogEntryWriteBuffer } from './entry-writer.ts';
 export async function openStateDb(options: StateDbOptions): Promise<StateDb> {
   const { directory, clusterId, resetIfCorrupt = false } = options;
   try {
-    return new StateDb(options, await openCurrentDatabase(directory, clusterId));
+    return new StateDb(options, await openCurrentDatabase(directory, clusterId, options));
   } catch (error) {
     if (!resetIfCorrupt || !(error instanceof LockstepError) || error.code !== 'corrupt') throw error;
     // Record the corruption on disk before resetting the database. Otherwise, after a crash, the empty database would
     // be mistaken for that of a new node.
     new CorruptionMarker(directory).mark(error.message);
-    return new StateDb(options, await resetStateDatabase(directory, clusterId));
+    return new StateDb(options, await resetStateDatabase(directory, clusterId, options));
   }
 }
 
@@ -64,6 +65,7 @@ export class StateDb {
   readonly integrity: StateIntegrityTracker;
   readonly #snapshots: SnapshotFolder;
   readonly #mounts = new Map<string, ReadableState>();
+  #replicas: readonly ReplicaLink[] = [];
   #database: StateDatabase;
   #generation: number;
   #applied: LogIndex;
@@ -73,6 +75,8 @@ export class StateDb {
   #isTakingSnapshot = false;
   /** Serializes database replacements. */
   #replacing: Promise<unknown> = Promise.resolve();
+  /** Pending while replicas still have a replaced database open. */
+  #removing: Promise<void> | undefined;
 
   constructor(options: StateDbOptions, opened: OpenedDatabase) {
     this.#options = options;
@@ -193,6 +197,22 @@ export class StateDb {
     this.#applied = index;
     this.integrity.finishEntry(index);
     this.#queue.add(index, stored, this.integrity.digest);
+    if (this.#replicas.length === 0) return;
+    const packed = packEntryWrites(index, stored);
+    for (const replica of this.#replicas) replica.apply(packed);
+  }
+
+  /**
+   * Sends every later change to a replica in another thread. Requires `isShared`. The replica's thread must exit before
+   * `close` is called, because the first handle of a database owns its block cache.
+   */
+  attachReplica(replica: ReplicaLink): void {
+    assert(this.#options.isShared, 'a replica needs a shared database');
+    this.#replacing = this.#replacing.then(async () => {
+      await replica.open(getDatabaseDirectory(this.#options.directory, this.#generation));
+      this.#replicas = [...this.#replicas, replica].filter((link) => !link.hasExited());
+      await replica.activate({ applied: this.#applied, restored: this.#restored });
+    });
   }
 
   /**
@@ -306,6 +326,7 @@ export class StateDb {
   /** Syncs all applied entries and closes the database. */
   async close(): Promise<void> {
     if (!this.#queue.hasFailed) await this.#queue.sync();
+    await this.#removing;
     await this.#database.close();
     if (!this.#queue.hasFailed) await markCleanShutdown(this.#options.directory);
   }
@@ -394,11 +415,12 @@ export class StateDb {
     const { directory, clusterId } = this.#options;
     const path = getDatabaseDirectory(directory, number);
     await setCurrentDatabase(directory, number);
-    const database = await openDatabase(path);
+    const database = await openDatabase(path, this.#options);
     const metadata = await readStateMetadata(database, clusterId);
     const isLater =
       metadata !== undefined && (metadata.applied > this.#applied || this.integrity.corruption !== undefined);
     assert(isLater, 'the new database must contain a newer state');
+    for (const replica of this.#replicas) await replica.open(path);
     while (!this.#queue.isIdle) await this.#queue.flush();
     // Switch synchronously, so that readers see either the old state or the new one.
     const old = { database: this.#database, path: getDatabaseDirectory(directory, this.#generation) };
@@ -412,9 +434,18 @@ export class StateDb {
     this.#values.clear();
     if ((metadata.control?.index ?? 0) > this.controlIndex) this.#control = metadata.control;
     else if (this.#control !== undefined) this.#queue.addControl(this.#control);
+    if (this.#replicas.length === 0) return await this.#removeDatabase(old);
+    // Do not wait for the replicas. The new state may need a newer keyring, which the caller adopts only afterwards.
+    const position = { applied: metadata.applied, restored: metadata.restored };
+    this.#removing = Promise.all([this.#removing, ...this.#replicas.map((replica) => replica.activate(position))])
+      .then(() => this.#removeDatabase(old))
+      .catch((error: unknown) => this.#queue.fail(error));
+  }
+
+  async #removeDatabase(old: { readonly database: StateDatabase; readonly path: string }): Promise<void> {
     await old.database.close();
     await rm(old.path, { recursive: true, force: true });
-    await removeCorruptDatabaseCopy(directory);
+    await removeCorruptDatabaseCopy(this.#options.directory);
   }
 
   /** Calls `done` once with the result of `work`, or with undefined if it fails. */

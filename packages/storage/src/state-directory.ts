@@ -58,6 +58,11 @@ export interface OpenedDatabase {
   readonly metadata: StateMetadata;
 }
 
+export interface DatabaseSharing {
+  /** Whether other threads of this process may open the database too. */
+  readonly isShared?: boolean;
+}
+
 const stateFormat = 1;
 const pointerName = 'current';
 const closedName = 'closed';
@@ -77,7 +82,11 @@ export function getSnapshotsDirectory(directory: string): string {
  * @throws {LockstepError} A corruption error if verification fails, or `failed-precondition` if the database belongs to
  * another cluster.
  */
-export async function openCurrentDatabase(directory: string, clusterId: string): Promise<OpenedDatabase> {
+export async function openCurrentDatabase(
+  directory: string,
+  clusterId: string,
+  sharing: DatabaseSharing = {},
+): Promise<OpenedDatabase> {
   await mkdir(getSnapshotsDirectory(directory), { recursive: true, mode: 0o700 });
   const number = (await readPointer(directory)) ?? (await createFirstPointer(directory));
   await removeStaleDatabases(directory, number);
@@ -87,7 +96,7 @@ export async function openCurrentDatabase(directory: string, clusterId: string):
   const tables = (await consumeCleanShutdownMarker(directory)) ? 'skip' : 'check';
   await scanLevelDb(path, { gapBetweenLogs: 'accept', tables });
   await quarantineLogsAfterGap(path);
-  const database = await openDatabase(path);
+  const database = await openDatabase(path, sharing);
   try {
     const metadata =
       (await readStateMetadata(database, clusterId)) ??
@@ -133,7 +142,7 @@ export async function setCurrentDatabase(directory: string, number: number): Pro
   await syncPath(directory);
 }
 
-export async function openDatabase(path: string): Promise<StateDatabase> {
+export async function openDatabase(path: string, { isShared = false }: DatabaseSharing = {}): Promise<StateDatabase> {
   await mkdir(path, { recursive: true, mode: 0o700 });
   const database: StateDatabase = new Level(path, {
     keyEncoding: 'utf8',
@@ -143,6 +152,7 @@ export async function openDatabase(path: string): Promise<StateDatabase> {
     writeBufferSize: levelDbWriteBufferBytes,
     cacheSize: levelDbBlockCacheBytes,
     maxFileSize: levelDbTableFileBytes,
+    multithreading: isShared,
   });
   try {
     await database.open();
@@ -276,7 +286,11 @@ function createEmptyMetadata(): StateMetadata {
  * Moves a corrupt database aside and creates an empty one, to be replaced by a peer's snapshot. Requires an intact Raft
  * log and at least one peer.
  */
-export async function resetStateDatabase(directory: string, clusterId: string): Promise<OpenedDatabase> {
+export async function resetStateDatabase(
+  directory: string,
+  clusterId: string,
+  sharing: DatabaseSharing = {},
+): Promise<OpenedDatabase> {
   const found = await listDatabaseNumbers(directory);
   const number = Math.max(0, ...found) + 1;
   for (const old of found) {
@@ -284,7 +298,7 @@ export async function resetStateDatabase(directory: string, clusterId: string): 
     await rename(getDatabaseDirectory(directory, old), quarantineDirectory(directory));
   }
   const path = getDatabaseDirectory(directory, number);
-  const database = await openDatabase(path);
+  const database = await openDatabase(path, sharing);
   try {
     const metadata = createEmptyMetadata();
     await writeStateMetadata(database, clusterId, metadata);

@@ -13,15 +13,18 @@ export interface StateValueReaderOptions {
   readonly readStored: (fullKey: string) => Uint8Array | undefined;
   /** Called when a stored value fails its integrity check. */
   readonly onCorruption: (reason: string) => void;
+  /** Defaults to `plaintextCacheBytesMax`. */
+  readonly cacheBytesMax?: number;
 }
 
 /** Decrypts and caches stored values, and reports corruption. */
 export class StateValueReader {
   readonly #options: StateValueReaderOptions;
-  readonly #cache = new PlaintextCache(plaintextCacheBytesMax);
+  readonly #cache: PlaintextCache;
 
   constructor(options: StateValueReaderOptions) {
     this.#options = options;
+    this.#cache = new PlaintextCache(options.cacheBytesMax ?? plaintextCacheBytesMax);
   }
 
   /**

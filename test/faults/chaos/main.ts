@@ -8,13 +8,14 @@ import { runChaos } from './run-chaos.ts';
 import { writeReport } from '../write-report.ts';
 import { isInjectedBugName, injectedBugModules } from './sabotages.ts';
 
-const usage = `usage: npm run test:system -- chaos [--minutes M] [--seed N] [--nodes 3|5] [--only TEXT] [--sabotage NAME] [--keep] [--json FILE]
+const usage = `usage: npm run test:system -- chaos [--minutes M] [--seed N] [--nodes 3|5] [--workers N] [--only TEXT] [--sabotage NAME] [--keep] [--json FILE]
        npm run test:system -- chaos database [--kills N] [--seed N] [--keep]
        npm run test:system -- chaos services [--services N] [--per-second N] [--seed N] [--keep]
 
   --minutes 3   duration of fault injection; every kind of fault occurs once before any repeats
   --seed N      seed for the faults and their timing; default: random, and printed
   --nodes 3     number of nodes
+  --workers 0   number of request workers in each node
   --only TEXT   only faults whose names contain it
   --sabotage NAME
                 inject a bug that the run must detect: ${Object.keys(injectedBugModules).join(', ')}
@@ -34,6 +35,7 @@ function readArguments(): { readonly [name: string]: string | boolean | undefine
         minutes: { type: 'string' },
         seed: { type: 'string' },
         nodes: { type: 'string' },
+        workers: { type: 'string' },
         only: { type: 'string' },
         sabotage: { type: 'string' },
         keep: { type: 'boolean' },
@@ -60,6 +62,7 @@ const seed = Number(values['seed'] ?? Date.now() % 2 ** 31);
 if (!Number.isSafeInteger(seed) || seed < 0) fail('--seed must be a whole number, not negative');
 const nodes = Number(values['nodes'] ?? 3);
 if (nodes !== 3 && nodes !== 5) fail('--nodes must be 3 or 5');
+if (typeof values['workers'] === 'string') process.env['LOCKSTEP_REQUEST_WORKERS'] = values['workers'];
 const only = typeof values['only'] === 'string' ? values['only'] : undefined;
 const sabotage = values['sabotage'];
 if (sabotage !== undefined && !isInjectedBugName(sabotage)) fail(`unknown sabotage ${sabotage}`);

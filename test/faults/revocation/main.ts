@@ -4,10 +4,11 @@ import { parseArgs } from 'node:util';
 import { revocationTestFaults } from './trial-fault.ts';
 import { runRevocationTests } from './run-trials.ts';
 
-const usage = `usage: npm run test:system -- revocation [--trials N] [--seed N] [--sabotage stale-reads]
+const usage = `usage: npm run test:system -- revocation [--trials N] [--seed N] [--workers N] [--sabotage stale-reads]
 
   --trials 1000   number of revocations of a token, login, lease, group, role or policy
   --seed N        seed for the choice of nodes and timing; default: random, and printed
+  --workers 0     number of request workers in each node
   --sabotage stale-reads
                   run a build of the node that reads without asking the leader: the trials must fail
 `;
@@ -23,6 +24,7 @@ function readArguments(): { readonly [name: string]: string | boolean | undefine
       options: {
         trials: { type: 'string' },
         seed: { type: 'string' },
+        workers: { type: 'string' },
         sabotage: { type: 'string' },
         help: { type: 'boolean', short: 'h' },
       },
@@ -43,6 +45,7 @@ if (!Number.isSafeInteger(trials) || trials < 1 || trials > 1_000_000)
 const seed = Number(values['seed'] ?? Date.now() % 2 ** 31);
 if (!Number.isSafeInteger(seed) || seed < 0) fail('--seed must be a whole number, not negative');
 
+if (typeof values['workers'] === 'string') process.env['LOCKSTEP_REQUEST_WORKERS'] = values['workers'];
 const sabotage = values['sabotage'];
 if (sabotage !== undefined && sabotage !== 'stale-reads') fail(`unknown sabotage ${sabotage}`);
 

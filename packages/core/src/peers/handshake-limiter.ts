@@ -23,13 +23,16 @@ interface EventLoopMonitor {
  */
 export class HandshakeLimiter {
   readonly #loop: EventLoopMonitor;
+  readonly #threadCount: number;
   readonly #attempts = new Map<string, number>();
   /** Expiry time of each network's exemption, oldest first. */
   readonly #exemptUntilMs = new Map<string, number>();
   #windowStartMs = 0;
   #isBusy = false;
 
-  constructor(loop: EventLoopMonitor = createEventLoopMonitor()) {
+  /** @param threadCount - Number of threads that serve the port. Each admits an equal share of the limit. */
+  constructor(loop: EventLoopMonitor = createEventLoopMonitor(), threadCount = 1) {
+    this.#threadCount = threadCount;
     this.#loop = loop;
   }
 
@@ -43,7 +46,7 @@ export class HandshakeLimiter {
     const attempts = (this.#attempts.get(network) ?? 0) + 1;
     this.#attempts.set(network, attempts);
     const limit = this.#isBusy ? handshakesPerWindowWhenBusyMax : handshakesPerWindowMax;
-    return attempts <= limit || (this.#exemptUntilMs.get(network) ?? 0) > nowMs;
+    return attempts * this.#threadCount <= limit || (this.#exemptUntilMs.get(network) ?? 0) > nowMs;
   }
 
   /** Temporarily exempts a network after one of its clients authenticates. */

@@ -7,6 +7,7 @@ import { interceptConnections } from '@lockstep/core/peers/filter-connections';
 import { HandshakeLimiter } from '@lockstep/core/peers/handshake-limiter';
 import { inFlightRequestBytesMax, unauthenticatedInFlightBytesMax } from './limits.ts';
 import { normalizeRemoteAddress } from './credentials.ts';
+import { getThreadShare, type PortSharing } from './port-sharing.ts';
 import { type ForwardedForConfig, type RequestOrigin, resolveRequestOrigin } from './proxy/forwarded-headers.ts';
 import { type ProxyProtocolConfig, readProxyHeader } from './proxy/proxy-protocol.ts';
 
@@ -59,19 +60,25 @@ export class ConnectionTracker {
   readonly #proxy: ProxyConfig;
   readonly #unauthenticated: BoundedConnectionSet<string>;
   readonly #authenticated: BoundedConnectionSet<string>;
-  readonly #handshakeLimiter = new HandshakeLimiter();
+  readonly #handshakeLimiter: HandshakeLimiter;
+  readonly #bytesMax: { readonly unauthenticated: number; readonly authenticated: number };
   readonly #connections = new Map<string, TrackedConnection>();
   readonly #heldBytes = { unauthenticated: 0, authenticated: 0, closed: 0 };
 
   constructor(
     tokenChecker: TokenChecker,
-    limits: { readonly connectionsMax: number; readonly unauthenticatedMax: number },
+    limits: { readonly connectionsMax: number; readonly unauthenticatedMax: number } & PortSharing,
     proxy: ProxyConfig = {},
   ) {
     this.#proxy = proxy;
     this.#tokenChecker = tokenChecker;
-    this.#unauthenticated = new BoundedConnectionSet(limits.unauthenticatedMax);
-    this.#authenticated = new BoundedConnectionSet(limits.connectionsMax);
+    this.#unauthenticated = new BoundedConnectionSet(getThreadShare(limits.unauthenticatedMax, limits));
+    this.#authenticated = new BoundedConnectionSet(getThreadShare(limits.connectionsMax, limits));
+    this.#handshakeLimiter = new HandshakeLimiter(undefined, limits.threadCount);
+    this.#bytesMax = {
+      unauthenticated: getThreadShare(unauthenticatedInFlightBytesMax, limits),
+      authenticated: getThreadShare(inFlightRequestBytesMax, limits),
+    };
   }
 
   /** Starts tracking the connections of a TCP or TLS server. */
@@ -175,10 +182,16 @@ export class ConnectionTracker {
     };
     return {
       grow: (bytes) => {
-        if (connection?.kind === 'authenticated' && this.#heldBytes.authenticated + bytes > inFlightRequestBytesMax)
-          throw new LockstepError('rate-limited', `requests in flight use more than ${inFlightRequestBytesMax} bytes`);
+        if (
+          connection?.kind === 'authenticated' &&
+          this.#heldBytes.authenticated + bytes > this.#bytesMax.authenticated
+        )
+          throw new LockstepError(
+            'rate-limited',
+            `requests in flight use more than ${this.#bytesMax.authenticated} bytes`,
+          );
         change(bytes);
-        while (this.#heldBytes.unauthenticated > unauthenticatedInFlightBytesMax) this.#closeLargestConsumer();
+        while (this.#heldBytes.unauthenticated > this.#bytesMax.unauthenticated) this.#closeLargestConsumer();
         // Do not process the buffered requests of a closed connection.
         if (connection?.kind === 'closed')
           throw new LockstepError('rate-limited', 'the connection had too much data in flight');

@@ -41,6 +41,7 @@ import {
 } from './listener-config.ts';
 import type { DiskConfig } from '../disk/node-disk.ts';
 import { logFormatSchema, logLevelSchema } from '../telemetry/log-config.ts';
+import { requestWorkersMax } from './workers/limits.ts';
 
 /** Environment variables for running in a pod: the Kubernetes API server's address and the token directory. */
 const podVariables: readonly string[] = ['KUBERNETES_SERVICE_HOST', 'KUBERNETES_SERVICE_PORT', 'LOCKSTEP_POD_FILES'];
@@ -221,6 +222,9 @@ function commonKeys(context: ConfigParseOptions) {
       .nullish()
       .describe('External database plugins.'),
     ui: booleanSchema.default(true).describe('Serve the web console at `/ui/`.'),
+    request_workers: createRequestWorkersSchema(env).describe(
+      `Number of threads that serve connections, from 0 to ${requestWorkersMax}. With 0, the main thread does. Default: \`LOCKSTEP_REQUEST_WORKERS\`, or else 0.`,
+    ),
     plugin_directory: createFilePathSchema(file).optional().describe('Directory with the files of the plugin catalog.'),
     pod_token_hosts: createListSchema(createPatternSchema(/^https:\/\/[^\s,]+$/, 'an HTTPS URL'))
       .nullish()
@@ -248,6 +252,7 @@ function toCommonConfig(
     auditBounds: given.audit_by_api,
     metricsTokenHash: given.metrics_token_sha256,
     hasConsole: given.ui,
+    requestWorkers: given.request_workers,
     isDev,
     environment: {
       ...Object.fromEntries(podVariables.map((name) => [name, env[name]])),
@@ -258,6 +263,23 @@ function toCommonConfig(
     databasePlugins: given.database_plugins ?? [],
     pluginDirectory: given.plugin_directory,
   };
+}
+
+function createRequestWorkersSchema(env: EnvironmentVariables): z.ZodType<number> {
+  const rule = `must be a whole number from 0 to ${requestWorkersMax}`;
+  return z
+    .int(rule)
+    .min(0)
+    .max(requestWorkersMax)
+    .nullish()
+    .transform(
+      withConfigErrorsAsZodIssues((given) => {
+        const text = String(given ?? (env['LOCKSTEP_REQUEST_WORKERS'] || 0));
+        if (!/^\d+$/.test(text) || Number(text) > requestWorkersMax)
+          rejectConfigValue([], `${rule}, also when it is set by LOCKSTEP_REQUEST_WORKERS`);
+        return Number(text);
+      }),
+    );
 }
 
 function diskSchema(isDev: boolean): z.ZodType<DiskConfig> {

@@ -9,17 +9,19 @@ import { matchNodeRoute } from './node-routes.ts';
 import { chargeRateLimitQuota } from '../request/charge-quota.ts';
 import { findValidToken } from '../request/authenticate.ts';
 import { handleRequest } from '../request/request.ts';
+import { tooManyRequests } from '../request/response-format.ts';
 import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
 import { requestsLoggedPerSecondMax } from '../telemetry/limits.ts';
-import type { Logger } from '../telemetry/log.ts';
 import { LogRateLimiter } from '../telemetry/log-rate-limiter.ts';
 import type { MaybeScopedRequest } from '../request/scope.ts';
 import { mayBeNamespacedNodeRequest, requireNodeRouteInScope, resolveNodeRequestScope } from './scope-node-request.ts';
 
 /** Creates the request handler that the HTTP and gRPC listeners share. */
-export function createRequestHandler(node: NodeContext): (request: ApiRequest) => Promise<ApiResponse> {
+export function createRequestHandler(
+  node: NodeContext,
+  onCompleted: (request: CompletedRequest) => void,
+): (request: ApiRequest) => Promise<ApiResponse> {
   let inFlight = 0;
-  const logRequest = createRequestLog(node.log.named('request'));
   return async (request) => {
     const started = performance.now();
     const isOverLimit = inFlight >= requestsInFlightMax;
@@ -32,13 +34,8 @@ export function createRequestHandler(node: NodeContext): (request: ApiRequest) =
         : await dispatch(node, request, trace);
       const code = reply.kind === 'error' ? reply.code : 'ok';
       if (trace !== undefined) node.traces?.end(trace, code);
-      node.metrics.recordResponse({
-        operation: request.operation,
-        transport: request.transport,
-        code,
-        seconds: (performance.now() - started) / 1000,
-      });
-      logRequest(request, code, performance.now() - started);
+      const { requestId, operation, transport, remoteAddress } = request;
+      onCompleted({ requestId, operation, transport, remoteAddress, code, durationMs: performance.now() - started });
       return reply;
     } finally {
       inFlight -= 1;
@@ -47,23 +44,24 @@ export function createRequestHandler(node: NodeContext): (request: ApiRequest) =
   };
 }
 
-/** Returns a function that logs a request at debug level. It omits the path, which may contain a token or password. */
-function createRequestLog(log: Logger): (request: ApiRequest, code: string, durationMs: number) => void {
+/** The outcome of a request. It omits the path, which may contain a token or password. */
+export interface CompletedRequest extends Pick<ApiRequest, 'requestId' | 'operation' | 'transport' | 'remoteAddress'> {
+  readonly code: string;
+  readonly durationMs: number;
+}
+
+/** Returns a function that counts a completed request in the metrics, and logs it at debug level. */
+export function createCompletionRecorder(node: NodeContext): (request: CompletedRequest) => void {
+  const log = node.log.named('request');
   const limiter = new LogRateLimiter(requestsLoggedPerSecondMax, 1_000);
-  return ({ requestId: request, operation, transport, remoteAddress: client }, code, durationMs) => {
+  return ({ requestId: request, operation, transport, remoteAddress: client, code, durationMs }) => {
+    node.metrics.recordResponse({ operation, transport, code, seconds: durationMs / 1000 });
     const admitted = log.isEnabled('debug') ? limiter.admit(performance.now()) : undefined;
     if (admitted === undefined) return;
     const fields = { request, operation, transport, client, code, duration_ms: Math.round(durationMs) };
     log.debug('request-completed', { ...fields, ...admitted });
   };
 }
-
-const tooManyRequests: RejectedRequest['refusal'] = {
-  kind: 'error',
-  code: 'rate-limited',
-  messages: [`more than ${requestsInFlightMax} requests are in flight`],
-  retryAfterSeconds: 1,
-};
 
 /**
  * Creates the token checker for the listeners' resource limits. It grants no access: each request is authorized

@@ -1,5 +1,4 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import type { SecureContext } from 'node:tls';
 import { createPooledRandom } from '@lockstep/seal/random';
 import { readClusterCa } from '@lockstep/engine-system/cluster-state';
 import type { ClusterCa } from '@lockstep/engine-system/facts.generated';
@@ -7,7 +6,7 @@ import type { NodeConfig } from './config.ts';
 import { toErrorLogFields } from '../telemetry/log.ts';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { NodeContext } from './node-context.ts';
-import { JoinTlsContext, joinTlsServerName } from '../features/cluster/join-context.ts';
+import { JoinCertificate, type TlsCredentials } from '../features/cluster/join-context.ts';
 import { NodeIdentityStore } from './bootstrap/node-identity.ts';
 
 /**
@@ -26,21 +25,18 @@ export function createBootstrapCaReader(config: NodeConfig): () => ClusterCa | u
   };
 }
 
-/** Returns an SNI resolver that selects the TLS context for joining nodes. */
-export function createTlsResolverForJoiningNodes(
-  node: NodeContext,
-): (serverName: string) => Promise<SecureContext | undefined> {
+/** Returns a function that provides the TLS credentials that the HTTP listener presents to joining nodes. */
+export function createJoinCredentialsSource(node: NodeContext): () => Promise<TlsCredentials | undefined> {
   const { config, sealController, host, wallMs, log } = node;
   const folder = new NodeIdentityStore(config.dataDirectory);
   const authority = (): ClusterCa | undefined =>
     sealController.isSealed ? undefined : readClusterCa(host.state(rootNamespaceMounts.system));
-  const context = new JoinTlsContext({ authority, name: config.node.name, random: createPooledRandom(), wallMs });
-  return async (serverName) => {
-    if (serverName !== joinTlsServerName) return undefined;
-    const secureContext = await context.context();
+  const certificate = new JoinCertificate({ authority, name: config.node.name, random: createPooledRandom(), wallMs });
+  return async () => {
+    const credentials = await certificate.getCredentials();
     // The CA key is now stored encrypted in the state, so delete the plaintext copy.
-    if (secureContext !== undefined && folder.readCaKey() !== undefined)
+    if (credentials !== undefined && folder.readCaKey() !== undefined)
       await folder.deleteCaKey().catch((error: unknown) => log.error('ca-key-delete-failed', toErrorLogFields(error)));
-    return secureContext;
+    return credentials;
   };
 }

@@ -48,6 +48,8 @@ import { StateScrubber } from '@lockstep/storage/state-scrubber';
 import { createPeerRequestHandlers, type PeerRequestHandlers } from './peer-handlers.ts';
 import { registerFeatures } from './register-features.ts';
 import { LoginFailureLog } from '../request/login-failures.ts';
+import { createReplicatedLog } from '../request/replicated-log.ts';
+import { countRequestWorkers } from './workers/request-workers.ts';
 
 export interface RunningNode {
   readonly httpPort: number;
@@ -281,6 +283,7 @@ async function openStateDatabase(
     onCaughtUp: () => callbacks.resumeApply(),
     // A node with peers can discard a corrupt state and fetch a new one. A single node must keep it for repair.
     resetIfCorrupt: canResetState,
+    isShared: countRequestWorkers(config) > 0,
     onCorruption: (reason) => {
       log.named('storage').error('state-corrupt', { reason });
       callbacks.corrupt();
@@ -321,6 +324,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
   const members = { ...config, readBootstrapCa: createBootstrapCaReader(config) };
   const host = new Host({
     ...dependencies,
+    replicatedLog: createReplicatedLog(consensus, pendingWrites),
     audit,
     offload,
     resources: resourceCache,
@@ -356,7 +360,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     monitors: new Set(),
   };
   startKeyManagement(node, { ...dependencies, setTimer });
-  const { http, grpc, reloadCertificates } = await startListeners(node, opened, () => Date.now());
+  const { http, grpc, reloadCertificates } = await startListeners(node, { state, offload, opened }, () => Date.now());
   startStateSync(dependencies);
   log.info('listening', { http: http.port, grpc: grpc.port, peer: config.peer.port });
   return {

@@ -1,25 +1,25 @@
 import { lookup } from 'node:dns/promises';
 import { networkInterfaces } from 'node:os';
-import type { Consensus } from '@lockstep/core/port';
+import type { ReplicatedLog } from './replicated-log.ts';
 import { clusterAddressesTtlMs } from '../limits.ts';
 
 /** The IP addresses of the cluster's members and of this node's network interfaces. They are resolved on demand. */
 export class ClusterAddresses {
-  readonly #consensus: Pick<Consensus, 'status'>;
+  readonly #log: Pick<ReplicatedLog, 'listMembers'>;
   /** The last answer for each host. It is used while a name does not resolve. */
   #resolved: ReadonlyMap<string, readonly string[]> = new Map();
   #cached:
     | { readonly hosts: string; readonly atMs: number; readonly addresses: Promise<readonly string[]> }
     | undefined;
 
-  constructor(consensus: Pick<Consensus, 'status'>) {
-    this.#consensus = consensus;
+  constructor(log: Pick<ReplicatedLog, 'listMembers'>) {
+    this.#log = log;
   }
 
   list(): Promise<readonly string[]> {
-    const urls = this.#consensus
-      .status()
-      .members.flatMap((member) => [member.apiAddress, `tcp://${member.peerAddress}`, `tcp://${member.grpcAddress}`]);
+    const urls = this.#log
+      .listMembers()
+      .flatMap((member) => [member.apiAddress, `tcp://${member.peerAddress}`, `tcp://${member.grpcAddress}`]);
     const names = new Set(urls.flatMap((url) => URL.parse(url)?.hostname.replace(/^\[(.*)\]$/, '$1') || []));
     const [hosts, atMs] = [[...names].join(' '), performance.now()];
     if (this.#cached?.hosts !== hosts || atMs - this.#cached.atMs > clusterAddressesTtlMs)

@@ -1,24 +1,24 @@
 import type { ClusterView } from '@lockstep/contract/cluster-view';
-import type { Consensus } from '@lockstep/core/port';
 import { tokenMountRecord } from '@lockstep/engine-system/built-in-mounts';
 import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
 import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
 import { findChildIgnoringCase } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { readEntity, readGroup } from '@lockstep/auth/identity/read-identity';
 import type { Host } from './host.ts';
+import type { ReplicatedLog } from './replicated-log.ts';
 import type { Scope } from './scope.ts';
 
 /** Returns the read-only cluster information that engines may access. */
 export function createClusterView(
   host: Pick<Host, 'state' | 'rollback'>,
   scope: Scope,
-  consensus: Pick<Consensus, 'status'>,
+  log: Pick<ReplicatedLog, 'listMembers'>,
 ): ClusterView {
   return {
     address: () => {
       // Use the member with the lowest id, so that all nodes report the same address. Otherwise tokens signed by one
       // node would fail verification on another.
-      const [first] = [...consensus.status().members].sort((a, b) => a.node - b.node);
+      const [first] = [...log.listMembers()].sort((a, b) => a.node - b.node);
       return first?.apiAddress ?? '';
     },
     rollback: () => host.rollback,

@@ -1,8 +1,7 @@
 import type { Capability } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { bool, message, repeatedText, text, uint } from '@lockstep/contract/wire';
-import type { SealController } from '../apply/seal-controller.ts';
-import { ClientHeldValueEncryptor } from './keyring-sealer.ts';
+import { ClientHeldValueEncryptor, type KeyringSource } from './keyring-sealer.ts';
 
 /** A denied request: its caller, its path and the capabilities it required. */
 export interface Denial {
@@ -52,7 +51,7 @@ export const denialIdLengthMax = 2048;
 export class DenialIdCodec {
   readonly #sealer: ClientHeldValueEncryptor;
 
-  constructor(sealController: SealController) {
+  constructor(sealController: KeyringSource) {
     this.#sealer = new ClientHeldValueEncryptor(sealController, 'denial');
   }
 

@@ -5,6 +5,7 @@ import type { Secret } from '@lockstep/contract/secret';
 import type { RequestAuditWriter } from './request-auditor.ts';
 import type { ApiResponse, ApiRequest } from './api-request.ts';
 import type { RequestContext } from './finalize-response.ts';
+import type { ScopedRequest } from './scope.ts';
 
 /** The routes and hooks that features add to the request pipeline. `node/register-features.ts` provides them. */
 export interface HostFeatures {
@@ -22,6 +23,16 @@ export interface HostFeatures {
   /** Runs before the response is audited. Returns the reply to send, wrapped if the client requested that. */
   readonly wrap: (context: RequestContext, reply: Reply) => Promise<Reply>;
   readonly databasePlugins: Call['databasePlugins'];
+  /** Set in a request worker. */
+  readonly worker?: {
+    /**
+     * Charges the rate limit quotas on the main thread, and replaces `forward`. Returns a response, without charging, if
+     * the request cannot run in a worker.
+     */
+    readonly accept: (request: ScopedRequest, now: TimeMs) => Promise<ApiResponse | undefined>;
+    /** Throws if the request's route cannot run in a worker, because its mount was replaced during the request. */
+    readonly requireSupported: (admitted: RequestContext['admitted']) => void;
+  };
 }
 
 /** An engine that every cluster serves at `path`. */

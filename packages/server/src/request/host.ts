@@ -4,25 +4,23 @@ import { type Token, buildTokenUsedFact } from '@lockstep/auth/token/lookup';
 import type { Call, Caller, RequestNetworkOrigin, Engine, MountView } from '@lockstep/contract/engine';
 import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 import type { NodeEnvironment } from '@lockstep/contract/node-environment';
-import { type MountId, TimeMs } from '@lockstep/contract/ids';
+import type { MountId, TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import { type ReadableState, trackReadVersions } from '@lockstep/contract/state';
 import type { StateRollback } from '@lockstep/contract/rollback';
 import { loadPasswordPolicy } from '@lockstep/policy/passwords/routes';
-import type { RequestRefusalReason } from '@lockstep/core/peers/peers';
-import type { Consensus } from '@lockstep/core/port';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { isExpectationMet } from '../apply/expectations.ts';
 import type { FactApplyResult } from '../apply/apply-transaction.ts';
 import { readLastRestoreOrRecovery } from '../apply/last-rollback.ts';
 import { areExternalCallsAllowed } from '../apply/external-calls.ts';
-import type { SealController } from '../apply/seal-controller.ts';
+import type { KeyringSource } from './keyring-sealer.ts';
+import type { ReplicatedLog } from './replicated-log.ts';
 import { createTokenEngineHost } from './token-host.ts';
 import { revokeUndeliveredLease } from './abandon-lease.ts';
 import type { RequestAuditor } from './request-auditor.ts';
 import { AclCache } from './caller-acl.ts';
-import { createDiskFullError } from '../disk/disk-errors.ts';
 import type { ApiResponse, ApiRequest } from './api-request.ts';
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
 import { jobDeadlineMs } from '../limits.ts';
@@ -30,7 +28,7 @@ import type { MountResourceCache } from './mount-resource-cache.ts';
 import { RateLimiter } from './rate-limits.ts';
 import type { WorkerPool, OffloadTask } from './offload.ts';
 import { OutboundAccess } from './outbound-access.ts';
-import type { PendingWrites, WriteOutcome } from '../apply/pending-writes.ts';
+import type { WriteOutcome } from '../apply/pending-writes.ts';
 import { UnauthenticatedQueue } from './unauthenticated-queue.ts';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { encodeTransaction, type FactRecord, type TransactionExpectation } from '../apply/transaction.ts';
@@ -40,14 +38,13 @@ import type { LoginFailureLog } from './login-failures.ts';
 import { readScope } from './scope.ts';
 
 export interface HostOptions {
-  readonly state: StateDb;
-  readonly consensus: Consensus;
-  readonly pendingWrites: PendingWrites;
+  readonly state: Pick<StateDb, 'mountState' | 'restored'>;
+  readonly replicatedLog: ReplicatedLog;
   readonly audit: RequestAuditor;
   readonly loginFailures: LoginFailureLog;
-  readonly offload: WorkerPool;
-  readonly resources: MountResourceCache;
-  readonly sealController: SealController;
+  readonly offload: Pick<WorkerPool, 'run' | 'runSlow'>;
+  readonly resources: Pick<MountResourceCache, 'forMount'>;
+  readonly sealController: KeyringSource;
   readonly environment: NodeEnvironment;
   /** Source of random bytes for handlers. */
   readonly random: Call['random'];
@@ -57,7 +54,11 @@ export interface HostOptions {
   readonly logFault: (error: unknown, request: Pick<ApiRequest, 'requestId'>) => void;
 }
 
-/** The services that all requests on a node share: state reads, transaction recording and auditing. */
+/**
+ * The services that all requests on a node share: state reads, transaction recording and auditing.
+ *
+ * Each request worker has a `Host` of its own, so a counter or limit that must exist once per node does not belong here.
+ */
 export class Host {
   readonly audit: RequestAuditor;
   readonly loginFailures: LoginFailureLog;
@@ -84,7 +85,7 @@ export class Host {
     this.#options = options;
     this.#outbound = new OutboundAccess({
       namespaces: () => this.state(clusterMounts.namespace),
-      consensus: options.consensus,
+      replicatedLog: options.replicatedLog,
       environment: options.environment,
       databasePlugins: () => this.features.databasePlugins(),
     });
@@ -117,23 +118,7 @@ export class Host {
    * @returns The current cluster time, as reported by the leader.
    */
   async confirmRead(deadline: number): Promise<TimeMs> {
-    const { consensus, pendingWrites } = this.#options;
-    const timeMs = await pendingWrites.waits.until<number>(
-      deadline,
-      (resolve, reject) =>
-        consensus.readIndex((outcome) => {
-          if (outcome.kind === 'refused') reject(toConsensusError(outcome.reason, consensus));
-          else pendingWrites.whenApplied(outcome.index, () => resolve(outcome.timeMs));
-        }),
-      (_, reject) =>
-        reject(
-          new LockstepError(
-            'deadline-exceeded',
-            'no quorum confirmed the read before the deadline; nothing was changed',
-          ),
-        ),
-    );
-    return TimeMs(timeMs);
+    return await this.#options.replicatedLog.confirmRead(deadline);
   }
 
   /** Proposes an encoded transaction to the leader and waits until this node has applied it. */
@@ -142,22 +127,7 @@ export class Host {
     deadline: number,
     requestOptions: { readonly allowedWhenDiskFull: boolean },
   ): Promise<WriteOutcome> {
-    const { consensus, pendingWrites } = this.#options;
-    return pendingWrites.waits.until<WriteOutcome>(
-      deadline,
-      (resolve, reject) =>
-        consensus.propose(
-          transaction,
-          (outcome) => {
-            if (outcome.kind === 'refused') reject(toConsensusError(outcome.reason, consensus));
-            else if (outcome.kind === 'unknown')
-              resolve({ kind: 'unknown', reason: 'the leader was lost before it responded' });
-            else pendingWrites.wait(outcome, resolve);
-          },
-          requestOptions,
-        ),
-      (resolve) => resolve({ kind: 'unknown', reason: 'the deadline passed while it was in flight' }),
-    );
+    return this.#options.replicatedLog.record(transaction, deadline, requestOptions);
   }
 
   /**
@@ -240,7 +210,7 @@ export class Host {
       random: this.#options.random,
       mount: options.mount.view,
       namespace: scope,
-      cluster: createClusterView(this, scope, this.#options.consensus),
+      cluster: createClusterView(this, scope, this.#options.replicatedLog),
       caller: options.caller,
       presentedToken: options.presentedToken,
       factVersion: this.factVersion,
@@ -265,10 +235,10 @@ export class Host {
    * when the client disconnects.
    */
   #runSlow<R>(work: OffloadTask, client: string, signal: AbortSignal, deadline: number): Promise<R> {
-    const { offload, pendingWrites } = this.#options;
+    const { offload, replicatedLog } = this.#options;
     const timeout = new AbortController();
     const canceled = AbortSignal.any([signal, timeout.signal]);
-    return pendingWrites.waits.until<R>(
+    return replicatedLog.waits.until<R>(
       deadline,
       (resolve, reject) => void offload.runSlow<R>(work, client, canceled).then(resolve, reject),
       (_, reject) => {
@@ -333,29 +303,3 @@ export class Host {
 type ApiErrorBody = NonNullable<(ApiResponse & { readonly kind: 'error' })['body']>;
 
 const retryableCodes: ReadonlySet<ErrorCode> = new Set(['no-leader', 'contended', 'rate-limited', 'unavailable']);
-
-function toConsensusError(reason: RequestRefusalReason, consensus: Pick<Consensus, 'status'>): LockstepError {
-  switch (reason) {
-    case 'no-leader':
-      return new LockstepError(
-        'no-leader',
-        'the cluster has no leader at the moment; nothing was changed, try again shortly',
-      );
-    case 'sealed':
-      return new LockstepError(
-        'unavailable',
-        'the leader is sealed and is transferring leadership; nothing was changed, try again shortly',
-      );
-    case 'busy':
-      return new LockstepError(
-        'rate-limited',
-        "this node's write queue is full; nothing was changed, try again shortly",
-      );
-    case 'too-large':
-      return new LockstepError('too-large', 'the change exceeds the maximum size of a log entry');
-    case 'disk-full':
-      return createDiskFullError(consensus.status());
-    default:
-      return reason satisfies never;
-  }
-}

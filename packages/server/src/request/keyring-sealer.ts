@@ -1,16 +1,22 @@
 import { randomBytes } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { KeyPurpose } from '@lockstep/seal/keyring';
+import type { KeyPurpose, Keyring } from '@lockstep/seal/keyring';
 import { RecordSealer } from '@lockstep/seal/record-sealer';
-import type { SealController } from '../apply/seal-controller.ts';
+
+/** Provides the current keyring. On the main thread, this is the `SealController`. */
+export interface KeyringSource {
+  readonly barrier: {
+    readonly state: { readonly state: 'sealed' } | { readonly state: 'unsealed'; readonly keyring: Keyring };
+  };
+}
 
 /** Encrypts values that clients hold but only this cluster may read, using the current keyring. */
 export class ClientHeldValueEncryptor {
-  readonly #sealController: SealController;
+  readonly #sealController: KeyringSource;
   readonly #use: KeyPurpose;
   #cached: { readonly keyring: object; readonly sealer: RecordSealer } | undefined;
 
-  constructor(sealController: SealController, use: KeyPurpose) {
+  constructor(sealController: KeyringSource, use: KeyPurpose) {
     this.#sealController = sealController;
     this.#use = use;
   }

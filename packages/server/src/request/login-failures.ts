@@ -71,12 +71,12 @@ function getReason(error: unknown, inputs: readonly unknown[]): string {
  * separately, so that a flood of logins with random names cannot push them out.
  */
 export class LoginFailureLog {
-  readonly #log: Logger;
+  readonly #log: Pick<Logger, 'warn'>;
   readonly #wallMs: () => number;
   readonly #identified = createFailureGroup();
   readonly #unidentified = createFailureGroup();
 
-  constructor(log: Logger, wallMs: () => number) {
+  constructor(log: Pick<Logger, 'warn'>, wallMs: () => number) {
     this.#log = log;
     this.#wallMs = wallMs;
   }

@@ -7,7 +7,7 @@ import type { NodeEnvironment } from '@lockstep/contract/node-environment';
 import { type OutboundNetwork, unrestrictedNetwork } from '@lockstep/contract/outbound-network';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 import type { ReadableState } from '@lockstep/contract/state';
-import type { Consensus } from '@lockstep/core/port';
+import type { ReplicatedLog } from './replicated-log.ts';
 import { resolveAccess } from '@lockstep/engine-system/namespaces/access';
 import type { NamespaceAccess } from '@lockstep/engine-system/namespaces/facts.generated';
 import { type AddressRule, parseAddressRule } from '@lockstep/net/address-rules';
@@ -18,7 +18,7 @@ import { ClusterAddresses } from './cluster-addresses.ts';
 export interface OutboundAccessOptions {
   /** Returns the state of the cluster's `namespace` mount. */
   readonly namespaces: () => Pick<ReadableState, 'get'>;
-  readonly consensus: Pick<Consensus, 'status'>;
+  readonly replicatedLog: Pick<ReplicatedLog, 'listMembers'>;
   readonly environment: NodeEnvironment;
   /** Returns all plugins of the node. */
   readonly databasePlugins: Call['databasePlugins'];
@@ -37,7 +37,7 @@ export class OutboundAccess {
 
   constructor(options: OutboundAccessOptions) {
     this.#options = options;
-    this.#clusterAddresses = new ClusterAddresses(options.consensus);
+    this.#clusterAddresses = new ClusterAddresses(options.replicatedLog);
   }
 
   /** @param signal - The deadline of the call's HTTP requests. */

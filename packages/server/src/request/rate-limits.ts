@@ -11,6 +11,9 @@ type RateQuota = Pick<Quota, 'name' | 'milliRate' | 'intervalSeconds' | 'blockSe
   readonly message?: string;
 };
 
+/** The arguments of one call to `RateLimiter.count`. */
+export type RateLimitCharge = readonly [quota: RateQuota, client: Pick<ApiRequest, 'path' | 'remoteAddress'>];
+
 interface Window {
   endsMs: number;
   used: number;
@@ -21,6 +24,7 @@ interface Window {
 export class RateLimiter {
   readonly #windows = new Map<string, Window>();
   readonly #nowMs: () => number;
+  #collected: RateLimitCharge[] | undefined;
 
   constructor(nowMs: () => number) {
     this.#nowMs = nowMs;
@@ -36,8 +40,21 @@ export class RateLimiter {
     this.count(quota, { path, remoteAddress });
   }
 
+  /** Returns the charges that `run` makes, without counting them. A request worker sends them to the main thread. */
+  collect(run: () => void): readonly RateLimitCharge[] {
+    const collected: RateLimitCharge[] = [];
+    this.#collected = collected;
+    try {
+      run();
+    } finally {
+      this.#collected = undefined;
+    }
+    return collected;
+  }
+
   /** Counts a request against the given quota. Throws `rate-limited` if the quota is exceeded. */
   count(quota: RateQuota, { path, remoteAddress }: Pick<ApiRequest, 'path' | 'remoteAddress'>): void {
+    if (this.#collected !== undefined) return void this.#collected.push([quota, { path, remoteAddress }]);
     const window = this.#getWindow(quota, getNetworkPrefix({ remoteAddress }));
     window.used += 1;
     if (window.used * 1_000 <= Math.max(1_000, quota.milliRate)) return;

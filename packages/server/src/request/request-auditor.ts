@@ -19,8 +19,8 @@ import type { AuditHeaderConfig } from '@lockstep/engine-system/audit/facts.gene
 import type { Token } from '@lockstep/auth/token/lookup';
 import { encodeNamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import type { ApiResponse, ApiRequest, RejectedRequest } from './api-request.ts';
-import type { SealController } from '../apply/seal-controller.ts';
 import { type Denial, DenialIdCodec } from './denials.ts';
+import type { KeyringSource } from './keyring-sealer.ts';
 import type { LoginFailure } from './login-failures.ts';
 import type { MaybeScopedRequest, Scope } from './scope.ts';
 
@@ -61,21 +61,25 @@ export type AuditOutput = Pick<AuditBroker, 'record' | 'failures' | 'waitingCoun
 /** Writes the audit lines for a node's requests and responses. */
 export class RequestAuditor {
   readonly #lines: AuditOutput;
-  readonly #sealController: SealController;
+  readonly #sealController: KeyringSource;
   readonly #auditedHeaders: () => readonly AuditHeaderConfig[];
   /** Audit writers of requests that the node handles without an engine, kept until the response is audited. */
   readonly #localWriters = new WeakMap<ApiRequest, RequestAuditWriter>();
   /** Authenticated callers by request, including requests that are later denied. */
   readonly #callers = new WeakMap<object, TokenCaller>();
   readonly #unauthenticated: UnauthenticatedAuditLimiter;
+  /** Returns whether a rejected unauthenticated request gets an audit line of its own, or is only counted. */
+  readonly admitUnauthenticatedLine: (address: string) => boolean | Promise<boolean>;
   readonly denials: DenialIdCodec;
   #fingerprints: { readonly keyring: object; readonly fingerprints: AuditHasher } | undefined;
 
   constructor(options: {
     readonly lines: AuditOutput;
-    readonly sealController: SealController;
+    readonly sealController: KeyringSource;
     /** Returns the request headers that are configured for auditing. */
     readonly auditedHeaders?: () => readonly AuditHeaderConfig[];
+    /** Replaces the auditor's own limiter. Request workers use the main thread's. */
+    readonly admitUnauthenticatedLine?: (address: string) => Promise<boolean>;
   }) {
     this.#lines = options.lines;
     this.#auditedHeaders = options.auditedHeaders ?? (() => []);
@@ -88,6 +92,8 @@ export class RequestAuditor {
         return () => clearTimeout(timer);
       },
     });
+    this.admitUnauthenticatedLine =
+      options.admitUnauthenticatedLine ?? ((address) => this.#unauthenticated.tryAcquire(address));
     this.#sealController = options.sealController;
     this.denials = new DenialIdCodec(options.sealController);
   }
@@ -161,10 +167,15 @@ export class RequestAuditor {
         // Rate-limit the audit lines of unauthenticated rejections. If the request line was already written, always
         // write the response line too.
         const isAnonymousRejection = requestFields.size === 0 && !this.#callers.has(request);
-        if (isAnonymousRejection && !this.#unauthenticated.tryAcquire(request.remoteAddress)) return;
+        if (isAnonymousRejection && !(await this.admitUnauthenticatedLine(request.remoteAddress))) return;
         await this.#recordRefusal(refusal, (form) => auditLine(toAuditedError(refusal, login), form));
       },
     };
+  }
+
+  /** Writes a line that a request worker has formatted. */
+  recordFormatted(...line: Parameters<AuditOutput['record']>): Promise<void> {
+    return this.#lines.record(...line);
   }
 
   /** Writes the request line of a node-local request, after authentication. */

@@ -16,6 +16,7 @@ import {
   addCredentialsToReply,
 } from './grants.ts';
 import type { Host } from './host.ts';
+import type { HostFeatures } from './host-features.ts';
 import { type IdempotentOutcome, readIdempotencyRecord, idempotencyRecordStorageKey } from '../apply/idempotency.ts';
 import { transactionAttemptsMax, idempotencyReplyBytesMax, clientDisconnectCheckDelayMs } from '../limits.ts';
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
@@ -67,12 +68,10 @@ export async function handleRequest(host: Host, received: ApiRequest, trace?: Re
         audited = host.audit.begin(request);
       }
       progress = { now, deadline };
-      if (attempt === 1) chargeRateLimitQuota(host, request, now);
-      if (attempt === 1 && request.scope.id === rootNamespace) {
-        const forwarded = await host.features.forward(request, { now, deadline, audited });
-        if (forwarded !== undefined) return forwarded;
-      }
+      const early = attempt === 1 ? await chargeAndForward(host, request, { now, deadline, audited }) : undefined;
+      if (early !== undefined) return early;
       admitted = admitRequest(host, request, now, deadline);
+      host.features.worker?.requireSupported(admitted);
       trace?.admitted(admitted.mount);
       progress = { now, deadline, token: admitted.token };
       if (attempt === 1) await audited.request(admitted);
@@ -102,6 +101,18 @@ export async function handleRequest(host: Host, received: ApiRequest, trace?: Re
     if (login !== undefined) setImmediate(() => host.loginFailures.record(login));
     return response;
   }
+}
+
+/** Charges the request's rate limit quotas. Returns a response if the request is not to be handled here. */
+function chargeAndForward(
+  host: Host,
+  request: ScopedRequest,
+  context: Parameters<HostFeatures['forward']>[1],
+): Promise<ApiResponse | undefined> | undefined {
+  const { worker, forward } = host.features;
+  if (worker !== undefined) return worker.accept(request, context.now);
+  chargeRateLimitQuota(host, request, context.now);
+  return request.scope.id === rootNamespace ? forward(request, context) : undefined;
 }
 
 type Outcome =

@@ -3,6 +3,7 @@ import { isReadOperation } from '@lockstep/contract/operation';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { MfaRequirement } from '@lockstep/contract/login-mfa';
+import { requestsInFlightMax } from '../limits.ts';
 import type { ApiResponse } from './api-request.ts';
 
 /** Returns whether a read or list has no result, which Vault reports as `not-found` without a message. */
@@ -71,6 +72,13 @@ export function formatWrapInfo(wrapped: NonNullable<Reply['wrapped']>): JsonObje
 }
 
 export type ErrorReply = Extract<ApiResponse, { kind: 'error' }>;
+
+export const tooManyRequests: ErrorReply = {
+  kind: 'error',
+  code: 'rate-limited',
+  messages: [`more than ${requestsInFlightMax} requests are in flight`],
+  retryAfterSeconds: 1,
+};
 
 /**
  * Converts a thrown value to an error response. Anything but a `LockstepError` becomes `internal`, with its message

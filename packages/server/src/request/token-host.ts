@@ -4,14 +4,13 @@ import { hasPolicy } from '@lockstep/policy/read-policy';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import { requestDeadlineMs } from '../limits.ts';
 import { renewLoginToken } from './renew-login.ts';
-import type { SealController } from '../apply/seal-controller.ts';
-import { ClientHeldValueEncryptor } from './keyring-sealer.ts';
+import { ClientHeldValueEncryptor, type KeyringSource } from './keyring-sealer.ts';
 import { findOrCreateLoginEntity } from './login.ts';
 import { listIdentityPolicies, readIdentity } from './authenticate.ts';
 import type { Host } from './host.ts';
 
 /** Creates the node services that the token engine depends on. */
-export function createTokenEngineHost(host: Host, sealController: SealController): TokenEngineHost {
+export function createTokenEngineHost(host: Host, sealController: KeyringSource): TokenEngineHost {
   const sealer = new ClientHeldValueEncryptor(sealController, 'token');
   return {
     identityPolicies: (namespace, entityId) =>

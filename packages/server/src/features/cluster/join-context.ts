@@ -11,7 +11,28 @@ import { certificateRenewalIntervalMs } from './limits.ts';
  */
 export const joinTlsServerName = 'lockstep-join';
 
-export interface JoinTlsContextOptions {
+/** A certificate chain and its private key, in PEM. */
+export interface TlsCredentials {
+  readonly cert: string;
+  readonly key: string;
+}
+
+/** Returns an SNI resolver that presents the credentials of `getCredentials` to joining nodes. */
+export function createJoinTlsResolver(
+  getCredentials: () => Promise<TlsCredentials | undefined>,
+): (serverName: string) => Promise<SecureContext | undefined> {
+  let cached: { readonly cert: string; readonly context: SecureContext } | undefined;
+  return async (serverName) => {
+    const credentials = serverName === joinTlsServerName ? await getCredentials() : undefined;
+    if (credentials === undefined) return undefined;
+    // The listener sets the TLS version, not this context. The joining node requires 1.3.
+    if (cached?.cert !== credentials.cert)
+      cached = { cert: credentials.cert, context: createSecureContext(credentials) };
+    return cached.context;
+  };
+}
+
+export interface JoinCertificateOptions {
   /** Returns the cluster CA, or undefined before the first invitation or while this node is sealed. */
   readonly authority: () => ClusterCa | undefined;
   readonly name: string;
@@ -23,36 +44,37 @@ export interface JoinTlsContextOptions {
  * Provides the certificate chain presented to joining nodes in place of the listener's usual certificate. The chain
  * includes the cluster CA, whose key hash is in the join token. The leaf key exists only in this process.
  */
-export class JoinTlsContext {
-  readonly #options: JoinTlsContextOptions;
-  #cached: { readonly authority: Uint8Array; readonly context: SecureContext; readonly issuedMs: number } | undefined;
+export class JoinCertificate {
+  readonly #options: JoinCertificateOptions;
+  #cached:
+    | { readonly authority: Uint8Array; readonly credentials: TlsCredentials; readonly issuedMs: number }
+    | undefined;
 
-  constructor(options: JoinTlsContextOptions) {
+  constructor(options: JoinCertificateOptions) {
     this.#options = options;
   }
 
-  /** Returns the TLS context, or undefined if the cluster CA is unavailable. */
-  async context(): Promise<SecureContext | undefined> {
+  /** Returns the chain and its key, or undefined if the cluster CA is unavailable. */
+  async getCredentials(): Promise<TlsCredentials | undefined> {
     const authority = this.#options.authority();
     if (authority === undefined) return undefined;
     const cached = this.#cached;
     const nowMs = this.#options.wallMs();
     const isRecent = cached !== undefined && Math.abs(nowMs - cached.issuedMs) < certificateRenewalIntervalMs;
-    if (isRecent && Buffer.compare(cached.authority, authority.certificate) === 0) return cached.context;
-    const context = await this.#create(authority);
-    this.#cached = { authority: authority.certificate, context, issuedMs: nowMs };
-    return context;
+    if (isRecent && Buffer.compare(cached.authority, authority.certificate) === 0) return cached.credentials;
+    const credentials = await this.#create(authority);
+    this.#cached = { authority: authority.certificate, credentials, issuedMs: nowMs };
+    return credentials;
   }
 
-  async #create(authority: ClusterCa): Promise<SecureContext> {
+  async #create(authority: ClusterCa): Promise<TlsCredentials> {
     const { name, random, wallMs } = this.#options;
     const key = await generateNodeKey(random);
     const request = { publicKey: key.publicKey, name, hosts: [joinTlsServerName], nowMs: wallMs(), random };
     const chain = [issueNodeCertificate(authority, request), authority.certificate];
-    // The listener sets the TLS version, not this context. The joining node requires 1.3.
-    return createSecureContext({
+    return {
       cert: chain.map((certificate) => encodePem('CERTIFICATE', certificate)).join('\n'),
       key: encodePem('PRIVATE KEY', key.pkcs8),
-    });
+    };
   }
 }

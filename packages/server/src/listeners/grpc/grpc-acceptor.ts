@@ -5,6 +5,7 @@ import { type Server, ServerCredentials } from '@grpc/grpc-js';
 import { catchGrpcStreamErrors } from '@lockstep/core/peers/catch-stream-errors';
 import { tlsHandshakeTimeoutMs } from '../limits.ts';
 import type { ConnectionTracker } from '../connection-tracker.ts';
+import { bindServer, type PortSharing } from '../port-sharing.ts';
 
 const secureContextOptions: SecureContextOptions = {
   minVersion: 'TLSv1.3',
@@ -12,7 +13,7 @@ const secureContextOptions: SecureContextOptions = {
   secureOptions: constants.SSL_OP_NO_TICKET,
 };
 
-interface GrpcAcceptorOptions {
+interface GrpcAcceptorOptions extends PortSharing {
   readonly host: string;
   readonly port: number;
   readonly tls?: { readonly key: string | Buffer; readonly cert: string | Buffer } | undefined;
@@ -34,7 +35,7 @@ export interface GrpcAcceptor {
 export async function startGrpcAcceptor(
   server: Server,
   connections: ConnectionTracker,
-  { host, port, tls, handshakeTimeoutMs = tlsHandshakeTimeoutMs }: GrpcAcceptorOptions,
+  { host, port, threadCount, tls, handshakeTimeoutMs = tlsHandshakeTimeoutMs }: GrpcAcceptorOptions,
 ): Promise<GrpcAcceptor> {
   catchGrpcStreamErrors(server);
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
@@ -61,17 +62,8 @@ export async function startGrpcAcceptor(
   // Node reports a handshake timeout, but leaves the connection open.
   listener.on('tlsClientError', (_error: Error, socket: Socket) => socket.destroy());
   connections.watch(listener);
-  await new Promise<void>((resolve, reject) => {
-    listener.once('error', reject);
-    listener.listen(port, host, () => {
-      listener.off('error', reject);
-      resolve();
-    });
-  });
-  const address = listener.address();
-  if (address === null || typeof address === 'string') throw new Error('the gRPC listener has no port');
   return {
-    port: address.port,
+    port: await bindServer(listener, { host, port, threadCount }),
     setCertificate: (next) => {
       if (listener instanceof TlsServer) listener.setSecureContext({ ...next, ...secureContextOptions });
     },

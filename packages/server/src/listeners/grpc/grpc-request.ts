@@ -78,6 +78,7 @@ export function parseGrpcCallMetadata(
     clientIntermediates: () => forwardedChain?.slice(1) ?? [],
     transport: 'grpc',
     headerValues: (name) => metadata.get(name).map(String),
+    headerNames: () => Object.keys(metadata.toJSON()),
     namespace: validateHeaderValue(
       'x-vault-namespace',
       getFirstValue(metadata, 'x-vault-namespace'),

@@ -29,6 +29,7 @@ import {
 } from '../limits.ts';
 import { type ErrorReply, toErrorReply, isEmptyReadResult } from '../../request/response-format.ts';
 import { type ProxyConfig, type TokenChecker, rejectAllTokens, ConnectionTracker } from '../connection-tracker.ts';
+import type { PortSharing } from '../port-sharing.ts';
 import { toGrpcError } from './grpc-error.ts';
 import { serveGrpcEventStream } from './grpc-events.ts';
 import { type GrpcAcceptor, startGrpcAcceptor } from './grpc-acceptor.ts';
@@ -51,7 +52,7 @@ import { type RpcRoute, rpcTable } from './rpc-table.ts';
 import { createTypedRequestParser } from './typed-request.ts';
 import { withStrictDecoding, UndecodableMessage } from './strict-message.ts';
 
-export interface GrpcListenerOptions {
+export interface GrpcListenerOptions extends PortSharing {
   readonly host: string;
   /** Port to listen on. 0 selects a free port. */
   readonly port: number;
@@ -95,7 +96,7 @@ export async function startGrpcListener(options: GrpcListenerOptions): Promise<G
   const unauthenticatedMax = options.unauthenticatedMax ?? unauthenticatedConnectionsMax;
   const connections = new ConnectionTracker(
     options.callers ?? rejectAllTokens,
-    { connectionsMax, unauthenticatedMax },
+    { connectionsMax, unauthenticatedMax, threadCount: options.threadCount },
     options.proxy,
   );
   const server = new Server({
@@ -118,8 +119,8 @@ export async function startGrpcListener(options: GrpcListenerOptions): Promise<G
     const handlers = listMethods(descriptors, name).map((method) => [method.name, createHandler(listener, method)]);
     server.addService(withStrictDecoding(getServiceDefinition(protos, name)), Object.fromEntries(handlers));
   }
-  addReflectionService(server, listener);
-  const health = new HealthService(options.isServing, Object.keys(rpcTable), listener.resolveOrigin);
+  addReflectionService(server, { ...listener, threadCount: options.threadCount });
+  const health = new HealthService(options.isServing, Object.keys(rpcTable), listener.resolveOrigin, options);
   server.addService(getServiceDefinition(protos, 'grpc.health.v1.Health'), health.implementation);
   const acceptor = await startGrpcAcceptor(server, connections, options);
   return {

@@ -7,6 +7,7 @@ import {
 } from '@grpc/grpc-js';
 import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
 import { healthWatchesMax, healthWatchIntervalMs } from '../limits.ts';
+import { getThreadShare, type PortSharing } from '../port-sharing.ts';
 import type { GrpcClientOriginResolver, GrpcMessage } from './grpc-request.ts';
 
 type Status = 'SERVING' | 'NOT_SERVING' | 'SERVICE_UNKNOWN';
@@ -22,9 +23,16 @@ export class HealthService {
   readonly #resolveOrigin: GrpcClientOriginResolver;
   readonly #networks = new WeakMap<Watch, string>();
   readonly #watches = new Map<Watch, Status>();
+  readonly #watchesMax: number;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(isServing: () => boolean, services: readonly string[], resolveOrigin: GrpcClientOriginResolver) {
+  constructor(
+    isServing: () => boolean,
+    services: readonly string[],
+    resolveOrigin: GrpcClientOriginResolver,
+    sharing: PortSharing,
+  ) {
+    this.#watchesMax = getThreadShare(healthWatchesMax, sharing);
     this.#resolveOrigin = resolveOrigin;
     this.#isServing = isServing;
     this.#services = new Set(['', ...services]);
@@ -56,7 +64,7 @@ export class HealthService {
 
   #watch(call: Watch): void {
     this.#networks.set(call, getNetworkPrefix({ remoteAddress: this.#resolveOrigin(call).address }));
-    if (this.#watches.size >= healthWatchesMax) this.#evictOne();
+    if (this.#watches.size >= this.#watchesMax) this.#evictOne();
     const first = this.#status(call.request);
     this.#watches.set(call, first);
     call.write({ status: first });

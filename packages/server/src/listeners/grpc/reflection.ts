@@ -16,13 +16,14 @@ import {
   reflectionStreamsMax,
   reflectionStreamsPerNetworkMax,
 } from '../limits.ts';
+import { getThreadShare, type PortSharing } from '../port-sharing.ts';
 import type { GrpcClientOriginResolver } from './grpc-request.ts';
 import { readDescriptorSet } from './protos.ts';
 
 type Call = ServerDuplexStream<object, object>;
 type Handler = handleBidiStreamingCall<object, object>;
 
-interface ReflectionContext {
+interface ReflectionContext extends PortSharing {
   readonly resolveOrigin: GrpcClientOriginResolver;
   readonly nowMs: () => number;
 }
@@ -77,7 +78,10 @@ class ReflectionLimiter {
   serve(call: Call, handler: Handler): void {
     const network = getNetworkPrefix({ remoteAddress: this.#listener.resolveOrigin(call).address });
     const sameNetwork = [...this.#networks.values()].filter((other) => other === network).length;
-    if (this.#networks.size >= reflectionStreamsMax || sameNetwork >= reflectionStreamsPerNetworkMax)
+    if (
+      this.#networks.size >= getThreadShare(reflectionStreamsMax, this.#listener) ||
+      sameNetwork >= getThreadShare(reflectionStreamsPerNetworkMax, this.#listener)
+    )
       return reject(call, 'too many reflection streams are open');
     if (!this.#admitRequest()) return reject(call, 'too many reflection requests');
     this.#networks.set(call, network);
@@ -98,7 +102,7 @@ class ReflectionLimiter {
     const second = Math.floor(this.#listener.nowMs() / 1000);
     this.#requestsInSecond = second === this.#second ? this.#requestsInSecond + 1 : 1;
     this.#second = second;
-    return this.#requestsInSecond <= reflectionRequestsPerSecondMax;
+    return this.#requestsInSecond <= getThreadShare(reflectionRequestsPerSecondMax, this.#listener);
   }
 }
 

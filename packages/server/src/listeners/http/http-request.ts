@@ -62,6 +62,7 @@ export function parseRequestHead(request: IncomingMessage, origin: RequestOrigin
       clientIntermediates: () => getChain().slice(1),
       transport: 'http',
       headerValues: (name) => request.headersDistinct[name] ?? [],
+      headerNames: () => Object.keys(request.headersDistinct),
       namespace: validateHeaderValue('x-vault-namespace', header(request, 'x-vault-namespace'), headerValueBytesMax),
       idempotencyKey: validateHeaderValue(
         'idempotency-key',

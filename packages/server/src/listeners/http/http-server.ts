@@ -28,6 +28,7 @@ import {
 } from '../limits.ts';
 import { toErrorReply } from '../../request/response-format.ts';
 import { type ProxyConfig, type TokenChecker, rejectAllTokens, ConnectionTracker } from '../connection-tracker.ts';
+import { bindServer, type PortSharing } from '../port-sharing.ts';
 import { type BodyLimit, getContentLength, drainBody, hasBody, readBody } from './http-body.ts';
 import { isEventUpgradeRequest, EventWebSocketServer } from './event-sockets.ts';
 import { type HttpReply, toHttpReply } from './http-reply.ts';
@@ -59,7 +60,7 @@ export interface HttpLimits {
   readonly closeGraceMs: number;
 }
 
-export interface HttpListenerOptions {
+export interface HttpListenerOptions extends PortSharing {
   readonly host: string;
   /** Port to listen on. 0 selects a free port. */
   readonly port: number;
@@ -110,7 +111,8 @@ export async function startHttpListener(options: HttpListenerOptions): Promise<H
     ...options.limits,
   };
   const server = createHttpServer(options, limits);
-  const connections = new ConnectionTracker(options.callers ?? rejectAllTokens, limits, options.proxy);
+  const { callers = rejectAllTokens, threadCount } = options;
+  const connections = new ConnectionTracker(callers, { ...limits, threadCount }, options.proxy);
   connections.watch(server);
   const uploads = new UploadTracker();
   const listener: ListenerContext = {
@@ -145,11 +147,8 @@ export async function startHttpListener(options: HttpListenerOptions): Promise<H
     if (listener.sockets.prepareUpgrade(response, { socket, head })) onRequest(request, response);
   });
   enableCustomVerbs(server, uploads);
-  await listen(server, options);
-  const address = server.address();
-  if (address === null || typeof address === 'string') throw new Error('the HTTP listener has no port');
   return {
-    port: address.port,
+    port: await bindServer(server, options),
     setCertificate: (tls) => {
       if (server instanceof TlsServer) server.setSecureContext(buildSecureContextOptions({ ...options, tls }));
     },
@@ -379,16 +378,6 @@ function enableCustomVerbs(server: Server, uploads: UploadTracker): void {
     moved.add(socket);
     const verbSocket: CustomVerbSocket = wrapSocketForCustomVerb(socket, bytes);
     server.emit(accepted, verbSocket);
-  });
-}
-
-async function listen(server: Server, { host, port }: HttpListenerOptions): Promise<void> {
-  await new Promise<void>((resolve, reject) => {
-    server.once('error', reject);
-    server.listen(port, host, () => {
-      server.off('error', reject);
-      resolve();
-    });
   });
 }
 

@@ -25,6 +25,7 @@ export class Metrics {
   readonly #sealCalls: Histogram<'seal' | 'operation' | 'outcome'>;
   readonly #recentMs = new Float64Array(recentRequestsMax);
   #inFlight = 0;
+  #countInFlight = (): number => this.#inFlight;
   #completed = 0;
   #totalDurationMs = 0;
 
@@ -69,8 +70,8 @@ export class Metrics {
       ['vault_core_handle_request_sum', 'Total request handling time in milliseconds', () => this.#totalDurationMs],
     ]);
     this.#registerGauges([
-      ['lockstep_requests_in_flight', 'Requests in flight', () => this.#inFlight],
-      ['vault_core_in_flight_requests', 'Requests in flight', () => this.#inFlight],
+      ['lockstep_requests_in_flight', 'Requests in flight', () => this.#countInFlight()],
+      ['vault_core_in_flight_requests', 'Requests in flight', () => this.#countInFlight()],
       ['vault_runtime_alloc_bytes', 'Heap in use', () => process.memoryUsage().heapUsed],
       ['vault_runtime_sys_bytes', 'Resident memory', () => process.memoryUsage.rss()],
     ]);
@@ -91,6 +92,18 @@ export class Metrics {
         'Traces dropped because the collector was unavailable or slow',
         () => counts().dropped,
       ],
+    ]);
+  }
+
+  /** Registers the metrics of the request workers. `inFlight` includes the requests that they relay to the main thread. */
+  watchRequestWorkers(
+    workers: Readonly<Record<'running' | 'restarts' | 'completed' | 'inFlight', () => number>>,
+  ): void {
+    this.#countInFlight = workers.inFlight;
+    this.#registerGauges([['lockstep_request_workers', 'Request workers that accept connections', workers.running]]);
+    this.#registerCounters([
+      ['lockstep_request_worker_restarts_total', 'Restarts of request workers', workers.restarts],
+      ['lockstep_request_worker_requests_total', 'Requests that ran in a request worker', workers.completed],
     ]);
   }
 

@@ -1,7 +1,8 @@
 import type { ErrorCode } from '@lockstep/contract/errors';
 import type { Operation } from '@lockstep/contract/engine';
+import type { Random } from '@lockstep/seal/random';
 import { traceStepsMax } from './limits.ts';
-import type { TraceParent } from './trace-parent.ts';
+import { parseTraceParent, type TraceParent } from './trace-parent.ts';
 
 /** The fields of a request that tracing reads. */
 export interface TraceableRequest extends Pick<TracedRequest, 'requestId' | 'operation' | 'transport'> {
@@ -34,6 +35,29 @@ export interface TracedRequest {
   readonly fromMs: number;
   readonly toMs: number;
   readonly steps: readonly TraceStep[];
+}
+
+export interface TraceSampling {
+  /** Fraction of traces to sample, from 0 to 1. */
+  readonly ratio: number;
+  /** Whether the sampled flag in a client's `traceparent` overrides `ratio`. */
+  readonly followsCaller: boolean;
+}
+
+/** Starts tracing a request. Returns undefined if it is not sampled. */
+export function beginTrace(
+  request: TraceableRequest,
+  { ratio, followsCaller }: TraceSampling,
+  { random, nowMs }: { readonly random: Random; readonly nowMs: () => number },
+): RequestTrace | undefined {
+  const parent = parseTraceParent(request.headerValues?.('traceparent') ?? []);
+  const traceId = parent?.traceId ?? random(16).toString('hex');
+  // Sample by trace id, like OpenTelemetry's TraceIdRatioBased, so that all nodes make the same decision.
+  const isSampled =
+    parent !== undefined && followsCaller
+      ? parent.isSampled
+      : Number.parseInt(traceId.slice(-13), 16) / 2 ** 52 < ratio;
+  return isSampled ? new RequestTrace(request, { traceId, parent, nowMs }) : undefined;
 }
 
 /** Records the steps of a request in flight. */

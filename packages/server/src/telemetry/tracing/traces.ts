@@ -13,20 +13,21 @@ import {
   queuedTracesMax,
 } from './limits.ts';
 import { type OtlpAttributes, encodeOtlpTraces } from './otlp.ts';
-import { RequestTrace, type TracedRequest, type TraceableRequest } from './request-trace.ts';
-import { parseTraceParent } from './trace-parent.ts';
+import {
+  beginTrace,
+  type RequestTrace,
+  type TraceSampling,
+  type TracedRequest,
+  type TraceableRequest,
+} from './request-trace.ts';
 
-export interface TracesConfig {
+export interface TracesConfig extends TraceSampling {
   /** The collector's full URL, including `/v1/traces`. */
   readonly url: string;
   readonly headers: { readonly [name: string]: Secret };
   readonly ca: string | undefined;
   /** Resource attributes: the service name and any that the operator adds. */
   readonly resource: OtlpAttributes;
-  /** Fraction of traces to sample, from 0 to 1. */
-  readonly ratio: number;
-  /** Whether the sampled flag in a client's `traceparent` overrides `ratio`. */
-  readonly followsCaller: boolean;
 }
 
 export interface TraceExportCounts {
@@ -68,19 +69,20 @@ export class TraceExporter {
 
   /** Starts tracing a request. Returns undefined if it is not sampled. */
   begin(request: TraceableRequest): RequestTrace | undefined {
-    const parent = parseTraceParent(request.headerValues?.('traceparent') ?? []);
-    const traceId = parent?.traceId ?? this.#options.random(16).toString('hex');
-    const isSampled =
-      parent !== undefined && this.#config.followsCaller ? parent.isSampled : this.#shouldSample(traceId);
-    return isSampled ? new RequestTrace(request, { traceId, parent, nowMs: () => performance.now() }) : undefined;
+    return beginTrace(request, this.#config, { random: this.#options.random, nowMs: () => performance.now() });
   }
 
   end(trace: RequestTrace, code: TracedRequest['code']): void {
+    this.add(trace.finish(code));
+  }
+
+  /** Queues a finished trace for export. */
+  add(traced: TracedRequest): void {
     if (this.#queue.length >= queuedTracesMax) {
       this.#dropped += 1;
       return;
     }
-    this.#queue.push(trace.finish(code));
+    this.#queue.push(traced);
     if (!this.#isSending) this.#schedule();
   }
 
@@ -91,11 +93,6 @@ export class TraceExporter {
     while (!this.#isSending && this.#queue.length > 0 && !this.#stopping.signal.aborted) await this.#send();
     clearTimeout(timeout);
     this.#stopping.abort();
-  }
-
-  /** Samples by trace id, like OpenTelemetry's TraceIdRatioBased, so that all nodes make the same decision. */
-  #shouldSample(traceId: string): boolean {
-    return Number.parseInt(traceId.slice(-13), 16) / 2 ** 52 < this.#config.ratio;
   }
 
   /** Schedules the next export: immediately for a full batch, otherwise after a delay. */

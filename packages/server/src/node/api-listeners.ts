@@ -1,0 +1,63 @@
+import { consoleAssetsDirectory } from '@lockstep/console/built';
+import { createJoinTlsResolver, type TlsCredentials } from '../features/cluster/join-context.ts';
+import type { TokenChecker } from '../listeners/connection-tracker.ts';
+import { startGrpcListener } from '../listeners/grpc/grpc-server.ts';
+import { createConsoleHandler } from '../listeners/http/console-pages.ts';
+import { type HttpListener, type HttpListenerOptions, startHttpListener } from '../listeners/http/http-server.ts';
+import type { PortSharing } from '../listeners/port-sharing.ts';
+import type { RejectedRequestHandler, RequestHandler } from '../request/api-request.ts';
+import type { ListenerConfig, NodeConfig } from './config.ts';
+
+export type ApiListenerSettings = Pick<NodeConfig, 'http' | 'grpc' | 'hasConsole' | 'clusterId'> & PortSharing;
+
+/** The functions through which the listeners use the rest of the node. */
+export interface ApiListenerHooks {
+  readonly handle: RequestHandler;
+  readonly onRefused: RejectedRequestHandler;
+  readonly callers: TokenChecker;
+  readonly onFault: (error: unknown, requestId: string) => void;
+  readonly appliedIndex: () => number;
+  /** Returns the status that the gRPC health service reports. */
+  readonly isServing: () => boolean;
+  readonly getJoinCredentials: () => Promise<TlsCredentials | undefined>;
+  /** The clock for gRPC deadlines. */
+  readonly nowMs: () => number;
+}
+
+export interface ApiListeners {
+  readonly http: Omit<HttpListener, 'close'>;
+  readonly grpc: Omit<HttpListener, 'close'>;
+  /** Stops accepting connections, and waits for the requests in flight. */
+  readonly close: () => Promise<void>;
+}
+
+/** Starts the HTTP and gRPC listeners in the current thread. */
+export async function startApiListeners(settings: ApiListenerSettings, hooks: ApiListenerHooks): Promise<ApiListeners> {
+  const { handle, onRefused, callers, onFault, isServing, nowMs } = hooks;
+  const common = { handle, onRefused, callers, onFault, threadCount: settings.threadCount };
+  const http = await startHttpListener({
+    ...common,
+    ...toListenerOptions(settings.http),
+    requiresTls13: settings.http.requiresTls13,
+    contextFor: createJoinTlsResolver(hooks.getJoinCredentials),
+    pages: settings.hasConsole ? createConsoleHandler(consoleAssetsDirectory) : undefined,
+    stateIndex: { clusterId: settings.clusterId, applied: hooks.appliedIndex },
+  });
+  try {
+    const grpc = await startGrpcListener({ ...common, ...toListenerOptions(settings.grpc), isServing, nowMs });
+    // Close the listeners concurrently, since each waits for its requests in flight.
+    return { http, grpc, close: async () => void (await Promise.all([http.close(), grpc.close()])) };
+  } catch (error) {
+    await http.close();
+    throw error;
+  }
+}
+
+function toListenerOptions({
+  host,
+  port,
+  tls,
+  proxy,
+}: ListenerConfig): Pick<HttpListenerOptions, 'host' | 'port' | 'tls' | 'proxy'> {
+  return { host, port, proxy, tls: tls === undefined ? undefined : { cert: tls.certPem, key: tls.keyPem } };
+}

@@ -1,0 +1,103 @@
+import type { AuditLineFormat } from '@lockstep/audit/line-format';
+import type { AuditLineType } from '@lockstep/audit/trail';
+import type { TimeMs } from '@lockstep/contract/ids';
+import type { Member } from '@lockstep/core/raft/types';
+import type { MessagePort } from 'node:worker_threads';
+import type { WriteOutcome } from '../../apply/pending-writes.ts';
+import { DeadlineTracker } from '../../apply/wait.ts';
+import type { OffloadTask } from '../../request/offload.ts';
+import { createReadTimeoutError, type ReplicatedLog } from '../../request/replicated-log.ts';
+import { toErrorLogFields } from '../../telemetry/log.ts';
+import { getLineFormatIndex, type MainThreadMethods, type NodeStatus, type WorkerSettings } from './protocol.ts';
+import { decodeOutcome } from './relay-codec.ts';
+import { getClockOriginMs, ThreadChannel, toCloneableBytes } from './thread-channel.ts';
+
+/** Gives a request worker the services that exist once per node: the Raft log, the audit devices and the task pool. */
+export class MainThreadClient implements ReplicatedLog {
+  readonly channel: ThreadChannel<MainThreadMethods>;
+  readonly waits: DeadlineTracker = new DeadlineTracker();
+  status: NodeStatus = { canServeReads: false, isReady: false, members: [] };
+  /** Added to a time of this thread's `performance.now()`, gives that of the main thread. */
+  readonly #clockOffsetMs: number;
+  /** The formats that the audit devices have needed so far. */
+  readonly #lineFormats = new Map<number, AuditLineFormat>();
+  /** The read confirmation that has not been sent yet. Every read that starts before it is sent may share it. */
+  #unsentRead: Promise<TimeMs> | undefined;
+  #lastTaskId = 0;
+
+  constructor(port: MessagePort, { mainClockOriginMs }: WorkerSettings) {
+    this.#clockOffsetMs = getClockOriginMs() - mainClockOriginMs;
+    this.channel = new ThreadChannel({
+      port,
+      beforeSend: () => {
+        this.#unsentRead = undefined;
+      },
+      // An uncaught error ends this thread, and the main thread starts a new one.
+      onFault: (error) => {
+        throw error;
+      },
+    });
+  }
+
+  /** Returns the main thread's `performance.now()`. */
+  mainNowMs(): number {
+    return performance.now() + this.#clockOffsetMs;
+  }
+
+  listMembers(): readonly Member[] {
+    return this.status.members;
+  }
+
+  confirmRead(deadline: number): Promise<TimeMs> {
+    const confirmed = (this.#unsentRead ??= this.channel.call('confirmRead', undefined));
+    return this.waits.until<TimeMs>(
+      deadline,
+      (resolve, reject) => void confirmed.then(resolve, reject),
+      (_, reject) => reject(createReadTimeoutError()),
+    );
+  }
+
+  async record(
+    transaction: Uint8Array,
+    deadline: number,
+    { allowedWhenDiskFull }: { readonly allowedWhenDiskFull: boolean },
+  ): Promise<WriteOutcome> {
+    const write = {
+      transaction: toCloneableBytes(transaction),
+      deadline: deadline + this.#clockOffsetMs,
+      allowedWhenDiskFull,
+    };
+    return decodeOutcome(await this.channel.call('record', write));
+  }
+
+  /** Formats an audit line in this thread, and resolves when the main thread has written it to a device. */
+  async recordAuditLine(type: AuditLineType, format: (form: AuditLineFormat) => string): Promise<void> {
+    const formatted: (string | undefined)[] = [];
+    // Each attempt adds a format, and there are only four.
+    for (;;) {
+      for (const [index, form] of this.#lineFormats) formatted[index] ??= format(form);
+      const missing = await this.channel.call('audit', [type, formatted]);
+      if (missing === undefined) return;
+      const index = getLineFormatIndex(missing);
+      if (!this.#lineFormats.has(index)) this.#lineFormats.set(index, missing);
+    }
+  }
+
+  // The casts are those of `WorkerPool`: only the caller knows the type of a task's result.
+  run<R>(work: OffloadTask): Promise<R> {
+    return this.channel.call('runTask', { ...work, module: work.module.href }) as Promise<R>;
+  }
+
+  runSlow<R>(work: OffloadTask, client: string, signal: AbortSignal): Promise<R> {
+    const id = ++this.#lastTaskId;
+    const result = this.channel.call('runSlowTask', { id, task: { ...work, module: work.module.href }, client });
+    const abort = (): void => this.channel.notify('abortSlowTask', id);
+    if (signal.aborted) abort();
+    else signal.addEventListener('abort', abort, { once: true });
+    return result.finally(() => signal.removeEventListener('abort', abort)) as Promise<R>;
+  }
+
+  reportFault(source: 'request' | 'listener', error: unknown, requestId: string): void {
+    this.channel.notify('reportFault', { source, fields: { request: requestId, ...toErrorLogFields(error) } });
+  }
+}

@@ -1,0 +1,104 @@
+import type { AuditLineFormat } from '@lockstep/audit/line-format';
+import { LockstepError } from '@lockstep/contract/errors';
+import { Secret } from '@lockstep/contract/secret';
+import { requestDeadlineMsMax } from '../../limits.ts';
+import type { OffloadTask, WorkerPool } from '../../request/offload.ts';
+import type { RequestAuditor } from '../../request/request-auditor.ts';
+import type { ApiListenerHooks } from '../api-listeners.ts';
+import type { CompletedRequest } from '../node.ts';
+import { type NodeContext, requireNodeCanServeReads } from '../node-context.ts';
+import { type EncodedTask, getLineFormatIndex, type MainThreadMethods, type RelayMethods } from './protocol.ts';
+import { encodeOutcome } from './relay-codec.ts';
+import { toBuffer } from './thread-channel.ts';
+
+/** The parts of a node that exist once, and that request workers reach through the main thread. */
+export interface MainThreadComponents {
+  readonly node: NodeContext;
+  readonly hooks: ApiListenerHooks;
+  readonly offload: WorkerPool;
+  readonly onCompleted: (request: CompletedRequest) => void;
+  readonly onCorruption: (reason: string) => void;
+}
+
+/** Creates the methods that the main thread serves to one worker. `exited` aborts when the worker has exited. */
+export function createMainThreadMethods(
+  { node, hooks, offload, onCompleted, onCorruption }: MainThreadComponents,
+  exited: AbortSignal,
+): Omit<MainThreadMethods, keyof RelayMethods> {
+  const { host, log } = node;
+  return {
+    ...createTaskMethods(offload, exited),
+    confirmRead: async () => {
+      requireNodeCanServeReads(node);
+      // The worker enforces the deadline of each request.
+      const now = await host.confirmRead(performance.now() + requestDeadlineMsMax);
+      requireNodeCanServeReads(node);
+      return now;
+    },
+    record: async ({ transaction, deadline, allowedWhenDiskFull }) => {
+      if (performance.now() > deadline)
+        throw new LockstepError(
+          'deadline-exceeded',
+          'the node was too busy to decide this in time; nothing was changed',
+        );
+      return encodeOutcome(await host.record(toBuffer(transaction), deadline, { allowedWhenDiskFull }));
+    },
+    audit: (line) => recordAuditLine(host.audit, line),
+    admitUnauthenticatedLine: (address) => host.audit.admitUnauthenticatedLine(address),
+    chargeQuotas: (charges) => {
+      for (const charge of charges) host.rateLimits.count(...charge);
+    },
+    reject: ({ token, ...rejected }) =>
+      hooks.onRefused({ ...rejected, token: token === undefined ? undefined : Secret.fromText(token) }),
+    checkToken: async ({ token, address }) => {
+      const presented = Secret.fromText(token);
+      await hooks.callers.catchUp(presented, address);
+      return hooks.callers.isAlive(presented);
+    },
+    getJoinCredentials: hooks.getJoinCredentials,
+    reportCompleted: onCompleted,
+    reportTrace: (traced) => node.traces?.add(traced),
+    reportCorruption: onCorruption,
+    reportFault: ({ source, fields }) =>
+      source === 'request' ? log.named('request').error('request-fault', fields) : log.error('listener-fault', fields),
+  };
+}
+
+async function recordAuditLine(
+  audit: RequestAuditor,
+  [type, formatted]: Parameters<MainThreadMethods['audit']>[0],
+): Promise<AuditLineFormat | undefined> {
+  let missing: AuditLineFormat | undefined;
+  try {
+    await audit.recordFormatted(type, (form) => {
+      const line = formatted[getLineFormatIndex(form)];
+      if (line !== undefined) return line;
+      missing = form;
+      throw new Error('the worker did not format the line for this device');
+    });
+  } catch (error) {
+    if (missing === undefined) throw error;
+  }
+  return missing;
+}
+
+/** Runs the workers' CPU-intensive tasks in the node's one pool, so that its threads and queues do not multiply. */
+function createTaskMethods(
+  offload: WorkerPool,
+  exited: AbortSignal,
+): Pick<MainThreadMethods, 'runTask' | 'runSlowTask' | 'abortSlowTask'> {
+  const slowTasks = new Map<number, AbortController>();
+  exited.addEventListener('abort', () => {
+    for (const canceled of slowTasks.values()) canceled.abort();
+  });
+  const decode = (task: EncodedTask): OffloadTask => ({ ...task, module: new URL(task.module) });
+  return {
+    runTask: (task) => offload.run(decode(task)),
+    runSlowTask: ({ id, task, client }) => {
+      const canceled = new AbortController();
+      slowTasks.set(id, canceled);
+      return offload.runSlow(decode(task), client, canceled.signal).finally(() => slowTasks.delete(id));
+    },
+    abortSlowTask: (id) => slowTasks.get(id)?.abort(),
+  };
+}

@@ -1,0 +1,171 @@
+import { randomBytes } from 'node:crypto';
+import type { MessagePort } from 'node:worker_threads';
+import { LockstepError } from '@lockstep/contract/errors';
+import { Secret } from '@lockstep/contract/secret';
+import { decodeKeyring } from '@lockstep/seal/keyring';
+import { createPooledRandom } from '@lockstep/seal/random';
+import { RecordSealer } from '@lockstep/seal/record-sealer';
+import { StateReplica } from '@lockstep/storage/state-replica';
+import { requestsInFlightMax } from '../../limits.ts';
+import type { ApiRequest, ApiResponse, RejectedRequest } from '../../request/api-request.ts';
+import { findValidToken } from '../../request/authenticate.ts';
+import type { Host } from '../../request/host.ts';
+import type { KeyringSource } from '../../request/keyring-sealer.ts';
+import { handleRequest } from '../../request/request.ts';
+import { resolveRequestScope } from '../../request/resolve-scope.ts';
+import { tooManyRequests } from '../../request/response-format.ts';
+import { beginTrace } from '../../telemetry/tracing/request-trace.ts';
+import { type ApiListenerHooks, type ApiListeners, startApiListeners } from '../api-listeners.ts';
+import { replicaRefreshIntervalMs } from './limits.ts';
+import { MainThreadClient } from './main-thread-client.ts';
+import type { WorkerMethods, WorkerSettings } from './protocol.ts';
+import { RelayClient } from './relay-client.ts';
+import { toBuffer } from './thread-channel.ts';
+import { createWorkerHost, needsMainThread } from './worker-host.ts';
+import { canRunInWorker } from './worker-routes.ts';
+
+/** A request worker. It serves connections, runs the requests that it can, and relays the others to the main thread. */
+export class RequestWorker {
+  readonly #settings: WorkerSettings;
+  readonly #wallMs: () => number;
+  readonly #main: MainThreadClient;
+  readonly #relay: RelayClient;
+  readonly #replica: StateReplica;
+  readonly #barrier: { state: KeyringSource['barrier']['state'] } = { state: { state: 'sealed' } };
+  readonly #traceSources = { random: createPooledRandom(), nowMs: (): number => this.#main.mainNowMs() };
+  /** The objects that hold keys or plaintext. Undefined while the node is sealed. */
+  #unsealed: { readonly host: Host; readonly values: RecordSealer } | undefined;
+  #listeners: Promise<ApiListeners> | undefined;
+
+  constructor(port: MessagePort, settings: WorkerSettings, wallMs: () => number) {
+    this.#settings = settings;
+    this.#wallMs = wallMs;
+    this.#main = new MainThreadClient(port, settings);
+    this.#relay = new RelayClient(this.#main.channel);
+    this.#replica = new StateReplica({
+      values: () => this.#unsealed?.values,
+      onCorruption: (reason) => this.#main.channel.notify('reportCorruption', reason),
+      replicaCount: settings.inFlight.length,
+    });
+  }
+
+  /** Serves the main thread's calls until the thread is terminated. */
+  run(): void {
+    const replica = this.#replica;
+    setInterval(() => replica.refresh(), replicaRefreshIntervalMs);
+    this.#main.channel.serve<WorkerMethods>({
+      listen: async (settings) => void (await (this.#listeners = startApiListeners(settings, this.#createHooks()))),
+      setCertificate: ({ transport, tls }) =>
+        void this.#listeners?.then((started) => started[transport].setCertificate(tls)),
+      setStatus: (status) => {
+        this.#main.status = status;
+      },
+      setKeyring: (keyring) => this.#setKeyring(keyring),
+      openState: (path) => replica.open(path),
+      activateState: (position) => replica.activate(position),
+      applyWrites: (writes) => replica.apply(writes),
+      readBody: (id) => this.#relay.readBody(id),
+      setPosition: ({ id, position }) => this.#relay.setPosition(id, position),
+      ping: () => undefined,
+      close: async () => {
+        await (await this.#listeners)?.close();
+        this.#setKeyring(undefined);
+        await replica.close();
+      },
+    });
+  }
+
+  #setKeyring(next: Parameters<WorkerMethods['setKeyring']>[0]): void {
+    const { state } = this.#barrier;
+    if (state.state === 'unsealed') state.keyring.wipe();
+    this.#unsealed?.values.clearCache();
+    this.#unsealed = undefined;
+    this.#replica.clearPlaintext();
+    this.#barrier.state = { state: 'sealed' };
+    if (next === undefined) return;
+    const keyring = decodeKeyring(next.clusterId, new Secret(toBuffer(next.encoded)));
+    this.#barrier.state = { state: 'unsealed', keyring };
+    const { clusterId } = this.#settings;
+    this.#unsealed = {
+      host: createWorkerHost({ main: this.#main, replica: this.#replica, keys: { barrier: this.#barrier }, clusterId }),
+      values: new RecordSealer({ keyring, use: 'state', random: randomBytes }),
+    };
+  }
+
+  #createHooks(): ApiListenerHooks {
+    const { channel } = this.#main;
+    const { validTokens } = this.#relay;
+    return {
+      handle: (request) => this.#handle(request),
+      onRefused: (rejected) => this.#reject(rejected),
+      callers: {
+        isAlive: (token) =>
+          validTokens.has(token) ||
+          this.#findHost((host) => findValidToken(host, token, this.#wallMs()) !== undefined) !== undefined,
+        catchUp: async (token, address) => {
+          if (await channel.call('checkToken', { token: token.revealText(), address })) validTokens.add(token);
+        },
+      },
+      onFault: (error, requestId) => this.#main.reportFault('listener', error, requestId),
+      appliedIndex: () => Math.max(this.#replica.appliedIndex, this.#relay.appliedIndex),
+      isServing: () => this.#main.status.isReady,
+      getJoinCredentials: () => channel.call('getJoinCredentials', undefined),
+      nowMs: this.#wallMs,
+    };
+  }
+
+  /** Returns the host if this worker can read the state and `test` is true of it. The state may be out of date. */
+  #findHost(test: (host: Host) => boolean): Host | undefined {
+    const host = this.#unsealed?.host;
+    if (host === undefined || !this.#main.status.canServeReads || !this.#replica.isReadable) return undefined;
+    try {
+      return test(host) ? host : undefined;
+    } catch (error) {
+      if (error instanceof LockstepError) return undefined;
+      throw error;
+    }
+  }
+
+  async #handle(request: ApiRequest): Promise<ApiResponse> {
+    const { inFlight, slot } = this.#settings;
+    Atomics.add(inFlight, slot, 1);
+    try {
+      if (inFlight.reduce((sum, count) => sum + count, 0) > requestsInFlightMax)
+        return await this.#reject({ ...request, refusal: tooManyRequests });
+      const host = this.#findHost((candidate) =>
+        canRunInWorker(candidate, resolveRequestScope(candidate, request, this.#wallMs())),
+      );
+      const response = host === undefined ? needsMainThread : await this.#runPipeline(host, request);
+      return response === needsMainThread ? await this.#relay.relay(request) : response;
+    } finally {
+      Atomics.sub(inFlight, slot, 1);
+    }
+  }
+
+  async #runPipeline(host: Host, request: ApiRequest): Promise<ApiResponse> {
+    const { traces } = this.#settings;
+    const startedMs = performance.now();
+    const trace = traces && beginTrace(request, traces, this.#traceSources);
+    const response = await handleRequest(host, request, trace);
+    if (response === needsMainThread) return response;
+    const { requestId, operation, transport, remoteAddress } = request;
+    const code = response.kind === 'error' ? response.code : 'ok';
+    const durationMs = performance.now() - startedMs;
+    this.#main.channel.notify('reportCompleted', { requestId, operation, transport, remoteAddress, code, durationMs });
+    if (trace !== undefined) this.#main.channel.notify('reportTrace', trace.finish(code));
+    return response;
+  }
+
+  #reject({
+    requestId,
+    transport,
+    remoteAddress,
+    token,
+    operation,
+    path,
+    refusal,
+  }: RejectedRequest): Promise<RejectedRequest['refusal']> {
+    const rejected = { requestId, transport, remoteAddress, operation, path, refusal };
+    return this.#main.channel.call('reject', { ...rejected, token: token?.revealText() });
+  }
+}

@@ -1,0 +1,97 @@
+import { assertionPrefix, LockstepError } from '@lockstep/contract/errors';
+import { readAuditedHeaders } from '@lockstep/engine-system/audit/records';
+import { cubbyhole } from '@lockstep/engine-system/cubbyhole/engine';
+import { createPooledRandom } from '@lockstep/seal/random';
+import { clusterMounts, rootNamespaceMounts } from '@lockstep/storage/mounts';
+import type { StateReplica } from '@lockstep/storage/state-replica';
+import { formatLegacyUnwrapReply } from '../../features/wrapping/cubbyhole-response.ts';
+import { wrapReplyIfRequested } from '../../features/wrapping/wrap-reply.ts';
+import type { ApiResponse } from '../../request/api-request.ts';
+import { chargeRateLimitQuota } from '../../request/charge-quota.ts';
+import { Host } from '../../request/host.ts';
+import type { HostFeatures } from '../../request/host-features.ts';
+import type { KeyringSource } from '../../request/keyring-sealer.ts';
+import { LoginFailureLog } from '../../request/login-failures.ts';
+import { RequestAuditor } from '../../request/request-auditor.ts';
+import type { MainThreadClient } from './main-thread-client.ts';
+import { canRunInWorker, isWorkerRoute } from './worker-routes.ts';
+
+/**
+ * The response of a worker's pipeline to a request that turns out to need the main thread. Nothing was charged or
+ * audited, and the request must be relayed.
+ */
+export const needsMainThread: ApiResponse = { kind: 'error', code: 'internal', messages: [] };
+
+export interface WorkerHostOptions {
+  readonly main: MainThreadClient;
+  readonly replica: StateReplica;
+  readonly keys: KeyringSource;
+  readonly clusterId: string;
+}
+
+/** Creates the `Host` of a request worker. It has only what the routes in `worker-routes.ts` use. */
+export function createWorkerHost({ main, replica, keys, clusterId }: WorkerHostOptions): Host {
+  const auditState = replica.mountState(clusterMounts.audit);
+  const audit = new RequestAuditor({
+    lines: {
+      record: (type, format) => main.recordAuditLine(type, format),
+      reopen: requireMainThread,
+      close: requireMainThread,
+      get failures() {
+        return requireMainThread();
+      },
+      get waitingCount() {
+        return requireMainThread();
+      },
+    },
+    sealController: keys,
+    auditedHeaders: () => (keys.barrier.state.state === 'sealed' ? [] : readAuditedHeaders(auditState)),
+    admitUnauthenticatedLine: (address) => main.channel.call('admitUnauthenticatedLine', address),
+  });
+  return new Host({
+    state: replica,
+    replicatedLog: main,
+    offload: main,
+    audit,
+    sealController: keys,
+    loginFailures: new LoginFailureLog({ warn: requireMainThread }, requireMainThread),
+    resources: { forMount: () => requireMainThread },
+    environment: {},
+    random: createPooledRandom(),
+    clusterId,
+    features: (host) => createWorkerFeatures(host, main),
+    logFault: (error, { requestId }) => main.reportFault('request', error, requestId),
+  });
+}
+
+function createWorkerFeatures(host: Host, main: MainThreadClient): HostFeatures {
+  return {
+    mounts: [
+      { path: 'auth/token/', id: clusterMounts.token, engine: host.tokenEngine, isNamespaced: true },
+      { path: 'cubbyhole/', id: rootNamespaceMounts.cubbyhole, engine: cubbyhole, isNamespaced: true },
+    ],
+    worker: {
+      accept: async (request, now) => {
+        // Check again, because the state may have been out of date before the read was confirmed.
+        if (!canRunInWorker(host, request)) return needsMainThread;
+        const charges = host.rateLimits.collect(() => chargeRateLimitQuota(host, request, now));
+        if (charges.length > 0) await main.channel.call('chargeQuotas', charges);
+        return undefined;
+      },
+      requireSupported: ({ engine, route }) => {
+        if (!isWorkerRoute(engine, route))
+          throw new LockstepError('contended', 'the mount changed under this request; nothing was changed, try again');
+      },
+    },
+    // No request runs in a worker during a migration.
+    forward: requireMainThread,
+    externalTokens: { getResolvedToken: () => undefined, find: requireMainThread, wasValid: requireMainThread },
+    wrap: (context, reply) =>
+      wrapReplyIfRequested(host, context, formatLegacyUnwrapReply(context.request, context.admitted.token, reply)),
+    databasePlugins: requireMainThread,
+  };
+}
+
+function requireMainThread(): never {
+  throw new Error(`${assertionPrefix}a request worker used a service of the main thread`);
+}

@@ -1,0 +1,87 @@
+import { LockstepError } from '@lockstep/contract/errors';
+import { TimeMs } from '@lockstep/contract/ids';
+import type { RequestRefusalReason } from '@lockstep/core/peers/peers';
+import type { Consensus } from '@lockstep/core/port';
+import type { Member } from '@lockstep/core/raft/types';
+import type { PendingWrites, WriteOutcome } from '../apply/pending-writes.ts';
+import type { DeadlineTracker } from '../apply/wait.ts';
+import { createDiskFullError } from '../disk/disk-errors.ts';
+
+/** The Raft log as a `Host` uses it; `Host` documents the methods. A request worker reaches it through the main thread. */
+export interface ReplicatedLog {
+  readonly waits: DeadlineTracker;
+  readonly listMembers: () => readonly Member[];
+  readonly confirmRead: (deadline: number) => Promise<TimeMs>;
+  readonly record: (
+    transaction: Uint8Array,
+    deadline: number,
+    requestOptions: { readonly allowedWhenDiskFull: boolean },
+  ) => Promise<WriteOutcome>;
+}
+
+/** Returns the log of the Raft node that runs in this thread. */
+export function createReplicatedLog(consensus: Consensus, pendingWrites: PendingWrites): ReplicatedLog {
+  return {
+    waits: pendingWrites.waits,
+    listMembers: () => consensus.status().members,
+    confirmRead: (deadline) =>
+      pendingWrites.waits.until<TimeMs>(
+        deadline,
+        (resolve, reject) =>
+          consensus.readIndex((outcome) => {
+            if (outcome.kind === 'refused') reject(toConsensusError(outcome.reason, consensus));
+            else pendingWrites.whenApplied(outcome.index, () => resolve(TimeMs(outcome.timeMs)));
+          }),
+        (_, reject) => reject(createReadTimeoutError()),
+      ),
+    record: (transaction, deadline, requestOptions) =>
+      pendingWrites.waits.until<WriteOutcome>(
+        deadline,
+        (resolve, reject) =>
+          consensus.propose(
+            transaction,
+            (outcome) => {
+              if (outcome.kind === 'refused') reject(toConsensusError(outcome.reason, consensus));
+              else if (outcome.kind === 'unknown')
+                resolve({ kind: 'unknown', reason: 'the leader was lost before it responded' });
+              else pendingWrites.wait(outcome, resolve);
+            },
+            requestOptions,
+          ),
+        (resolve) => resolve({ kind: 'unknown', reason: 'the deadline passed while it was in flight' }),
+      ),
+  };
+}
+
+export function createReadTimeoutError(): LockstepError {
+  return new LockstepError(
+    'deadline-exceeded',
+    'no quorum confirmed the read before the deadline; nothing was changed',
+  );
+}
+
+function toConsensusError(reason: RequestRefusalReason, consensus: Pick<Consensus, 'status'>): LockstepError {
+  switch (reason) {
+    case 'no-leader':
+      return new LockstepError(
+        'no-leader',
+        'the cluster has no leader at the moment; nothing was changed, try again shortly',
+      );
+    case 'sealed':
+      return new LockstepError(
+        'unavailable',
+        'the leader is sealed and is transferring leadership; nothing was changed, try again shortly',
+      );
+    case 'busy':
+      return new LockstepError(
+        'rate-limited',
+        "this node's write queue is full; nothing was changed, try again shortly",
+      );
+    case 'too-large':
+      return new LockstepError('too-large', 'the change exceeds the maximum size of a log entry');
+    case 'disk-full':
+      return createDiskFullError(consensus.status());
+    default:
+      return reason satisfies never;
+  }
+}
