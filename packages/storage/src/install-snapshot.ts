@@ -23,14 +23,21 @@ export async function buildDatabaseFromPeerSnapshot(options: {
   readonly clusterId: string;
   readonly target: string;
   readonly keys: CipherAndHasherProvider;
+  /** Log index of the node's own keyring. */
+  readonly controlIndex: number;
 }): Promise<void> {
-  const { snapshotPath, meta, clusterId, target, keys } = options;
+  const { snapshotPath, meta, clusterId, target } = options;
+  // A node that missed a key rotation gets the new key only with the snapshot. Like a sealed node, it cannot verify the
+  // values until then.
+  let hasNewerKeyring = false;
+  const keys: CipherAndHasherProvider = () => (hasNewerKeyring ? undefined : options.keys());
   const buildMetadata = (header: SnapshotHeader): StateMetadata => {
     if (header.clusterId !== clusterId)
       throw invalidSnapshotError(`belongs to cluster ${header.clusterId}, not ${clusterId}`);
     if (header.applied !== meta.index)
       throw invalidSnapshotError(`has index ${header.applied}, expected ${meta.index}`);
     const { applied, control, restored, digest } = header;
+    hasNewerKeyring = (control?.index ?? 0) > options.controlIndex;
     return { applied, control, installed: meta, restored, digest };
   };
   await buildDatabaseFromSnapshot({ snapshotPath, id: meta.id, clusterId, target, buildMetadata, keys });

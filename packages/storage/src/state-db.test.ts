@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { LogIndex, MountId, NamespaceId, NodeId, Term, qualifyMountId } from '@lockstep/contract/ids';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
-import { Keyring, createKeyring } from '@lockstep/seal/keyring';
+import { Keyring, createKeyring, generateSymmetricKey } from '@lockstep/seal/keyring';
 import { createPooledRandom } from '@lockstep/seal/random';
 import { RecordSealer } from '@lockstep/seal/record-sealer';
 import fc from 'fast-check';
@@ -727,17 +727,56 @@ describe('snapshots', () => {
     expect(await reopened()).toEqual(old);
     expect(readdirSync(directory)).not.toContain('state-2');
     // Crash after building the database but before writing the `current` file, which names the active database.
-    await buildDatabaseFromPeerSnapshot({ snapshotPath, meta: snapshot, clusterId, target, keys: () => undefined });
+    await buildDatabaseFromPeerSnapshot({
+      controlIndex: 0,
+      snapshotPath,
+      meta: snapshot,
+      clusterId,
+      target,
+      keys: () => undefined,
+    });
     expect(await reopened()).toEqual(old);
     // Crash after writing `current.new`, which names the new database, but before renaming it to `current`.
-    await buildDatabaseFromPeerSnapshot({ snapshotPath, meta: snapshot, clusterId, target, keys: () => undefined });
+    await buildDatabaseFromPeerSnapshot({
+      controlIndex: 0,
+      snapshotPath,
+      meta: snapshot,
+      clusterId,
+      target,
+      keys: () => undefined,
+    });
     writeFileSync(join(directory, 'current.new'), 'state-2\n');
     expect(await reopened()).toEqual(old);
     // Crash after the rename but before cleanup.
-    await buildDatabaseFromPeerSnapshot({ snapshotPath, meta: snapshot, clusterId, target, keys: () => undefined });
+    await buildDatabaseFromPeerSnapshot({
+      controlIndex: 0,
+      snapshotPath,
+      meta: snapshot,
+      clusterId,
+      target,
+      keys: () => undefined,
+    });
     await setCurrentDatabase(directory, 2);
     expect(await reopened()).toEqual([2, undefined, 'one', snapshot.id]);
     expect(readdirSync(directory).toSorted()).toEqual(['closed', 'current', 'snapshots', 'state-2']);
+  });
+});
+
+describe('a node that missed a key rotation', () => {
+  it('installs a snapshot whose values it cannot decrypt yet', async () => {
+    const rotated = keyring.withVersion({ key: generateSymmetricKey(random), createdMs: 2 });
+    const rotatedSealer = new RecordSealer({ keyring: rotated, use: 'state', random });
+    const source = await open(createDirectory(), { values: () => rotatedSealer });
+    let current = sealer;
+    const state = await open(createDirectory(), { values: () => current });
+    source.writeControl(LogIndex(1), Buffer.from('rotated keyring'));
+    put(source, { a: 'under the new key' });
+    const meta = await takeSnapshot(source);
+    await transferSnapshot(meta.id, source, state);
+    expect(await install(state, meta)).toBe(true);
+    expect(text(state.controlRecord)).toBe('rotated keyring');
+    current = rotatedSealer;
+    expect(text(getKvState(state).get('a'))).toBe('under the new key');
   });
 });
 

@@ -384,7 +384,14 @@ export class StateDb {
     const { directory, clusterId } = this.#options;
     const target = getDatabaseDirectory(directory, this.#generation + 1);
     const snapshotPath = this.#snapshots.receivedPath(meta.id);
-    await buildDatabaseFromPeerSnapshot({ snapshotPath, meta, clusterId, target, keys: this.integrity.keys });
+    await buildDatabaseFromPeerSnapshot({
+      snapshotPath,
+      meta,
+      clusterId,
+      target,
+      keys: this.integrity.keys,
+      controlIndex: this.controlIndex,
+    });
   }
 
   #requireNewerIndex(index: LogIndex): void {
