@@ -8,6 +8,7 @@ import { ScheduledJobWorker } from '@lockstep/server/features/scheduler/schedule
 import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
 import { createLogger } from '@lockstep/server/telemetry/log';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { computePasscode, getAt } from '../../support/login-mfa.fixture.ts';
 import {
   openRecordReplayNode,
   type RecordReplayNode,
@@ -68,6 +69,26 @@ async function countAccepted(count: number, path: string, data: Data): Promise<n
   return count - errors.length;
 }
 
+/** Starts a login for a batch token that needs MFA. Returns the body of a correct second phase. */
+async function beginBatchLogin(): Promise<Data> {
+  await write('sys/auth/userpass', { type: 'userpass' });
+  await write('auth/userpass/users/ann', { password: 'pw', token_type: 'batch' });
+  const entity_id = getAt(await write('auth/userpass/login/ann', { password: 'pw' }), 'auth.entityId');
+  const method_id = getAt(
+    await write('identity/mfa/method/totp', { issuer: 'a', method_name: 'app' }),
+    'data.method_id',
+  );
+  const url = String(
+    getAt(await write('identity/mfa/method/totp/admin-generate', { method_id, entity_id }), 'data.url'),
+  );
+  await write('identity/mfa/login-enforcement/ann', { mfa_method_ids: [method_id], identity_entity_ids: [entity_id] });
+  const { auth } = await write('auth/userpass/login/ann', { password: 'pw' });
+  return {
+    mfa_request_id: auth?.mfaRequirement?.requestId,
+    mfa_payload: { app: [computePasscode(url, node.clock.wallMs())] },
+  };
+}
+
 test('limits new tokens to a share of the removal rate while removal is late', async () => {
   await write('sys/auth/approle', { type: 'approle' });
   await write('auth/approle/role/app', { role_id: 'app', bind_secret_id: false, token_bound_cidrs: '127.0.0.0/8' });
@@ -84,8 +105,13 @@ test('limits new tokens to a share of the removal rate while removal is late', a
   expect(await countAccepted(1, 'auth/approle/login', { role_id: 'app' })).toBe(0);
   expect(await countAccepted(1, 'auth/token/create', { type: 'batch', policies: ['default'] })).toBe(1);
   expect(await countAccepted(1, 'auth/token/renew', { token: renewable })).toBe(1);
+  // The limit does not count a wrong passcode that it rejects, so it must reject the correct one too.
+  const validation = await beginBatchLogin();
+  expect(await countAccepted(1, 'sys/mfa/validate', { ...validation, mfa_payload: { app: ['xxxxxx'] } })).toBe(0);
+  expect(await countAccepted(1, 'sys/mfa/validate', validation)).toBe(0);
   // The limit lapses if no leader renews it.
   node.clock.advance(3_000);
+  expect(await countAccepted(1, 'sys/mfa/validate', validation)).toBe(1);
   expect(await countAccepted(20, 'auth/token/create', {})).toBe(20);
 });
 

@@ -53,7 +53,8 @@ function getIssuanceGroup(
     return getLeaseIssuanceGroup({ id, engine, state: host.state(id) }, grants.lease.payload);
   const createsToken =
     id === clusterMounts.token && mount.relativePath.startsWith('create') && (decision.facts ?? []).length > 0;
-  // Limit a login with a wrong MFA passcode too. Otherwise the limit's error would identify the correct passcode.
-  const isLogin = grants.login?.record !== undefined || grants.refusal !== undefined;
+  // Limit every login with an MFA passcode, even a wrong one or one for a batch token. A request that the limit rejects
+  // does not count toward the lockout, so its response must not depend on the passcode.
+  const isLogin = grants.login?.record !== undefined || grants.hasCheckedPasscode;
   return createsToken || isLogin ? tokenIssuanceGroup : undefined;
 }

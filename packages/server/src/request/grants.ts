@@ -37,6 +37,7 @@ const noGrants: IssuedCredentialFacts = {
   lease: undefined,
   login: undefined,
   refusal: undefined,
+  hasCheckedPasscode: false,
 };
 
 /** Creates the token or lease that an engine's handler asked for, with the facts and preconditions that store it. */

@@ -47,7 +47,7 @@ export type MfaOutcome = {
   readonly facts: readonly FactRecord[];
   readonly expects: readonly TransactionExpectation[];
 } & (
-  | { readonly kind: 'allowed'; readonly warnings: readonly string[] }
+  | { readonly kind: 'allowed'; readonly isEnforced: boolean; readonly warnings: readonly string[] }
   | { readonly kind: 'pending'; readonly response: LoginToken }
   | { readonly kind: 'denied'; readonly refusal: LockstepError }
 );
@@ -78,7 +78,7 @@ export function checkLoginMfa(host: Host, login: AcceptedLogin): MfaOutcome {
     if (validation !== undefined)
       throw new LockstepError('failed-precondition', 'the login enforcements have changed; log in again');
     const warnings = passcodes === undefined ? [] : ['Found MFA header but failed to find MFA Enforcement Config'];
-    return { kind: 'allowed', facts: [], expects, warnings };
+    return { kind: 'allowed', isEnforced: false, facts: [], expects, warnings };
   }
   if (identity === undefined)
     throw new LoginFailedError('denied', 'permission denied', 'MFA is required, but the login has no entity');
@@ -119,7 +119,8 @@ function checkPasscodes(
   }
   const completion: readonly IdentityFact[] =
     validation === undefined ? [] : [{ type: 'pendingLoginCompleted', id: validation.pendingLoginId }];
-  return { kind: 'allowed', facts: toFactRecords(call, [...facts, ...completion]), expects, warnings: [] };
+  const records = toFactRecords(call, [...facts, ...completion]);
+  return { kind: 'allowed', isEnforced: true, facts: records, expects, warnings: [] };
 }
 
 /**

@@ -27,6 +27,8 @@ export interface LoginFacts {
   readonly login: LoginToken | undefined;
   /** An error to return after the facts are recorded. */
   readonly refusal: LockstepError | undefined;
+  /** True if the result depends on a passcode. Later checks must then treat a correct and a wrong one alike. */
+  readonly hasCheckedPasscode: boolean;
 }
 
 /** The entity of a login, with the facts that create or update it and their preconditions. */
@@ -57,17 +59,19 @@ export function buildLoginFacts(host: Host, accepted: Omit<AcceptedLogin, 'origi
   const mfa = checkLoginMfa(host, { ...accepted, origin, identity });
   const facts = [...entity.facts, ...mfa.facts];
   const expects = [...entity.expects, ...mfa.expects];
-  if (mfa.kind === 'denied') return { facts, expects, login: undefined, refusal: mfa.refusal };
-  if (mfa.kind === 'pending') return { facts, expects, login: mfa.response, refusal: undefined };
+  if (mfa.kind === 'denied')
+    return { facts, expects, login: undefined, refusal: mfa.refusal, hasCheckedPasscode: true };
+  const result = { facts, expects, refusal: undefined, hasCheckedPasscode: mfa.kind === 'allowed' && mfa.isEnforced };
+  if (mfa.kind === 'pending') return { ...result, login: mfa.response };
   const auth = withIdentityPolicies(token.auth, listIdentityPolicies(identity));
   const login = { ...token, auth, warnings: [...token.warnings, ...mfa.warnings] };
-  if (token.record === undefined) return { facts, expects, login, refusal: undefined };
+  if (token.record === undefined) return { ...result, login };
   const mount = clusterMounts.token;
   return {
+    ...result,
     facts: [...facts, { mount, factVersion: host.factVersion, fact: token.record.fact }],
     expects: [{ ...token.record.expect, mount }, ...expects],
     login,
-    refusal: undefined,
   };
 }
 
