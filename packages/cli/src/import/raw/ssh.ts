@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import type { JsonObject } from '@lockstep/client/client';
 import { formatUuid } from '@lockstep/contract/uuid';
-import { getStringField, ResponseError } from '../migration-client.ts';
+import { getStringField, type MigrationClient, ResponseError } from '../migration-client.ts';
 import {
   createObjectCollection,
   listSingleObject,
@@ -67,7 +67,7 @@ async function readIssuers(mount: RawMount): Promise<ReadonlyMap<string, JsonObj
       set_default: id === config?.textOrEmpty('default'),
     });
   }
-  if (issuers.size > 0 || !(await hasCa(mount))) return issuers;
+  if (issuers.size > 0 || (await readSshCaPublicKey(mount.from, mount.path)) === '') return issuers;
   // HashiCorp Vault has one CA for each mount, without an ID. Derive one, so that a repeated import finds the issuer.
   const public_key = (await storage.require('config/ca_public_key')).text('key');
   const private_key = (await storage.require('config/ca_private_key')).text('key', privateKeyPattern);
@@ -75,12 +75,13 @@ async function readIssuers(mount: RawMount): Promise<ReadonlyMap<string, JsonObj
   return issuers.set(id, { public_key, private_key, set_default: true });
 }
 
-async function hasCa({ from, path }: RawMount): Promise<boolean> {
+/** Returns the public key of a mount's default CA, or an empty string if it has none. */
+export async function readSshCaPublicKey(server: MigrationClient, mount: string): Promise<string> {
   try {
-    return getStringField(await from.request('GET', `${path}config/ca`), 'public_key') !== '';
+    return getStringField(await server.request('GET', `${mount}config/ca`), 'public_key');
   } catch (error) {
     // Both servers respond with 400 if the mount has no CA.
-    if (error instanceof ResponseError && error.status === 400) return false;
+    if (error instanceof ResponseError && error.status === 400) return '';
     throw error;
   }
 }

@@ -2,7 +2,7 @@ import { getObjectField } from '../../api.ts';
 import { getStringField, ResponseError } from '../migration-client.ts';
 import { checkCredentials } from './check-credentials.ts';
 import { checkForwarding, checkSeals } from './check-cluster.ts';
-import { checkMounts } from './check-mounts.ts';
+import { checkMfaEnforcements, checkMounts } from './check-mounts.ts';
 import { namespacesMax } from './limits.ts';
 import { readRequired, reportUnreachableServer, runCheck, type StatusContext } from './migration-status.ts';
 
@@ -23,6 +23,7 @@ export async function checkMigration(root: StatusContext, quietSeconds: number):
     for (const namespace of namespaces) {
       const context = { ...root, namespace };
       await checkMounts(context);
+      await checkMfaEnforcements(context);
       await checkCredentials(context, uncounted);
       await runCheck(context, 'sys/namespaces', 'list on this path in the old Vault', async () => {
         namespaces.push(...(await listChildNamespaces(context, namespacesMax - namespaces.length)));

@@ -1,7 +1,9 @@
 import { isBuiltInMountType } from '../../declarative/list-resources.ts';
+import { mfaEnforcementsPath } from '../login-mfa.ts';
 import { listNames } from '../migration.ts';
 import { getStringField } from '../migration-client.ts';
 import { type Mount, parseMounts } from '../mounts.ts';
+import { checkKeys } from './check-keys.ts';
 import { readRequired, runCheck, type StatusContext } from './migration-status.ts';
 
 /** Reports the mounts of one namespace that exist only in the source, or that still rely on it. */
@@ -21,9 +23,25 @@ export async function checkMounts(context: StatusContext): Promise<void> {
       if (!target.some(({ path, type }) => path === mount.path && type === mount.type))
         reportMissingMount(context, mount);
       else if (mount.type === 'database') await checkMount(context, mount, checkRotations);
+      else await checkMount(context, mount, () => checkKeys(context, mount.path, mount.type));
     }
     for (const mount of target.filter(isIncluded))
       if (['jwt', 'oidc'].includes(mount.type)) await checkMount(context, mount, checkIssuer);
+  });
+}
+
+/** Reports the login enforcements of one namespace that exist only in the source. */
+export async function checkMfaEnforcements(context: StatusContext): Promise<void> {
+  const { from, to, namespace, status, ignored } = context;
+  const list = `${namespace}${mfaEnforcementsPath}`;
+  await runCheck(context, mfaEnforcementsPath, 'list on this path in both servers', async () => {
+    const copied = new Set(await listNames(to, list));
+    for (const name of await listNames(from, list)) {
+      const path = `${list}/${name}`;
+      if (copied.has(name) || ignored.has(path)) continue;
+      const next = `Run a full import with --raw. If it is not needed, pass --ignore ${path}.`;
+      status.findings.push({ kind: 'in-use', path, problem: 'only the old Vault requires this MFA', next });
+    }
   });
 }
 

@@ -95,6 +95,29 @@ test('a static role blocks while only the old Vault has its password', async () 
   await old.call('DELETE', 'sys/mounts/database');
 });
 
+test('a key or an MFA enforcement blocks while only the old Vault has it', async () => {
+  const mounts = ['pki', 'ssh', 'totp', 'transit'];
+  for (const type of mounts) await old.call('POST', `sys/mounts/${type}`, { type });
+  await old.call('POST', 'pki/root/generate/internal', { common_name: 'a', key_type: 'ec' });
+  await old.call('POST', 'ssh/config/ca', { key_type: 'ed25519' });
+  await old.call('POST', 'totp/keys/a', { generate: true, issuer: 'a', account_name: 'a', qr_size: 0 });
+  await old.call('POST', 'transit/keys/a', {});
+  await lockstep('import vault');
+  await node.call('POST', 'sys/mounts/totp', { body: { type: 'totp' } });
+  expect((await readStatus()).blockers).toEqual(mounts.map((mount) => `in-use ${mount}/`));
+  await node.call('DELETE', 'sys/mounts/pki');
+  const { method_id } = Object((await old.call('POST', 'identity/mfa/method/totp', { issuer: 'a' }))['data']);
+  const enforcement = 'identity/mfa/login-enforcement/a';
+  await old.call('POST', enforcement, { mfa_method_ids: [method_id], auth_method_types: ['token'] });
+  expect((await readStatus()).blockers).toContain(`in-use ${enforcement}`);
+  await lockstep('import vault --raw');
+  expect((await readStatus()).blockers).toEqual([]);
+  await old.call('POST', 'transit/keys/a/rotate', {});
+  expect((await readStatus()).blockers).toEqual(['in-use transit/']);
+  for (const mount of mounts) await old.call('DELETE', `sys/mounts/${mount}`);
+  await old.call('DELETE', enforcement);
+});
+
 test('a batch token blocks for the quiet period, also after a restart, and an invalid token does not', async () => {
   expect(await readStatus('--quiet-period 1h')).toMatchObject({
     code: 2,
@@ -150,9 +173,13 @@ test('a missing permission on either server is not safe', async () => {
   const { client_token: token, accessor } = await createToken({});
   expect(await readStatus(undefined, { VAULT_TOKEN: token })).toMatchObject({
     code: 2,
-    blockers: ['sys/mounts', 'auth/token/accessors', 'sys/leases/lookup', 'sys/namespaces'].map(
-      (path) => `unchecked ${path}`,
-    ),
+    blockers: [
+      'sys/mounts',
+      'identity/mfa/login-enforcement',
+      'auth/token/accessors',
+      'sys/leases/lookup',
+      'sys/namespaces',
+    ].map((path) => `unchecked ${path}`),
   });
   await old.call('POST', 'auth/token/revoke-accessor', { accessor });
   const local = Object(
