@@ -22,6 +22,8 @@ export interface ImportableObjectKind {
   readonly isUnconfigured?: (read: JsonObject) => boolean;
   /** The reason why this kind cannot be imported. */
   readonly unsupportedReason?: string;
+  /** Returns the reason why an object must not be created, even without its unsupported fields. */
+  readonly findUnsupportedReason?: (read: JsonObject) => string | undefined;
   /** A child path that is copied with the object, such as `role-id`. */
   readonly subresource?: string;
   /**
@@ -61,7 +63,7 @@ export const importableObjectsByAuthType: { readonly [type: string]: readonly Im
         read['iam_alias'] === 'role_id' && isDeepStrictEqual(read['iam_metadata'], ['account_id', 'auth_type']),
     },
     { path: 'config/sts', is: 'many' },
-    { path: 'role', is: 'many', toRequest: toAwsRoleRequest },
+    { path: 'role', is: 'many', toRequest: toAwsRoleRequest, findUnsupportedReason: describeEc2Role },
   ],
   jwt: [
     { path: 'config', is: 'one', writeOnlyField: requiredIfSet('oidc_client_id', 'oidc_client_secret') },
@@ -133,6 +135,13 @@ export function toConnectionRequest({
  */
 function toAwsRoleRequest({ role_id, bound_iam_principal_id, ...read }: JsonObject): JsonObject {
   return { ...read, imported_role_id: role_id ?? '', imported_principal_ids: bound_iam_principal_id ?? [] };
+}
+
+/** Without its bounds on instances, such as `bound_vpc_id`, a role with inference would admit more principals. */
+function describeEc2Role({ auth_type, inferred_entity_type }: JsonObject): string | undefined {
+  return auth_type === 'iam' && !inferred_entity_type
+    ? undefined
+    : 'Lockstep implements neither the EC2 method nor inference: bind only the IAM role of the instances';
 }
 
 export function normalizeAuthType(type: string): string {

@@ -34,7 +34,29 @@ export async function importLoginMfa(migration: MigrationContext): Promise<void>
         if (enforcement !== undefined) await importMfaEnforcement(migration, path, enforcement);
       });
     }
+    for (let ancestor = migration.parent, depth = 1; ancestor !== undefined; ancestor = ancestor.parent, depth++)
+      for (const name of await listNames(ancestor.from, mfaEnforcementsPath))
+        await importInheritedEnforcement(migration, ancestor, { name, copyName: `${name}.ancestor-${depth}` });
   });
+}
+
+/**
+ * Creates an enforcement for the auth types that an ancestor's enforcement lists, but that the ancestor has not mounted.
+ * The ancestor's copy must omit those types, although they apply to its descendants in the source.
+ */
+async function importInheritedEnforcement(
+  migration: MigrationContext,
+  ancestor: MigrationContext,
+  { name, copyName }: { readonly name: string; readonly copyName: string },
+): Promise<void> {
+  const source = (await ancestor.from.request('GET', `${mfaEnforcementsPath}/${name}`)) ?? {};
+  const [inherited, own] = await Promise.all([listAuthMounts(ancestor.from), listAuthMounts(migration.from)]);
+  const types = getStringArrayField(source, 'auth_method_types').filter(
+    (type) => own.some((mount) => mount.type === type) && !inherited.some((mount) => mount.type === type),
+  );
+  if (types.length === 0) return;
+  const enforcement = { mfa_method_ids: getStringArrayField(source, 'mfa_method_ids'), auth_method_types: types };
+  await importMfaEnforcement(migration, `${mfaEnforcementsPath}/${copyName}`, enforcement);
 }
 
 export async function importMfaMethod(migration: MigrationContext, id: string): Promise<void> {

@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { getAt } from '@lockstep/test/support/login-mfa.fixture';
 import { type OpenBaoDevServer, startOpenBaoDevServer } from '@lockstep/test/support/old-vault.fixture';
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
@@ -93,4 +94,17 @@ test.each([
   [['--namespace=trial', '--mount=secret', '--switch'], 1, 'work only in the root namespace'],
 ])('rejects %j', async (args, code, message) => {
   expect(await runImport(args)).toMatchObject({ code, errors: expect.stringContaining(message) });
+});
+
+test("keeps an ancestor's MFA enforcement for an auth type that only a namespace has mounted", async () => {
+  const { call } = old!;
+  const method = getAt(await call('POST', 'identity/mfa/method/totp', { issuer: 'Acme' }), 'data.method_id');
+  await call('POST', 'sys/auth/userpass', { type: 'userpass' });
+  await call('POST', 'identity/mfa/login-enforcement/a', { mfa_method_ids: [method], auth_method_types: ['userpass'] });
+  await call('DELETE', 'sys/auth/userpass');
+  const login = 'shop/auth/userpass/login/ann';
+  expect(getAt(await call('POST', login, { password: 'old' }), 'auth.mfa_requirement')).toBeTruthy();
+  await runImport([]);
+  const { body } = await node.call('POST', login, { body: { password: 'new' } });
+  expect(getAt(body, 'auth.mfa_requirement')).toBeTruthy();
 });

@@ -36,6 +36,8 @@ export async function importObject(
   const read = await migration.from.request('GET', path);
   migration.onRead?.(path, read);
   if (read === undefined) return kind.is === 'many' ? await deleteFromTarget(migration, path) : undefined;
+  const unsupported = kind.findUnsupportedReason?.(read);
+  if (unsupported !== undefined) return report.addFinding(path, 'cannot-move', unsupported);
   const desired = kind.toRequest?.(read) ?? read;
   const input = migration.given.get(path);
   const hidden = kind.writeOnlyField?.(desired);

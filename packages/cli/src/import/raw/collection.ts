@@ -109,9 +109,18 @@ export function createObjectCollection(
       const source = await mount.from.request('GET', `${mount.path}${kind.path}`);
       const isUnwritten = async (defaults: JsonObject): Promise<boolean> =>
         kind.isUnconfigured?.(defaults) === true && (await mount.storage.readBytes(kind.path)) === undefined;
-      return source === undefined || (await isUnwritten(source)) ? undefined : await read(kind.path, source);
+      if (source === undefined) return { state: null, write: (migration, path) => removeObject(migration, path, kind) };
+      return (await isUnwritten(source)) ? undefined : await read(kind.path, source);
     },
   };
+}
+
+/** Handles a single object that the source lacks. A copy from an earlier import could allow more than the source does. */
+async function removeObject(migration: RawMigration, path: string, kind: ImportableObjectKind): Promise<void> {
+  const current = migration.isSwitching ? await migration.to.request('GET', path) : undefined;
+  if (current === undefined || kind.isUnconfigured?.(current) === true) return;
+  if (migration.overwrites) await migration.to.request('DELETE', path);
+  else migration.report.addFinding(path, 'differs', 'only this cluster has it; --overwrite deletes it');
 }
 
 /**

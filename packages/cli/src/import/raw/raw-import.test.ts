@@ -8,10 +8,12 @@ import { type OpenBaoDevServer, startOpenBaoDevServer } from '@lockstep/test/sup
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { importIdentity } from '../identity.ts';
+import { importableObjectsByAuthType } from '../kinds.ts';
 import { importLoginMfa } from '../login-mfa.ts';
 import type { MigrationContext } from '../migration.ts';
 import { createMigrationClient, type MigrationClient } from '../migration-client.ts';
 import { importMounts } from '../mounts.ts';
+import { importObject } from '../objects.ts';
 import { type ImportFinding, ImportReport } from '../report.ts';
 import { switchOverMount } from '../switch-over.ts';
 
@@ -194,6 +196,28 @@ test.concurrent('a switch merges a revocation that bypassed the cluster', async 
   const serial_number = (await source.write('direct/issue/a', { common_name: 'b' })).text('serial_number');
   await switchMount('direct', () => source.write('direct/revoke', { serial_number }));
   expect((await cluster.read(`direct/cert/${serial_number}`)).all['revocation_time']).toBeGreaterThan(0);
+});
+
+test.concurrent('a switch deletes a configuration that the source has deleted', async () => {
+  await source.mount('anywhere', 'ssh');
+  await source.write('anywhere/roles/a', { key_type: 'otp', default_user: 'a', cidr_list: '127.0.0.1/32' });
+  await source.write('anywhere/config/zeroaddress', { roles: 'a' });
+  await importMount('anywhere');
+  await source.request('DELETE', 'anywhere/config/zeroaddress');
+  await expect(switchMount('anywhere')).rejects.toThrow(/zeroaddress +only this cluster has it/);
+  await switchOverMount(createMigration({ overwrites: true }), 'anywhere', () => {});
+  await expect(cluster.write('anywhere/creds/a', { ip: '127.0.0.2' })).rejects.toThrow('does not belong');
+});
+
+test.concurrent('an AWS role is not created without its EC2 constraints', async () => {
+  // OpenBao has no AWS auth method, so the test supplies Vault's response.
+  const bound_iam_principal_arn = ['arn:aws:iam::111122223333:role/*'];
+  const role = { auth_type: 'iam', bound_iam_principal_arn, inferred_entity_type: 'ec2_instance', bound_vpc_id: ['a'] };
+  await cluster.mount('auth/cloud', 'aws');
+  const migration = createMigration({ from: { ...from, request: async () => role } });
+  await importObject(migration, 'auth/cloud/role/a', importableObjectsByAuthType['aws']!.at(-1)!);
+  expect(await to.request('GET', 'auth/cloud/role/a')).toBeUndefined();
+  expect(migration.report.findings).toMatchObject([{ kind: 'cannot-move' }]);
 });
 
 test.concurrent('an unknown storage format stops its mount without a change or a quotation', async () => {
