@@ -44,7 +44,7 @@ export default defineConfig({
     pool: 'forks',
     maxWorkers: 2,
     server: { deps: { external: native } },
-    setupFiles: ['test/support/flush-compile-cache.fixture.ts'],
+    setupFiles: ['test/support/flush-compile-cache.fixture.ts', 'test/support/loopback-only.fixture.ts'],
     coverage: {
       include: ['packages/*/src/**/*.ts'],
       exclude: ['**/*.{fixture,generated,d}.ts'],

@@ -26,7 +26,12 @@ const certificate = rootCertificates[0];
 
 /** The fields without which a resource cannot be created, and its secrets. */
 const samples: { readonly [path: string]: JsonObject } = {
-  'auth/aws/config/client': { access_key: 'AKIAMADEUP', secret_key: secret },
+  'auth/aws/config/client': {
+    access_key: 'AKIAMADEUP',
+    secret_key: secret,
+    sts_endpoint: 'http://127.0.0.1:1',
+    iam_endpoint: 'http://127.0.0.1:1',
+  },
   'auth/aws/role': { bound_iam_principal_arn: ['arn:aws:iam::123456789012:role/web'], resolve_aws_unique_ids: false },
   'auth/cert/certs': { certificate },
   'auth/jwt/config': { jwt_validation_pubkeys: [certificate] },

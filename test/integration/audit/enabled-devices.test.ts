@@ -53,8 +53,8 @@ test('rejects a disallowed or unwritable device without storing it', async () =>
     ['file', { file_path: `${directory}/a`, mode: '0755' }, /not executable/],
     ['file', { file_path: `${directory}/a`, prefix: '#!/bin/sh ' }, /prefix is not allowed by audit_by_api/],
     ['file', { file_path: `${directory}/a`, log_raw: 'true' }, /log_raw is not supported/],
-    ['socket', { address: '10.0.0.1:514' }, /addresses in this node's configuration does not name 10\.0\.0\.1:514/],
-    ['http', { uri: 'http://169.254.169.254/latest' }, /does not name 169\.254\.169\.254:80/],
+    ['socket', { address: '127.0.0.2:514' }, /addresses in this node's configuration does not name 127\.0\.0\.2:514/],
+    ['http', { uri: 'http://127.0.0.2/latest' }, /does not name 127\.0\.0\.2:80/],
     ['socket', { address: '127.0.0.1:1' }, /audit backend failed test message: .*ECONNREFUSED/],
     ['fax', {}, /unknown backend type: "fax"/],
   ];
