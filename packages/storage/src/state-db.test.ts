@@ -773,7 +773,15 @@ describe('a node that missed a key rotation', () => {
     put(source, { a: 'under the new key' });
     const meta = await takeSnapshot(source);
     await transferSnapshot(meta.id, source, state);
-    expect(await install(state, meta)).toBe(true);
+    const indexesBeforeAdoption = new Set<number>();
+    const observe = (): void => {
+      indexesBeforeAdoption.add(state.appliedIndex);
+      observer = setImmediate(observe);
+    };
+    let observer = setImmediate(observe);
+    expect(await install(state, meta).finally(() => clearImmediate(observer))).toBe(true);
+    // A read of the new state with the old keyring would report corruption.
+    expect([...indexesBeforeAdoption]).toEqual([0]);
     expect(text(state.controlRecord)).toBe('rotated keyring');
     current = rotatedSealer;
     expect(text(getKvState(state).get('a'))).toBe('under the new key');

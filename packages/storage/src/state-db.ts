@@ -75,7 +75,7 @@ export class StateDb {
   #isTakingSnapshot = false;
   /** Serializes database replacements. */
   #replacing: Promise<unknown> = Promise.resolve();
-  /** Pending while replicas still have a replaced database open. */
+  /** Pending while a replaced database is removed in the background. */
   #removing: Promise<void> | undefined;
 
   constructor(options: StateDbOptions, opened: OpenedDatabase) {
@@ -439,10 +439,11 @@ export class StateDb {
     this.#restored = metadata.restored;
     this.integrity.reset(metadata);
     this.#values.clear();
-    if ((metadata.control?.index ?? 0) > this.controlIndex) this.#control = metadata.control;
+    const hasNewerKeyring = (metadata.control?.index ?? 0) > this.controlIndex;
+    if (hasNewerKeyring) this.#control = metadata.control;
     else if (this.#control !== undefined) this.#queue.addControl(this.#control);
-    if (this.#replicas.length === 0) return await this.#removeDatabase(old);
-    // Do not wait for the replicas. The new state may need a newer keyring, which the caller adopts only afterwards.
+    if (this.#replicas.length === 0 && !hasNewerKeyring) return await this.#removeDatabase(old);
+    // Do not wait. The caller adopts a newer keyring only afterwards, and a read until then would report corruption.
     const position = { applied: metadata.applied, restored: metadata.restored };
     this.#removing = Promise.all([this.#removing, ...this.#replicas.map((replica) => replica.activate(position))])
       .then(() => this.#removeDatabase(old))
