@@ -14,7 +14,8 @@ export interface KeyringSource {
 export class ClientHeldValueEncryptor {
   readonly #sealController: KeyringSource;
   readonly #use: KeyPurpose;
-  #cached: { readonly keyring: object; readonly sealer: RecordSealer } | undefined;
+  /** Weak, so that the derived keys are released when the node is sealed. */
+  readonly #sealers = new WeakMap<Keyring, RecordSealer>();
 
   constructor(sealController: KeyringSource, use: KeyPurpose) {
     this.#sealController = sealController;
@@ -34,8 +35,8 @@ export class ClientHeldValueEncryptor {
     const { state } = this.#sealController.barrier;
     if (state.state === 'sealed') throw new LockstepError('sealed', 'Vault is sealed');
     const { keyring } = state;
-    if (this.#cached?.keyring !== keyring)
-      this.#cached = { keyring, sealer: new RecordSealer({ keyring, use: this.#use, random: randomBytes }) };
-    return this.#cached.sealer;
+    const sealer = this.#sealers.get(keyring) ?? new RecordSealer({ keyring, use: this.#use, random: randomBytes });
+    this.#sealers.set(keyring, sealer);
+    return sealer;
   }
 }

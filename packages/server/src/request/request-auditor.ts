@@ -71,7 +71,8 @@ export class RequestAuditor {
   /** Returns whether a rejected unauthenticated request gets an audit line of its own, or is only counted. */
   readonly admitUnauthenticatedLine: (address: string) => boolean | Promise<boolean>;
   readonly denials: DenialIdCodec;
-  #fingerprints: { readonly keyring: object; readonly fingerprints: AuditHasher } | undefined;
+  /** By keyring. Weak, so that the HMAC key and the cached plaintext are released when the node is sealed. */
+  readonly #hashers = new WeakMap<object, AuditHasher>();
 
   constructor(options: {
     readonly lines: AuditOutput;
@@ -243,12 +244,9 @@ export class RequestAuditor {
     const { state } = this.#sealController.barrier;
     if (state.state === 'sealed') throw new LockstepError('sealed', 'Vault is sealed');
     // Always derive the HMAC key from the first key version, so that audit logs remain searchable after a key rotation.
-    if (this.#fingerprints?.keyring !== state.keyring)
-      this.#fingerprints = {
-        keyring: state.keyring,
-        fingerprints: new AuditHasher(state.keyring.getStableKey('audit')),
-      };
-    return this.#fingerprints.fingerprints;
+    const hasher = this.#hashers.get(state.keyring) ?? new AuditHasher(state.keyring.getStableKey('audit'));
+    this.#hashers.set(state.keyring, hasher);
+    return hasher;
   }
 }
 
