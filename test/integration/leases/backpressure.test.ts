@@ -1,13 +1,17 @@
 import { randomBytes } from 'node:crypto';
 import { Secret } from '@lockstep/contract/secret';
 import { createEmptyMemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
+import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
+import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
+import { hostFacts } from '@lockstep/server/apply/facts.generated';
 import { ExpiryBackpressure } from '@lockstep/server/features/cleanup/backpressure';
 import { newSweepCursor, sweepExpiredRecords } from '@lockstep/server/features/cleanup/sweep';
 import { ScheduledJobWorker } from '@lockstep/server/features/scheduler/scheduled-job-worker';
 import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
 import { createLogger } from '@lockstep/server/telemetry/log';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { computePasscode, getAt } from '../../support/login-mfa.fixture.ts';
 import {
   openRecordReplayNode,
@@ -115,6 +119,30 @@ test('limits new tokens to a share of the removal rate while removal is late', a
   expect(await countAccepted(20, 'auth/token/create', {})).toBe(20);
 });
 
+/** Refuses all new stored tokens until the test ends. */
+async function exhaustTokenLimit(): Promise<void> {
+  const setLimit = async (untilMs: number): Promise<void> => {
+    const fact = hostFacts.encode({ type: 'issuanceLimitSet', group: 'tokens', allowance: 0, untilMs });
+    const facts = [{ mount: internalMountId, factVersion: node.host.factVersion, fact }];
+    await node.host.recordFacts({ facts, expects: [] }, performance.now() + 10_000);
+  };
+  await setLimit(node.clock.wallMs() + 3_000);
+  onTestFinished(() => setLimit(0));
+}
+
+const getError = (pending: Promise<unknown>): Promise<string> => pending.then(() => 'none', String);
+
+test('does not reveal the correct password to concurrent guesses that reach the lockout', async () => {
+  await write('sys/auth/people', { type: 'userpass' });
+  await write('auth/people/users/guessed', { password: 'pw' });
+  await exhaustTokenLimit();
+  const logIn = (password: string): Promise<string> =>
+    getError(node.send({ operation: 'write', path: 'auth/people/login/guessed', data: { password } }));
+  expect(await logIn('pw')).toContain('rate-limited');
+  const errors = await Promise.all([...Array.from({ length: 12 }, () => 'wrong'), 'pw'].map(logIn));
+  for (const error of errors) expect(error).toContain('invalid username or password');
+});
+
 test('limits the leases of a lagging mount only, and removes the limit once the mount has caught up', async () => {
   for (const mount of ['slow', 'other']) {
     await write(`sys/mounts/${mount}`, { type: 'ssh', config: { default_lease_ttl: '30s' } });
@@ -133,6 +161,24 @@ test('limits the leases of a lagging mount only, and removes the limit once the 
   await backpressure.updateLimits();
   await backpressure.updateLimits();
   expect(await countAccepted(10, 'slow/creds/otp', request)).toBe(10);
+});
+
+test('removes the other leases of a batch in which one cannot be revoked', async () => {
+  await write('sys/mounts/mixed', { type: 'ssh', config: { default_lease_ttl: '30s' } });
+  await write('mixed/roles/otp', { key_type: 'otp', default_user: 'web', cidr_list: '127.0.0.0/8' });
+  const issue = async (): Promise<string> => (await write('mixed/creds/otp', { ip: '127.0.0.1' })).lease!.id;
+  const ids = [await issue(), await issue(), await issue()];
+  const { lease: mount } = rootNamespaceMounts;
+  const read = (id: string): ReturnType<typeof readLease> => readLease(node.host.state(mount), id);
+  // The engine derives a storage key from the payload, and this one is too long.
+  const broken = { ...read(ids[0]!)!, id: `${ids[0]}x`, payload: Buffer.alloc(64 * 1024, 'x') };
+  const fact = leaseFacts.encode({ type: 'leaseCreated', ...broken });
+  const facts = [{ mount, factVersion: node.host.factVersion, fact }];
+  await node.host.recordFacts({ facts, expects: [] }, performance.now() + 10_000);
+  node.clock.advance(31_000);
+  await expect.poll(() => ids.filter(read), { timeout: 15_000 }).toEqual([]);
+  await expect.poll(() => jobs.counts.failed).toBeGreaterThan(0);
+  expect(read(broken.id)).toBeDefined();
 });
 
 test('runs the steps of a PKI tidy without a scan interval between them', async () => {

@@ -14,16 +14,19 @@ import type { AdmittedRequest } from './admit.ts';
 import type { IssuedCredentialFacts } from './grants.ts';
 import type { Host } from './host.ts';
 
-/**
- * Counts the token or lease that a request stores against the issuance limit, if expiry lags and there is one.
- *
- * @throws {LockstepError} `rate-limited` if the limit is reached.
- */
+/** The changes that count a credential against an issuance limit, or the error if the limit is reached. */
+export interface IssuanceCharge {
+  readonly facts: readonly FactRecord[];
+  readonly expects: readonly TransactionExpectation[];
+  readonly refusal?: LockstepError;
+}
+
+/** Counts the token or lease that a request stores against the issuance limit, if expiry lags and there is one. */
 export function chargeIssuanceLimit(
   host: Pick<Host, 'state'>,
   admitted: AdmittedRequest,
   issued: { readonly decision: Decision<Uint8Array>; readonly grants: IssuedCredentialFacts },
-): { readonly facts: readonly FactRecord[]; readonly expects: readonly TransactionExpectation[] } {
+): IssuanceCharge {
   const group = getIssuanceGroup(host, admitted, issued);
   const state = host.state(internalMountId);
   const limit = group === undefined ? undefined : readIssuanceLimit(state, group, admitted.call.now);
@@ -31,10 +34,11 @@ export function chargeIssuanceLimit(
   const key = issuanceCountStorageKey(limit.group);
   if (readCounter(state.get(key)) >= limit.allowance) {
     const kind = limit.group === tokenIssuanceGroup ? 'tokens' : 'leases of this mount';
-    throw new LockstepError(
+    const refusal = new LockstepError(
       'rate-limited',
       `the removal of expired ${kind} is behind, so new ones are limited to ${limit.allowance} a second; nothing was changed, try again shortly`,
     );
+    return { facts: [], expects: [], refusal };
   }
   const fact = hostFacts.encode({ type: 'issuanceCounted', group: limit.group });
   return {

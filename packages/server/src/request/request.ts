@@ -153,6 +153,7 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   const grants = buildIssuedCredentialFacts(host, { request, admitted, decision, previous: previous?.results ?? [] });
   const refusal = decision.refusal ?? grants.refusal;
   const charged = chargeIssuanceLimit(host, admitted, { decision, grants });
+  if (charged.refusal !== undefined) return await refuseIssuance(host, attempt, decision, charged.refusal);
   // Public routes don't count against a token's use limit.
   const use = host.buildTokenUse(route.isPublic ? undefined : admitted.token);
   const superseded =
@@ -181,6 +182,25 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
       ? outcome.reply
       : await runEffects(host, { request, admitted, decision, deadline, lease: grants.lease });
   return { kind: 'completed', reply: addCredentialsToReply(reply, grants), leased: grants.lease };
+}
+
+/**
+ * Throws the error of an issuance limit. For a login, the error shows that the password is correct, so the auth
+ * method's preconditions are checked in the log first. Otherwise concurrent guesses would bypass the lockout.
+ */
+async function refuseIssuance(
+  host: Host,
+  { admitted, deadline }: Attempt,
+  decision: Decision<Uint8Array>,
+  refusal: LockstepError,
+): Promise<Outcome> {
+  if (decision.login === undefined) throw refusal;
+  const { restoredIndex, route } = admitted;
+  const expects = [...admitted.expects, ...bindExpectations(admitted, decision)];
+  const transaction = encodeTransaction({ expects, facts: [], idempotency: undefined, restoredIndex });
+  const { kind } = await host.record(transaction, deadline, { allowedWhenDiskFull: route.allowedWhenDiskFull });
+  if (kind === 'applied') throw refusal;
+  return { kind: 'retry' };
 }
 
 /**
