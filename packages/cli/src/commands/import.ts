@@ -77,9 +77,13 @@ export function buildImportCommand(terminal: Terminal, exitWith: (code: number) 
     .action(async (_options: object, self: Command) => {
       const options: ImportOptions = self.optsWithGlobals();
       const migration = await createMigration(options, terminal).catch(rethrowAsCliError);
-      await runImport(migration, options, terminal).catch(rethrowAsCliError);
       const isJson = options.json === true || resolveOutputFormat(options, terminal) === 'json';
       const { report, isDryRun } = migration;
+      await runImport(migration, options, terminal).catch((error: unknown) => {
+        // A script needs the findings of a refused switch too.
+        if (isJson && report.findings.length > 0) terminal.print(formatJson(report.asJson(isDryRun)));
+        rethrowAsCliError(error);
+      });
       terminal.print(isJson ? formatJson(report.asJson(isDryRun)) : report.asText(isDryRun));
       if (!report.isConsistent) exitWith(remoteErrorExitCode);
     });
@@ -102,6 +106,7 @@ async function runImport(migration: MigrationContext, options: ImportOptions, te
   if (options.switch === true) {
     if (options.mount === undefined || migration.isDryRun)
       throw createLocalError('--switch needs --mount, and no --dry-run');
+    if (options.forward === true) throw createLocalError('--forward and --switch cannot be combined');
     await switchOverMount(migration, options.mount, (line) => terminal.printError(`${line}\n`));
   } else if (options.forward === true) {
     await forwardMountsToSourceVault(migration, options.mount);

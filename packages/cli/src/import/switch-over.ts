@@ -48,7 +48,7 @@ export async function switchOverMount(
     if (base.raw === undefined || !(await listTargetMounts(base)).has(mount.path))
       throw createLocalError(
         `${mount.path} is not forwarded, so there is nothing to switch`,
-        `lockstep write -force ${entry}`,
+        `To copy it, omit --switch. To forward it, run: lockstep write -force ${entry}`,
       );
     // An earlier switch may have been killed before its last step, or have left passwords to the source.
     logProgress(`${mount.path}: this cluster already serves it; nothing is copied`);
@@ -205,6 +205,7 @@ function requireComplete({ migration: { report }, mount }: SwitchContext): void 
   throw new CliError(
     remoteErrorExitCode,
     `not all of ${mount.path} could be moved; it is still forwarded to the old Vault\n\n${report.asText(false)}`,
+    'Resolve the findings and switch again. To give up a restriction, add --accept-loss with its path.',
   );
 }
 

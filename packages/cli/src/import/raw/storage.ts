@@ -119,12 +119,8 @@ export async function openNamespaceStorage(
   { sourceNamespace = '' }: Pick<MigrationContext, 'sourceNamespace'>,
 ): Promise<RawStorage> {
   const root = new RawStorage(server, '');
-  const hint = 'Set raw_storage_endpoint = true in its configuration, restart it, and use a root token.';
-  const entries = await root.list('sys/').catch((error: unknown) => {
-    if (error instanceof ResponseError) return [];
-    throw error;
-  });
-  if (entries.length === 0) throw new CliError(remoteErrorExitCode, `cannot read sys/raw of ${server.address}`, hint);
+  const remedy = await diagnoseRawAccess(server);
+  if (remedy !== undefined) throw new CliError(remoteErrorExitCode, `cannot read sys/raw of ${server.address}`, remedy);
   if (sourceNamespace === '') return root;
   const [, parent = '', name = ''] = /^(.*\/)?([^/]+)\/$/.exec(sourceNamespace) ?? [];
   const uuid = getStringField(await server.request('GET', `${parent}sys/namespaces/${name}`), 'uuid');
@@ -132,4 +128,15 @@ export async function openNamespaceStorage(
   if (uuid === '' || (await storage.list('sys/')).length === 0)
     throw new StorageFormatError(sourceNamespace, "is not stored like OpenBao's namespaces; import it without --raw");
   return storage;
+}
+
+/** Returns the step that makes `sys/raw` readable, or undefined if it is readable. */
+export async function diagnoseRawAccess(server: MigrationClient): Promise<string | undefined> {
+  try {
+    if ((await listNames(server, 'sys/raw/sys/')).length > 0) return undefined;
+  } catch (error) {
+    if (!(error instanceof ResponseError)) throw error;
+    if (error.status === 403) return 'The token was denied. Put a root token of that server in VAULT_TOKEN.';
+  }
+  return 'Set raw_storage_endpoint = true in its configuration, restart it, and use a root token.';
 }

@@ -1,6 +1,7 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { getObjectField, isObject } from '../../api.ts';
 import { getStringField } from '../migration-client.ts';
+import { diagnoseRawAccess } from '../raw/storage.ts';
 import { readRequired, type SourceUse, type StatusContext } from './migration-status.ts';
 
 /**
@@ -13,8 +14,10 @@ export async function checkForwarding(context: StatusContext, quietSeconds: numb
   const forwarding = await readRequired(context.to, 'sys/forwarding/status');
   status.forwarded_mounts.push(...toArray(forwarding['mounts']).map(String));
   status.recent_uses.push(...toArray(forwarding['uses']).filter(isObject).map(parseUse));
+  // A switch without `--raw` would keep the passwords and certificates of an earlier import, and miss later ones.
+  const isRaw = status.forwarded_mounts.length > 0 && (await diagnoseRawAccess(context.from)) === undefined;
   for (const path of status.forwarded_mounts) {
-    const next = `Run: lockstep import vault --mount ${path.slice(0, -1)} --switch`;
+    const next = `Run: lockstep import vault${isRaw ? ' --raw' : ''} --mount ${path.slice(0, -1)} --switch`;
     status.findings.push({ kind: 'in-use', path, problem: 'the mount is forwarded', next });
   }
   const source = getObjectField(forwarding, 'source');

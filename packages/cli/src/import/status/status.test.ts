@@ -73,6 +73,11 @@ test('a mount blocks until it is switched, and the forwarding and root tokens do
   expect(forwarded).toMatchObject({ code: 3, blockers: ['in-use secret/'], forwarded_mounts: ['secret/'] });
   expect(forwarded.recent_uses).toMatchObject([{ mount: 'secret/', operation: 'write', remote_address: '127.0.0.1' }]);
   for (const secret of ['canary', token, old.rootToken]) expect(forwarded.out).not.toContain(secret);
+  expect(forwarded.out).toContain('lockstep import vault --raw --mount secret --switch');
+  const refused = await lockstep('import vault --mount secret --switch --json');
+  expect(refused.code).toBe(2);
+  expect(refused.out).toMatch(/"path": ?"sys\/policies\/acl\/all"/);
+  expect((await lockstep('import vault --mount secret --switch --forward')).code).toBe(1);
   await lockstep('import vault --overwrite');
   expect((await lockstep('import vault --mount secret --switch')).code).toBe(0);
   const { code, out } = await lockstep('import status --quiet-period 0');
