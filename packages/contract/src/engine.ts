@@ -149,6 +149,8 @@ export interface Decision<Fact> {
    * idempotency key, because a retry could not find the original credential.
    */
   readonly isUntracked?: boolean;
+  /** Applies a namespace's storage quota although the route is `allowedWhenDiskFull`, because the facts store new data. */
+  readonly addsData?: boolean;
 }
 
 /** The terms of a lease that a handler requests for a credential. */

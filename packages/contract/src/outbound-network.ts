@@ -1,3 +1,4 @@
+import { lookup } from 'node:dns/promises';
 import { type LookupFunction, Socket } from 'node:net';
 import { LockstepError } from './errors.ts';
 import { untilAborted } from './until-aborted.ts';
@@ -10,6 +11,12 @@ export interface TcpEndpoint {
 
 /** A TCP endpoint, or the path of a Unix socket. */
 export type SocketTarget = TcpEndpoint | { readonly path: string };
+
+/** Returns all addresses of a name, whether or not they are allowed. */
+export type NameResolver = (
+  name: string,
+  signal: AbortSignal,
+) => Promise<readonly { readonly address: string; readonly family: number }[]>;
 
 /**
  * The network as a mount may use it. Outside the root namespace, it contains only the addresses that the operator
@@ -25,6 +32,8 @@ export interface OutboundNetwork {
    * @throws {AddressDeniedError} If the target has no allowed address.
    */
   readonly connect: (target: SocketTarget, signal: AbortSignal) => Promise<Socket>;
+  /** Resolves a name with the system's resolver, for a caller that selects an address itself. */
+  readonly resolve: NameResolver;
   /** Reports whether an IP address is allowed, for protocols that do not use TCP. Pass an address, not a name. */
   readonly allows: (endpoint: TcpEndpoint) => Promise<boolean>;
 }
@@ -47,6 +56,7 @@ export class AddressDeniedError extends LockstepError {
 export const unrestrictedNetwork: OutboundNetwork = {
   id: '',
   connect: (target, signal) => connectSocket(target, signal),
+  resolve: (name) => lookup(name, { all: true }),
   allows: () => Promise.resolve(true),
 };
 

@@ -3,13 +3,13 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
 import { generateUuid } from '@lockstep/contract/uuid';
-import { qualifyMountId } from '@lockstep/contract/ids';
+import { qualifyMountId, rootNamespace } from '@lockstep/contract/ids';
 import { readTokenMount, tokenMountRecord } from './built-in-mounts.ts';
 import { mountDefaults, type CompatibilityOnlyMountSettings } from './facts.ts';
-import type { MountRecord, SystemFact } from './facts.generated.ts';
+import { type MountRecord, type SystemFact, mountRecordCodec } from './facts.generated.ts';
 import { mountsKey, tokenSettingsKey } from './keys.ts';
 import { buildMountOptions, updateMountOptions } from './kv-version.ts';
-import { mountsMax } from './limits.ts';
+import { mountsMax, tenantMountTableBytesMax } from './limits.ts';
 import { updateAuditNonHmacKeys } from './mount-audit-keys.ts';
 import { parseMountConfig, validateSettingsForMountType, validateMountTtls } from './mount-config.ts';
 import { pickLockoutSettings } from './mount-lockout.ts';
@@ -48,6 +48,7 @@ export function enableMount(
   requirePathOutsideNamespaces(call, path);
   if (table.all.length >= mountsMax)
     throw new LockstepError('invalid-input', `a namespace can have at most ${mountsMax} mounts`);
+  requireRoomInMountTable(call);
   const config = parseMountConfig(values.config);
   const { isLocal = false, isSealWrapped = false } = values;
   if (isLocal || isSealWrapped) requireFactVersion(call, 3, isLocal ? 'local' : 'seal_wrap');
@@ -76,6 +77,14 @@ export function enableMount(
   validateMountTtls(mount);
   validateSettingsForMountType(mount, config);
   return { facts: [{ type: 'mountEnabled', ...mount }], expects: [expectUnchanged(call.state, mountsKey)], reply: {} };
+}
+
+function requireRoomInMountTable({ namespace, state }: Call): void {
+  if (namespace.id !== rootNamespace && (state.get(mountsKey)?.length ?? 0) >= tenantMountTableBytesMax)
+    throw new LockstepError(
+      'failed-precondition',
+      `the settings of this namespace's mounts exceed ${tenantMountTableBytesMax} bytes; shorten them or disable a mount`,
+    );
 }
 
 function requireKind(values: EnableMountOptions, available: readonly MountableEngine[]): string {
@@ -166,6 +175,8 @@ export function tuneMount(call: Call, values: TuneMountOptions): Decision<System
     ...config.lockout,
   };
   validateMountTtls(fact);
+  if (mountRecordCodec.encode({ ...mount, ...fact }).length > mountRecordCodec.encode(mount).length)
+    requireRoomInMountTable(call);
   validateSettingsForMountType(mount, config);
   return { facts: [fact], expects: [expectUnchanged(call.state, isToken ? tokenSettingsKey : mountsKey)], reply: {} };
 }

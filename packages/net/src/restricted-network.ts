@@ -1,8 +1,8 @@
-import { lookup } from 'node:dns/promises';
 import { isIP, type LookupFunction } from 'node:net';
 import {
   AddressDeniedError,
   connectSocket,
+  type NameResolver,
   type OutboundNetwork,
   type TcpEndpoint,
 } from '@lockstep/contract/outbound-network';
@@ -13,6 +13,7 @@ export interface RestrictedNetworkOptions {
   /** See {@link OutboundNetwork.id}. Must not be empty. */
   readonly id: string;
   readonly rules: AddressRules;
+  readonly resolve: NameResolver;
   /** Returns the IP addresses of the cluster's members. */
   readonly listClusterAddresses: () => Promise<readonly string[]>;
 }
@@ -24,15 +25,20 @@ export interface RestrictedNetworkOptions {
 export function createRestrictedNetwork({
   id,
   rules,
+  resolve,
   listClusterAddresses,
 }: RestrictedNetworkOptions): OutboundNetwork {
   return {
     id,
+    resolve,
     allows: async (endpoint) => isEndpointAllowed(rules, endpoint, await listClusterAddresses()),
     connect: async (target, signal) => {
       if ('path' in target) throw new AddressDeniedError('a Unix socket');
       const { host, port } = target;
-      const [resolved, cluster] = await untilAborted(Promise.all([resolve(host), listClusterAddresses()]), signal);
+      const family = isIP(host);
+      // node:net treats an empty host as localhost.
+      const resolving = family === 0 ? resolve(host || 'localhost', signal) : [{ address: host, family }];
+      const [resolved, cluster] = await untilAborted(Promise.all([resolving, listClusterAddresses()]), signal);
       const allowed = resolved.filter(({ address }) => isEndpointAllowed(rules, { host: address, port }, cluster));
       const [first] = allowed;
       if (first === undefined) throw new AddressDeniedError(formatEndpoint(target));
@@ -41,12 +47,6 @@ export function createRestrictedNetwork({
       return await connectSocket({ host, port, lookup: lookupAllowed }, signal);
     },
   };
-}
-
-async function resolve(host: string): Promise<readonly { readonly address: string; readonly family: number }[]> {
-  const family = isIP(host);
-  // node:net treats an empty host as localhost.
-  return family === 0 ? await lookup(host || 'localhost', { all: true }) : [{ address: host, family }];
 }
 
 function formatEndpoint({ host, port }: TcpEndpoint): string {

@@ -70,6 +70,15 @@ export const sharedExternalJobSlots = 64;
  * the limit per system, so that one hung database does not stop the tenant's other jobs.
  */
 export const externalJobsPerTenantMax = 32;
+/**
+ * Maximum concurrent name lookups of all namespaces other than root. A lookup cannot be canceled, and libuv runs eight at
+ * a time. The remainder is left for the addresses of members, seals and the root namespace's engines.
+ */
+export const concurrentTenantLookupsMax = 6;
+/** Maximum concurrent name lookups of a top-level namespace and its descendants. */
+export const lookupsPerTenantMax = 2;
+/** Maximum waiting name lookups of a top-level namespace and its descendants. */
+export const queuedLookupsPerTenantMax = 1_024;
 /** How long the resolved addresses of the members are cached. A pod's address changes when it is recreated. */
 export const clusterAddressesTtlMs = 5_000;
 /** Maximum concurrent scheduled jobs per external system, such as one database connection. */
@@ -134,7 +143,7 @@ export const keysPerExpirySweepMax = 512;
 /** Maximum number of namespaces that one cleanup round visits. Their transactions share log entries. */
 export const namespacesPerSweepMax = 32;
 
-/** Maximum number of mounts that one step of a namespace's deletion closes. Each rewrites the mount table. */
+/** Maximum number of mounts that one cleanup transaction closes or removes. Each rewrites the mount table. */
 export const mountsClosedPerSweepMax = 16;
 
 /** Maximum number of keys that `sys/internal/ui/namespaces` reads to find the caller's groups in descendants. */

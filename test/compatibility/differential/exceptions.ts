@@ -25,6 +25,11 @@ const exceptions: readonly Exception[] = [
     reason: "another tenant's token is treated as unknown, so that the response does not reveal that it exists",
   },
   {
+    appliesTo: ({ path }) => path.includes('sys/namespaces/api-lock/lock'),
+    openBaoError: /: is already locked/,
+    reason: "a lock from above replaces a tenant's own lock, so that the tenant's key cannot remove it",
+  },
+  {
     appliesTo: ({ path }) => path === 'identity/group-alias',
     openBaoError: /alias name is already in use/,
     reason: 'writing an existing alias updates it, so that the write can be retried',

@@ -143,6 +143,22 @@ test('does not reveal the correct password to concurrent guesses that reach the 
   for (const error of errors) expect(error).toContain('invalid username or password');
 });
 
+test('limits only the tenant whose tokens cause the backlog', async () => {
+  for (const path of ['sys/namespaces/busy', 'busy/sys/namespaces/dev', 'sys/namespaces/quiet']) await write(path);
+  const own = new ExpiryBackpressure(node.host, log);
+  const [cursor, token] = [newSweepCursor(), { ttl: '30s', policies: ['default'] }];
+  for (let second = 0; second < 5; second++) {
+    await countAccepted(10, 'busy/dev/auth/token/create', token);
+    for (const prefix of ['', 'quiet/']) await countAccepted(1, `${prefix}auth/token/create`, token);
+    node.clock.advance(120_000);
+    await sweepExpiredRecords(node.host, performance.now() + 10_000, cursor, own.removals.recordRemoval);
+    await own.updateLimits();
+  }
+  expect(await countAccepted(20, 'busy/auth/token/create', token)).toBe(8);
+  for (const prefix of ['', 'quiet/']) expect(await countAccepted(20, `${prefix}auth/token/create`, token)).toBe(20);
+  node.clock.advance(3_000);
+});
+
 test('limits the leases of a lagging mount only, and removes the limit once the mount has caught up', async () => {
   for (const mount of ['slow', 'other']) {
     await write(`sys/mounts/${mount}`, { type: 'ssh', config: { default_lease_ttl: '30s' } });

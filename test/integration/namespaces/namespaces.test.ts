@@ -3,6 +3,7 @@ import { getNamespaceMounts, clusterMounts } from '@lockstep/storage/mounts';
 import { parseLeaseIdSuffix } from '@lockstep/engine-system/leases/keys';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { namespaceSweepPrefix } from '@lockstep/engine-system/namespaces/keys';
+import { subscriptionsPerTenantMax, subscriptionsPerTokenMax } from '@lockstep/server/features/events/limits';
 import { getAt } from '../../support/login-mfa.fixture.ts';
 import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 import { adminPolicy, allCapabilities, observeHost, Session } from './tenants.fixture.ts';
@@ -288,6 +289,31 @@ describe('tokens', () => {
     expect(await root.as(second).writeFor('data.owner', 'sys/wrapping/unwrap')).toBe('team/dev/');
   });
 
+  test('a tenant cannot forge the creation path of a wrapping token for another namespace', async () => {
+    const { body } = await team.call('GET', 'kv/secret', undefined, { 'x-vault-wrap-ttl': '1m' });
+    const lookUp = (session: Session, token = getAt(body, 'wrap_info.token')): Promise<string> =>
+      session.writeFor('data.creation_path', 'sys/wrapping/lookup', { token });
+    const paths = await Promise.all([team, dev, root, team2].map((session) => lookUp(session)));
+    expect(paths).toEqual(['kv/secret', 'kv/secret', 'team/kv/secret', '/team/kv/secret']);
+    const token = getAt(body, 'wrap_info.token');
+    expect(await lookUp(root, await root.writeFor('wrap_info.token', 'sys/wrapping/rewrap', { token }))).toBe(
+      'team/kv/secret',
+    );
+  });
+
+  test('revoke-orphan leaves a record only for as long as the token has children', async () => {
+    const state = observed.host().state(clusterMounts.token);
+    const listKeys = async (): Promise<readonly string[]> =>
+      (await Promise.all(['token/', 'child-count/'].map((prefix) => state.keys({ prefix, limit: 1_000 })))).flat();
+    const before = await listKeys();
+    const [childless, parent] = [await team.createToken({}), await team.createToken({})];
+    const [first, second] = [await parent.createToken({}), await parent.in('team/dev').createToken({})];
+    for (const { token } of [childless, parent, first]) await team.write('auth/token/revoke-orphan', { token });
+    expect(await parent.status('GET', 'auth/token/lookup-self')).toBe(403);
+    await second.write('auth/token/revoke-self');
+    expect((await listKeys()).filter((key) => !before.includes(key))).toEqual([]);
+  });
+
   test("a tenant sees its own failed logins and no others'", async () => {
     await team.as('').call('POST', 'auth/userpass/login/ann', { password: 'wrong' });
     for (const viewer of [root, team])
@@ -310,6 +336,15 @@ describe('lock', () => {
     await team.write('sys/namespaces/api-lock/unlock', { unlock_key: key });
     expect(await dev.status('GET', 'kv/secret')).toBe(200);
     expect(node.audited).not.toContain(key);
+  });
+
+  test("a lock from above replaces a tenant's own lock", async () => {
+    const unlock_key = await team.writeFor('data.unlock_key', 'sys/namespaces/api-lock/lock');
+    await root.write('sys/namespaces/api-lock/lock/team');
+    expect(await getError(root.call('POST', 'sys/namespaces/api-lock/lock/team', {}))).toContain('already locked');
+    for (const body of [{ unlock_key }, {}])
+      expect(await team.status('POST', 'sys/namespaces/api-lock/unlock', body)).toBe(400);
+    await root.write('sys/namespaces/api-lock/unlock/team');
   });
 
   test.each([
@@ -397,6 +432,19 @@ describe('events', () => {
       subscriber.close();
     }
     await expect(subscribe(team.in('team2/'), '')).rejects.toThrow('403');
+  });
+
+  test("a tenant cannot take all of a node's subscriptions", async () => {
+    const tenant = await root.createTenant('greedy');
+    const open = async (count: number): Promise<readonly Awaited<ReturnType<typeof subscribe>>[]> => {
+      const orphan = await tenant.createToken({ no_parent: true });
+      return await Promise.all(Array.from({ length: count }, () => subscribe(orphan, '')));
+    };
+    const subscribers = [];
+    while (subscribers.length < subscriptionsPerTenantMax) subscribers.push(...(await open(subscriptionsPerTokenMax)));
+    await expect(open(1)).rejects.toThrow('429');
+    subscribers.push(await subscribe(team2, ''));
+    for (const subscriber of subscribers) subscriber.close();
   });
 
   test('a lock ends a subscription', async () => {

@@ -162,3 +162,43 @@ it('counts wrong MFA passcodes in a full namespace', async () => {
   expect((await guess('000000')).status).toBe(403);
   expect((await guess('000001')).text).toContain('maximum TOTP validation attempts exceeded');
 });
+
+it('applies the quotas to entity aliases, rewrapping and revoked certificates that were not stored', async () => {
+  await write('sys/namespaces/escape');
+  await write('escape/auth/token/roles/any', { allowed_entity_aliases: '*', allowed_policies: 'default' });
+  await write('escape/sys/mounts/pki', { type: 'pki' });
+  await write('escape/pki/root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '24h' });
+  const issue = async (no_store: boolean): Promise<Body> => {
+    await write('escape/pki/roles/web', { allow_any_name: true, key_type: 'ec', ttl: '1h', no_store });
+    const { data } = JSON.parse((await post('escape/pki/issue/web', { common_name: 'a.test' })).text);
+    return { certificate: data.certificate };
+  };
+  const [stored, unstored] = [await issue(false), await issue(true)];
+  const wrapping = { body: { a: 1 }, headers: { 'x-vault-wrap-ttl': '1m' } };
+  const { token } = JSON.parse((await node.call('POST', 'escape/sys/wrapping/wrap', wrapping)).text).wrap_info;
+  await setQuota('escape', { max_storage_bytes: 1 });
+  const before = await readUsage('escape/');
+  for (const [path, body] of [
+    ['auth/token/create/any', { entity_alias: 'ann', type: 'batch' }],
+    ['sys/wrapping/rewrap', { token }],
+    ['pki/revoke', unstored],
+  ] as const)
+    expect.soft(await post(`escape/${path}`, body), path).toMatchObject(exceeded('max_storage_bytes'));
+  expect(await readUsage('escape/')).toEqual(before);
+  await write('escape/pki/revoke', stored);
+  await write('escape/sys/wrapping/unwrap', { token });
+});
+
+it("bounds the size of a namespace's mount table", async () => {
+  await write('sys/namespaces/wide');
+  const keys = Array.from({ length: 64 }, (_, at) => String(at).padEnd(64, 'k'));
+  const config = { audit_non_hmac_request_keys: keys, audit_non_hmac_response_keys: keys };
+  const mount = { type: 'kv', description: '€'.repeat(1_024), config };
+  await write('wide/sys/mounts/small', { type: 'kv' });
+  let count = 0;
+  while (count < 100 && (await post(`wide/sys/mounts/kv${count}`, mount)).status === 204) count++;
+  expect(count).toBeGreaterThan(80);
+  expect((await post('wide/sys/mounts/more', mount)).text).toContain('exceed 1048576 bytes');
+  expect((await post('wide/sys/mounts/small/tune', config)).text).toContain('exceed 1048576 bytes');
+  await write('wide/sys/mounts/kv0/tune', { description: 'shorter' });
+}, 60_000);

@@ -1,7 +1,12 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { TimeMs } from '@lockstep/contract/ids';
 import { afterAll, assert, expect, test } from 'vitest';
-import { requestDeadlineMs, slowWorkerTaskQueueMax, workerThreadsMax } from '@lockstep/server/limits';
+import {
+  requestDeadlineMs,
+  slowWorkerTaskQueueMax,
+  workerTaskQueueMax,
+  workerThreadsMax,
+} from '@lockstep/server/limits';
 import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';
 import { WorkerPool } from '@lockstep/server/request/offload';
 import { resolveMount } from '@lockstep/server/request/resolve-mount';
@@ -53,6 +58,19 @@ test('a client that fills the slow queue is refused, and another client gets its
     );
   await Promise.all([...Array.from({ length: slowWorkerTaskQueueMax + 1 }, () => submit('greedy')), submit('other')]);
   expect(order.slice(0, 4)).toEqual(['greedy refused', 'greedy', 'greedy', 'other']);
+});
+
+test('a tenant that fills the queue is refused, and another tenant gets its turn', async () => {
+  const order: string[] = [];
+  const submit = (tenant: string): Promise<number> =>
+    offload.run(quick, undefined, tenant).then(
+      () => order.push(tenant),
+      () => order.push(`${tenant} refused`),
+    );
+  const greedy = Array.from({ length: workerTaskQueueMax + workerThreadsMax }, () => submit('greedy'));
+  await Promise.all([...greedy, submit('other')]);
+  expect(order[0]).toBe('greedy refused');
+  expect(order.slice(0, workerTaskQueueMax / 2)).toContain('other');
 });
 
 test('a waiting slow task is dropped when its client has gone', async () => {

@@ -71,7 +71,7 @@ export const configFields: {
     default: false,
   }),
   namespace_in_state: booleanField({
-    description: 'Accepted for compatibility; has no effect, since there is only one namespace',
+    description: 'Accepted for compatibility; has no effect, because clients send the namespace with the callback',
     default: true,
   }),
   oidc_response_mode: unsupportedField('the authorization code is always returned in the query string', 'query'),

@@ -5,6 +5,7 @@ import { NamespaceId, decodeNamespaceId } from '@lockstep/contract/ids';
 import { type TokenFact, tokenRoleCodec, type TokenDependentAdded, type DependentsQueued } from './facts.generated.ts';
 import {
   accessorIndexKey,
+  childCountKey,
   childTokensPrefix,
   expiryIndexKey,
   revokedTokenCleanupStorageKey,
@@ -76,6 +77,7 @@ function issue(state: WritableState, record: TokenRecord): JsonObject {
   state.put(accessorIndexKey(decodeNamespaceId(record.namespace), record.accessor), Buffer.from(record.id));
   if (record.expiresMs > 0) state.put(expiryIndexKey(record.expiresMs, record.id), emptyValue);
   if (record.isIndexed) index(state, record);
+  if (record.namespace !== '') countChild(state, record.parentId);
   return { issuedTokenId: record.id, accessor: record.accessor };
 }
 
@@ -84,6 +86,21 @@ function index(state: WritableState, { id, parentId, loginMount }: TokenRecord):
   if (parentId === '') return;
   state.put(childTokensPrefix(parentId) + id, emptyValue);
   state.put(tokenHasDependentsStorageKey(parentId), emptyValue);
+}
+
+function countChild(state: WritableState, parentId: string): void {
+  if (parentId === '' || (readUnrevokedRecord(state, parentId)?.namespace ?? '') === '') return;
+  state.put(childCountKey(parentId), encodeCounter(readCounter(state.get(childCountKey(parentId))) + 1));
+}
+
+/** Deletes the parent's tombstone together with its last child. */
+function uncountChild(state: WritableState, parentId: string): void {
+  const key = childCountKey(parentId);
+  const count = readCounter(state.get(key));
+  if (count > 1) state.put(key, encodeCounter(count - 1));
+  if (count !== 1) return;
+  state.delete(key);
+  if (readUnrevokedRecord(state, parentId) === undefined) state.delete(tokenStorageKey(parentId));
 }
 
 function renew(
@@ -108,9 +125,16 @@ function revoke(state: WritableState, revoked: { readonly id: string; readonly o
   if (record.expiresMs > 0) state.delete(expiryIndexKey(record.expiresMs, record.id));
   if (record.isIndexed) unindex(state, record, revoked);
   // `revoke-orphan` must keep the token's descendants valid, but deleting the token's record would invalidate them.
-  // Replace the record with a tombstone instead. The tombstone is permanent, because child tokens might never expire.
-  if (revoked.orphansChildren) state.put(tokenStorageKey(record.id), encodeTokenRecord(buildTokenTombstone(record)));
-  else state.delete(tokenStorageKey(record.id));
+  // Replace the record with a tombstone instead. In the root namespace it is permanent. Elsewhere it lasts only as long as
+  // a child, so that the token quota bounds tombstones and the namespace's deletion removes them.
+  const isTenant = record.namespace !== '';
+  if (isTenant) uncountChild(state, record.parentId);
+  if (revoked.orphansChildren && (!isTenant || state.get(childCountKey(record.id)) !== undefined)) {
+    state.put(tokenStorageKey(record.id), encodeTokenRecord(buildTokenTombstone(record)));
+    return;
+  }
+  state.delete(tokenStorageKey(record.id));
+  if (isTenant) state.delete(childCountKey(record.id));
 }
 
 function unindex(

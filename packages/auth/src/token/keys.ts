@@ -42,6 +42,11 @@ export function childTokensPrefix(parentId: string): string {
   return `child/${parentId}/`;
 }
 
+/** Returns the key of the counter of a token's stored children. Only tokens outside the root namespace have one. */
+export function childCountKey(parentId: string): string {
+  return `child-count/${parentId}`;
+}
+
 /** Returns the index prefix of the tokens issued by an auth mount. Values are empty. */
 export function tokensByAuthMountPrefix(mount: string): string {
   return `login/${mount}/`;

@@ -27,12 +27,12 @@ interface SweepRange {
 export async function findExpiredTokens(
   state: ReadableState,
   { nowMs, from, limit }: SweepRange,
-): Promise<TokenSweepBatch & { readonly lagMs: number }> {
+): Promise<TokenSweepBatch & { readonly ids: readonly string[]; readonly lagMs: number }> {
   const keys = await state.keys({ prefix: expiryIndexPrefix, limit, ...(from === '' ? {} : { from }) });
   const due = keys.filter((key) => parseExpiryFromIndexKey(key) <= nowMs);
   const ids = due.map((key) => key.slice(key.lastIndexOf('/') + 1));
   const lagMs = due[0] === undefined ? 0 : nowMs - parseExpiryFromIndexKey(due[0]);
-  return { ...buildRevocations(state, ids), next: due.at(-1) ?? from, lagMs };
+  return { ...buildRevocations(state, ids), next: due.at(-1) ?? from, ids, lagMs };
 }
 
 /**

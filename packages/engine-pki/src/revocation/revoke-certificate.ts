@@ -54,7 +54,9 @@ export function decideRevocation(call: Call, revoked: CertificateRevoked): Decis
         warnings: [`certificate with serial ${formatSerial(revoked.serial)} already expired; refusing to add to CRL`],
       },
     };
-  return { facts: [revoked], reply: ([data]) => (data === undefined ? {} : { data }) };
+  // The owner of a CA can sign any number of certificates elsewhere, and each is stored when it is revoked.
+  const addsData = revoked.certificate !== undefined;
+  return { facts: [revoked], addsData, reply: ([data]) => (data === undefined ? {} : { data }) };
 }
 
 /**

@@ -2,12 +2,20 @@
 // limit holds for the cluster as a whole. `features/cleanup/backpressure.ts` sets the limits.
 import { encodeCounter, readCounter } from '@lockstep/contract/counter';
 import type { Engine } from '@lockstep/contract/engine';
-import type { MountId } from '@lockstep/contract/ids';
+import { type MountId, type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import type { ReadableState, WritableState } from '@lockstep/contract/state';
 import { type IssuanceLimitSet, issuanceLimitSetCodec } from './facts.generated.ts';
 
-/** The group of all stored tokens. */
-export const tokenIssuanceGroup = 'tokens';
+const rootTokenGroup = 'tokens';
+
+/** Returns the group of the stored tokens of the root namespace, or of a top-level namespace and its descendants. */
+export function getTokenIssuanceGroup(tenant: NamespaceId): string {
+  return tenant === rootNamespace ? rootTokenGroup : `${rootTokenGroup}/${tenant}`;
+}
+
+export function isTokenIssuanceGroup(group: string): boolean {
+  return group === rootTokenGroup || group.startsWith(`${rootTokenGroup}/`);
+}
 
 /** Returns the group of a lease: its mount and, if it has one, its external system. */
 export function getLeaseIssuanceGroup(

@@ -7,12 +7,14 @@ import {
   getLeaseIssuanceGroup,
   issuanceCountStorageKey,
   readIssuanceLimit,
-  tokenIssuanceGroup,
+  getTokenIssuanceGroup,
+  isTokenIssuanceGroup,
 } from '../apply/issuance-limits.ts';
 import type { FactRecord, TransactionExpectation } from '../apply/transaction.ts';
 import type { AdmittedRequest } from './admit.ts';
 import type { IssuedCredentialFacts } from './grants.ts';
 import type { Host } from './host.ts';
+import { getTenantId } from './scope.ts';
 
 /** The changes that count a credential against an issuance limit, or the error if the limit is reached. */
 export interface IssuanceCharge {
@@ -33,7 +35,7 @@ export function chargeIssuanceLimit(
   if (limit === undefined) return { facts: [], expects: [] };
   const key = issuanceCountStorageKey(limit.group);
   if (readCounter(state.get(key)) >= limit.allowance) {
-    const kind = limit.group === tokenIssuanceGroup ? 'tokens' : 'leases of this mount';
+    const kind = isTokenIssuanceGroup(limit.group) ? 'tokens' : 'leases of this mount';
     const refusal = new LockstepError(
       'rate-limited',
       `the removal of expired ${kind} is behind, so new ones are limited to ${limit.allowance} a second; nothing was changed, try again shortly`,
@@ -49,7 +51,7 @@ export function chargeIssuanceLimit(
 
 function getIssuanceGroup(
   host: Pick<Host, 'state'>,
-  { mount, engine }: AdmittedRequest,
+  { mount, engine, scope }: AdmittedRequest,
   { decision, grants }: { readonly decision: Decision<Uint8Array>; readonly grants: IssuedCredentialFacts },
 ): string | undefined {
   const { id } = mount.view;
@@ -60,5 +62,5 @@ function getIssuanceGroup(
   // Limit every login with an MFA passcode, even a wrong one or one for a batch token. A request that the limit rejects
   // does not count toward the lockout, so its response must not depend on the passcode.
   const isLogin = grants.login?.record !== undefined || grants.hasCheckedPasscode;
-  return createsToken || isLogin ? tokenIssuanceGroup : undefined;
+  return createsToken || isLogin ? getTokenIssuanceGroup(getTenantId(scope)) : undefined;
 }

@@ -4,7 +4,7 @@ import { type Token, buildTokenUsedFact } from '@lockstep/auth/token/lookup';
 import type { Call, Caller, RequestNetworkOrigin, Engine, MountView } from '@lockstep/contract/engine';
 import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 import type { NodeEnvironment } from '@lockstep/contract/node-environment';
-import type { MountId, TimeMs } from '@lockstep/contract/ids';
+import { type MountId, type TimeMs, rootNamespace } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import { type ReadableState, trackReadVersions } from '@lockstep/contract/state';
 import type { StateRollback } from '@lockstep/contract/rollback';
@@ -35,7 +35,7 @@ import { encodeTransaction, type FactRecord, type TransactionExpectation } from 
 import { createClusterView } from './cluster-view.ts';
 import type { HostFeatures } from './host-features.ts';
 import type { LoginFailureLog } from './login-failures.ts';
-import { readScope } from './scope.ts';
+import { getTenantId, readScope } from './scope.ts';
 
 export interface HostOptions {
   readonly state: Pick<StateDb, 'mountState' | 'restored'>;
@@ -146,6 +146,8 @@ export class Host {
     if (recorded.kind === 'applied') return recorded.results;
     if (recorded.kind === 'unknown' || recorded.kind === 'failed')
       throw new LockstepError('outcome-unknown', 'the outcome of this request is unknown: it may be sent again');
+    if (recorded.kind === 'conflict' && recorded.expect.kind === 'quota-exceeded')
+      throw new LockstepError('rate-limited', recorded.expect.message);
     throw new LockstepError(
       'contended',
       'a concurrent request conflicted with this one; nothing was changed, try again',
@@ -204,6 +206,9 @@ export class Host {
     const { signal, unauthenticatedAddress } = options;
     const scope = readScope(this, options.mount.view.namespace);
     const client = unauthenticatedAddress === undefined ? undefined : { address: unauthenticatedAddress, signal };
+    const tenant = getTenantId(scope);
+    // A tenant can create any number of tokens, so they share one turn.
+    const slowClient = tenant === rootNamespace ? (options.caller?.tokenId ?? '') : tenant;
     return {
       state: trackReadVersions(this.state(options.mount.view.id)),
       now: options.now,
@@ -225,8 +230,8 @@ export class Host {
       passwordPolicy: (name) => loadPasswordPolicy(this.state(scope.mounts.policy), name),
       offload: (work) =>
         work.isSlow === true || work.isIsolated === true
-          ? this.#runSlow(work, options.caller?.tokenId ?? '', signal, options.deadline)
-          : this.#options.offload.run(work, client),
+          ? this.#runSlow(work, slowClient, signal, options.deadline)
+          : this.#options.offload.run(work, client, tenant),
     };
   }
 

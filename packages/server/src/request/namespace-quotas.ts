@@ -1,4 +1,3 @@
-import type { Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { rootNamespace } from '@lockstep/contract/ids';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
@@ -23,13 +22,12 @@ export function chargeNamespaceRates(host: Pick<Host, 'state' | 'rateLimits'>, s
 
 /** Returns the expectation that a request's transaction exceeds no quota of a namespace. */
 export function expectWithinQuotas(
-  scope: Scope,
-  route: Pick<Route<unknown>, 'allowedWhenDiskFull'>,
-  { isRefused }: { readonly isRefused: boolean },
+  scope: Pick<Scope, 'id'>,
+  { limitsStorage = true, isRefused = false }: { readonly limitsStorage?: boolean; readonly isRefused?: boolean } = {},
 ): readonly TransactionExpectation[] {
   // A wrong password or passcode must count toward the lockout. Otherwise a full namespace allows unlimited guesses.
   if (scope.id === rootNamespace || isRefused) return [];
-  return [{ kind: 'within-quotas', limitsStorage: !route.allowedWhenDiskFull }];
+  return [{ kind: 'within-quotas', limitsStorage }];
 }
 
 /**

@@ -37,7 +37,7 @@ export type OffloadResult = { readonly result: unknown } | { readonly error: str
  * Under load, authenticated and unauthenticated tasks alternate. A full queue rejects tasks with `rate-limited`.
  */
 export class WorkerPool {
-  readonly #queue: Job[] = [];
+  readonly #queue = new RoundRobinQueue<Job>();
   readonly #unauthenticated = new RoundRobinQueue<Job>();
   readonly #slow = new RoundRobinQueue<Job>();
   readonly #isolated = new IsolatedProcess();
@@ -49,22 +49,25 @@ export class WorkerPool {
 
   get waitingCount(): number {
     const elsewhere = this.#isolated.waitingCount + (this.#short?.waitingCount ?? 0);
-    return this.#queue.length + this.#unauthenticated.size + this.#slow.size + elsewhere;
+    return this.#queue.size + this.#unauthenticated.size + this.#slow.size + elsewhere;
   }
 
-  /** Runs a task in a worker thread. Pass `client` only for an unauthenticated request. */
-  run<R>(work: OffloadTask, client?: UnauthenticatedClient): Promise<R> {
+  /**
+   * Runs a task in a worker thread. Tenants take turns, and a full queue rejects a task of the tenant with the most.
+   *
+   * @param client - Pass it only for an unauthenticated request.
+   */
+  run<R>(work: OffloadTask, client?: UnauthenticatedClient, tenant = ''): Promise<R> {
     if (work.isShort === true) {
       this.#short ??= new WorkerPool();
-      return this.#short.run({ ...work, isShort: false }, client);
+      return this.#short.run({ ...work, isShort: false }, client, tenant);
     }
-    if (client === undefined && this.#queue.length >= workerTaskQueueMax)
-      return Promise.reject(queueFullError(workerTaskQueueMax));
     return new Promise<R>((resolve, reject) => {
       const settle = resolve as (result: unknown) => void;
       const job = { work, isAborted: () => client?.signal.aborted === true, resolve: settle, reject };
-      if (client === undefined) this.#queue.push(job);
+      if (client === undefined) this.#queue.add(tenant, job);
       else this.#unauthenticated.add(getNetworkPrefix({ remoteAddress: client.address }), job);
+      if (this.#queue.size > workerTaskQueueMax) this.#queue.evict()?.reject(queueFullError(workerTaskQueueMax));
       if (this.#unauthenticated.size > unauthenticatedWorkerTaskQueueMax)
         this.#unauthenticated.evict()?.reject(queueFullError(unauthenticatedWorkerTaskQueueMax));
       this.#next();
@@ -106,9 +109,9 @@ export class WorkerPool {
   }
 
   #take(): Job | undefined {
-    while (this.#queue.length + this.#unauthenticated.size > 0) {
+    while (this.#queue.size + this.#unauthenticated.size > 0) {
       this.#isUnauthenticatedTurn = !this.#isUnauthenticatedTurn;
-      const job = this.#isUnauthenticatedTurn ? this.#unauthenticated.next() : this.#queue.shift();
+      const job = this.#isUnauthenticatedTurn ? this.#unauthenticated.next() : this.#queue.next();
       if (job?.isAborted() === false) return job;
       job?.reject(createClientDisconnectedError());
     }

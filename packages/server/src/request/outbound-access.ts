@@ -10,10 +10,12 @@ import type { ReadableState } from '@lockstep/contract/state';
 import type { ReplicatedLog } from './replicated-log.ts';
 import { resolveAccess } from '@lockstep/engine-system/namespaces/access';
 import type { NamespaceAccess } from '@lockstep/engine-system/namespaces/facts.generated';
-import { type AddressRule, parseAddressRule } from '@lockstep/net/address-rules';
+import { type AddressRule, type AddressRules, parseAddressRule } from '@lockstep/net/address-rules';
 import { createRestrictedNetwork } from '@lockstep/net/restricted-network';
 import { outboundFetch } from '../outbound-fetch.ts';
 import { ClusterAddresses } from './cluster-addresses.ts';
+import { getTenantId } from './scope.ts';
+import { TenantResolver } from './tenant-resolver.ts';
 
 export interface OutboundAccessOptions {
   /** Returns the state of the cluster's `namespace` mount. */
@@ -31,8 +33,9 @@ type OutboundCapabilities = Pick<Call, 'network' | 'fetch' | 'environment' | 'da
 export class OutboundAccess {
   readonly #options: OutboundAccessOptions;
   readonly #clusterAddresses: ClusterAddresses;
+  readonly #resolver = new TenantResolver(unrestrictedNetwork.resolve);
   // These caches are keyed by parsed settings, so an entry is dropped together with the state's cached value.
-  readonly #networks = new WeakMap<NamespaceAccess, OutboundNetwork>();
+  readonly #rules = new WeakMap<NamespaceAccess, { readonly id: string; readonly rules: AddressRules }>();
   readonly #plugins = new WeakMap<NamespaceAccess, { all: readonly PluginFile[]; granted: readonly PluginFile[] }>();
 
   constructor(options: OutboundAccessOptions) {
@@ -51,7 +54,7 @@ export class OutboundAccess {
         databasePlugins,
       };
     const access = resolveAccess(namespaces(), namespace);
-    const network = this.#getNetwork(access);
+    const network = this.#createNetwork(access, getTenantId(namespace));
     return {
       network,
       fetch: (url, request = {}) => outboundFetch(url, request, signal, network),
@@ -60,17 +63,18 @@ export class OutboundAccess {
     };
   }
 
-  #getNetwork(access: NamespaceAccess): OutboundNetwork {
+  #createNetwork(access: NamespaceAccess, tenant: string): OutboundNetwork {
     const { allowedAddresses, deniedAddresses } = access;
-    const network =
-      this.#networks.get(access) ??
-      createRestrictedNetwork({
-        id: hash('sha256', JSON.stringify([allowedAddresses, deniedAddresses])),
-        rules: { allowed: allowedAddresses.map(parseStoredRule), denied: deniedAddresses.map(parseStoredRule) },
-        listClusterAddresses: () => this.#clusterAddresses.list(),
-      });
-    this.#networks.set(access, network);
-    return network;
+    const parsed = this.#rules.get(access) ?? {
+      id: hash('sha256', JSON.stringify([allowedAddresses, deniedAddresses])),
+      rules: { allowed: allowedAddresses.map(parseStoredRule), denied: deniedAddresses.map(parseStoredRule) },
+    };
+    this.#rules.set(access, parsed);
+    return createRestrictedNetwork({
+      ...parsed,
+      resolve: this.#resolver.forTenant(tenant),
+      listClusterAddresses: () => this.#clusterAddresses.list(),
+    });
   }
 
   #getPlugins(access: NamespaceAccess): readonly PluginFile[] {

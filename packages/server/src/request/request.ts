@@ -338,7 +338,10 @@ function buildTransaction({ admitted, decision, idempotency, hostChanges }: Tran
     ...admitted.expects,
     ...hostChanges.expects,
     ...bindExpectations(admitted, decision),
-    ...expectWithinQuotas(admitted.scope, admitted.route, hostChanges),
+    ...expectWithinQuotas(admitted.scope, {
+      limitsStorage: !admitted.route.allowedWhenDiskFull || decision.addsData === true,
+      isRefused: hostChanges.isRefused,
+    }),
   ];
   const { factVersion } = admitted.call;
   const facts = (decision.facts ?? []).map((fact): FactRecord => ({ mount, factVersion, fact }));

@@ -102,6 +102,20 @@ export function isWithin(scope: NamespaceView, ancestor: NamespaceId): boolean {
   return scope.id === ancestor || scope.ancestors.includes(ancestor);
 }
 
+/**
+ * Returns the top-level namespace that contains `scope`, or the root namespace itself. Shared capacity is divided at that
+ * level, so that a tenant cannot get more of it by creating child namespaces or tokens.
+ */
+export function getTenantId({ id, ancestors }: NamespaceView): NamespaceId {
+  return ancestors[1] ?? id;
+}
+
+/** Like {@link getTenantId}, for a namespace that may have been removed. */
+export function findTenantId(host: HostState, id: NamespaceId): NamespaceId {
+  const scope = findScope(host, id);
+  return scope === undefined ? id : getTenantId(scope);
+}
+
 function createScope({ id, path, ancestors }: NamespaceView): Scope {
   return { id, path, ancestors, mounts: getNamespaceMounts(id) };
 }

@@ -7,6 +7,7 @@ import { renewLoginToken } from './renew-login.ts';
 import { ClientHeldValueEncryptor, type KeyringSource } from './keyring-sealer.ts';
 import { findOrCreateLoginEntity } from './login.ts';
 import { listIdentityPolicies, readIdentity } from './authenticate.ts';
+import { expectWithinQuotas } from './namespace-quotas.ts';
 import type { Host } from './host.ts';
 
 /** Creates the node services that the token engine depends on. */
@@ -20,7 +21,8 @@ export function createTokenEngineHost(host: Host, sealController: KeyringSource)
     resolveAliasEntity: async (call, name) => {
       const login = { alias: { name, metadata: {} }, groups: [] };
       const { entityId, facts, expects } = findOrCreateLoginEntity(host, { call, mount: { view: call.mount } }, login);
-      await host.recordFacts({ facts, expects }, performance.now() + requestDeadlineMs);
+      const withinQuotas = expectWithinQuotas(call.namespace);
+      await host.recordFacts({ facts, expects: [...expects, ...withinQuotas] }, performance.now() + requestDeadlineMs);
       return entityId;
     },
     renewLogin: (call, token, seconds) => renewLoginToken(host, { call, token, seconds }),

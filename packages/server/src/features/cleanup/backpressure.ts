@@ -1,6 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { internalMountId } from '@lockstep/storage/mounts';
 import { hostFacts, type IssuanceLimitSet } from '../../apply/facts.generated.ts';
+import { isTokenIssuanceGroup } from '../../apply/issuance-limits.ts';
 import { expiryLagMsMax, expirySweepTimeoutMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import type { Logger } from '../../telemetry/log.ts';
@@ -43,8 +44,18 @@ export class RemovalRateTracker {
       const perSecond = late.reduce((sum, count) => sum + count) / counts.length;
       allowances.set(group, Math.max(1, Math.floor(perSecond * issuedShare)));
     }
-    return allowances;
+    return exemptLightTokenGroups(allowances);
   }
+}
+
+/**
+ * Removes the token groups whose allowance is below the mean. All tokens expire through one index, so the backlog of one
+ * tenant makes the removals of every other tenant late too.
+ */
+function exemptLightTokenGroups(allowances: ReadonlyMap<string, number>): ReadonlyMap<string, number> {
+  const tokenGroups = [...allowances].filter(([group]) => isTokenIssuanceGroup(group));
+  const mean = tokenGroups.reduce((sum, [, allowance]) => sum + allowance, 0) / tokenGroups.length;
+  return new Map([...allowances].filter(([group, allowance]) => !isTokenIssuanceGroup(group) || allowance >= mean));
 }
 
 /** Records issuance limits on the leader, so that an expiry backlog cannot grow without bound. */

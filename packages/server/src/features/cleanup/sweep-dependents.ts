@@ -14,7 +14,7 @@ import {
 } from '@lockstep/engine-system/mount-table';
 import { clusterMounts, getSiblingMounts } from '@lockstep/storage/mounts';
 import * as engines from '../../engines.ts';
-import { disabledMountPurgeDelayMs, keysPerExpirySweepMax } from '../../limits.ts';
+import { disabledMountPurgeDelayMs, keysPerExpirySweepMax, mountsClosedPerSweepMax } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 
 import type { FactRecord } from '../../apply/transaction.ts';
@@ -46,7 +46,8 @@ export async function sweepMountsBeingDisabled(
     keys += step.keys;
     if (step.next === '') cursors.delete(mount.id);
     else cursors.set(mount.id, step.next);
-    if (keys >= keysPerExpirySweepMax) break;
+    const tableWrites = facts.filter((fact) => fact.mount === scope.mounts.system).length;
+    if (keys >= keysPerExpirySweepMax || tableWrites >= mountsClosedPerSweepMax) break;
   }
   return { facts, keys };
 }
@@ -110,7 +111,8 @@ export async function buildFactsToPurgeDisabledMounts(host: Host, scope: Scope, 
   const expired = keys
     .map((key) => key.slice(recentlyDisabledMountPrefix.length))
     .filter((id) => now >= (findRecentlyDisabledMount(system, id)?.leftMs ?? 0) + disabledMountPurgeDelayMs)
-    .filter((id) => countLeases(host.state(scope.mounts.lease), MountId(id)) === 0);
+    .filter((id) => countLeases(host.state(scope.mounts.lease), MountId(id)) === 0)
+    .slice(0, mountsClosedPerSweepMax);
   const { factVersion } = host;
   return {
     facts: expired.map((id) => {

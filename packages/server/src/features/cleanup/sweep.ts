@@ -1,14 +1,16 @@
 import { findInvalidatedTokens, type TokenSweepBatch, findExpiredTokens } from '@lockstep/auth/token/sweep-tokens';
+import { getTokenNamespace, readTokenRecord } from '@lockstep/auth/token/lookup';
+import { rootNamespace } from '@lockstep/contract/ids';
 import type { Host } from '../../request/host.ts';
 import { listExpiredIdempotencyKeys } from '../../apply/idempotency.ts';
 import { keysPerExpirySweepMax, tokensScannedPerCleanupMax } from '../../limits.ts';
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
-import { tokenIssuanceGroup } from '../../apply/issuance-limits.ts';
+import { getTokenIssuanceGroup } from '../../apply/issuance-limits.ts';
 import type { RemovalListener } from './backpressure.ts';
 import { type TokenCleanupCursor, sweepTokenChildrenAndLeases } from './sweep-token-dependents.ts';
 import { buildVersionHistoryFacts } from '../../apply/leader-version.ts';
 import { encodeTransaction } from '../../apply/transaction.ts';
-import { rootScope } from '../../request/scope.ts';
+import { findTenantId, rootScope } from '../../request/scope.ts';
 import { buildMountCleanupBatches, toHostFactRecord, type ConditionalBatch } from './sweep-mounts.ts';
 import { sweepNamespaces } from './sweep-namespaces.ts';
 
@@ -63,6 +65,7 @@ export async function sweepExpiredRecords(
   if (cursor.restoredIndex !== restoredIndex) Object.assign(cursor, newSweepCursor(), { restoredIndex });
   const state = host.state(clusterMounts.token);
   const expired = await findExpiredTokens(state, { nowMs: now, from: cursor.expired, limit: keysPerExpirySweepMax });
+  const expiredByGroup = groupByIssuanceGroup(host, expired.ids);
   const dead = await findInvalidatedTokens(state, {
     nowMs: now,
     from: cursor.allTokens,
@@ -77,7 +80,7 @@ export async function sweepExpiredRecords(
       ...toTokenBatch(host, expired),
       passed: () => {
         cursor.expired = expired.next;
-        onRemoved?.(tokenIssuanceGroup, expired.facts.length, expired.lagMs);
+        for (const [group, { length }] of expiredByGroup) onRemoved?.(group, length, expired.lagMs);
       },
     },
     toTokenBatch(host, dead),
@@ -103,6 +106,13 @@ export async function sweepExpiredRecords(
     dependents.hasQueuedMore;
   const isMore = isUnfinished || batches.some(({ keys }) => keys >= keysPerExpirySweepMax);
   return { keys: rootKeys + namespaceKeys, isMore };
+}
+
+function groupByIssuanceGroup(host: Host, tokenIds: readonly string[]): ReadonlyMap<string, readonly string[]> {
+  return Map.groupBy(tokenIds, (id) => {
+    const token = readTokenRecord(host.state(clusterMounts.token), id);
+    return getTokenIssuanceGroup(token === undefined ? rootNamespace : findTenantId(host, getTokenNamespace(token)));
+  });
 }
 
 /** Records each batch in its own transaction. Returns the number of keys that the applied batches cleaned up. */

@@ -7,6 +7,10 @@ export const subscriptionsPerTokenMax = 32;
  * ancestor token. Creating more tokens therefore does not bypass the limit.
  */
 export const subscriptionsPerClientMax = 128;
+/** Maximum subscriptions of a top-level namespace and its descendants on one node, counted by the token's namespace. */
+export const subscriptionsPerTenantMax = 64;
+/** Subscriptions per node that only tokens of the root namespace may use. */
+export const subscriptionsReservedForRoot = 32;
 /** Interval between authorization checks of an idle subscriber. */
 export const subscriberAuthCheckIntervalMs = 1_000;
 /** Time that an authorization check waits for a quorum before the subscriber is disconnected. */

@@ -1,10 +1,10 @@
 import { setImmediate } from 'node:timers/promises';
-import { getTokenLineage, type Token } from '@lockstep/auth/token/lookup';
+import { getTokenLineage, getTokenNamespace, type Token } from '@lockstep/auth/token/lookup';
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
 import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { decodeNamespaceId } from '@lockstep/contract/ids';
+import { type NamespaceId, decodeNamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import type { EventRecord } from '../../apply/facts.generated.ts';
 import type { Host } from '../../request/host.ts';
 import type { EventNotifier } from '../../apply/event-notifier.ts';
@@ -15,11 +15,13 @@ import {
   subscriberAuthCheckTimeoutMs,
   eventSubscriptionsPerNodeMax,
   subscriptionsPerClientMax,
+  subscriptionsPerTenantMax,
   subscriptionsPerTokenMax,
+  subscriptionsReservedForRoot,
 } from './limits.ts';
 import { getEventDataPath, formatEventPosition, toPublishedEvent } from './published-event.ts';
 import type { PublishedEvent, Subscription } from '../../request/subscription.ts';
-import { type MaybeScopedRequest, type Scope, findScope, isWithin } from '../../request/scope.ts';
+import { type MaybeScopedRequest, type Scope, findScope, findTenantId, isWithin } from '../../request/scope.ts';
 
 /** Selects the events that a subscriber receives. */
 export interface EventFilter {
@@ -96,7 +98,22 @@ export class Subscriptions {
         'rate-limited',
         `one entity or token tree may have at most ${subscriptionsPerClientMax} subscriptions`,
       );
+    if (subscriber.tenantId !== rootNamespace) this.#requireTenantShare(countSharing('tenantId'));
     this.#open.add(subscriber);
+  }
+
+  #requireTenantShare(ownCount: number): void {
+    if (ownCount >= subscriptionsPerTenantMax)
+      throw new LockstepError(
+        'rate-limited',
+        `a top-level namespace and its descendants may have at most ${subscriptionsPerTenantMax} subscriptions`,
+      );
+    const limit = eventSubscriptionsPerNodeMax - subscriptionsReservedForRoot;
+    if ([...this.#open].filter(({ tenantId }) => tenantId !== rootNamespace).length >= limit)
+      throw new LockstepError(
+        'rate-limited',
+        `this node has reached its limit of ${limit} subscriptions of namespaces`,
+      );
   }
 
   async *#events(options: SubscriptionState): AsyncGenerator<PublishedEvent> {
@@ -155,11 +172,15 @@ interface Subscriber {
   readonly tokenId: string;
   /** Id of the client for subscription limits: the entity id, or else the id of the token's topmost ancestor. */
   readonly clientId: string;
+  readonly tenantId: NamespaceId;
 }
 
 function identifySubscriber(host: Host, token: Token): Subscriber {
   const top = getTokenLineage(host.state(clusterMounts.token), token).at(-1) ?? token;
-  return { tokenId: token.id, clientId: top.entityId === '' ? top.id : top.entityId };
+  const tenantId = findTenantId(host, getTokenNamespace(token));
+  // A token that an ancestor gave to a tenant must not use up the ancestor's share.
+  const clientId = `${tenantId}/${top.entityId === '' ? top.id : top.entityId}`;
+  return { tokenId: token.id, clientId, tenantId };
 }
 
 interface SubscriptionState {

@@ -52,7 +52,10 @@ export function lockRoutes(host: Host): readonly Route<NamespaceFact>[] {
 
 function lock(host: Host, call: Call, targetPath: string): Decision<NamespaceFact> {
   const record = requireTarget(host, call, targetPath);
-  if (record.lock !== undefined)
+  const grantor = findHighestGrantor(host, call, `lock/${targetPath}`, 'update');
+  const lockedBy = grantor?.id ?? call.namespace.id;
+  // A lock from above replaces a tenant's own lock, whose key the tenant holds.
+  if (record.lock !== undefined && !readScope(host, NamespaceId(record.lock.lockedBy)).ancestors.includes(lockedBy))
     throw new LockstepError('failed-precondition', `cannot lock namespace "${record.path}": is already locked`);
   const locked = record.ancestorIds.map((id) => readNamespace(call.state, id)).find((one) => one?.lock !== undefined);
   if (locked !== undefined)
@@ -61,7 +64,6 @@ function lock(host: Host, call: Call, targetPath: string): Decision<NamespaceFac
       `cannot lock namespace "${record.path}": ancestor namespace "${locked.path}" is already locked`,
     );
   const key = generateAlphanumeric(call.random);
-  const lockedBy = findHighestGrantor(host, call, `lock/${targetPath}`, 'update')?.id ?? call.namespace.id;
   return {
     facts: [{ type: 'namespaceLockSet', id: record.id, lock: { keyHash: hashKey(key), lockedBy } }],
     expects: [expectUnchanged(call.state, namespaceRecordKey(record.id))],

@@ -1,6 +1,6 @@
 import { getMountNamespace, rootNamespace } from '@lockstep/contract/ids';
 import type { Host } from '../../request/host.ts';
-import { findScope } from '../../request/scope.ts';
+import { findTenantId } from '../../request/scope.ts';
 
 /**
  * Returns the top-level namespace that contains a mount, or undefined for the root namespace. Jobs are shared at that
@@ -8,5 +8,5 @@ import { findScope } from '../../request/scope.ts';
  */
 export function findTenant(host: Pick<Host, 'state'>, mount: string): string | undefined {
   const namespace = getMountNamespace(mount);
-  return namespace === rootNamespace ? undefined : (findScope(host, namespace)?.ancestors[1] ?? namespace);
+  return namespace === rootNamespace ? undefined : findTenantId(host, namespace);
 }

@@ -25,7 +25,7 @@ import { buildEventFacts } from '../../apply/event-facts.ts';
 import { buildStuckLeaseEventFacts } from '../events/stuck-lease.ts';
 import { getLeaseIssuanceGroup } from '../../apply/issuance-limits.ts';
 import type { RemovalListener } from '../cleanup/backpressure.ts';
-import { FairQueue, type FairQueueLimits } from './fair-queue.ts';
+import { FairQueue, type FairQueueLimits } from '../../request/fair-queue.ts';
 import { LeaseExpiryBatcher } from './lease-batcher.ts';
 import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { jobDeferredCodec, type HostFact, hostFacts } from '../../apply/facts.generated.ts';

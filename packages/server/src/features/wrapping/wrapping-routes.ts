@@ -20,8 +20,9 @@ import { requestDeadlineMs } from '../../limits.ts';
 import { findValidToken } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
 import { createInvalidWrappingTokenError } from '../../request/no-wrapping-token.ts';
+import { requireRoomForWrapping } from '../../request/namespace-quotas.ts';
 import { wrapReply } from './wrap-reply.ts';
-import { getCallScope, readScope, requireAvailableScope } from '../../request/scope.ts';
+import { getCallScope, isWithin, readScope, requireAvailableScope } from '../../request/scope.ts';
 
 const token = textField({
   description: 'Wrapping token; defaults to the calling token',
@@ -57,13 +58,14 @@ export function wrappingRoutes(host: Host): Engine {
         summary: 'Replace a wrapping token with a new one of the same TTL',
         fields: { token },
         handle: async (call, fields) => {
-          const { path, ttlSeconds } = requireWrapping(host, call, fields.token).found;
+          const { found } = requireWrapping(host, call, fields.token);
+          requireRoomForWrapping(host, getCallScope(call));
           const decision = unwrap(host, call, fields.token);
           const reply = await wrapReply(host, {
             scope: getCallScope(call),
             reply: decision.reply as Reply,
-            path,
-            ttlSeconds,
+            path: getCreationPath(host, call, found),
+            ttlSeconds: found.ttlSeconds,
             now: call.now,
             deadline: performance.now() + requestDeadlineMs,
           });
@@ -89,7 +91,7 @@ function lookupRoutes(host: Host): readonly Route<TokenFact>[] {
       handle: (call, fields) => {
         const { found } = requireWrapping(host, call, fields.token);
         const data = {
-          creation_path: found.path,
+          creation_path: getCreationPath(host, call, found),
           creation_time: new Date(found.createdMs).toISOString(),
           creation_ttl: found.ttlSeconds,
         };
@@ -97,6 +99,17 @@ function lookupRoutes(host: Host): readonly Route<TokenFact>[] {
       },
     }),
   );
+}
+
+/**
+ * Returns the path by which a recipient verifies the origin of a wrapped response. A tenant can produce any path in its
+ * own namespace, so the path includes the namespace unless that is the recipient's own or an ancestor.
+ */
+function getCreationPath(host: Host, { namespace }: Call, wrappingToken: Token): string {
+  const origin = readScope(host, getTokenNamespace(wrappingToken));
+  if (isWithin(namespace, origin.id)) return wrappingToken.path;
+  const prefix = isWithin(origin, namespace.id) ? origin.path.slice(namespace.path.length) : `/${origin.path}`;
+  return prefix + wrappingToken.path;
 }
 
 interface WrappedResponse {
