@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { decodeBase64Text, encodeBase64 } from './api/base64.ts';
 import { readNotAfterMs } from './api/certificate-validity.ts';
 import { buildKvGetCommand } from './api/kv.ts';
+import { buildRedirectUri, isCallbackAt } from './api/oidc.ts';
 import { isWithinNamespace, listAncestors } from './api/namespace-path.ts';
 import { parseHashRoute } from './router.ts';
 import { bucketByExpiry } from './pages/expiry-histogram.tsx';
@@ -95,6 +96,16 @@ it('encodes text as UTF-8 in base64, and does not decode binary data as text', (
   expect(encodeBase64(text)).toBe(Buffer.from(text).toString('base64'));
   expect(decodeBase64Text(encodeBase64(text))).toBe(text);
   expect(decodeBase64Text('/w==')).toBeUndefined();
+});
+
+it('accepts an OIDC callback only at the redirect URI of its own namespace and mount', () => {
+  const origin = 'https://localhost';
+  const callback = new URL('/ui/vault/auth/oidc/oidc/callback?code=c&state=s', origin);
+  expect(isCallbackAt(callback, buildRedirectUri(origin, '', 'oidc'))).toBe(true);
+  expect(isCallbackAt(callback, buildRedirectUri(origin, '', 'other'))).toBe(false);
+  expect(isCallbackAt(callback, buildRedirectUri(origin, 'shop/dev', 'oidc'))).toBe(false);
+  callback.searchParams.set('namespace', 'shop/dev');
+  expect(isCallbackAt(callback, buildRedirectUri(origin, 'shop/dev', 'oidc'))).toBe(true);
 });
 
 it('compares namespaces by whole segments', () => {

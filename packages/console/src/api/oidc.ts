@@ -12,7 +12,7 @@ export async function loginWithOidc(namespace: string, mount: string, role: stri
   if (popup === null) throw new Error('the login window was blocked; allow pop-ups for this page');
   try {
     const nonce = crypto.randomUUID();
-    const redirect = `${location.origin}/ui/vault/auth/${mount}/oidc/callback`;
+    const redirect = buildRedirectUri(location.origin, namespace, mount);
     const authUrlResponse = await callApi(`auth/${mount}/oidc/auth_url`, {
       method: 'POST',
       namespace,
@@ -20,7 +20,8 @@ export async function loginWithOidc(namespace: string, mount: string, role: stri
     });
     const address = asString(authUrlResponse.data['auth_url']);
     if (address === '') throw new Error(`${redirect} is not allowed by the role, or the role is unknown`);
-    const callback = waitForCallback(popup, new URL(address).searchParams.get('state') ?? '');
+    if (!/^https?:/i.test(address)) throw new Error("the provider's authorization URL must use HTTP or HTTPS");
+    const callback = waitForCallback(popup, redirect, new URL(address).searchParams.get('state') ?? '');
     // Prevent the provider's page from navigating this window.
     popup.opener = null;
     popup.location.href = address;
@@ -33,14 +34,35 @@ export async function loginWithOidc(namespace: string, mount: string, role: stri
   }
 }
 
+/** Returns the redirect URI of an auth method. Its `namespace` parameter is Vault's with `namespace_in_state=false`. */
+export function buildRedirectUri(origin: string, namespace: string, mount: string): string {
+  return `${origin}/ui/vault/auth/${mount}/oidc/callback${namespace === '' ? '' : `?namespace=${namespace}`}`;
+}
+
+/**
+ * Reports whether a callback arrived at `redirectUri`. Otherwise a tenant's provider could send the user to the provider of
+ * another auth method, and receive its authorization code (mix-up attack, RFC 9700, section 4.4).
+ */
+export function isCallbackAt(callback: URL, redirectUri: string): boolean {
+  const expected = new URL(redirectUri);
+  const [actualNamespace, expectedNamespace] = [callback, expected].map((url) => url.searchParams.get('namespace'));
+  return callback.pathname === expected.pathname && actualNamespace === expectedNamespace;
+}
+
 /** Waits for the OIDC callback that matches `state`. Ignores callbacks from concurrent logins or forged links. */
-function waitForCallback(popup: Window, state: string): Promise<{ readonly state: string; readonly code: string }> {
+function waitForCallback(
+  popup: Window,
+  redirectUri: string,
+  state: string,
+): Promise<{ readonly state: string; readonly code: string }> {
   const channel = new BroadcastChannel(channelName);
   const cleanup = new AbortController();
   return new Promise<{ readonly state: string; readonly code: string }>((resolve, reject) => {
     channel.addEventListener('message', ({ data }) => {
-      const query = new URLSearchParams(asString(data));
+      const callback = new URL(asString(data), location.origin);
+      const query = callback.searchParams;
       if (query.get('state') !== state) return;
+      if (!isCallbackAt(callback, redirectUri)) return reject(new Error('the response belongs to another auth method'));
       const errorCode = query.get('error');
       if (errorCode !== null)
         reject(new Error(`the provider rejected the login: ${query.get('error_description') ?? errorCode}`));
@@ -63,11 +85,11 @@ function waitForCallback(popup: Window, state: string): Promise<{ readonly state
   });
 }
 
-/** On the OIDC callback page, forwards the query to the login window and returns true. Otherwise returns false. */
+/** On the OIDC callback page, forwards the URL to the login window and returns true. Otherwise returns false. */
 export function handleOidcCallback(): boolean {
   if (!location.pathname.endsWith('/oidc/callback')) return false;
   const channel = new BroadcastChannel(channelName);
-  channel.postMessage(location.search);
+  channel.postMessage(location.href);
   channel.close();
   history.replaceState(null, '', '/ui/');
   document.body.textContent = 'You can close this window and return to the login page.';

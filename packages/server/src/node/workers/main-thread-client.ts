@@ -84,8 +84,8 @@ export class MainThreadClient implements ReplicatedLog {
   }
 
   // The casts are those of `WorkerPool`: only the caller knows the type of a task's result.
-  run<R>(work: OffloadTask): Promise<R> {
-    return this.channel.call('runTask', { ...work, module: work.module.href }) as Promise<R>;
+  run<R>(work: OffloadTask, _client?: unknown, tenant = ''): Promise<R> {
+    return this.channel.call('runTask', { task: { ...work, module: work.module.href }, tenant }) as Promise<R>;
   }
 
   runSlow<R>(work: OffloadTask, client: string, signal: AbortSignal): Promise<R> {

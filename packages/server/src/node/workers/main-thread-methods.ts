@@ -93,7 +93,7 @@ function createTaskMethods(
   });
   const decode = (task: EncodedTask): OffloadTask => ({ ...task, module: new URL(task.module) });
   return {
-    runTask: (task) => offload.run(decode(task)),
+    runTask: ({ task, tenant }) => offload.run(decode(task), undefined, tenant),
     runSlowTask: ({ id, task, client }) => {
       const canceled = new AbortController();
       slowTasks.set(id, canceled);

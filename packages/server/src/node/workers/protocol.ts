@@ -72,7 +72,7 @@ export interface MainThreadMethods extends RelayMethods {
   readonly admitUnauthenticatedLine: (address: string) => boolean | Promise<boolean>;
   /** Counts a request against the node's rate limit quotas. Throws `rate-limited` if one is exceeded. */
   readonly chargeQuotas: (charges: readonly RateLimitCharge[]) => void;
-  readonly runTask: (task: EncodedTask) => Promise<unknown>;
+  readonly runTask: (queued: { readonly task: EncodedTask; readonly tenant: string }) => Promise<unknown>;
   readonly runSlowTask: (slow: {
     readonly id: number;
     readonly task: EncodedTask;
