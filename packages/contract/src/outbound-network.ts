@@ -1,4 +1,3 @@
-import { lookup } from 'node:dns/promises';
 import { type LookupFunction, Socket } from 'node:net';
 import { LockstepError } from './errors.ts';
 import { untilAborted } from './until-aborted.ts';
@@ -32,8 +31,8 @@ export interface OutboundNetwork {
    * @throws {AddressDeniedError} If the target has no allowed address.
    */
   readonly connect: (target: SocketTarget, signal: AbortSignal) => Promise<Socket>;
-  /** Resolves a name with the system's resolver, for a caller that selects an address itself. */
-  readonly resolve: NameResolver;
+  /** The namespace's share of the system's resolver, for a caller that selects an address itself. Absent in root. */
+  readonly resolve?: NameResolver;
   /** Reports whether an IP address is allowed, for protocols that do not use TCP. Pass an address, not a name. */
   readonly allows: (endpoint: TcpEndpoint) => Promise<boolean>;
 }
@@ -56,7 +55,6 @@ export class AddressDeniedError extends LockstepError {
 export const unrestrictedNetwork: OutboundNetwork = {
   id: '',
   connect: (target, signal) => connectSocket(target, signal),
-  resolve: (name) => lookup(name, { all: true }),
   allows: () => Promise.resolve(true),
 };
 

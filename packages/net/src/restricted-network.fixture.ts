@@ -1,4 +1,5 @@
-import { type OutboundNetwork, unrestrictedNetwork } from '@lockstep/contract/outbound-network';
+import { lookup } from 'node:dns/promises';
+import type { OutboundNetwork } from '@lockstep/contract/outbound-network';
 import { parseAddressRule } from './address-rules.ts';
 import { createRestrictedNetwork } from './restricted-network.ts';
 
@@ -7,7 +8,7 @@ export function createTestNetwork(...allowed: readonly string[]): OutboundNetwor
   return createRestrictedNetwork({
     id: JSON.stringify(allowed),
     rules: { allowed: allowed.flatMap((text) => parseAddressRule(text) ?? []), denied: [] },
-    resolve: unrestrictedNetwork.resolve,
+    resolve: (name) => lookup(name, { all: true }),
     listClusterAddresses: () => Promise.resolve([]),
   });
 }

@@ -302,16 +302,19 @@ describe('tokens', () => {
   });
 
   test('revoke-orphan leaves a record only for as long as the token has children', async () => {
+    const childless = await team.createToken({});
     const state = observed.host().state(clusterMounts.token);
     const listKeys = async (): Promise<readonly string[]> =>
       (await Promise.all(['token/', 'child-count/'].map((prefix) => state.keys({ prefix, limit: 1_000 })))).flat();
     const before = await listKeys();
-    const [childless, parent] = [await team.createToken({}), await team.createToken({})];
+    const parent = await team.createToken({});
     const [first, second] = [await parent.createToken({}), await parent.in('team/dev').createToken({})];
     for (const { token } of [childless, parent, first]) await team.write('auth/token/revoke-orphan', { token });
     expect(await parent.status('GET', 'auth/token/lookup-self')).toBe(403);
     await second.write('auth/token/revoke-self');
-    expect((await listKeys()).filter((key) => !before.includes(key))).toEqual([]);
+    const after = await listKeys();
+    expect(after.filter((key) => !before.includes(key))).toEqual([]);
+    expect(after.length).toBeLessThan(before.length);
   });
 
   test("a tenant sees its own failed logins and no others'", async () => {

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
-import { AddressDeniedError, unrestrictedNetwork } from '@lockstep/contract/outbound-network';
+import { AddressDeniedError } from '@lockstep/contract/outbound-network';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { expect, test } from 'vitest';
 import { pki } from '../engine.ts';
@@ -8,12 +8,7 @@ import { acmeConfigCodec } from '../facts.generated.ts';
 import { type ChallengeParams, validateDns01, validateHttp01, validateTlsAlpn01 } from './challenge-validators.ts';
 
 const deny = (): Promise<never> => Promise.reject(new AddressDeniedError('the resolved address'));
-const network: Call['network'] = {
-  id: 'none',
-  connect: deny,
-  resolve: unrestrictedNetwork.resolve,
-  allows: () => Promise.resolve(false),
-};
+const network: Call['network'] = { id: 'none', connect: deny, allows: () => Promise.resolve(false) };
 const call = tryEngine(pki, { random: randomBytes, network, fetch: deny }).call();
 const validators = [validateTlsAlpn01, (challenge: ChallengeParams) => validateHttp01(call, challenge)];
 

@@ -1,5 +1,5 @@
 // Validators for the DNS-01, HTTP-01 and TLS-ALPN-01 challenges.
-import { Resolver } from 'node:dns/promises';
+import { lookup, Resolver } from 'node:dns/promises';
 import { isIP, type Socket } from 'node:net';
 import { connect } from 'node:tls';
 import type { Call } from '@lockstep/contract/engine';
@@ -121,7 +121,9 @@ async function resolveAllowedAddress(name: string, challenge: ChallengeParams): 
 
 async function resolveAddresses(name: string, challenge: ChallengeParams): Promise<readonly string[]> {
   if (challenge.config.dnsResolver === '')
-    return (await challenge.network.resolve(name, challenge.signal)).map(({ address }) => address);
+    return (await (challenge.network.resolve?.(name, challenge.signal) ?? lookup(name, { all: true }))).map(
+      ({ address }) => address,
+    );
   const resolver = await createResolver(challenge);
   const [ipv4, ipv6] = await Promise.allSettled([resolver.resolve4(name), resolver.resolve6(name)]);
   const found = [ipv4, ipv6].flatMap((each) => (each.status === 'fulfilled' ? each.value : []));

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { lookup } from 'node:dns/promises';
 import type { Call } from '@lockstep/contract/engine';
 import { assert } from '@lockstep/contract/errors';
 import { rootNamespace } from '@lockstep/contract/ids';
@@ -33,7 +34,7 @@ type OutboundCapabilities = Pick<Call, 'network' | 'fetch' | 'environment' | 'da
 export class OutboundAccess {
   readonly #options: OutboundAccessOptions;
   readonly #clusterAddresses: ClusterAddresses;
-  readonly #resolver = new TenantResolver(unrestrictedNetwork.resolve);
+  readonly #resolver = new TenantResolver((name) => lookup(name, { all: true }));
   // These caches are keyed by parsed settings, so an entry is dropped together with the state's cached value.
   readonly #rules = new WeakMap<NamespaceAccess, { readonly id: string; readonly rules: AddressRules }>();
   readonly #plugins = new WeakMap<NamespaceAccess, { all: readonly PluginFile[]; granted: readonly PluginFile[] }>();
