@@ -323,7 +323,7 @@ function buildRequestFailure(
   return new CliError(
     remoteErrorExitCode,
     message,
-    loginHint(request, status) ?? refusalHint(status, code, settings),
+    loginHint(request, status) ?? namespaceHint(lines) ?? refusalHint(status, code, settings),
     status,
   );
 }
@@ -340,11 +340,19 @@ function loginHint(request: string, status: number): string | undefined {
     : `Is the method mounted at auth/${mount}/? Use -path for another mount path.`;
 }
 
+/** An unknown namespace has the same error code as an unknown path. As in OpenBao, only the message differs. */
+function namespaceHint(lines: readonly string[]): string | undefined {
+  return lines.some((line) => line.startsWith('* namespace not found'))
+    ? 'Check -namespace and LOCKSTEP_NAMESPACE, BAO_NAMESPACE or VAULT_NAMESPACE. lockstep namespace scan lists the namespaces.'
+    : undefined;
+}
+
 function refusalHint(status: number, code: string, settings: ClientSettings): string | undefined {
   if (status === 403 && settings.token === undefined) return 'No token was given: set LOCKSTEP_TOKEN (or VAULT_TOKEN).';
   if (status === 403 && settings.namespace !== '')
     return "A token works only in its own namespace and below: lockstep token lookup shows it, and the token's policies.";
-  if (status === 403) return "The token's policies do not allow it: lockstep token lookup shows them.";
+  if (status === 403)
+    return "The token's policies do not allow it, or it belongs to another namespace: lockstep token lookup shows both.";
   if (code === 'sealed') return 'Unseal the node: lockstep unseal.';
   if (code === 'namespace-locked') return 'Unlock it with its key: lockstep namespace unlock.';
   if (code === 'not-initialized') return 'Initialize the cluster once: lockstep init.';

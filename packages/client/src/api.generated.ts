@@ -2665,13 +2665,18 @@ export interface ListLeasesResponse {
 export interface CountLeasesRequest {
   /** Set to "irrevocable" to count only leases whose revocation has failed. */
   readonly type?: string | undefined;
+  /** With type "irrevocable", also count the leases of descendant namespaces. */
+  readonly include_child_namespaces?: boolean | undefined;
 }
 
 export interface CountLeasesResponse {
   readonly lease_count: number;
 }
 
-export type ListStuckLeasesRequest = Record<string, never>;
+export interface ListStuckLeasesRequest {
+  /** Also list the leases of descendant namespaces. */
+  readonly include_child_namespaces?: boolean | undefined;
+}
 
 export interface ListStuckLeasesResponse {
   readonly lease_count: number;
@@ -2685,6 +2690,8 @@ export interface StuckLease {
   /** Time of the first failed revocation (RFC 3339). */
   readonly first_failure: string;
   readonly next_attempt: string;
+  /** Full path of the lease's namespace, if that is a descendant of the request's. */
+  readonly namespace: string;
 }
 
 export interface MountEnableEngineRequest {

@@ -27,7 +27,9 @@ function moveMount(call: Call, request: { readonly from: string; readonly to: st
   if (isBuiltIn(to) || (!isAuth && to.startsWith('auth/')) || to === 'auth/')
     throw new LockstepError('invalid-input', `cannot remount to destination ${to}`);
   if ([from, to].some((path) => call.cluster.hasChildNamespace(path.slice(0, path.indexOf('/')))))
-    throw new LockstepError('invalid-input', 'a mount cannot be moved to or from another namespace');
+    throw new LockstepError('invalid-input', 'a mount cannot be moved to or from another namespace', {
+      hint: 'to move it within a child namespace, send the request to that namespace',
+    });
   const table = readMountTable(call.state);
   const mount = table.byPath.get(from);
   if (mount === undefined) throw new LockstepError('invalid-input', `no matching mount at "${from}"`);

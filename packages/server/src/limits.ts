@@ -116,6 +116,8 @@ export const jobErrorLengthMax = 500;
 export const rateLimitAddressesMax = 50_000;
 /** Maximum leases listed or revoked in one batch. */
 export const leasesPerListOrRevokeBatchMax = 1_000;
+/** Maximum mounts with failed jobs that one search for irrevocable leases visits. Each costs one read. */
+export const failingMountsPerListMax = 10_000;
 /** Default size limit for responses to outbound HTTP requests. A key set or token review is a few kilobytes. */
 export const outboundResponseBytesMax: number = 1024 * 1024;
 /**

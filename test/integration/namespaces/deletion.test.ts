@@ -170,6 +170,14 @@ test('a deletion reports a stuck lease, and a forced deletion lists what it leav
     tainted: true,
     deletion: { mounts_remaining: 1, leases_remaining: 1, stuck_leases: [{ lease_id: leaseId }] },
   });
+  await send('write', 'sys/namespaces/sibling');
+  const below = { type: 'irrevocable', include_child_namespaces: true };
+  expect((await send('read', 'sys/leases', below)).data).toMatchObject({
+    leases: [{ lease_id: leaseId, namespace: 'stuck/' }],
+  });
+  expect((await send('read', 'sys/leases/count', below)).data).toMatchObject({ lease_count: 1 });
+  expect((await send('read', 'sys/leases')).data).toMatchObject({ lease_count: 0 });
+  expect((await send('read', 'sibling/sys/leases', below)).data).toMatchObject({ lease_count: 0 });
   await expect(send('write', 'sys/namespaces/stuck')).rejects.toThrow('is being deleted');
   expect((await send('delete', 'sys/namespaces/stuck', { force: true })).data).toMatchObject({
     abandoned_leases: [leaseId],

@@ -1,4 +1,8 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { getNamespaceMounts, clusterMounts } from '@lockstep/storage/mounts';
 import { parseLeaseIdSuffix } from '@lockstep/engine-system/leases/keys';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
@@ -328,6 +332,26 @@ describe('tokens', () => {
 });
 
 describe('lock', () => {
+  test('lets only a token from above revoke a token inside', async () => {
+    const stolen = await dev.createToken({});
+    const body = { token: stolen.token };
+    await root.write('sys/namespaces/api-lock/lock/team');
+    for (const session of [team, team.in(''), dev.in('')])
+      for (const path of ['auth/token/lookup', 'auth/token/revoke'])
+        expect(await session.status('POST', path, body)).toBe(503);
+    expect(await root.status('POST', 'auth/token/renew', body)).toBe(503);
+    expect(await root.writeFor('data.namespace_path', 'auth/token/lookup', body)).toBe('team/dev/');
+    await root.write('auth/token/revoke', body);
+    await root.write('sys/namespaces/api-lock/unlock/team');
+    expect(await stolen.status('GET', 'kv/secret')).toBe(403);
+  });
+
+  test('is not removed while an ancestor is locked', async () => {
+    for (const path of ['team/dev', 'team']) await root.write(`sys/namespaces/api-lock/lock/${path}`);
+    expect(await getError(root.call('POST', 'sys/namespaces/api-lock/unlock/team/dev'))).toContain('unlock that first');
+    for (const path of ['team', 'team/dev']) await root.write(`sys/namespaces/api-lock/unlock/${path}`);
+  });
+
   test('closes the subtree until the key is presented', async () => {
     const key = await team.writeFor('data.unlock_key', 'sys/namespaces/api-lock/lock');
     for (const session of [team, dev, root.in('team/dev')]) expect(await session.status('GET', 'kv/secret')).toBe(503);
@@ -385,6 +409,14 @@ describe('one login for all namespaces', () => {
 
     await root.write('identity/group/name/staff', { member_entity_ids: [] });
     expect(await check(['team/kv/secret', 'team/kv/shared'])).toEqual([403, 404]);
+  });
+
+  test("an ancestor's entity gets no identity token from a child", async () => {
+    const { session, entityId } = await root.logIn('eve');
+    await team.write('identity/group/name/signers', { member_entity_ids: [entityId], policies: ['admin'] });
+    await team.write('identity/oidc/key/key', { allowed_client_ids: ['*'], algorithm: 'ES256' });
+    await team.write('identity/oidc/role/web', { key: 'key' });
+    expect(await getError(session.call('GET', 'team/identity/oidc/token/web'))).toMatch(/^400 .*another namespace/);
   });
 
   test('a group cannot list an entity of a sibling or a descendant', async () => {
@@ -448,6 +480,25 @@ describe('events', () => {
     await expect(open(1)).rejects.toThrow('429');
     subscribers.push(await subscribe(team2, ''));
     for (const subscriber of subscribers) subscriber.close();
+  });
+
+  test('of a tenant do not reach a webhook', async () => {
+    const bodies: string[] = [];
+    const receiver = createServer((request, response) => {
+      void text(request).then((body) => response.end(() => bodies.push(body)));
+    }).listen(0, '127.0.0.1');
+    onTestFinished(() => void receiver.close());
+    await once(receiver, 'listening');
+    await root.write('sys/events/webhooks/all', {
+      url: `http://127.0.0.1:${Number(getAt(receiver.address(), 'port'))}/`,
+      secret: `whsec_${randomBytes(32).toString('base64')}`,
+      event_types: 'kv-v1/*',
+    });
+    await team.write('kv/of-tenant', { a: 'b' });
+    await root.write('kv/of-root', { a: 'b' });
+    await waitUntil(async () => bodies.length > 0);
+    await root.send('DELETE', 'sys/events/webhooks/all');
+    expect(bodies).toEqual([expect.stringContaining('kv/of-root')]);
   });
 
   test('a lock ends a subscription', async () => {

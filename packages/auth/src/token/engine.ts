@@ -42,6 +42,7 @@ function lookup(
   if (found === undefined) throw new LockstepError('denied', 'bad token');
   // Omit the identity fields if empty: clients distinguish a missing list from an empty one.
   const identity = host.identityPolicies(getTokenNamespace(found), found.entityId);
+  // `external_namespace_policies` stays empty, because filling it would read the groups of every descendant namespace.
   const identityFields = identity.length === 0 ? {} : { identity_policies: identity, external_namespace_policies: {} };
   const path = found.namespace === '' ? {} : { namespace_path: call.namespace.path };
   return { reply: { data: { ...formatTokenLookup(call, found, presentedToken), ...identityFields, ...path } } };

@@ -33,7 +33,8 @@ export function buildDoctorCommand(connect: SessionFactory): Command {
  * quorum.
  */
 export async function checkCluster(api: ApiClient): Promise<readonly DoctorFinding[]> {
-  const read = async (path: string): Promise<JsonObject> => (await api.call('read', path)).data ?? {};
+  const read = async (path: string, query?: JsonObject): Promise<JsonObject> =>
+    (await api.call('read', path, query)).data ?? {};
   const now = new Date();
   const initialNode = await probeNode(api, { name: 'the node', address: api.address });
   let findings = diagnoseNode(initialNode, now);
@@ -53,7 +54,7 @@ export async function checkCluster(api: ApiClient): Promise<readonly DoctorFindi
         members,
         upgrade: await read('sys/cluster/upgrade'),
         seals: await read('sys/seals'),
-        leases: await read('sys/leases'),
+        leases: await read('sys/leases', { include_child_namespaces: true }),
         sealStatus: await read('sys/seal-status'),
         audit: await read('sys/audit'),
       }),

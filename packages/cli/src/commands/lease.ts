@@ -85,11 +85,14 @@ function revoke(connect: SessionFactory): Command {
 }
 
 function stuck(connect: SessionFactory): Command {
-  return command('stuck', 'list leases whose revocation is failing, with the errors', [
+  return command('stuck', 'list leases whose revocation is failing, in this namespace and below', [
     'lockstep lease stuck -format=json',
   ]).action(async (_options: object, self: Command) => {
     const { api, format, terminal } = connect(self);
-    printResponse(terminal, await api.call('read', 'sys/leases'), { format, done: '' });
+    printResponse(terminal, await api.call('read', 'sys/leases', { include_child_namespaces: true }), {
+      format,
+      done: '',
+    });
   });
 }
 

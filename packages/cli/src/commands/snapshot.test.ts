@@ -215,6 +215,10 @@ test("restore --path restores only the given paths, with the caller's permission
   expect(await restore(paths)).toMatchObject({ code: 0 });
   expect(await restore(['--namespace=shop', '--overwrite', '--path=one/app'])).toMatchObject({ code: 0 });
   expect(await read('shop/one/app')).toBe('{"shop":"first"}');
+  expect(await restore(['--namespace=gone', '--path=one/app'])).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('the cluster has no namespace gone'),
+  });
   expect(dry.out + narrow.out + all.out).not.toContain('canary');
   expect(await restore(['--path=sys/mounts'])).toMatchObject({
     code: 1,

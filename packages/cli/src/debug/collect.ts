@@ -10,6 +10,7 @@ import { formatJson, formatValue } from '../output.ts';
 interface Source {
   readonly file: string;
   readonly path: string;
+  readonly query?: JsonObject;
   readonly select?: (data: JsonObject) => JsonObject;
 }
 
@@ -33,7 +34,12 @@ const clusterSources: readonly Source[] = [
   { file: 'key-status.json', path: 'sys/key-status' },
   { file: 'mounts.json', path: 'sys/mounts', select: pickFromEach('type', 'accessor', 'config') },
   { file: 'auth.json', path: 'sys/auth', select: pickFromEach('type', 'accessor', 'config') },
-  { file: 'leases.json', path: 'sys/leases', select: pick('lease_count', 'paused') },
+  {
+    file: 'leases.json',
+    path: 'sys/leases',
+    query: { include_child_namespaces: true },
+    select: pick('lease_count', 'paused'),
+  },
 ];
 
 const metricsSource: Source = { file: 'metrics.txt', path: 'sys/metrics' };
@@ -80,7 +86,7 @@ export async function collectSupportBundle(
   const collect = async (connect: () => ApiClient, folder: string, source: Source): Promise<JsonObject> => {
     const file = `${folder}/${source.file}`;
     try {
-      const { data = {}, raw } = await connect().call('read', source.path);
+      const { data = {}, raw } = await connect().call('read', source.path, source.query);
       files.set(file, raw ?? formatJson(source.select?.(data) ?? data));
       return data;
     } catch (error) {

@@ -95,7 +95,7 @@ function leaseFindings({ lease_count: count }: JsonObject): readonly DoctorFindi
     ? [
         createWarningFinding(
           `${formatValue(count)} leases have ended, but their revocation is failing`,
-          'lockstep read sys/leases',
+          'lockstep lease stuck -namespace=/',
         ),
       ]
     : [];

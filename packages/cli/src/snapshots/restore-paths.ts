@@ -29,9 +29,16 @@ export async function restorePaths(
   const to = createClientFromSettings(settings, 'LOCKSTEP_TOKEN');
   const report = new ImportReport((line) => terminal.printError(`${line}\n`));
   // Validate the token before prompting for key shares.
-  await to.request('GET', 'auth/token/lookup-self').catch(rethrowTokenError);
+  if ((await to.request('GET', 'auth/token/lookup-self').catch(rethrowTokenError)) === undefined)
+    throw new CliError(
+      remoteErrorExitCode,
+      `the cluster has no namespace ${settings.namespace}`,
+      'Create it with lockstep namespace create, and enable its mounts.',
+    );
   await withRestoredNode(terminal, options, async (temporarySettings) => {
     const from = createClientFromSettings({ ...temporarySettings, namespace: settings.namespace }, 'LOCKSTEP_TOKEN');
+    if ((await from.request('GET', 'sys/mounts')) === undefined)
+      throw createLocalError(`the snapshot has no namespace ${settings.namespace}`);
     const { isDryRun, overwrites } = options;
     const rest = { parallel: importConcurrencyDefault, trustsTimestamps: false, given: new Map() };
     const migration: MigrationContext = { from, to, report, isDryRun, overwrites, ...rest };
@@ -69,7 +76,7 @@ async function restorePath(migration: MigrationContext, path: string): Promise<v
   if (mount === undefined || kind === undefined)
     throw createLocalError(
       `${path} can't be restored by itself`,
-      'Specify a kv secret, a policy (sys/policies/acl/NAME), a role or a configuration (pki/roles/NAME, auth/approle/role/NAME).',
+      'Specify a kv secret, a policy (sys/policies/acl/NAME), a role or a configuration (pki/roles/NAME, auth/approle/role/NAME). Select a namespace with --namespace, not in the path.',
     );
   await requireReadable(migration.to, path);
   if (path.endsWith('/')) return await importObjects(migration, mount.path, kind);

@@ -100,7 +100,13 @@ export const quotaRoutes: readonly Route<SystemFact>[] = [
 /** Paths of the built-in mounts, which are not in the mount table. */
 const builtInPaths = ['sys/', 'identity/', 'cubbyhole/', 'auth/token/'];
 
-function requireMount({ state }: Call, given: string): void {
+function requireMount({ state, cluster }: Call, given: string): void {
+  const [first = ''] = given.split('/', 1);
+  if (cluster.hasChildNamespace(first))
+    throw fieldError(
+      'path',
+      `must not be in a namespace; set max_requests_per_second at sys/quotas/namespace/${first}`,
+    );
   const isKnown = given === '' || builtInPaths.some((fixed) => given.startsWith(fixed));
   if (!isKnown && findMountRecordByPath(state, given) === undefined)
     throw new LockstepError('invalid-input', `invalid mount path "${given}"`);

@@ -21,7 +21,13 @@ import { type ResolvedMount, resolveMount } from './resolve-mount.ts';
 import type { TransactionExpectation } from '../apply/transaction.ts';
 import { createInvalidWrappingTokenError } from './no-wrapping-token.ts';
 import { canonicalizeRequestTarget } from './canonicalize.ts';
-import { type Scope, type ScopedRequest, createRootOnlyError, requireAvailableScope } from './scope.ts';
+import {
+  type LockExemptions,
+  type Scope,
+  type ScopedRequest,
+  createRootOnlyError,
+  requireAvailableScope,
+} from './scope.ts';
 
 /** The only path that a locked namespace serves. */
 const unlockPath = 'sys/namespaces/api-lock/unlock';
@@ -53,7 +59,7 @@ export function admitRequest(host: Host, request: ScopedRequest, now: TimeMs, de
   const { restoredIndex } = host;
   const { scope } = request;
   const principal = authenticateRequest(host, request, scope, now);
-  const scopeUnchanged = requireAvailableScope(host, scope, { ignoresOwnLock: request.path === unlockPath });
+  const scopeUnchanged = requireAvailableScope(host, scope, getLockExemptions(request.path, principal?.token));
   const token = principal?.token;
   const acl = principal?.acl;
   const mount = resolveMount(host, scope, request.operation, request.path);
@@ -238,4 +244,11 @@ function buildCaller({ token, acl, identity }: Principal, scope: Scope, target: 
     },
     hasAccessUnder: acl.grantsBelow,
   };
+}
+
+/** A token from above a lock may look up and revoke the tokens below it, so that a stolen one ends before the unlock. */
+function getLockExemptions(path: string, token: Token | undefined): LockExemptions {
+  return token !== undefined && /^auth\/token\/(?:lookup|revoke)$/.test(path)
+    ? { ignoresLocksBelow: getTokenNamespace(token) }
+    : { ignoresOwnLock: path === unlockPath };
 }

@@ -59,17 +59,23 @@ export function isNamespaceLive(host: HostState, id: NamespaceId): boolean {
   return record !== undefined && record.deletion === undefined;
 }
 
+export interface LockExemptions {
+  readonly ignoresOwnLock?: boolean;
+  readonly ignoresLocksBelow?: NamespaceId;
+}
+
 /**
  * Checks that a namespace serves requests.
  *
  * @param ignoresOwnLock - True for a request that unlocks the namespace. The locks of its ancestors still apply.
+ * @param ignoresLocksBelow - A namespace whose descendants may be locked.
  * @returns Preconditions that the namespace and its ancestors are unchanged.
  * @throws {LockstepError} `not-found` if it is being deleted, or `namespace-locked` if it or an ancestor is locked.
  */
 export function requireAvailableScope(
   host: HostState,
   scope: NamespaceView,
-  { ignoresOwnLock = false }: { readonly ignoresOwnLock?: boolean } = {},
+  { ignoresOwnLock = false, ignoresLocksBelow }: LockExemptions = {},
 ): readonly TransactionExpectation[] {
   if (scope.id === rootNamespace) return [];
   const mount = clusterMounts.namespace;
@@ -78,7 +84,9 @@ export function requireAvailableScope(
     const record = readNamespace(state, id);
     if (record === undefined || record.deletion !== undefined)
       throw new LockstepError('not-found', 'namespace not found', { hint: `"${scope.path}" is being deleted` });
-    if (record.lock !== undefined && !(ignoresOwnLock && id === scope.id))
+    const isExempt =
+      (ignoresOwnLock && id === scope.id) || record.ancestorIds.some((ancestor) => ancestor === ignoresLocksBelow);
+    if (record.lock !== undefined && !isExempt)
       throw new LockstepError(
         'namespace-locked',
         `API access to this namespace has been locked by an administrator - "${record.path}" must be unlocked to gain access.`,

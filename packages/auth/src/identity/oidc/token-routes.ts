@@ -67,7 +67,9 @@ async function signToken(call: Call, input: { readonly name: string }): Promise<
   if (caller === undefined || caller.entityId === '')
     throw new LockstepError('invalid-input', "no entity associated with the request's token");
   if (caller.isFromOtherNamespace === true)
-    throw new LockstepError('invalid-input', "the entity of the request's token belongs to another namespace");
+    throw new LockstepError('invalid-input', "the entity of the request's token belongs to another namespace", {
+      hint: "use a role of the token's own namespace",
+    });
   const seconds = Math.floor(call.now / 1000);
   const claims = {
     ...renderClaims(role.template, { identity: caller.identity, nowMs: call.now }),

@@ -20,6 +20,9 @@ export function KubernetesGuide({ path }: { readonly path: string }): JSX.Elemen
             The API server reviews each pod's token. The reviewer's service account needs the cluster role{' '}
             <code>system:auth-delegator</code>.
           </p>
+          {namespace === '' ? null : (
+            <p>A namespace cannot use the node's pod, so enter the API server's address and its CA certificate.</p>
+          )}
           <ResourceStep
             mount={mount}
             path="config"

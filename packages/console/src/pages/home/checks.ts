@@ -110,9 +110,9 @@ async function listAuthorities(
 }
 
 async function checkLeases(request: Requester): Promise<Finding> {
-  const { data } = await request('sys/leases', { query: { type: 'irrevocable' } });
+  const { data } = await request('sys/leases', { query: { type: 'irrevocable', include_child_namespaces: 'true' } });
   const details = asObjectArray(data['leases']).map(
-    (lease) => `${asString(lease['lease_id'])}: ${asString(lease['error'])}`,
+    (lease) => `${asString(lease['namespace'])}${asString(lease['lease_id'])}: ${asString(lease['error'])}`,
   );
   if (data['paused'] === true)
     return {

@@ -1,15 +1,17 @@
-import { type Route, createRouteFactory } from '@lockstep/contract/engine';
+import { type Call, type Route, createRouteFactory } from '@lockstep/contract/engine';
+import { fieldError } from '@lockstep/contract/errors';
 import { booleanField, textField } from '@lockstep/contract/fields';
+import { getMountNamespace } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
 import { countLeases } from '@lockstep/engine-system/leases/read-leases';
 import type { LeaseFact } from '@lockstep/engine-system/leases/facts.generated';
 import { jobDeferredCodec, hostFacts } from '../../apply/facts.generated.ts';
 import { jobRetryStoragePrefix, listDueJobs } from '@lockstep/storage/schedule-index';
-import { leasesPerListOrRevokeBatchMax, requestDeadlineMs } from '../../limits.ts';
+import { failingMountsPerListMax, leasesPerListOrRevokeBatchMax, requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import { internalMountId, getSiblingMounts } from '@lockstep/storage/mounts';
-import { type Scope, getCallScope } from '../../request/scope.ts';
+import { type Scope, findScope, getCallScope } from '../../request/scope.ts';
 
 const route = createRouteFactory<LeaseFact>();
 
@@ -19,6 +21,12 @@ export function leaseMaintenanceRoutes(host: Host): readonly Route<LeaseFact>[] 
     description: 'Set to irrevocable to include only leases whose revocation failed',
     default: '',
   });
+  const children = booleanField({
+    description: 'Include the irrevocable leases of descendant namespaces',
+    default: false,
+  });
+  const list = (call: Call, includesDescendants: boolean): ReturnType<typeof listIrrevocableLeases> =>
+    listIrrevocableLeases(host, getCallScope(call), { includesDescendants });
   return [
     route({
       operation: 'read',
@@ -26,11 +34,11 @@ export function leaseMaintenanceRoutes(host: Host): readonly Route<LeaseFact>[] 
       isNamespaced: true,
       summary: 'List the leases whose revocation failed, with their errors',
       needsSudo: true,
-      fields: { type },
-      handle: async (call) => ({
+      fields: { type, include_child_namespaces: children },
+      handle: async (call, fields) => ({
         reply: {
           data: {
-            ...(await listIrrevocableLeases(host, getCallScope(call))),
+            ...(await list(call, fields.include_child_namespaces)),
             ...(host.areExternalCallsAllowed() ? {} : { paused: true }),
           },
         },
@@ -41,11 +49,13 @@ export function leaseMaintenanceRoutes(host: Host): readonly Route<LeaseFact>[] 
       path: 'leases/count',
       isNamespaced: true,
       summary: 'Count the leases',
-      fields: { type },
+      fields: { type, include_child_namespaces: children },
       handle: async (call, fields) => {
+        if (fields.include_child_namespaces && fields.type !== 'irrevocable')
+          throw fieldError('include_child_namespaces', 'needs type=irrevocable; sys/quotas/usage counts all leases');
         const count =
           fields.type === 'irrevocable'
-            ? (await listIrrevocableLeases(host, getCallScope(call))).lease_count
+            ? (await list(call, fields.include_child_namespaces)).lease_count
             : countLeases(host.state(getCallScope(call).mounts.lease));
         return { reply: { data: { lease_count: count, counts: {} } } };
       },
@@ -95,17 +105,41 @@ function resumeRoute(host: Host): Route<LeaseFact> {
   });
 }
 
-/** Lists the namespace's leases whose revocation has failed. */
+/** Lists the leases whose revocation has failed. Those of descendants come last, and have a `namespace` path. */
 export async function listIrrevocableLeases(
   host: Host,
   scope: Scope,
+  { includesDescendants = false }: { readonly includesDescendants?: boolean } = {},
 ): Promise<{ readonly lease_count: number; readonly leases: readonly JsonObject[] }> {
+  const leases = await listFailedRevocations(host, scope, leasesPerListOrRevokeBatchMax);
+  for await (const inner of includesDescendants ? findDescendantsWithFailedRevocations(host, scope) : []) {
+    const limit = leasesPerListOrRevokeBatchMax - leases.length;
+    if (limit === 0) break;
+    const found = await listFailedRevocations(host, inner, limit);
+    leases.push(...found.map((lease) => ({ ...lease, namespace: inner.path })));
+  }
+  return { lease_count: leases.length, leases };
+}
+
+/** Reads one key of each mount that has a failed job, so the cost does not depend on the number of namespaces. */
+async function* findDescendantsWithFailedRevocations(host: Host, scope: Scope): AsyncGenerator<Scope> {
+  const prefix = jobRetryStoragePrefix;
+  let from = prefix;
+  for (let visited = 0; visited < failingMountsPerListMax; visited++) {
+    const [key] = await host.state(internalMountId).keys({ prefix, from, limit: 1 });
+    if (key === undefined) return;
+    const mount = key.slice(prefix.length, key.indexOf('/', prefix.length));
+    const inner = findScope(host, getMountNamespace(mount));
+    if (inner?.mounts.lease === mount && inner.ancestors.includes(scope.id)) yield inner;
+    // "0" is the character after "/", so this skips the mount's other keys.
+    from = `${prefix}${mount}0`;
+  }
+}
+
+async function listFailedRevocations(host: Host, scope: Scope, limit: number): Promise<JsonObject[]> {
   const state = host.state(internalMountId);
-  const keys = await state.keys({
-    prefix: `${jobRetryStoragePrefix}${scope.mounts.lease}/`,
-    limit: leasesPerListOrRevokeBatchMax,
-  });
-  const leases = keys.flatMap((key) => {
+  const keys = await state.keys({ prefix: `${jobRetryStoragePrefix}${scope.mounts.lease}/`, limit });
+  return keys.flatMap((key) => {
     const stored = state.get(key);
     if (stored === undefined) return [];
     const { key: leaseKey, cause, attempts, atMs, firstMs } = jobDeferredCodec.decode(stored);
@@ -119,5 +153,4 @@ export async function listIrrevocableLeases(
       },
     ];
   });
-  return { lease_count: leases.length, leases };
 }

@@ -17,7 +17,9 @@ export function startDeletion(call: Call, { id, deletion }: Namespace): Decision
   const reply = { data: { status: 'in-progress' } };
   if (deletion !== undefined) return { reply };
   if (call.state.get(childNameCountKey(id)) !== undefined)
-    throw new LockstepError('failed-precondition', 'unable to delete namespace containing child namespaces');
+    throw new LockstepError('failed-precondition', 'unable to delete namespace containing child namespaces', {
+      hint: 'delete its children first',
+    });
   return {
     facts: [{ type: 'namespaceClosed', id }],
     expects: [expectUnchanged(call.state, namespaceRecordKey(id)), { kind: 'absent', key: childNameCountKey(id) }],

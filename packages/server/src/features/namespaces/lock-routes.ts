@@ -76,6 +76,12 @@ function unlock(host: Host, call: Call, targetPath: string, key: string): Decisi
   const record = requireTarget(host, call, targetPath);
   if (record.lock === undefined)
     throw new LockstepError('failed-precondition', `namespace "${record.path}" is not locked`);
+  const above = record.ancestorIds.map((id) => readNamespace(call.state, id)).find((one) => one?.lock !== undefined);
+  if (above !== undefined)
+    throw new LockstepError(
+      'failed-precondition',
+      `cannot unlock "${record.path}" with namespace "${above.path}" being locked; unlock that first`,
+    );
   if (key === '') requireSudoOverLock(host, call, targetPath, record.lock);
   else if (!timingSafeEqual(hashKey(key), record.lock.keyHash))
     throw new LockstepError('invalid-input', 'incorrect unlock key', { field: 'unlock_key' });
