@@ -239,7 +239,7 @@ describe('the set of recordings', () => {
     expect([...types].toSorted()).toEqual(['control', 'membership', 'noop', 'transactions']);
     const all = await transactions();
     const kinds = new Set(all.flatMap((transaction) => transaction.expects.map((expect) => expect.kind)));
-    expect([...kinds].toSorted()).toEqual(['absent', 'below', 'token-alive', 'unchanged']);
+    expect([...kinds].toSorted()).toEqual(['absent', 'below', 'token-alive', 'unchanged', 'within-quotas']);
     const outcomes = all.flatMap(({ idempotency: remembered }) => remembered ?? []);
     expect(new Set(outcomes.map(({ isFromResult }) => isFromResult)).size).toBe(2);
   });
