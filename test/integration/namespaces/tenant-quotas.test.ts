@@ -36,6 +36,24 @@ async function enableLeases(namespace: string): Promise<() => ReturnType<typeof 
 
 const createToken = (namespace: string) => post(`${namespace}/auth/token/create`, { policies: ['default'] });
 
+// This test runs first, because the cleanup after other tests changes the root namespace's usage in the background.
+it('returns the usage of a deleted namespace to its ancestors', async () => {
+  await write('sys/namespaces/parent');
+  const before = await Promise.all(['', 'parent/'].map(readUsage));
+  await write('parent/sys/namespaces/dev');
+  expect((await (await enableLeases('parent/dev'))()).status).toBe(200);
+  expect((await createToken('parent/dev')).status).toBe(200);
+  await write('parent/dev/auth/token/roles/web');
+  await write('parent/dev/identity/entity', { name: 'ann' });
+  await node.stop();
+  await node.open();
+  await expect
+    .poll(() => readUsage('parent/'), { timeout: 20_000 })
+    .toMatchObject({ leases: 1, tokens: 1, mounts: 1, namespaces: 1 });
+  await node.call('DELETE', 'parent/sys/namespaces/dev');
+  await expect.poll(() => Promise.all(['', 'parent/'].map(readUsage)), { timeout: 20_000 }).toEqual(before);
+}, 60_000);
+
 it('sets a quota only from above', async () => {
   await createTeam('above');
   await setQuota('above', { max_mounts: 3 });
@@ -122,23 +140,6 @@ it('limits the request rate of a subtree, and of no other namespace', async () =
   );
   expect((await send('sys/quotas/namespace/busy')).filter(({ status }) => status !== 200)).toEqual([]);
 });
-
-it('returns the usage of a deleted namespace to its ancestors', async () => {
-  await write('sys/namespaces/parent');
-  const before = await Promise.all(['', 'parent/'].map(readUsage));
-  await write('parent/sys/namespaces/dev');
-  expect((await (await enableLeases('parent/dev'))()).status).toBe(200);
-  expect((await createToken('parent/dev')).status).toBe(200);
-  await write('parent/dev/auth/token/roles/web');
-  await write('parent/dev/identity/entity', { name: 'ann' });
-  await node.stop();
-  await node.open();
-  await expect
-    .poll(() => readUsage('parent/'), { timeout: 20_000 })
-    .toMatchObject({ leases: 1, tokens: 1, mounts: 1, namespaces: 1 });
-  await node.call('DELETE', 'parent/sys/namespaces/dev');
-  await expect.poll(() => Promise.all(['', 'parent/'].map(readUsage)), { timeout: 20_000 }).toEqual(before);
-}, 60_000);
 
 it('counts wrong MFA passcodes in a full namespace', async () => {
   await write('sys/namespaces/guessed');

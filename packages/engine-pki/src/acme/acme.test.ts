@@ -36,7 +36,7 @@ afterAll(() => dns.close());
 const pages = new Map<string, string>();
 const fetchedUrls: string[] = [];
 const fetch: Call['fetch'] = async (url, request) => {
-  fetchedUrls.push(`${url} ${request?.headers?.['host']}`);
+  fetchedUrls.push(`${url} ${String(request?.headers?.['host'])}`);
   const page = pages.get(url);
   // Hang forever if the caller sets no timeout.
   if (page === 'endless' && request?.timeoutMs === undefined) return await new Promise(() => undefined);
