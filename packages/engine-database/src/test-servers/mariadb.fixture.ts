@@ -73,7 +73,8 @@ function startLocally(folder: string, args: readonly string[]): Promise<ServerPr
   // When started by root, the server switches to the `mysql` user, which needs access to this directory.
   chmodSync(folder, 0o777);
   const asUser = process.getuid?.() === 0 ? ['--user=mysql'] : [];
-  const commonArgs = ['--no-defaults', `--datadir=${folder}/data`, ...asUser];
+  // A starting server deletes the temporary tables in its tmpdir, so servers must not share one.
+  const commonArgs = ['--no-defaults', `--datadir=${folder}/data`, `--tmpdir=${folder}`, ...asUser];
   const created = spawnSync('mariadb-install-db', [
     ...commonArgs,
     '--auth-root-authentication-method=normal',
