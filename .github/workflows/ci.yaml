@@ -42,4 +42,4 @@ jobs:
           sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
           sudo apparmor_parser --remove /etc/apparmor.d/usr.sbin.slapd || echo 'slapd has no AppArmor profile loaded'
       - run: .ci/run
-      - run: .ci/run upgrade
+      - run: .ci/run docs upgrade

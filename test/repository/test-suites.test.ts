@@ -15,8 +15,8 @@ test('no path is listed twice', () => {
   expect(paths).toEqual([...new Set(paths)]);
 });
 
-test('CI runs every test file exactly once, except for the kubernetes, mysql and rotation suites', () => {
-  const args = ['suites', 'install'].flatMap((name) => systemTests[name]?.args ?? []);
+test('the steps of .ci/run run every test file exactly once, except for the kubernetes, mysql and rotation suites', () => {
+  const args = ['suites', 'docs', 'install'].flatMap((name) => systemTests[name]?.args ?? []);
   const excluded = ['kubernetes', 'mysql', 'rotation'];
   const suites = ['unit', 'integration', ...excluded, ...args.map((arg) => arg.replace('--suite=', ''))];
   expect(suites.flatMap((suite) => listSuiteTestFiles([suite])).sort()).toEqual(files);
