@@ -116,6 +116,6 @@ export const reintroducedBugPatches: readonly RevertedFix[] = [
   {
     name: 'retry-failed-login',
     scenario: 'userpass',
-    patches: [patch('server/src/request/request.ts', 'isRefused: refusal !== undefined,', 'isRefused: false,')],
+    patches: [patch('server/src/request/request.ts', '|| hostChanges.isRefused ||', '||')],
   },
 ];
