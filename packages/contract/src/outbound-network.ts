@@ -73,9 +73,12 @@ export async function waitForSocket<S extends Socket>(
   event: 'connect' | 'secureConnect',
   signal: AbortSignal,
 ): Promise<S> {
-  const { promise, resolve, reject } = Promise.withResolvers<undefined>();
-  const onClose = (): void => reject(new Error('the connection was closed'));
-  socket.once(event, resolve).once('error', reject).once('close', onClose);
+  let removeListeners = (): unknown => undefined;
+  const promise = new Promise<void>((resolve, reject) => {
+    const onClose = (): void => reject(new Error('the connection was closed'));
+    socket.once(event, resolve).once('error', reject).once('close', onClose);
+    removeListeners = () => socket.off('error', reject).off('close', onClose);
+  });
   // Prevent unhandled error events. The caller attaches its own listener for later errors.
   socket.on('error', () => undefined);
   try {
@@ -85,6 +88,6 @@ export async function waitForSocket<S extends Socket>(
     socket.destroy();
     throw error;
   } finally {
-    socket.off('error', reject).off('close', onClose);
+    removeListeners();
   }
 }

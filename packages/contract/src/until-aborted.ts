@@ -4,14 +4,13 @@
  * @param dispose - Releases a result that arrives after the abort, such as a connection.
  */
 export async function untilAborted<T>(work: Promise<T>, signal: AbortSignal, dispose?: (late: T) => void): Promise<T> {
-  const { promise, resolve, reject } = Promise.withResolvers<T>();
-  const onAbort = (): void => reject(signal.reason);
-  if (signal.aborted) onAbort();
-  signal.addEventListener('abort', onAbort);
-  work.then((result) => (signal.aborted ? dispose?.(result) : resolve(result)), reject);
-  try {
-    return await promise;
-  } finally {
-    signal.removeEventListener('abort', onAbort);
-  }
+  // The plugin library includes this module and supports Node 20, which lacks `Promise.withResolvers`.
+  return await new Promise<T>((resolve, reject) => {
+    const onAbort = (): void => reject(signal.reason);
+    if (signal.aborted) onAbort();
+    signal.addEventListener('abort', onAbort, { once: true });
+    work
+      .finally(() => signal.removeEventListener('abort', onAbort))
+      .then((result) => (signal.aborted ? dispose?.(result) : resolve(result)), reject);
+  });
 }
