@@ -21,7 +21,10 @@ export const systemTests: Tasks = {
   docs: suiteTask(['docs'], 'Run the commands in the documentation'),
   console: suiteTask(['console'], 'Test the web console (needs Chromium)'),
   harnesses: suiteTask(['harnesses'], 'Test the simulator, the fault injectors and the benchmarks'),
-  suites: suiteTask(['cluster', 'external', 'console', 'harnesses'], 'Run the cluster, external, console and harnesses suites'),
+  suites: suiteTask(
+    ['cluster', 'external', 'console', 'harnesses'],
+    'Run the cluster, external, console and harnesses suites',
+  ),
   kubernetes: {
     file: 'scripts/test.ts',
     args: ['--suite=kubernetes', 'test/kubernetes/'],
