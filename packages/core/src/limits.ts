@@ -81,8 +81,8 @@ export const consecutiveSkippedHeartbeatsMax = 4;
 export const processPauseThresholdTicks = 4;
 
 /**
- * Maximum number of attempts to send the same snapshot to a follower. After that, the leader takes a new snapshot, in
- * case the old file is missing or corrupt.
+ * Number of attempts to send the same snapshot to a follower. After that, the leader takes a new snapshot, in case the
+ * old file is missing or corrupt. A large state gets more attempts; see `snapshotTransferTimeFactor`.
  */
 export const snapshotSendAttemptsMax = 6;
 

@@ -2,7 +2,7 @@ import { LogIndex } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
 import { queuedProposalsMax, transactionBytesMax } from './limits.ts';
 import type { ProposeOutcome, ReadOutcome } from './port.ts';
-import { type TestNode, TestNodes } from './test-nodes.fixture.ts';
+import { type TestNode, type TestNodeOptions, TestNodes } from './test-nodes.fixture.ts';
 import { defaultRaftTimings } from './clocks/timings.ts';
 
 function propose(at: TestNode, text: string | Uint8Array): { outcome: ProposeOutcome | undefined } {
@@ -129,6 +129,27 @@ test('a read is confirmed on every node, with an index no lower than what was ac
     if (outcome?.kind === 'confirmed') expect(outcome.index).toBe(2);
     if (outcome?.kind === 'confirmed') expect(outcome.timeMs).toBeGreaterThan(1_000_000);
   }
+});
+
+test.for([
+  { voters: 3, roundTrips: 1 },
+  { voters: 5, roundTrips: 2 },
+])('a read on a follower of $voters voters takes $roundTrips round trips', ({ voters, roundTrips }) => {
+  const nodes = startCluster(voters);
+  nodes.time.pass(10);
+  const startMs = nodes.time.nowMs;
+  const result = read(nodes.get(2));
+  nodes.until(() => result.outcome !== undefined, 1);
+  expect(result.outcome?.kind).toBe('confirmed');
+  expect(nodes.time.nowMs - startMs).toBe(2 * roundTrips);
+});
+
+test('a read on a follower is not confirmed if the follower and the leader are a minority', () => {
+  const nodes = startCluster(5);
+  for (const id of [3, 4, 5]) nodes.partitioned.add(nodes.get(id).id);
+  const result = read(nodes.get(2));
+  nodes.until(() => result.outcome !== undefined);
+  expect(result.outcome).toEqual({ kind: 'refused', reason: 'no-leader' });
 });
 
 test('a forwarded transaction has an unknown outcome if the response is lost', () => {
@@ -286,8 +307,11 @@ test('sends no messages after a fatal error, including queued ones', () => {
 });
 
 /** Partitions node 3 while the leader writes and compacts its log, then heals the partition. */
-function startWithLaggingFollower(): { readonly nodes: TestNodes; readonly behind: TestNode } {
-  const nodes = startCluster();
+function startWithLaggingFollower(options: TestNodeOptions = {}): {
+  readonly nodes: TestNodes;
+  readonly behind: TestNode;
+} {
+  const nodes = startCluster(3, options);
   const behind = nodes.get(3);
   propose(nodes.get(1), 'everywhere');
   nodes.time.pass(200);
@@ -302,6 +326,22 @@ function startWithLaggingFollower(): { readonly nodes: TestNodes; readonly behin
   nodes.partitioned.delete(behind.id);
   return { nodes, behind };
 }
+
+test('a snapshot that was slow to take is not replaced, and its log is kept, while a follower installs it', () => {
+  const { nodes, behind } = startWithLaggingFollower({ timings: { snapshotOfferMs: 500, snapshotHoldMs: 3_000 } });
+  const leader = nodes.get(1);
+  const slowMs = 5_000;
+  leader.machine.onTake = (take) => void nodes.time.after(slowMs, take);
+  behind.machine.onInstall = (swap) => void nodes.time.after(2 * slowMs, swap);
+  for (let second = 0; second < 20; second++) {
+    propose(leader, `${second}`);
+    nodes.time.pass(1_000);
+    leader.node.stateSynced(leader.machine.appliedIndex());
+    leader.node.compactNow();
+  }
+  expect(leader.node.status().snapshotsTaken).toBe(1);
+  expect(behind.machine.texts).toEqual(leader.machine.texts);
+});
 
 test('a compaction that finishes after a snapshot installation preserves the snapshot', () => {
   const { nodes, behind } = startWithLaggingFollower();

@@ -20,6 +20,17 @@ export const linearizableReadMutants: readonly Mutant[] = [
     ],
   },
   {
+    name: 'follower-read-without-quorum',
+    description: "confirms a follower's read although the follower and the leader are a minority",
+    edits: [
+      {
+        file: 'packages/core/src/raft/raft.ts',
+        from: '    return isQuorum ? core.log.commit : undefined;',
+        to: '    return core.log.commit;',
+      },
+    ],
+  },
+  {
     name: 'join-inflight-read',
     description: 'adds a read to a ReadIndex round that is already in flight',
     edits: [

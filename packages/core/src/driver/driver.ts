@@ -94,12 +94,10 @@ export class Driver {
         appliedIndex: () => this.feed.applied,
         isTimeKnown: () => this.#clocks.isKnown(),
       }),
-      time: new RaftLogTimestampSource(
-        () => this.#clocks.nowMs(),
-        () => machine.lastTimeMs(),
-      ),
+      time: this.#newTimestampSource(),
       send: (to: NodeId, message: PeerMessage) => this.#messenger.outbox.add(to, message),
       wake: () => this.loop.wake(),
+      acceptsRaftFrom: (peer: NodeId) => !this.#isFenced && this.#disk.isTrusted(peer),
       log: options.log,
       disk: this.#disk,
       onStateReplaced: (index: LogIndex) => this.compaction.stateReplaced(index),
@@ -242,6 +240,13 @@ export class Driver {
       transferLeader: (to) => this.transferLeader(to),
       log,
     });
+  }
+
+  #newTimestampSource(): RaftLogTimestampSource {
+    return new RaftLogTimestampSource(
+      () => this.#clocks.nowMs(),
+      () => this.#options.machine.lastTimeMs(),
+    );
   }
 
   #newDiskMonitor(): DiskHealthMonitor {

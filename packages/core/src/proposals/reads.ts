@@ -39,6 +39,8 @@ export interface ReadIndexQueueOptions {
   readonly timings: RaftTimings;
   readonly send: (to: NodeId, message: PeerMessage) => void;
   readonly wake: () => void;
+  /** Returns whether this node accepts a peer's Raft messages. Otherwise the two nodes must not count as a quorum. */
+  readonly acceptsRaftFrom: (peer: NodeId) => boolean;
 }
 
 /**
@@ -77,6 +79,9 @@ export class ReadIndexQueue {
   /** Handles a follower's ReadIndex request. */
   receive(node: NodeId, id: number): void {
     if (!this.#options.leadership.isLeader()) return this.#respond(node, id, { kind: 'refused', reason: 'no-leader' });
+    const { core, leadership, time, acceptsRaftFrom } = this.#options;
+    const index = leadership.isReady() && acceptsRaftFrom(node) ? core.confirmFollowerRead(node) : undefined;
+    if (index !== undefined) return this.#respond(node, id, { kind: 'confirmed', index, timeMs: time.now() });
     if (this.#peerWaiting.length >= queuedFollowerReadsMax) {
       return this.#respond(node, id, { kind: 'refused', reason: 'busy' });
     }
@@ -126,7 +131,7 @@ export class ReadIndexQueue {
   /** Starts one ReadIndex request for all queued reads. Call once per loop iteration. */
   drain(): void {
     if (this.#waiting.length === 0 && this.#peerWaiting.length === 0) return;
-    const { core, leadership, machine, id } = this.#options;
+    const { core, leadership, machine, id, acceptsRaftFrom } = this.#options;
     if (leadership.isLeader()) {
       if (leadership.isReady()) this.#beginWithCore();
       // A sealed leader refuses reads. It needs the last log entry's timestamp to build a response, but cannot decrypt
@@ -137,7 +142,9 @@ export class ReadIndexQueue {
     for (const peer of this.#peerWaiting.splice(0))
       this.#respond(peer.node, peer.id, { kind: 'refused', reason: 'no-leader' });
     const { leader } = core;
-    if (leader !== 0 && leader !== id && leader !== this.#refusedBy) this.#beginWithLeader(leader);
+    // The leader counts the request as this node's acknowledgement of its term; see `Raft.confirmFollowerRead`.
+    if (leader !== 0 && leader !== id && leader !== this.#refusedBy && acceptsRaftFrom(leader))
+      this.#beginWithLeader(leader);
   }
 
   /** Retries unanswered ReadIndex requests and fails expired reads. Call once per tick. */

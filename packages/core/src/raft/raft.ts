@@ -2,6 +2,7 @@ import { LogIndex, type NodeId, Term } from '@lockstep/contract/ids';
 import { type RaftState, createRaftState, isVoteBlockedByLeaderLease, noNodeId, type RaftOptions } from './core.ts';
 import { campaign, checkQuorum, handleVote, handleVoteReply, handleSelfVotePersisted } from './election.ts';
 import { handleAppend, handleHeartbeat, handleSnapshot } from './follower.ts';
+import { tallyVotes } from './quorum.ts';
 import { hasReady, handleEntriesFetchedForApply, takeReady } from './ready.ts';
 import type { ReplicationProgress } from './progress.ts';
 import {
@@ -145,6 +146,21 @@ export class Raft {
     const core = this.#core;
     if (core.role === 'leader' && core.transferee === noNodeId) core.reads.enqueue(id);
     else core.reads.drop(id);
+  }
+
+  /**
+   * Returns the read index for a follower's ReadIndex request if no round of heartbeats is needed. Otherwise returns
+   * undefined, and the caller must use `readIndex`.
+   *
+   * A follower sends its request after the reads arrived, and only to the leader of its current term. So the request
+   * proves as much as a heartbeat reply: the follower had not voted in a later term. If the follower and this node are a
+   * quorum, no other leader can have been elected before the reads arrived (Raft thesis §6.4).
+   */
+  confirmFollowerRead(follower: NodeId): LogIndex | undefined {
+    const core = this.#core;
+    if (core.role !== 'leader' || core.transferee !== noNodeId || !hasCommittedInTerm(core)) return undefined;
+    const isQuorum = tallyVotes(core.voters, (node) => node === core.id || node === follower) === 'won';
+    return isQuorum ? core.log.commit : undefined;
   }
 
   /**

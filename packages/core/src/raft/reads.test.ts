@@ -168,6 +168,27 @@ describe('a read', () => {
   });
 });
 
+describe("a follower's request", () => {
+  test('confirms the commit index if the follower and the leader are a quorum', () => {
+    expect(createElectedCluster([1, 2, 3]).raft(1).confirmFollowerRead(NodeId(2))).toBe(1);
+  });
+
+  test.for([
+    { name: 'in a cluster of four', voters: [1, 2, 3, 4], leader: 1, follower: 2 },
+    { name: 'from a node that is not a voter', voters: [1, 2, 3], leader: 1, follower: 4 },
+    { name: 'on another follower', voters: [1, 2, 3], leader: 3, follower: 2 },
+  ])('confirms nothing $name', ({ voters, leader, follower }) => {
+    expect(createElectedCluster(voters).raft(leader).confirmFollowerRead(NodeId(follower))).toBeUndefined();
+  });
+
+  test('confirms nothing before the first commit of the leader’s term', () => {
+    const cluster = new TestCluster([1, 2, 3]);
+    cluster.shouldDrop = (message) => message.type === 'append';
+    cluster.elect(1);
+    expect(cluster.raft(1).confirmFollowerRead(NodeId(2))).toBeUndefined();
+  });
+});
+
 describe('ReadIndex rounds', () => {
   test('are not confirmed by an acknowledgement of an earlier round', () => {
     const reads = new ReadIndexTracker(10);

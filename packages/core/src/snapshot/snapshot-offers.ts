@@ -7,6 +7,7 @@ import { listMemberIds } from '../raft/membership.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { SnapshotMeta } from '../raft/types.ts';
 import type { Clock, RaftTimings } from '../clocks/timings.ts';
+import { snapshotTransferTimeFactor } from './limits.ts';
 
 interface Offer {
   readonly meta: SnapshotMeta;
@@ -43,6 +44,8 @@ export class FollowerSnapshotProvider {
   #latest: SnapshotMeta | undefined;
   /** Minimum log index of the snapshot that is being taken. Undefined if none is in progress. */
   #takingFrom: LogIndex | undefined;
+  /** Time that a follower may need to download and install the latest snapshot. It grows with the state. */
+  #expectedTransferMs = 0;
   takenCount = 0;
 
   constructor(options: FollowerSnapshotProviderOptions) {
@@ -110,12 +113,10 @@ export class FollowerSnapshotProvider {
     const { core, timings } = this.#options;
     const attempts = offer.attempts + 1;
     // After too many failed transfers, discard the cached snapshot. It may be missing or corrupt.
-    if (attempts >= snapshotSendAttemptsMax && this.#latest === offer.meta) this.#latest = undefined;
-    this.#offers.set(to, {
-      ...offer,
-      attempts: attempts % snapshotSendAttemptsMax,
-      retryAtMs: nowMs + timings.snapshotOfferMs,
-    });
+    const attemptsMax = Math.max(snapshotSendAttemptsMax, this.#expectedTransferMs / timings.snapshotOfferMs);
+    const hasFailed = attempts >= attemptsMax;
+    if (hasFailed && this.#latest === offer.meta) this.#latest = undefined;
+    this.#offers.set(to, { ...offer, attempts: hasFailed ? 0 : attempts, retryAtMs: nowMs + timings.snapshotOfferMs });
     core.snapshotFailed(to);
   }
 
@@ -147,15 +148,22 @@ export class FollowerSnapshotProvider {
     const { attempts, heldIndex, holdUntilMs } = this.#offers.get(to) ?? {
       attempts: 0,
       heldIndex: meta.index,
-      holdUntilMs: nowMs + timings.snapshotHoldMs,
+      holdUntilMs: nowMs + Math.max(timings.snapshotHoldMs, this.#expectedTransferMs),
     };
     this.#offers.set(to, { meta, attempts, retryAtMs: nowMs + timings.snapshotOfferMs, heldIndex, holdUntilMs });
     core.snapshotOffered(to, meta);
   }
 
   #takeSnapshot(): void {
-    this.#takingFrom = this.#options.feed.applied;
-    this.#options.machine.takeSnapshot((taken) => this.#options.enter(() => this.#handleSnapshot(taken)));
+    const { clock, enter, feed, machine } = this.#options;
+    const startMs = clock.nowMs();
+    this.#takingFrom = feed.applied;
+    machine.takeSnapshot((taken) =>
+      enter(() => {
+        if (taken !== undefined) this.#expectedTransferMs = snapshotTransferTimeFactor * (clock.nowMs() - startMs);
+        this.#handleSnapshot(taken);
+      }),
+    );
   }
 
   #handleSnapshot(taken: { readonly id: string; readonly index: LogIndex } | undefined): void {
