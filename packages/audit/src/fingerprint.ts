@@ -1,6 +1,6 @@
 import { createHmac, type KeyObject } from 'node:crypto';
+import { GenerationalCache } from '@lockstep/contract/generational-cache';
 import { auditHmacCacheSize, auditHmacRepeatDetectionSetSize, cacheableAuditValueLengthMax } from './limits.ts';
-import { GenerationalCache } from './generational-cache.ts';
 
 /**
  * Computes the fingerprints that replace sensitive values in the audit log: `hmac-sha256:` followed by the hex HMAC

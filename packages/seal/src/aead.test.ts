@@ -1,4 +1,6 @@
 import { createSecretKey, type KeyObject } from 'node:crypto';
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RecordBatchEncryptor, type RecordEncryptionContext, RecordDecryptor, recordOverheadBytes } from './aead.ts';
@@ -169,6 +171,22 @@ describe('bounds', () => {
       expect(opener.open(location, sealed)[0]).toBe(i & 255);
     }
     expect(opener.open(location, record).toString()).toBe('the secret');
+  });
+
+  // Keys in V8's old space made a scan of a large state pause the node for most of an election timeout.
+  it('does not promote evicted keys to the old space', () => {
+    setFlagsFromString('--expose-gc');
+    const collectGarbage: () => void = runInNewContext('gc');
+    const readOldSpace = (): number =>
+      getHeapSpaceStatistics().find(({ space_name }) => space_name === 'old_space')?.space_used_size ?? Number.NaN;
+    const records = Array.from({ length: 5_000 }, () => createSealer().seal(location, Buffer.from('a')));
+    const opener = createOpener();
+    for (const sealed of records) opener.open(location, sealed);
+    collectGarbage();
+    const before = readOldSpace();
+    const rounds = 8;
+    for (let round = 0; round < rounds; round++) for (const sealed of records) opener.open(location, sealed);
+    expect((readOldSpace() - before) / (rounds * records.length)).toBeLessThan(25);
   });
 
   it('the random pool returns distinct values and serves large requests', () => {

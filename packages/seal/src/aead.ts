@@ -7,6 +7,7 @@ import {
   timingSafeEqual,
 } from 'node:crypto';
 import { assert, LockstepError } from '@lockstep/contract/errors';
+import { GenerationalCache } from '@lockstep/contract/generational-cache';
 import {
   encryptionContextFieldBytesMax,
   derivedKeyCacheSize,
@@ -56,9 +57,21 @@ export interface RecordEncryptionContext {
  */
 export type RecordLocation = string | Uint8Array;
 
-interface DerivedKey {
+/**
+ * The key of one batch, and its commitment. This is a class because V8 would learn to allocate an object literal in the
+ * old space. The short-lived native keys would then accumulate, and freeing them would pause the node.
+ */
+class DerivedKey {
   readonly key: KeyObject;
   readonly commit: Uint8Array;
+
+  constructor(purposeKey: KeyObject, salt: Uint8Array) {
+    const d = createHmac('sha512', purposeKey).update(derivationLabel).update(salt).digest();
+    this.key = createSecretKey(d.subarray(0, 32));
+    // The key is cached, so its commitment must not be a view into Node's buffer pool.
+    this.commit = new Uint8Array(d.subarray(32, 48));
+    d.fill(0);
+  }
 }
 
 /** Encrypts a batch of records under one derived key. Do not reuse an instance for another batch. */
@@ -78,7 +91,7 @@ export class RecordBatchEncryptor {
   }) {
     const { purposeKey, context, salt } = options;
     assert(salt.length === saltBytes, `a salt has ${saltBytes} bytes`);
-    this.#derived = deriveKey(purposeKey.key, salt);
+    this.#derived = new DerivedKey(purposeKey.key, salt);
     this.#keyVersion = purposeKey.version;
     this.#aad = toAdditionalData(context);
     this.#head = Buffer.allocUnsafeSlow(counterOffset);
@@ -121,7 +134,7 @@ export class RecordBatchEncryptor {
 export class RecordDecryptor {
   readonly #getKey: (version: number) => KeyObject | undefined;
   readonly #aad: AeadAdditionalDataBuilder;
-  readonly #derived = new Map<string, DerivedKey>();
+  #derived = createDerivedKeyCache();
   readonly #nonce = Buffer.alloc(12);
 
   constructor(options: {
@@ -162,7 +175,7 @@ export class RecordDecryptor {
 
   /** Clears the cache of derived keys. */
   clearCache(): void {
-    this.#derived.clear();
+    this.#derived = createDerivedKeyCache();
   }
 
   #deriveFor(record: Buffer): DerivedKey {
@@ -173,26 +186,14 @@ export class RecordDecryptor {
     const purposeKey = this.#getKey(version);
     if (purposeKey === undefined)
       throw new LockstepError('unavailable', `a sealed record needs key version ${version}, which the keyring lacks`);
-    const derived = deriveKey(purposeKey, record.subarray(saltOffset, commitmentOffset));
-    if (this.#derived.size >= derivedKeyCacheSize) {
-      // Evict the oldest entry. A Map iterates in insertion order.
-      for (const oldest of this.#derived.keys()) {
-        this.#derived.delete(oldest);
-        break;
-      }
-    }
+    const derived = new DerivedKey(purposeKey, record.subarray(saltOffset, commitmentOffset));
     this.#derived.set(name, derived);
     return derived;
   }
 }
 
-function deriveKey(purposeKey: KeyObject, salt: Uint8Array): DerivedKey {
-  const d = createHmac('sha512', purposeKey).update(derivationLabel).update(salt).digest();
-  const key = createSecretKey(d.subarray(0, 32));
-  // The key is cached, so its commitment must not be a view into Node's buffer pool.
-  const commit = new Uint8Array(d.subarray(32, 48));
-  d.fill(0);
-  return { key, commit };
+function createDerivedKeyCache(): GenerationalCache<DerivedKey> {
+  return new GenerationalCache(derivedKeyCacheSize / 2);
 }
 
 function createOpenError(reason: string): LockstepError {

@@ -19,10 +19,10 @@ export const recordStorageLocationBytesMax: number = 4 * KiB;
 export const encryptionContextFieldBytesMax = 64;
 
 /**
- * Number of derived keys that a `RecordDecryptor` caches, at about 300 bytes each. Records of one batch are often read
- * together.
+ * Number of derived keys that a `RecordDecryptor` caches. Records of one batch are often read together. A larger cache
+ * slows a scan of the state, because more keys survive each garbage collection.
  */
-export const derivedKeyCacheSize = 1024;
+export const derivedKeyCacheSize = 128;
 
 /**
  * Maximum node-to-node messages encrypted with one derived key. After a key rotation, a node also keeps using the old

@@ -1,6 +1,9 @@
 /**
  * An approximate LRU cache made of two maps. When the newer map reaches `generationSize` entries, the older map is
- * discarded. This is faster than evicting entries one by one.
+ * discarded.
+ *
+ * Use it instead of one map for a cache with frequent evictions. Deleting from a long-lived map keeps the entries
+ * reachable until V8's next major collection, because each discarded hash table points to its successor.
  */
 export class GenerationalCache<V> {
   readonly #generationSize: number;
