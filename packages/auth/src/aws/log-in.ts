@@ -13,7 +13,7 @@ import { getClientConfig } from './client-config.ts';
 import { type AwsFact, awsLoginCodec, type AwsRole } from './facts.generated.ts';
 import { getIdentityConfig } from './identity-config.ts';
 import { accountRoleKey, clientConfigKey, identityConfigKey } from './keys.ts';
-import { concurrentLoginsMax, signedRequestPartLengthMax } from './limits.ts';
+import { loginLimits, signedRequestPartLengthMax } from './limits.ts';
 import { awsRoles } from './roles.ts';
 import { parseSignedRequest, type SignedRequestFields } from './signed-request.ts';
 
@@ -75,7 +75,7 @@ export async function renewLogin(call: Call, held: IssuedLeaseOrToken): Promise<
 }
 
 function limitConcurrency<T>(call: Call, work: () => Promise<T>): Promise<T> {
-  return call.keep('logins', () => new ConcurrencyLimiter(concurrentLoginsMax, 'AWS')).run(work);
+  return call.keep('logins', () => new ConcurrencyLimiter(loginLimits, 'AWS')).run(call.signal, work);
 }
 
 function grantLogin(call: Call, { role, unchanged }: FoundRole<AwsRole>, caller: CallerIdentity): Decision<AwsFact> {

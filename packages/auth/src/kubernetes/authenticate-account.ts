@@ -8,7 +8,7 @@ import { fetchPublicKeysForJwt } from '../signed-token/remote-document.ts';
 import { isSignedBy, parsePemKeys } from '../signed-token/verify-signature.ts';
 import type { KubernetesCluster } from './cluster.ts';
 import { configStorageKey } from './keys.ts';
-import { apiServerResponseBytesMax, clockSkewMsMax, concurrentTokenReviewsMax } from './limits.ts';
+import { apiServerResponseBytesMax, clockSkewMsMax, tokenReviewLimits } from './limits.ts';
 import { redact } from '@lockstep/contract/redact';
 
 /** An authenticated Kubernetes service account. */
@@ -77,8 +77,8 @@ async function reviewToken(
   // checks the audience that the role requires.
   const audiences = getAudiences(token);
   const response = await call
-    .keep('reviews', () => new ConcurrencyLimiter(concurrentTokenReviewsMax, 'the API server'))
-    .run(() =>
+    .keep('reviews', () => new ConcurrencyLimiter(tokenReviewLimits, 'the API server'))
+    .run(call.signal, () =>
       call.fetch(`${cluster.url}/apis/authentication.k8s.io/v1/tokenreviews`, {
         method: 'POST',
         ca: cluster.ca,

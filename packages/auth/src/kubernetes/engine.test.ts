@@ -9,7 +9,7 @@ import { certificate, realFetch } from '../signed-token/tls-server.fixture.ts';
 import { type FakeApiServer, startApiServer } from './api-server.fixture.ts';
 import { kubernetes } from './engine.ts';
 import { kubernetesLoginCodec } from './facts.generated.ts';
-import { concurrentTokenReviewsMax } from './limits.ts';
+import { tokenReviewLimits } from './limits.ts';
 
 type Raw = { readonly [name: string]: unknown };
 const role = { bound_service_account_names: 'web', bound_service_account_namespaces: 'shop', token_policies: 'web' };
@@ -137,12 +137,13 @@ describe('API server requests', () => {
     const jwt = await server.accounts.token('shop/web');
     server.hang();
     // Each login first reads files asynchronously, so it is unpredictable which one exceeds the concurrency limit.
-    const waiting = Array.from({ length: concurrentTokenReviewsMax + 1 }, () => captureError(logIn(jwt)));
+    const accepted = tokenReviewLimits.inFlightMax + tokenReviewLimits.queuedMax;
+    const waiting = Array.from({ length: accepted + 1 }, () => captureError(logIn(jwt)));
     expect(await Promise.race(waiting)).toContain('unavailable: too many logins are waiting');
     expect((await mount.request('read', 'role/web')).data).toBeDefined();
     await server.close();
     const errors = await Promise.all(waiting);
-    expect(errors.filter((error) => error === 'unavailable: no answer')).toHaveLength(concurrentTokenReviewsMax);
+    expect(errors.filter((error) => error === 'unavailable: no answer')).toHaveLength(accepted);
   });
 
   it('fetch namespace labels for roles with a selector', async () => {

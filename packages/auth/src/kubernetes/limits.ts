@@ -10,10 +10,11 @@ export const labelSelectorLexemesMax = 2048;
 /** Maximum nesting depth of a label selector. Valid selectors need at most 6 levels. */
 export const labelSelectorDepthMax = 16;
 /**
- * Maximum concurrent TokenReviews per mount and node. Further logins fail with a retryable error, so a slow API server
- * cannot starve other requests.
+ * Maximum concurrent and queued TokenReviews per mount and node. Each concurrent one needs a TLS connection to the API
+ * server; 32 allow 1,600 logins a second at a latency of 20 ms. The queue absorbs the logins of a rollout. Further
+ * logins fail with a retryable error.
  */
-export const concurrentTokenReviewsMax = 128;
+export const tokenReviewLimits = { inFlightMax: 32, queuedMax: 1024 } as const;
 /** Maximum size of an API server response. A TokenReview includes the token and the account's groups. */
 export const apiServerResponseBytesMax: number = 256 * 1024;
 /** Tolerance for a token's `nbf` claim, as in the API server. Clients use a token as soon as it is issued. */

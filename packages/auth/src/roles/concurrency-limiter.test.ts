@@ -1,0 +1,56 @@
+import { expect, test } from 'vitest';
+import { ConcurrencyLimiter } from './concurrency-limiter.ts';
+
+const refusal = 'too many logins are waiting for the directory';
+
+/** Returns a limiter with one slot, and a function to submit logins that run until their `finish` is called. */
+function createLimiter(queuedMax: number) {
+  const limiter = new ConcurrencyLimiter({ inFlightMax: 1, queuedMax }, 'the directory');
+  const started: string[] = [];
+  const submit = (name: string, signal = new AbortController().signal) => {
+    const work = Promise.withResolvers<void>();
+    const result = limiter.run(signal, () => {
+      started.push(name);
+      return work.promise;
+    });
+    return { result, finish: work.resolve, fail: work.reject };
+  };
+  return { started, submit };
+}
+
+test('runs queued logins in order of arrival, also after a failure', async () => {
+  const { started, submit } = createLimiter(2);
+  const [first, second] = [submit('first'), submit('second')];
+  expect(started).toEqual(['first']);
+  first.fail(new Error('timeout'));
+  await expect(first.result).rejects.toThrow('timeout');
+  const third = submit('third');
+  expect(started).toEqual(['first', 'second']);
+  second.finish();
+  third.finish();
+  await third.result;
+  submit('fourth');
+  expect(started).toEqual(['first', 'second', 'third', 'fourth']);
+});
+
+test('refuses a login if the queue is full', async () => {
+  const { submit } = createLimiter(1);
+  submit('running');
+  submit('queued');
+  await expect(submit('refused').result).rejects.toThrow(refusal);
+});
+
+test('removes an aborted login from the queue', async () => {
+  const { started, submit } = createLimiter(1);
+  const running = submit('running');
+  await expect(submit('aborted before', AbortSignal.abort()).result).rejects.toThrow(refusal);
+  const client = new AbortController();
+  const aborted = submit('aborted', client.signal);
+  client.abort();
+  await expect(aborted.result).rejects.toThrow(refusal);
+  const next = submit('next');
+  running.finish();
+  next.finish();
+  await next.result;
+  expect(started).toEqual(['running', 'next']);
+});
