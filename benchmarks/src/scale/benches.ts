@@ -3,11 +3,12 @@ import { benchChurn } from './bench-churn.ts';
 import { benchDiskLatency } from './bench-disk-latency.ts';
 import { benchNamespaces } from './bench-namespaces.ts';
 import { benchScale } from './bench-scale.ts';
+import { writeSizingPlots } from './write-plots.ts';
 
 const recordsMax = 100_000_000;
 const secondsMax = 3_600;
 
-/** Benchmarks for sizing a cluster. */
+/** The benchmarks behind docs/operations/sizing.md. */
 export const scaleBenchmarks: { readonly [name: string]: Benchmark } = {
   churn: {
     usage: `  churn       tokens, leases and certificates with 30 s TTLs: expiry backlog, memory and stored records over time
@@ -61,5 +62,12 @@ export const scaleBenchmarks: { readonly [name: string]: Benchmark } = {
 `,
     options: ['seconds'],
     run: (args, report) => benchDiskLatency({ seconds: args.count('seconds', 5, secondsMax) }, report),
+  },
+  'sizing-plots': {
+    usage: `  sizing-plots
+              draw the plots in docs/images from the results of churn, scale and disk-latency in benchmarks/results
+`,
+    options: [],
+    run: async () => ({ files: writeSizingPlots() }),
   },
 };

@@ -1,5 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { fetchNodeMetrics } from '@lockstep/test/support/node-metrics';
 import { AdminClient } from '@lockstep/test/support/targets/admin-client';
 import type { BenchmarkTarget, VaultRequest } from '@lockstep/test/support/targets/target';
 import { FailureCounts, HttpSender } from '../vault/sender.ts';
@@ -32,7 +33,7 @@ export async function fillCluster(
   target: Target,
   { certificates, leases }: ClusterContents,
   report: (line: string) => void,
-): Promise<{ readonly samples: readonly FillSample[]; readonly catch_up_anonymous_mib: number }> {
+): Promise<{ readonly samples: readonly FillSample[]; readonly catch_up: CatchUpResult }> {
   const { cluster, token } = target;
   await mountEngines(target);
   const leader = await cluster.waitForLeader();
@@ -61,8 +62,27 @@ export async function fillCluster(
     onApplied: () => count(1),
   });
   report(`${follower.name} is catching up`);
-  await restartNode(cluster, follower);
-  return { samples, catch_up_anonymous_mib: readLargestNodeMemory(cluster).anonymous };
+  return { samples, catch_up: await measureCatchUp(cluster, follower) };
+}
+
+interface CatchUpResult {
+  readonly seconds: number;
+  readonly elections: number;
+  /** The largest memory use of any node meanwhile. */
+  readonly peak_anonymous_mib: number;
+}
+
+async function measureCatchUp(cluster: DevCluster, follower: DevNode): Promise<CatchUpResult> {
+  const leader = await cluster.waitForLeader();
+  const readTerm = async (): Promise<number> =>
+    (await fetchNodeMetrics(cluster, leader)).get('lockstep_raft_term') ?? Number.NaN;
+  const termBefore = await readTerm();
+  let peakMib = 0;
+  const sampler = setInterval(() => {
+    peakMib = Math.max(peakMib, readLargestNodeMemory(cluster).anonymous);
+  }, 1_000);
+  const ms = await restartNode(cluster, follower).finally(() => clearInterval(sampler));
+  return { seconds: Math.round(ms / 1_000), elections: (await readTerm()) - termBefore, peak_anonymous_mib: peakMib };
 }
 
 /** Starts a stopped node, and returns the milliseconds until it is unsealed and has caught up. */

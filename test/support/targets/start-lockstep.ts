@@ -22,9 +22,11 @@ export async function startLockstep(
     { ...clusterOptions, plainHttp: false },
     { report, nodeArguments: [...nodeArguments, ...delay] },
   );
+  const first = await cluster.waitForLeader();
   return {
     name: 'Lockstep',
-    addresses: cluster.nodes.map((node) => node.http),
+    // A single client uses the first address, which is the leader's for OpenBao too.
+    addresses: [first, ...cluster.nodes.filter((node) => node !== first)].map((node) => node.http),
     ca: readFileSync(cluster.files.caFile, 'utf8'),
     token: cluster.rootToken,
     cluster,
