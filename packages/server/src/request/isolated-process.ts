@@ -6,7 +6,7 @@ import {
   isolatedProcessTimeoutMs,
   workerTaskQueueMax,
 } from '../limits.ts';
-import { RoundRobinQueue } from './round-robin-queue.ts';
+import { RoundRobinQueue } from '@lockstep/net/round-robin-queue';
 import type { OffloadResult, OffloadTask } from './offload.ts';
 import { createClientDisconnectedError } from './unauthenticated-queue.ts';
 

@@ -7,7 +7,7 @@ import {
   slowWorkerTaskQueueMax,
   unauthenticatedWorkerTaskQueueMax,
 } from '../limits.ts';
-import { RoundRobinQueue } from './round-robin-queue.ts';
+import { RoundRobinQueue } from '@lockstep/net/round-robin-queue';
 import { createClientDisconnectedError, type UnauthenticatedClient } from './unauthenticated-queue.ts';
 import { IsolatedProcess } from './isolated-process.ts';
 

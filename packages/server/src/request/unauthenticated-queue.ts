@@ -1,7 +1,7 @@
 import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
 import { LockstepError } from '@lockstep/contract/errors';
 import { unauthenticatedTimeBudgetPerTickMs } from '../limits.ts';
-import { RoundRobinQueue } from './round-robin-queue.ts';
+import { RoundRobinQueue } from '@lockstep/net/round-robin-queue';
 
 /** An unauthenticated client's address, and a signal that aborts when it disconnects. */
 export interface UnauthenticatedClient {

@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
-import { RoundRobinQueue } from '../../request/round-robin-queue.ts';
+import { RoundRobinQueue } from '@lockstep/net/round-robin-queue';
 import { createClientDisconnectedError } from '../../request/unauthenticated-queue.ts';
 
 /** The client on whose behalf a request is sent to the Vault server being migrated from. */
