@@ -159,6 +159,9 @@ export class SimulatedCluster {
       onReadRequest: (id) => {
         if (this.#activeNode !== undefined) this.checker.onReadRequest(this.#activeNode, id);
       },
+      onFollowerReadConfirmed: (follower) => {
+        if (this.#activeNode !== undefined) this.checker.onFollowerReadConfirmed(this.#activeNode, follower);
+      },
     };
   }
 

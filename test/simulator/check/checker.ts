@@ -98,6 +98,16 @@ export class InvariantChecker {
     this.#node(id).reads.onRequest(read);
   }
 
+  /** Checks a read that leader `id` confirmed without heartbeats. */
+  onFollowerReadConfirmed(id: NodeId, follower: NodeId): void {
+    const { voting } = this.#node(id);
+    assertInvariant(
+      '21 the leader and the requesting follower are a quorum',
+      hasQuorum(voting, (voter) => voter === id || voter === follower),
+      () => `node ${id} confirmed a read of node ${follower} with ${formatVotingConfig(voting)}`,
+    );
+  }
+
   /** Exempts the node's next campaign from the election timeout check. */
   onForcedCampaign(id: NodeId): void {
     const node = this.#nodes.get(id);

@@ -1,3 +1,4 @@
+import type { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { Raft } from '@lockstep/core/raft/raft';
 import type { Ready } from '@lockstep/core/raft/types';
 
@@ -5,16 +6,18 @@ import type { Ready } from '@lockstep/core/raft/types';
 export interface RaftObserver {
   readonly onReady: (ready: Ready) => void;
   readonly onReadRequest: (id: number) => void;
+  /** Called when a leader confirms a follower's read without heartbeats. */
+  readonly onFollowerReadConfirmed: (follower: NodeId) => void;
 }
 
 /**
- * Patches `Raft.prototype` to report `ready()` and `readIndex()` calls, so that production code needs no hooks. Returns
- * a function that removes the patch.
+ * Patches `Raft.prototype` to report `ready()` calls and reads, so that production code needs no hooks. Returns a
+ * function that removes the patch.
  */
 export function observeRaftInstances(observer: RaftObserver): () => void {
   // Detaching these methods is safe, because the wrappers below invoke them with `.call(this)`.
   // oxlint-disable-next-line typescript/unbound-method
-  const { ready: originalReady, readIndex: originalRead } = Raft.prototype;
+  const { ready: originalReady, readIndex: originalRead, confirmFollowerRead: originalConfirm } = Raft.prototype;
   Raft.prototype.ready = function observed(this: Raft): Ready {
     const ready = originalReady.call(this);
     observer.onReady(ready);
@@ -24,7 +27,13 @@ export function observeRaftInstances(observer: RaftObserver): () => void {
     observer.onReadRequest(id);
     originalRead.call(this, id);
   };
+  Raft.prototype.confirmFollowerRead = function observed(this: Raft, follower: NodeId): LogIndex | undefined {
+    const index = originalConfirm.call(this, follower);
+    if (index !== undefined) observer.onFollowerReadConfirmed(follower);
+    return index;
+  };
   return () => {
+    Raft.prototype.confirmFollowerRead = originalConfirm;
     Raft.prototype.ready = originalReady;
     Raft.prototype.readIndex = originalRead;
   };

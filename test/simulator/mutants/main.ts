@@ -125,7 +125,7 @@ function formatResult({ name, listed, seeds, caught, seed }: MutantResult, descr
     caught === undefined
       ? `NOT detected in ${seeds} seeds`
       : `detected ${took}${seed === undefined ? '' : ` (${seed})`}: ${caught}`;
-  return `${number}${name.padEnd(26)}${outcome}\n      ${description}\n`;
+  return `${number}${name.padEnd(25)} ${outcome}\n      ${description}\n`;
 }
 
 async function main(): Promise<number> {
