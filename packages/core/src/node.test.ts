@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { queuedProposalsMax, transactionBytesMax } from './limits.ts';
 import type { ProposeOutcome, ReadOutcome } from './port.ts';
 import { type TestNode, type TestNodeOptions, TestNodes } from './test-nodes.fixture.ts';
+import { defaultRaftLimits } from './raft/limits.ts';
 import { defaultRaftTimings } from './clocks/timings.ts';
 
 function propose(at: TestNode, text: string | Uint8Array): { outcome: ProposeOutcome | undefined } {
@@ -340,6 +341,49 @@ test('a snapshot that was slow to take is not replaced, and its log is kept, whi
     leader.node.compactNow();
   }
   expect(leader.node.status().snapshotsTaken).toBe(1);
+  expect(behind.machine.texts).toEqual(leader.machine.texts);
+});
+
+/** Writes an entry and compacts the leader's log every 20 ms. */
+function writeAndCompact(nodes: TestNodes, ms: number): void {
+  const leader = nodes.get(1);
+  for (let elapsedMs = 0; elapsedMs < ms; elapsedMs += 20) {
+    propose(leader, `${nodes.time.nowMs}`);
+    nodes.time.pass(20);
+    leader.node.stateSynced(leader.machine.appliedIndex());
+    leader.node.compactNow();
+  }
+  // The last commit index reaches the followers with the next tick.
+  nodes.time.pass(defaultRaftTimings.tickMs * 2);
+}
+
+test('the log is kept until a follower has received the entries after its snapshot', () => {
+  // With one entry in flight, the follower needs several ticks to catch up.
+  const raftLimits = { ...defaultRaftLimits, appendBytesMax: 1, inflightMessagesMax: 1 };
+  const { nodes, behind } = startWithLaggingFollower({ raftLimits });
+  behind.machine.onInstall = (swap) => void nodes.time.after(2_000, swap);
+  writeAndCompact(nodes, 5_000);
+  const { snapshotsTaken, raft } = nodes.get(1).node.status();
+  expect(snapshotsTaken).toBe(1);
+  expect(behind.machine.texts).toEqual(nodes.get(1).machine.texts);
+  expect(raft.firstIndex).toBeGreaterThan(raft.lastIndex - 5);
+});
+
+test('the log is released if a follower fails during a snapshot transfer, and kept again when it returns', () => {
+  const { nodes, behind } = startWithLaggingFollower({ timings: { snapshotOfferMs: 200, snapshotHoldMs: 1_500 } });
+  const leader = nodes.get(1);
+  leader.machine.onTake = (take) => {
+    nodes.partitioned.add(behind.id);
+    take();
+  };
+  writeAndCompact(nodes, 2_500);
+  const { firstIndex, lastIndex } = leader.node.status().raft;
+  expect(firstIndex).toBeGreaterThan(lastIndex - 5);
+  leader.machine.onTake = (take) => take();
+  behind.machine.onInstall = (swap) => void nodes.time.after(600, swap);
+  nodes.partitioned.delete(behind.id);
+  writeAndCompact(nodes, 3_000);
+  expect(behind.node.status().snapshotsInstalled).toBe(1);
   expect(behind.machine.texts).toEqual(leader.machine.texts);
 });
 

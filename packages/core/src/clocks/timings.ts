@@ -24,7 +24,7 @@ export interface RaftTimings {
   readonly readResendMs: number;
   /** How long the leader waits for a follower to install a snapshot before retrying. */
   readonly snapshotOfferMs: number;
-  /** Time for which the leader postpones log compaction while a follower installs a snapshot. A large state extends it. */
+  /** How long the leader postpones compaction while a follower catches up from a snapshot. A large state extends it. */
   readonly snapshotHoldMs: number;
 }
 

@@ -13,12 +13,12 @@ interface Offer {
   readonly meta: SnapshotMeta;
   readonly attempts: number;
   readonly retryAtMs: number;
-  /**
-   * Log index of the first snapshot announced to this follower. The leader keeps all later entries until `holdUntilMs`,
-   * so that the follower can catch up.
-   */
-  readonly heldIndex: LogIndex;
-  readonly holdUntilMs: number;
+}
+
+/** The leader keeps the entries after `index` until a follower has caught up, or until `untilMs` at the latest. */
+interface LogHold {
+  readonly index: LogIndex;
+  readonly untilMs: number;
 }
 
 export interface FollowerSnapshotProviderOptions {
@@ -39,6 +39,7 @@ export class FollowerSnapshotProvider {
   readonly #options: FollowerSnapshotProviderOptions;
   readonly #wanted = new Map<NodeId, LogIndex>();
   readonly #offers = new Map<NodeId, Offer>();
+  readonly #holds = new Map<NodeId, LogHold>();
   /** Followers that were offered a snapshot and have disconnected since their last response. */
   readonly #disconnected = new Set<NodeId>();
   #latest: SnapshotMeta | undefined;
@@ -77,11 +78,8 @@ export class FollowerSnapshotProvider {
    * need the later entries to catch up.
    */
   heldAt(): LogIndex | undefined {
-    const nowMs = this.#options.clock.nowMs();
     let held = this.#takingFrom;
-    for (const { heldIndex, holdUntilMs } of this.#offers.values()) {
-      if (holdUntilMs > nowMs && (held === undefined || heldIndex < held)) held = heldIndex;
-    }
+    for (const { index } of this.#holds.values()) if (held === undefined || index < held) held = index;
     return held;
   }
 
@@ -90,11 +88,12 @@ export class FollowerSnapshotProvider {
     if (this.#options.core.role !== 'leader') {
       this.#wanted.clear();
       this.#offers.clear();
+      this.#holds.clear();
       this.#disconnected.clear();
     }
-    if (this.#offers.size === 0) return;
+    if (this.#offers.size === 0 && this.#holds.size === 0) return;
     const nowMs = this.#options.clock.nowMs();
-    const { progress } = this.#options.core.status();
+    const { progress, commit } = this.#options.core.status();
     for (const [to, offer] of this.#offers) {
       const follower = progress.find((candidate) => candidate.node === to);
       if (follower === undefined || follower.match >= offer.meta.index) {
@@ -102,6 +101,12 @@ export class FollowerSnapshotProvider {
       } else if (nowMs >= offer.retryAtMs) {
         this.#offerAgain(to, offer, nowMs);
       }
+    }
+    // A hold outlasts the transfer, because the follower still needs the entries that were written meanwhile.
+    for (const [to, { index, untilMs }] of this.#holds) {
+      const match = progress.find((candidate) => candidate.node === to)?.match;
+      if (match === undefined || match >= commit || nowMs >= untilMs) this.#holds.delete(to);
+      else if (match > index) this.#holds.set(to, { index: match, untilMs });
     }
   }
 
@@ -145,12 +150,13 @@ export class FollowerSnapshotProvider {
   #offer(to: NodeId, meta: SnapshotMeta): void {
     const { clock, timings, core } = this.#options;
     const nowMs = clock.nowMs();
-    const { attempts, heldIndex, holdUntilMs } = this.#offers.get(to) ?? {
-      attempts: 0,
-      heldIndex: meta.index,
-      holdUntilMs: nowMs + Math.max(timings.snapshotHoldMs, this.#expectedTransferMs),
-    };
-    this.#offers.set(to, { meta, attempts, retryAtMs: nowMs + timings.snapshotOfferMs, heldIndex, holdUntilMs });
+    const previous = this.#offers.get(to);
+    // Only a newer snapshot renews an expired hold, so a follower that keeps failing cannot stop compaction.
+    if (!this.#holds.has(to) && (previous === undefined || meta.index > previous.meta.index)) {
+      const untilMs = nowMs + Math.max(timings.snapshotHoldMs, this.#expectedTransferMs);
+      this.#holds.set(to, { index: meta.index, untilMs });
+    }
+    this.#offers.set(to, { meta, attempts: previous?.attempts ?? 0, retryAtMs: nowMs + timings.snapshotOfferMs });
     core.snapshotOffered(to, meta);
   }
 
