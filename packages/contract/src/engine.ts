@@ -276,7 +276,10 @@ export interface Call {
   readonly body: Uint8Array | undefined;
   /** The lease created for this request. Set only inside the `Decision.effect` callback. */
   readonly lease: { readonly id: string; readonly expiresMs: TimeMs } | undefined;
-  /** Aborts at the request's deadline or when the client disconnects. Pass it to every external call. */
+  /**
+   * Aborts when the client disconnects. Pass it to every external call. In a route's handler it may not abort at the
+   * request's deadline, so each wait also needs a timeout.
+   */
   readonly signal: AbortSignal;
   /** Opens connections to the addresses that the mount's namespace may use. */
   readonly network: OutboundNetwork;

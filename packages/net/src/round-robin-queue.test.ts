@@ -16,3 +16,11 @@ test('evicts from the network with the longest queue', () => {
   expect(queue.size).toBe(3);
   expect(new RoundRobinQueue().evict()).toBeUndefined();
 });
+
+test('deletes an item once, and skips a network that has none left', () => {
+  const queue = new RoundRobinQueue<string>();
+  for (const item of ['a1', 'b1', 'b2']) queue.add(item.slice(0, 1), item);
+  for (const item of ['a1', 'a1', 'b1', 'b1']) queue.delete(item.slice(0, 1), item);
+  expect(queue.size).toBe(1);
+  expect([queue.next(), queue.next()]).toEqual(['b2', undefined]);
+});

@@ -25,6 +25,16 @@ export class RoundRobinQueue<T> {
     return undefined;
   }
 
+  /** Removes an item if it is queued. */
+  delete(network: string, item: T): void {
+    const items = this.#networks.get(network) ?? [];
+    const at = items.indexOf(item);
+    if (at === -1) return;
+    items.splice(at, 1);
+    if (items.length === 0) this.#networks.delete(network);
+    this.#size--;
+  }
+
   /** Finds the client with the most queued items, then removes and returns that client's newest item. */
   evict(): T | undefined {
     let longest: readonly [string, T[]] | undefined;

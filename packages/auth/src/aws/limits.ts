@@ -17,7 +17,7 @@ export const defaultAttemptsMax = 3;
 /** Maximum `max_retries`. The deadline of the request also ends the retries. */
 export const retriesMax = 100;
 /** Maximum concurrent and queued logins per mount and node. Further logins fail with a retryable error. */
-export const loginLimits = { inFlightMax: 128, queuedMax: 1024 } as const;
+export const loginLimits = { inFlightMax: 128, queuedMax: 1024, queueTimeoutMs: 10_000 } as const;
 /** Maximum concurrent IAM calls while a role is written. IAM throttles at a low rate. */
 export const concurrentLookupsMax = 4;
 /** Lifetime of a cached full ARN. A principal that is deleted or moved can match a wildcard for this long. */

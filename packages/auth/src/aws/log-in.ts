@@ -75,7 +75,7 @@ export async function renewLogin(call: Call, held: IssuedLeaseOrToken): Promise<
 }
 
 function limitConcurrency<T>(call: Call, work: () => Promise<T>): Promise<T> {
-  return call.keep('logins', () => new ConcurrencyLimiter(loginLimits, 'AWS')).run(call.signal, work);
+  return call.keep('logins', () => new ConcurrencyLimiter(loginLimits, 'AWS')).run(call, work);
 }
 
 function grantLogin(call: Call, { role, unchanged }: FoundRole<AwsRole>, caller: CallerIdentity): Decision<AwsFact> {

@@ -78,7 +78,7 @@ async function reviewToken(
   const audiences = getAudiences(token);
   const response = await call
     .keep('reviews', () => new ConcurrencyLimiter(tokenReviewLimits, 'the API server'))
-    .run(call.signal, () =>
+    .run(call, () =>
       call.fetch(`${cluster.url}/apis/authentication.k8s.io/v1/tokenreviews`, {
         method: 'POST',
         ca: cluster.ca,

@@ -4,12 +4,12 @@ import { ConcurrencyLimiter } from './concurrency-limiter.ts';
 const refusal = 'too many logins are waiting for the directory';
 
 /** Returns a limiter with one slot, and a function to submit logins that run until their `finish` is called. */
-function createLimiter(queuedMax: number) {
-  const limiter = new ConcurrencyLimiter({ inFlightMax: 1, queuedMax }, 'the directory');
+function createLimiter(queuedMax: number, queueTimeoutMs = 60_000) {
+  const limiter = new ConcurrencyLimiter({ inFlightMax: 1, queuedMax, queueTimeoutMs }, 'the directory');
   const started: string[] = [];
-  const submit = (name: string, signal = new AbortController().signal) => {
+  const submit = (name: string, { signal = new AbortController().signal, address = '127.0.0.1' } = {}) => {
     const work = Promise.withResolvers<void>();
-    const result = limiter.run(signal, () => {
+    const result = limiter.run({ signal, from: { address, certificate: undefined } }, () => {
       started.push(name);
       return work.promise;
     });
@@ -43,9 +43,9 @@ test('refuses a login if the queue is full', async () => {
 test('removes an aborted login from the queue', async () => {
   const { started, submit } = createLimiter(1);
   const running = submit('running');
-  await expect(submit('aborted before', AbortSignal.abort()).result).rejects.toThrow(refusal);
+  await expect(submit('aborted before', { signal: AbortSignal.abort() }).result).rejects.toThrow(refusal);
   const client = new AbortController();
-  const aborted = submit('aborted', client.signal);
+  const aborted = submit('aborted', { signal: client.signal });
   client.abort();
   await expect(aborted.result).rejects.toThrow(refusal);
   const next = submit('next');
@@ -53,4 +53,27 @@ test('removes an aborted login from the queue', async () => {
   next.finish();
   await next.result;
   expect(started).toEqual(['running', 'next']);
+});
+
+test('refuses a login that has waited too long, and frees its place in the queue', async () => {
+  const { started, submit } = createLimiter(1, 1);
+  const running = submit('running');
+  await expect(submit('late').result).rejects.toThrow(refusal);
+  const next = submit('next');
+  running.finish();
+  next.finish();
+  await next.result;
+  expect(started).toEqual(['running', 'next']);
+});
+
+test('serves another network while one client fills the queue', async () => {
+  const { started, submit } = createLimiter(3);
+  const flood = ['running', 'flood 1', 'flood 2'].map((name) => submit(name));
+  const evicted = submit('flood 3');
+  const other = submit('other', { address: '127.0.0.2' });
+  const logins = [...flood, other, evicted];
+  for (const { finish } of logins) finish();
+  await Promise.allSettled(logins.map(({ result }) => result));
+  expect(started).toEqual(['running', 'flood 1', 'other', 'flood 2']);
+  await expect(evicted.result).rejects.toThrow(refusal);
 });
