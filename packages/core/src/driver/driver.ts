@@ -386,6 +386,7 @@ export class Driver {
       return;
     }
     this.#messenger.outbox.recordReceived(from, message);
+    this.reads.recordReceived(from, message);
     if (message.type === 'snapshot') this.#install.handleOffer(message);
     else this.core.step(message);
     if (message.type === 'heartbeat-reply') this.#offers.handleHeartbeatReply(from);

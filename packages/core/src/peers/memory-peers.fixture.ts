@@ -135,6 +135,11 @@ export class MemoryNetwork {
     for (const other of this.#members.values()) this.#breakStream(other, node);
   }
 
+  /** Delivers a message at once, as an attacker with the TLS key of node `from` could while that node is running. */
+  forge(from: NodeId, to: NodeId, message: PeerMessage): void {
+    this.#members.get(to)?.events.onMessages(from, [message]);
+  }
+
   /** Simulates a disconnect and reconnect between two nodes. In-flight frames may still arrive. */
   disconnect(a: NodeId, b: NodeId): void {
     const [memberA, memberB] = [this.#members.get(a), this.#members.get(b)];

@@ -1,11 +1,11 @@
-import { LogIndex, type NodeId } from '@lockstep/contract/ids';
+import { LogIndex, type NodeId, type Term } from '@lockstep/contract/ids';
 import type { LeaderReadiness } from '../driver/leadership.ts';
 import { queuedFollowerReadsMax, readIndexRoundsInFlightMax, readsWaitingMax } from '../limits.ts';
 import type { RaftLogTimestampSource } from '../clocks/log-time.ts';
 import type { PeerMessage, RequestRefusalReason } from '../peers/peers.ts';
 import type { ReadOutcome, StateMachine } from '../port.ts';
 import type { Raft } from '../raft/raft.ts';
-import type { ReadIndexResult } from '../raft/types.ts';
+import type { Message, ReadIndexResult } from '../raft/types.ts';
 import type { Clock, RaftTimings } from '../clocks/timings.ts';
 
 type PeerOutcome = Extract<PeerMessage, { kind: 'read-index-reply' }>['outcome'];
@@ -56,6 +56,12 @@ export class ReadIndexQueue {
   /** Next request id. It starts at a random value, so that a response from before a restart matches no new request. */
   #nextId: number;
   #refusedBy: NodeId | undefined;
+  /**
+   * The term of each peer's latest heartbeat or append on its current connection. A leader counts a request as proof
+   * that the follower's term is not later than its own. So the term must not come from an earlier connection, which an
+   * attacker with the leader's TLS key may have made.
+   */
+  readonly #leaderTerms = new Map<NodeId, Term>();
   /** Whether Raft is dropping reads because of a leadership transfer. Reset on each tick. */
   #isDeclined = false;
   #isClosed = false;
@@ -122,7 +128,13 @@ export class ReadIndexQueue {
     }
   }
 
+  /** Records an incoming Raft message. */
+  recordReceived(from: NodeId, { type, term }: Message): void {
+    if (type === 'heartbeat' || type === 'append') this.#leaderTerms.set(from, term);
+  }
+
   disconnected(node: NodeId): void {
+    this.#leaderTerms.delete(node);
     for (const [id, round] of this.#rounds) {
       if (round.with === 'leader' && round.leader === node) this.#requeue(id);
     }
@@ -131,7 +143,7 @@ export class ReadIndexQueue {
   /** Starts one ReadIndex request for all queued reads. Call once per loop iteration. */
   drain(): void {
     if (this.#waiting.length === 0 && this.#peerWaiting.length === 0) return;
-    const { core, leadership, machine, id, acceptsRaftFrom } = this.#options;
+    const { core, leadership, machine, acceptsRaftFrom } = this.#options;
     if (leadership.isLeader()) {
       if (leadership.isReady()) this.#beginWithCore();
       // A sealed leader refuses reads. It needs the last log entry's timestamp to build a response, but cannot decrypt
@@ -143,7 +155,7 @@ export class ReadIndexQueue {
       this.#respond(peer.node, peer.id, { kind: 'refused', reason: 'no-leader' });
     const { leader } = core;
     // The leader counts the request as this node's acknowledgement of its term; see `Raft.confirmFollowerRead`.
-    if (leader !== 0 && leader !== id && leader !== this.#refusedBy && acceptsRaftFrom(leader))
+    if (this.#leaderTerms.get(leader) === core.term && leader !== this.#refusedBy && acceptsRaftFrom(leader))
       this.#beginWithLeader(leader);
   }
 

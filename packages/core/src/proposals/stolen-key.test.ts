@@ -62,6 +62,24 @@ test.each(requests)('a stolen TLS key cannot authorize a request that %s', (_, r
   expect(received).toContainEqual(expect.objectContaining({ kind: 'leader-response', id: 8 }));
 });
 
+test("a leader's stolen TLS key cannot make a follower confirm the leader's earlier term", () => {
+  const nodes = new TestNodes(3);
+  const [from, to] = [NodeId(1), member];
+  nodes.get(from).node.campaign();
+  nodes.time.pass(210);
+  nodes.partitioned.add(from);
+  const heartbeat = { type: 'heartbeat', from, to, term: Term(9), commit: LogIndex(0), readPosition: 0 } as const;
+  nodes.network.forge(from, to, { kind: 'raft', message: heartbeat });
+  nodes.time.pass(5);
+  nodes.network.disconnect(from, to);
+  nodes.partitioned.delete(from);
+  const outcomes: unknown[] = [];
+  nodes.get(to).node.readIndex((outcome) => outcomes.push(outcome));
+  nodes.time.pass(10);
+  expect(nodes.get(from).node.status().raft).toMatchObject({ role: 'leader', term: 1 });
+  expect(outcomes).toEqual([]);
+});
+
 test('a cluster without keys accepts only the bootstrap entry', () => {
   const { nodes, leader, send } = impersonateMember();
   leader.machine.canBootstrap = true;
