@@ -42,3 +42,13 @@ tests:
         eval_time: 6m
         exp_samples:
           - { labels: '{alertname="LockstepExpiryBacklog", kind="jobs"}', value: 1 }
+  - name: a limit that is set and removed repeatedly raises an alert; a brief one does not
+    interval: 30s
+    input_series:
+      - { series: 'lockstep_issuance_limits{job="vault"}', values: 1 0 1 0 1 0 1 0 1 0 1 0 1 }
+      - { series: 'lockstep_issuance_limits{job="other"}', values: 1 1 1 0+0x9 }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{alertname="LockstepIssuanceLimited", job="vault"}', value: 1 }

@@ -76,7 +76,14 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: 'overdue {{ $labels.kind }} of {{ $labels.job }} have waited for more than 5 minutes'
-          description: 'Credentials may outlive their leases. Run `lockstep doctor`; see "Expiry backlog" in docs/operations/monitoring.md.'
+          description: 'Credentials may outlive their leases. See "Expiry backlog" in docs/operations/monitoring.md.'
+      - alert: LockstepIssuanceLimited
+        expr: max by (job) (max_over_time(lockstep_issuance_limits[1m])) > 0
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: '{{ $labels.job }} limits new tokens or leases because expiry lags; clients may get 429'
+          description: '`issuance-limited` in the leader''s log names the mount. See "Expiry backlog" in docs/operations/monitoring.md.'
       - alert: LockstepCertificateReloadFailed
         expr: lockstep_tls_certificate_reload_failed == 1
         for: 5m

@@ -8,8 +8,10 @@ import { hostFacts } from '@lockstep/server/apply/facts.generated';
 import { ExpiryBackpressure } from '@lockstep/server/features/cleanup/backpressure';
 import { newSweepCursor, sweepExpiredRecords } from '@lockstep/server/features/cleanup/sweep';
 import { ScheduledJobWorker } from '@lockstep/server/features/scheduler/scheduled-job-worker';
+import { registerOverdueWorkGauges } from '@lockstep/server/features/usage/backlog-gauges';
 import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
 import { createLogger } from '@lockstep/server/telemetry/log';
+import { Metrics } from '@lockstep/server/telemetry/metrics/metrics';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { computePasscode, getAt } from '../../support/login-mfa.fixture.ts';
@@ -23,7 +25,8 @@ import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 
 // The node's clock moves only when a test advances it, and the tests run the leader's background work themselves.
 const folder = createTemporaryFolder('lockstep-backpressure-');
-const log = createLogger({ node: '', wallMs: () => 0, write: () => undefined });
+const logged: string[] = [];
+const log = createLogger({ node: '', wallMs: () => 0, write: (line) => void logged.push(line) });
 const faults: unknown[] = [];
 let node: RecordReplayNode;
 let rootToken: string;
@@ -155,6 +158,7 @@ test('limits only the tenant whose tokens cause the backlog', async () => {
     await own.updateLimits();
   }
   expect(await countAccepted(20, 'busy/auth/token/create', token)).toBe(8);
+  expect(logged.at(-1)).toContain('"kind":"tokens","mount":"busy/auth/token/","per_second":8');
   for (const prefix of ['', 'quiet/']) expect(await countAccepted(20, `${prefix}auth/token/create`, token)).toBe(20);
   node.clock.advance(3_000);
 });
@@ -173,10 +177,15 @@ test('limits the leases of a lagging mount only, and removes the limit once the 
     await backpressure.updateLimits();
   }
   expect(await countAccepted(10, 'slow/creds/otp', request)).toBe(4);
+  expect(logged.at(-1)).toContain('"kind":"leases","mount":"slow/","per_second":4');
+  const { registry } = new Metrics();
+  registerOverdueWorkGauges(registry, { ...node, wallMs: () => node.clock.wallMs() }, () => true);
+  expect(await registry.metrics()).toContain('\nlockstep_issuance_limits 1\n');
   expect(await countAccepted(10, 'other/creds/otp', request)).toBe(10);
   await backpressure.updateLimits();
   await backpressure.updateLimits();
   expect(await countAccepted(10, 'slow/creds/otp', request)).toBe(10);
+  expect(await registry.metrics()).toContain('\nlockstep_issuance_limits 0\n');
 });
 
 test('removes the other leases of a batch in which one cannot be revoked', async () => {

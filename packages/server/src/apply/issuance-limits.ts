@@ -25,7 +25,8 @@ export function getLeaseIssuanceGroup(
   return `${mount.id}/${mount.engine.externalSystem?.({ kind: 'revoke', payload }, mount.state) ?? ''}`;
 }
 
-const limitStorageKey = (group: string): string => `issuance-limit/${group}`;
+const limitStoragePrefix = 'issuance-limit/';
+const limitStorageKey = (group: string): string => `${limitStoragePrefix}${group}`;
 
 /** Returns the key of the counter of credentials that were issued since the group's limit was set. */
 export const issuanceCountStorageKey = (group: string): string => `issuance-count/${group}`;
@@ -35,6 +36,13 @@ export function readIssuanceLimit(host: ReadableState, group: string, nowMs: num
   const stored = host.get(limitStorageKey(group));
   const limit = stored === undefined ? undefined : issuanceLimitSetCodec.decode(stored);
   return limit !== undefined && nowMs < limit.untilMs ? limit : undefined;
+}
+
+/** Counts the limits that are in force, among the first `limit` stored ones. */
+export async function countIssuanceLimits(host: ReadableState, nowMs: number, limit: number): Promise<number> {
+  const keys = await host.keys({ prefix: limitStoragePrefix, limit });
+  return keys.filter((key) => readIssuanceLimit(host, key.slice(limitStoragePrefix.length), nowMs) !== undefined)
+    .length;
 }
 
 /** Replaces a group's limit and resets its count. A limit with `untilMs` 0 is removed. */

@@ -1,9 +1,12 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { internalMountId } from '@lockstep/storage/mounts';
+import { NamespaceId, rootNamespace } from '@lockstep/contract/ids';
+import { getSiblingMounts, internalMountId } from '@lockstep/storage/mounts';
 import { hostFacts, type IssuanceLimitSet } from '../../apply/facts.generated.ts';
 import { isTokenIssuanceGroup } from '../../apply/issuance-limits.ts';
 import { expiryLagMsMax, expirySweepTimeoutMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
+import { findMountedEngine } from '../../request/resolve-mount.ts';
+import { findScope } from '../../request/scope.ts';
 import type { Logger } from '../../telemetry/log.ts';
 
 /** Called after expired credentials of one issuance group were removed, the oldest `lagMs` after it was due. */
@@ -58,14 +61,16 @@ function exemptLightTokenGroups(allowances: ReadonlyMap<string, number>): Readon
   return new Map([...allowances].filter(([group, allowance]) => !isTokenIssuanceGroup(group) || allowance >= mean));
 }
 
+type BackpressureHost = Pick<Host, 'confirmRead' | 'factVersion' | 'recordFacts' | 'state'>;
+
 /** Records issuance limits on the leader, so that an expiry backlog cannot grow without bound. */
 export class ExpiryBackpressure {
   readonly removals: RemovalRateTracker = new RemovalRateTracker();
-  readonly #host: Pick<Host, 'confirmRead' | 'factVersion' | 'recordFacts'>;
+  readonly #host: BackpressureHost;
   readonly #log: Logger;
   #limited: ReadonlySet<string> = new Set();
 
-  constructor(host: Pick<Host, 'confirmRead' | 'factVersion' | 'recordFacts'>, log: Logger) {
+  constructor(host: BackpressureHost, log: Logger) {
     this.#host = host;
     this.#log = log;
   }
@@ -96,8 +101,22 @@ export class ExpiryBackpressure {
       throw error;
     }
     for (const [group, allowance] of allowances)
-      if (!this.#limited.has(group)) this.#log.warn('issuance-limited', { group, per_second: allowance });
-    for (const group of lifted) this.#log.info('issuance-limit-removed', { group });
+      if (!this.#limited.has(group))
+        this.#log.warn('issuance-limited', { ...describeGroup(this.#host, group), per_second: allowance });
+    for (const group of lifted) this.#log.info('issuance-limit-removed', describeGroup(this.#host, group));
     this.#limited = new Set(allowances.keys());
   }
+}
+
+/** Returns the log fields of a group. Operators know mounts and namespaces by path, not by the ids in `group`. */
+function describeGroup(host: Pick<Host, 'state'>, group: string): { readonly [name: string]: string } {
+  const [id = '', ...rest] = group.split('/');
+  const name = rest.join('/');
+  if (isTokenIssuanceGroup(group)) {
+    const tenant = findScope(host, name === '' ? rootNamespace : NamespaceId(name));
+    return { kind: 'tokens', mount: `${tenant?.path ?? `${name}/`}auth/token/` };
+  }
+  const view = findMountedEngine(host.state(getSiblingMounts(id).system), id)?.view;
+  const mount = view === undefined ? id : `${findScope(host, view.namespace)?.path ?? ''}${view.path}`;
+  return { kind: 'leases', mount, ...(name === '' ? {} : { connection: name }) };
 }

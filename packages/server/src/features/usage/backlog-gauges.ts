@@ -3,6 +3,7 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
 import { parseScheduleKey, jobScheduleStoragePrefix } from '@lockstep/storage/schedule-index';
 import { Gauge, type Registry } from 'prom-client';
+import { countIssuanceLimits } from '../../apply/issuance-limits.ts';
 import { overdueKeysCountedPerScrapeMax } from '../../limits.ts';
 import type { GaugeDependencies } from './mount-gauges.ts';
 
@@ -49,6 +50,15 @@ export function registerOverdueWorkGauges(
       },
     });
   }
+  const limits: Gauge = new Gauge({
+    name: 'lockstep_issuance_limits',
+    help: 'Limits on new tokens or leases that are in force because expiry lags',
+    registers: [registry],
+    collect: async () => {
+      if (!isReporting() || source.sealController.isSealed) return limits.remove();
+      limits.set(await countIssuanceLimits(source.host.state(internalMountId), source.wallMs(), keysPerRead));
+    },
+  });
 }
 
 function listWorkIndexes(host: GaugeDependencies['host']): readonly WorkIndex[] {
