@@ -1,4 +1,5 @@
 import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
+import { tokenReviewLimits } from '@lockstep/auth/kubernetes/limits';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type TestCallOptions, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
@@ -140,7 +141,7 @@ test('a hung Kubernetes API server blocks only Kubernetes logins', async () => {
     ended += 1;
     return status;
   });
-  await waitUntil(async () => api.requestedPaths.length === before + waiting.length);
+  await waitUntil(async () => api.requestedPaths.length === before + tokenReviewLimits.inFlightMax);
   expect((await logIn()).policies).toContain('web');
   expect((await node.call('GET', 'auth/kubernetes/role/web')).status).toBe(200);
   expect(ended).toBe(0);

@@ -44,7 +44,7 @@ export interface ApiRequest {
   readonly wrapTtl: string | undefined;
   /** The client's timeout, in milliseconds from now. If undefined, the server's default applies. */
   readonly deadlineMs: number | undefined;
-  /** Aborts when the client disconnects or its deadline passes. */
+  /** Aborts when the client disconnects. The server's deadline does not abort it. */
   readonly signal: AbortSignal;
   /**
    * The streamed body of a write to one of `streamedUploadPaths`; `data` is then empty. It is read lazily, so an
