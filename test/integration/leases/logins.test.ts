@@ -136,7 +136,7 @@ test('a hung Kubernetes API server blocks only Kubernetes logins', async () => {
   api.hang();
   const before = api.requestedPaths.length;
   let ended = 0;
-  const waiting = Array.from({ length: 100 }, async () => {
+  const waiting = Array.from({ length: tokenReviewLimits.inFlightMax + 10 }, async () => {
     const status = await logInAsPod();
     ended += 1;
     return status;

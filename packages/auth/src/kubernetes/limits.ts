@@ -11,10 +11,10 @@ export const labelSelectorLexemesMax = 2048;
 export const labelSelectorDepthMax = 16;
 /**
  * Maximum concurrent and queued TokenReviews per mount and node. Each concurrent one needs a TLS connection to the API
- * server; 32 allow 1,600 logins a second at a latency of 20 ms. The queue absorbs the logins of a rollout. Further
+ * server; 128 allow 500 logins a second at a latency of 250 ms. The queue absorbs the logins of a rollout. Further
  * logins fail with a retryable error.
  */
-export const tokenReviewLimits = { inFlightMax: 32, queuedMax: 1024, queueTimeoutMs: 10_000 } as const;
+export const tokenReviewLimits = { inFlightMax: 128, queuedMax: 1024, queueTimeoutMs: 10_000 } as const;
 /** Maximum size of an API server response. A TokenReview includes the token and the account's groups. */
 export const apiServerResponseBytesMax: number = 256 * 1024;
 /** Tolerance for a token's `nbf` claim, as in the API server. Clients use a token as soon as it is issued. */
