@@ -213,13 +213,13 @@ describe('other pages', () => {
     await open(page, '#/audit');
     await page.getByLabel('Path').fill('secret/data/monitoring/*');
     await page.getByLabel('Operation').selectOption('read');
-    await page.getByRole('button', { name: 'Search' }).click();
+    await page.getByRole('button', { name: 'Search', exact: true }).click();
     await page
       .getByRole('row', { name: /root read secret\/data\/monitoring\/pagerduty succeeded/ })
       .first()
       .waitFor();
     await page.getByLabel('Since').fill('yesterday');
-    await page.getByRole('button', { name: 'Search' }).click();
+    await page.getByRole('button', { name: 'Search', exact: true }).click();
     await page.getByText('must be like').waitFor();
   });
 

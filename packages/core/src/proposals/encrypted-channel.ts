@@ -37,7 +37,7 @@ const unproven: LeaderResponse = {
  * either node restarts.
  *
  * This protects against an attacker who has stolen a member's disk. The attacker cannot write data. Even as leader, the
- * attacker cannot read proposals or cause stale reads.
+ * attacker cannot read proposals or forge a read index.
  *
  * Raft messages and error responses use only TLS, because sealed nodes must be able to send them.
  */

@@ -78,6 +78,9 @@ test("a leader's stolen TLS key cannot make a follower confirm the leader's earl
   nodes.time.pass(10);
   expect(nodes.get(from).node.status().raft).toMatchObject({ role: 'leader', term: 1 });
   expect(outcomes).toEqual([]);
+  nodes.until(() => outcomes.length > 0);
+  expect(outcomes).toMatchObject([{ kind: 'confirmed' }]);
+  expect(nodes.leader().node.status().raft.term).toBeGreaterThan(9);
 });
 
 test('a cluster without keys accepts only the bootstrap entry', () => {
