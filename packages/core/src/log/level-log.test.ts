@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { NodeId } from '@lockstep/contract/ids';
 import { Level } from 'level';
 import { afterEach, describe, expect, test } from 'vitest';
+import { copyOpenLog } from './copy-open-log.fixture.ts';
 import { defaultLogStorageTuning, type LevelLogOptions, type OpenedLog, openLevelLog } from './level-log.ts';
 import { storedEntryBytesMax, syncedIndexSaveIntervalMs } from './limits.ts';
 import {
@@ -48,7 +49,7 @@ async function openIn(directory: string, options: Partial<LevelLogOptions> = {})
 /** Copies the directory to capture the state that a process crash would leave. */
 async function takeCrashImage(directory: string): Promise<string> {
   const copy = await newDirectory();
-  await cp(directory, copy, { recursive: true });
+  await copyOpenLog(directory, copy);
   return copy;
 }
 

@@ -1,8 +1,9 @@
-import { cp, mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { NodeId } from '@lockstep/contract/ids';
 import { afterEach, describe, expect, test } from 'vitest';
+import { copyOpenLog } from './copy-open-log.fixture.ts';
 import { openLevelLog } from './level-log.ts';
 import { logStoreQueueLengthMax } from './limits.ts';
 import {
@@ -48,7 +49,7 @@ function createMemoryDisk(image: MemoryLogImage = createEmptyMemoryLogImage(thre
 async function createLevelDisk(copyOf?: string): Promise<Disk> {
   const directory = await mkdtemp(join(tmpdir(), 'level-log-'));
   cleanups.push(() => rm(directory, { recursive: true, force: true }));
-  if (copyOf !== undefined) await cp(copyOf, directory, { recursive: true });
+  if (copyOf !== undefined) await copyOpenLog(copyOf, directory);
   return {
     open: async () => {
       const opened = await openLevelLog({

@@ -1,4 +1,4 @@
-import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
@@ -6,6 +6,7 @@ import { NodeId } from '@lockstep/contract/ids';
 import fc from 'fast-check';
 import { Level } from 'level';
 import { afterEach, describe, expect, test } from 'vitest';
+import { copyOpenLog } from './copy-open-log.fixture.ts';
 import { defaultLogStorageTuning, type LogStorageTuning, type OpenedLog, openLevelLog } from './level-log.ts';
 import { logRecordBytesMax, entriesPerLogRecordMax } from './limits.ts';
 import {
@@ -50,7 +51,7 @@ async function openIn(directory: string, layout: LogStorageTuning = defaultLogSt
 /** Opens a copy of the directory to simulate a restart after a crash. */
 async function reopenAfterCrash(directory: string): Promise<OpenedLog> {
   const copy = await newDirectory();
-  await cp(directory, copy, { recursive: true });
+  await copyOpenLog(directory, copy);
   return openIn(copy);
 }
 
@@ -368,7 +369,7 @@ class StorePair {
       }
       case 'crash': {
         const copy = await newDirectory();
-        await cp(this.#directory, copy, { recursive: true });
+        await copyOpenLog(this.#directory, copy);
         await this.#level.store.close();
         this.#directory = copy;
         this.#level = await openIn(copy);
