@@ -114,10 +114,10 @@ function getKind(field: string, isInPath: boolean): keyof Ids | undefined {
   return isInPath ? 'name' : undefined;
 }
 
-/** Returns an id of the same shape that names nothing. */
+/** Returns an id of the same shape that names nothing, even where names are compared without regard to case. */
 function toUnknown(id: string): string {
   const at = id.length === 1 ? 0 : id.lastIndexOf('/') + 6;
-  return id.slice(0, at) + (id[at] === 'c' ? 'd' : 'c') + id.slice(at + 1);
+  return id.slice(0, at) + (id[at]?.toLowerCase() === 'c' ? 'd' : 'c') + id.slice(at + 1);
 }
 
 /** Returns each way to fill the given fields with a victim's ids. */
