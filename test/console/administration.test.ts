@@ -410,6 +410,26 @@ describe('namespaces', () => {
     expect(await page.getByRole('row', { name: /empty\/issuers/ }).count()).toBe(0);
   });
 
+  browserTest('keep input that follows a save while the settings reload', async (page) => {
+    await call('POST', 'sys/namespaces/slow', {});
+    await open(page, '#/namespaces/slow/quotas');
+    await fill(page, { 'Max mounts': '05' });
+    const reload = Promise.withResolvers<void>();
+    await page.route('**/sys/quotas/namespace/slow', async (route) => {
+      if (route.request().method() === 'GET') await reload.promise;
+      await route.continue();
+    });
+    await press(page, 'Save');
+    await page.getByText('The settings are saved').waitFor();
+    await fill(page, { 'Max leases': '7' });
+    await readClusterFile(page);
+    reload.resolve();
+    await expect.poll(() => field(page, 'Max mounts').inputValue(), { timeout: timeoutMs }).toBe('5');
+    await page.unrouteAll({ behavior: 'wait' });
+    expect(await field(page, 'Max leases').inputValue()).toBe('7');
+    expect(await field(page, 'Cluster file YAML').isVisible()).toBe(true);
+  });
+
   browserTest('are locked, unlocked and deleted', async (page) => {
     await call('POST', 'sys/namespaces/lab', {});
     await open(page, '#/namespaces/lab');

@@ -1,5 +1,5 @@
 import type { ComponentChildren, JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { formatCommand } from '../api/command-line.ts';
 import type { JsonObject } from '../api/fields.ts';
 import { useSession } from '../api/session.ts';
@@ -7,7 +7,7 @@ import { toApiError } from '../api/use-query.ts';
 import { ActionForm, TextField } from '../components/forms.tsx';
 import { CopyButton } from '../components/masked-value.tsx';
 import { type ClusterFileEntry, formatClusterFile } from './cluster-file.ts';
-import { collectChanges, type Draft, getInitialInput, needsSecretAgain } from './draft.ts';
+import { collectChanges, type Draft, getInitialInput, needsSecretAgain, pickReadableValues } from './draft.ts';
 import { FieldControl } from './field-control.tsx';
 import type { Field, FormSchema } from './schema.ts';
 
@@ -40,6 +40,17 @@ export function GeneratedForm(props: GeneratedFormProps): JSX.Element {
   const [draft, setDraft] = useState(presets);
   const [name, setName] = useState(nameField?.value ?? '');
   const getValues = (): FormValues => ({ name: name.trim(), changes: collectChanges(form, stored, draft) });
+  const savedDraft = useRef<Draft>({});
+  const submit = async (): Promise<void> => {
+    await props.onSubmit(getValues());
+    savedDraft.current = draft;
+  };
+  // When the stored values are reloaded after a save, they replace the saved inputs. Later inputs are kept.
+  useLayoutEffect(() => {
+    const saved = savedDraft.current;
+    savedDraft.current = {};
+    setDraft((before) => Object.fromEntries(Object.entries(before).filter(([key, input]) => input !== saved[key])));
+  }, [JSON.stringify(pickReadableValues(form, stored ?? {}))]);
   const renderField = (field: Field): JSX.Element => {
     const initial = getInitialInput(field, stored);
     const input = draft[field.name];
@@ -60,11 +71,7 @@ export function GeneratedForm(props: GeneratedFormProps): JSX.Element {
   const others = form.fields.filter((field) => !isFirst(field));
   return (
     <div class="generated">
-      <ActionForm
-        submitLabel={props.submitLabel}
-        onSubmit={async () => await props.onSubmit(getValues())}
-        {...(onCancel === undefined ? {} : { onCancel })}
-      >
+      <ActionForm submitLabel={props.submitLabel} onSubmit={submit} {...(onCancel === undefined ? {} : { onCancel })}>
         {nameField === undefined ? null : (
           <TextField {...nameField} name="resource-name" isMono required autoFocus onInput={setName} />
         )}

@@ -28,7 +28,6 @@ export function MountSettings({
       <QueryResult query={form} resource="the mount settings">
         {(schema) => (
           <GeneratedForm
-            key={JSON.stringify(settings)}
             form={{ ...schema, fields: schema.fields.filter(({ name }) => name !== 'type') }}
             stored={settings}
             submitLabel="Save"

@@ -106,7 +106,6 @@ function Settings({ name, view, metadata, onChange }: SettingsProps): JSX.Elemen
           <Usage usage={asObject(stored['usage'])} />
           {stored['inherited'] === true ? <p class="muted">These values are inherited until you save them.</p> : null}
           <GeneratedForm
-            key={JSON.stringify(pickReadableValues(form, stored))}
             form={form}
             stored={stored}
             submitLabel="Save"
