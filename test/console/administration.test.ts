@@ -131,7 +131,29 @@ async function setUpDatabase(page: Page): Promise<string> {
   return yaml;
 }
 
+/** Focuses the submit button as soon as a form has the given label. Reports whether it has the focus three frames later. */
+async function keepsFocus(page: Page, label: string, showForm: () => Promise<void>): Promise<unknown> {
+  await page.evaluate(`void (window.keepsFocus = new Promise((resolve) => new MutationObserver(async (_, observer) => {
+    const found = [...document.querySelectorAll('form label')].find((one) => one.textContent === ${JSON.stringify(label)});
+    if (found === undefined) return;
+    observer.disconnect();
+    const button = found.closest('form').querySelector('[type=submit]');
+    button.focus();
+    for (let frame = 0; frame < 3; frame++) await new Promise((next) => requestAnimationFrame(() => setTimeout(next)));
+    resolve(document.activeElement === button);
+  }).observe(document.body, { childList: true, subtree: true })))`);
+  await showForm();
+  return await page.evaluate('window.keepsFocus');
+}
+
 describe('guided setup', () => {
+  browserTest('does not move the focus after a form has appeared', async (page) => {
+    expect(await keepsFocus(page, 'Mount path', () => open(page, '#/setup/database'))).toBe(true);
+    await fill(page, { 'Mount path': 'focus' });
+    expect(await keepsFocus(page, 'Connection URL', () => press(page, 'Continue'))).toBe(true);
+    await call('DELETE', 'sys/mounts/focus');
+  });
+
   browserTest('creates an intermediate CA', async (page) => {
     await call('POST', 'sys/mounts/root-ca', { type: 'pki', config: { max_lease_ttl: '87600h' } });
     const root = await call('POST', 'root-ca/root/generate/internal', {

@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { useEffect, useRef } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import { type JsonObject, asObject, asNumber, asString } from './api/fields.ts';
 import { useSession } from './api/session.ts';
 import { useQuery } from './api/use-query.ts';
@@ -65,7 +65,7 @@ export function Layout({ isWaiting, onTokenRenewed }: LayoutProps): JSX.Element 
   const heading = useRef<HTMLElement>(null);
   const routeKey = [namespace, route.section, ...route.parts].join('/');
   // Move focus after navigation, so that screen readers announce the new page.
-  useEffect(() => {
+  useLayoutEffect(() => {
     heading.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
   }, [routeKey]);

@@ -1,4 +1,4 @@
-import { useEffect, useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import { normalizeNamespace } from './api/namespace-path.ts';
 
 /**
@@ -39,7 +39,7 @@ export function buildLink(
 
 export function useHashRoute(): HashRoute {
   const [hash, setHash] = useState(location.hash);
-  useEffect(() => {
+  useLayoutEffect(() => {
     const onHashChange = (): void => setHash(location.hash);
     // Unlike `hashchange`, this event also occurs if the namespace changes together with the fragment.
     addEventListener('popstate', onHashChange);
@@ -59,7 +59,7 @@ export function getSelectedNamespace(): string {
 
 export function useSelectedNamespace(): string {
   const [namespace, setNamespace] = useState(getSelectedNamespace);
-  useEffect(() => {
+  useLayoutEffect(() => {
     const onPopState = (): void => setNamespace(getSelectedNamespace());
     addEventListener('popstate', onPopState);
     return () => removeEventListener('popstate', onPopState);

@@ -1,5 +1,5 @@
 import type { ComponentChildren, JSX } from 'preact';
-import { useEffect, useId, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useId, useRef, useState } from 'preact/hooks';
 import { toApiError } from '../api/use-query.ts';
 import { ErrorMessage } from './notices.tsx';
 
@@ -27,8 +27,8 @@ export function TextField({
 }: TextFieldProps): JSX.Element {
   const id = useId();
   const inputRef = useRef<HTMLInputElement>(null);
-  // Browsers honor `autofocus` only once per page load, so set the focus explicitly.
-  useEffect(() => {
+  // Browsers honor `autofocus` only once per page load. A deferred effect could take the focus while the user types.
+  useLayoutEffect(() => {
     if (input.autoFocus === true) inputRef.current?.focus();
   }, []);
   return (
@@ -110,7 +110,7 @@ interface DialogProps {
 export function Dialog({ title, onClose, children, isWide = false }: DialogProps): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   const id = useId();
-  useEffect(() => {
+  useLayoutEffect(() => {
     const before = document.activeElement;
     dialog.current?.showModal();
     // Restore the previous focus on close, because browsers do not do so when a dialog is removed from the DOM.

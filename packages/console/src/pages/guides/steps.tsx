@@ -1,6 +1,6 @@
 // Building blocks of the guided setups. Each step writes at once, and a guide can continue with an existing mount.
 import type { ComponentChildren, JSX } from 'preact';
-import { useEffect, useRef } from 'preact/hooks';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { JsonObject } from '../../api/fields.ts';
 import { buildEnableBody, enableMount, listMounts, trimSlashes } from '../../api/mounts.ts';
 import { useSession } from '../../api/session.ts';
@@ -44,7 +44,7 @@ interface GuideProps {
 export function Guide({ title, steps, progress: { step, entries, warnings }, children }: GuideProps): JSX.Element {
   const list = useRef<HTMLOListElement>(null);
   // The focused button disappears with its step, so move the focus to the start of the next one.
-  useEffect(() => {
+  useLayoutEffect(() => {
     if (step > 0) list.current?.focus();
   }, [step]);
   return (
