@@ -39,6 +39,7 @@ export function buildLink(
 
 export function useHashRoute(): HashRoute {
   const [hash, setHash] = useState(location.hash);
+  // A deferred effect would miss a navigation that directly follows the first render.
   useLayoutEffect(() => {
     const onHashChange = (): void => setHash(location.hash);
     // Unlike `hashchange`, this event also occurs if the namespace changes together with the fragment.

@@ -201,7 +201,7 @@ test(
   timeoutMs,
 );
 
-const bounds = { known: { inFlightMax: 2, waitingMax: 0 }, unauthenticated: { inFlightMax: 1, waitingMax: 2 } };
+const bounds = { known: { inFlightMax: 2, queuedMax: 0 }, unauthenticated: { inFlightMax: 1, queuedMax: 2 } };
 const clientAt = (address: string, isKnown = false) => ({ address, isKnown, signal: new AbortController().signal });
 
 test('limits concurrent requests to the old Vault', async () => {

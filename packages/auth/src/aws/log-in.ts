@@ -3,7 +3,7 @@ import { type Call, type Decision, expectUnchanged, type IssuedLeaseOrToken } fr
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, type FieldSpecs, isObject, textField } from '@lockstep/contract/fields';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
-import { ConcurrencyLimiter } from '../roles/concurrency-limiter.ts';
+import { limitLogins } from '../roles/limit-logins.ts';
 import type { FoundRole } from '../roles/find-role.ts';
 import { roleNameLengthMax } from '../roles/limits.ts';
 import { formatCanonicalArn, parsePrincipalArn } from './arn.ts';
@@ -75,7 +75,7 @@ export async function renewLogin(call: Call, held: IssuedLeaseOrToken): Promise<
 }
 
 function limitConcurrency<T>(call: Call, work: () => Promise<T>): Promise<T> {
-  return call.keep('logins', () => new ConcurrencyLimiter(loginLimits, 'AWS')).run(call, work);
+  return limitLogins(call, loginLimits, 'AWS', work);
 }
 
 function grantLogin(call: Call, { role, unchanged }: FoundRole<AwsRole>, caller: CallerIdentity): Decision<AwsFact> {

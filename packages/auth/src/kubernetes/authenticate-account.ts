@@ -1,7 +1,7 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
-import { ConcurrencyLimiter } from '../roles/concurrency-limiter.ts';
+import { limitLogins } from '../roles/limit-logins.ts';
 import { issuerRequestTimeoutMs } from '../signed-token/limits.ts';
 import { type ParsedToken, parseToken } from '../signed-token/parse-token.ts';
 import { fetchPublicKeysForJwt } from '../signed-token/remote-document.ts';
@@ -76,22 +76,20 @@ async function reviewToken(
   // Send the token's own audiences. Otherwise the API server would accept only tokens meant for itself. The caller
   // checks the audience that the role requires.
   const audiences = getAudiences(token);
-  const response = await call
-    .keep('reviews', () => new ConcurrencyLimiter(tokenReviewLimits, 'the API server'))
-    .run(call, () =>
-      call.fetch(`${cluster.url}/apis/authentication.k8s.io/v1/tokenreviews`, {
-        method: 'POST',
-        ca: cluster.ca,
-        headers: { authorization: `Bearer ${cluster.reviewerToken ?? token.text}`, 'content-type': 'application/json' },
-        body: JSON.stringify({
-          apiVersion: 'authentication.k8s.io/v1',
-          kind: 'TokenReview',
-          spec: { token: token.text, ...(audiences.length === 0 ? {} : { audiences }) },
-        }),
-        timeoutMs: issuerRequestTimeoutMs,
-        responseBytesMax: apiServerResponseBytesMax,
+  const response = await limitLogins(call, tokenReviewLimits, 'the API server', () =>
+    call.fetch(`${cluster.url}/apis/authentication.k8s.io/v1/tokenreviews`, {
+      method: 'POST',
+      ca: cluster.ca,
+      headers: { authorization: `Bearer ${cluster.reviewerToken ?? token.text}`, 'content-type': 'application/json' },
+      body: JSON.stringify({
+        apiVersion: 'authentication.k8s.io/v1',
+        kind: 'TokenReview',
+        spec: { token: token.text, ...(audiences.length === 0 ? {} : { audiences }) },
       }),
-    );
+      timeoutMs: issuerRequestTimeoutMs,
+      responseBytesMax: apiServerResponseBytesMax,
+    }),
+  );
   if (response.status === 401 && cluster.reviewerToken === undefined)
     return { reason: 'the API server rejected the token: it is expired, revoked or for another audience' };
   if (response.status === 403 && cluster.reviewerToken === undefined)

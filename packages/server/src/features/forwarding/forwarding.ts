@@ -68,10 +68,10 @@ export class ForwardingLimitersAndCaches {
 
 function createLimiter(inFlightMax: number): ForwardingLimiter {
   return new ForwardingLimiter({
-    known: { inFlightMax, waitingMax: 0 },
+    known: { inFlightMax, queuedMax: 0 },
     unauthenticated: {
       inFlightMax: unauthenticatedForwardedRequestsMax,
-      waitingMax: unauthenticatedForwardingQueueMax,
+      queuedMax: unauthenticatedForwardingQueueMax,
     },
   });
 }

@@ -54,8 +54,8 @@ export class SourceVaultTokenCache {
   /** Time at which each token was last found valid. */
   readonly #lastValidMs = new Map<string, number>();
   readonly #limiter = new ForwardingLimiter({
-    known: { inFlightMax: knownTokenLookupsInFlightMax, waitingMax: queuedTokenLookupsMax },
-    unauthenticated: { inFlightMax: unknownTokenLookupsInFlightMax, waitingMax: unauthenticatedForwardingQueueMax },
+    known: { inFlightMax: knownTokenLookupsInFlightMax, queuedMax: queuedTokenLookupsMax },
+    unauthenticated: { inFlightMax: unknownTokenLookupsInFlightMax, queuedMax: unauthenticatedForwardingQueueMax },
   });
   readonly #nowMs: () => number;
 

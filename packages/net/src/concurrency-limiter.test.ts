@@ -1,15 +1,13 @@
 import { expect, test } from 'vitest';
 import { ConcurrencyLimiter } from './concurrency-limiter.ts';
 
-const refusal = 'too many logins are waiting for the directory';
-
-/** Returns a limiter with one slot, and a function to submit logins that run until their `finish` is called. */
+/** Returns a limiter with one slot, and a function to submit tasks that run until their `finish` is called. */
 function createLimiter(queuedMax: number, queueTimeoutMs = 60_000) {
-  const limiter = new ConcurrencyLimiter({ inFlightMax: 1, queuedMax, queueTimeoutMs }, 'the directory');
+  const limiter = new ConcurrencyLimiter({ inFlightMax: 1, queuedMax, queueTimeoutMs }, (reason) => new Error(reason));
   const started: string[] = [];
   const submit = (name: string, { signal = new AbortController().signal, address = '127.0.0.1' } = {}) => {
     const work = Promise.withResolvers<void>();
-    const result = limiter.run({ signal, from: { address, certificate: undefined } }, () => {
+    const result = limiter.run({ signal, address }, () => {
       started.push(name);
       return work.promise;
     });
@@ -18,7 +16,7 @@ function createLimiter(queuedMax: number, queueTimeoutMs = 60_000) {
   return { started, submit };
 }
 
-test('runs queued logins in order of arrival, also after a failure', async () => {
+test('runs queued tasks in order of arrival, also after a failure', async () => {
   const { started, submit } = createLimiter(2);
   const [first, second] = [submit('first'), submit('second')];
   expect(started).toEqual(['first']);
@@ -33,21 +31,21 @@ test('runs queued logins in order of arrival, also after a failure', async () =>
   expect(started).toEqual(['first', 'second', 'third', 'fourth']);
 });
 
-test('refuses a login if the queue is full', async () => {
+test('refuses a task if the queue is full', async () => {
   const { submit } = createLimiter(1);
   submit('running');
   submit('queued');
-  await expect(submit('refused').result).rejects.toThrow(refusal);
+  await expect(submit('refused').result).rejects.toThrow('overloaded');
 });
 
-test('removes an aborted login from the queue', async () => {
+test('removes an aborted task from the queue', async () => {
   const { started, submit } = createLimiter(1);
   const running = submit('running');
-  await expect(submit('aborted before', { signal: AbortSignal.abort() }).result).rejects.toThrow(refusal);
+  await expect(submit('aborted before', { signal: AbortSignal.abort() }).result).rejects.toThrow('aborted');
   const client = new AbortController();
   const aborted = submit('aborted', { signal: client.signal });
   client.abort();
-  await expect(aborted.result).rejects.toThrow(refusal);
+  await expect(aborted.result).rejects.toThrow('aborted');
   const next = submit('next');
   running.finish();
   next.finish();
@@ -55,10 +53,10 @@ test('removes an aborted login from the queue', async () => {
   expect(started).toEqual(['running', 'next']);
 });
 
-test('refuses a login that has waited too long, and frees its place in the queue', async () => {
+test('refuses a task that has waited too long, and frees its place in the queue', async () => {
   const { started, submit } = createLimiter(1, 1);
   const running = submit('running');
-  await expect(submit('late').result).rejects.toThrow(refusal);
+  await expect(submit('late').result).rejects.toThrow('overloaded');
   const next = submit('next');
   running.finish();
   next.finish();
@@ -71,9 +69,9 @@ test('serves another network while one client fills the queue', async () => {
   const flood = ['running', 'flood 1', 'flood 2'].map((name) => submit(name));
   const evicted = submit('flood 3');
   const other = submit('other', { address: '127.0.0.2' });
-  const logins = [...flood, other, evicted];
-  for (const { finish } of logins) finish();
-  await Promise.allSettled(logins.map(({ result }) => result));
+  const tasks = [...flood, other, evicted];
+  for (const { finish } of tasks) finish();
+  await Promise.allSettled(tasks.map(({ result }) => result));
   expect(started).toEqual(['running', 'flood 1', 'other', 'flood 2']);
-  await expect(evicted.result).rejects.toThrow(refusal);
+  await expect(evicted.result).rejects.toThrow('overloaded');
 });
