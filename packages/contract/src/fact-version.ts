@@ -6,7 +6,7 @@ import { LockstepError } from './errors.ts';
  * Increment it when adding a fact type or a field that `apply` reads, unless it has already been incremented since the
  * last release.
  */
-export const newestFactVersion = 5;
+export const newestFactVersion = 6;
 
 /**
  * Throws `failed-precondition` if the cluster has not yet been upgraded to support `feature`. `since` is the fact
