@@ -10,7 +10,7 @@ import { runUpgrade } from './run-upgrade.ts';
  * The last commit that uses the previous version of the log record (fact) format. Update it when `newestFactVersion` is
  * raised.
  */
-const previousRevision = '9449e753e2bb1fc4dafff7260bbb33df7253789c';
+const previousRevision = '827e6a6bb5bed507a86c9ab9264dcff7ca33e711';
 const root = join(import.meta.dirname, '..', '..', '..');
 const usage = `usage: npm run test:system -- upgrade [--from REVISION]
 
