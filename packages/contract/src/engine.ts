@@ -139,6 +139,8 @@ export interface Decision<Fact> {
   readonly mfaValidation?: MfaValidation;
   /** Requests a lease. The server creates it and adds it to the reply. */
   readonly lease?: LeaseGrant;
+  /** Wraps `reply` in the transaction that records the facts. Only `sys/wrapping/rewrap` sets it. */
+  readonly wrapping?: WrappingTerms;
   /**
    * True if the reply contains a secret that is not written to the Raft log. The reply cannot be replayed, so a retry
    * with the same idempotency key is rejected.
@@ -151,6 +153,13 @@ export interface Decision<Fact> {
   readonly isUntracked?: boolean;
   /** Applies a namespace's storage quota although the route is `allowedWhenDiskFull`, because the facts store new data. */
   readonly addsData?: boolean;
+}
+
+/** The terms of a wrapping token. */
+export interface WrappingTerms {
+  /** Path of the request whose reply is wrapped. */
+  readonly path: string;
+  readonly ttlSeconds: number;
 }
 
 /** The terms of a lease that a handler requests for a credential. */

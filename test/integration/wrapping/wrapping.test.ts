@@ -53,6 +53,26 @@ test('rewrapping replaces the wrapping token', async () => {
   expect((await unwrap({ body: { token: second.token } })).body['data']).toEqual({ any: 'hidden-two' });
 });
 
+test.each(['unwrap', 'rewrap'])('only one of cubbyhole/response and a concurrent %s succeeds', async (action) => {
+  for (let round = 0; round < 5; round++) {
+    const { token } = await wrap('GET', 'secret/data/app');
+    const responses = await Promise.all([
+      node.call('GET', 'cubbyhole/response', { token }),
+      node.call('POST', `sys/wrapping/${action}`, { body: { token } }),
+    ]);
+    expect(responses.filter(({ status }) => status === 200)).toHaveLength(1);
+  }
+});
+
+test('a rewrap that loses a race stores no token', async () => {
+  const listAccessors = async (): Promise<readonly string[]> =>
+    ((await node.call('LIST', 'auth/token/accessors')).body['data'] as { keys: string[] }).keys;
+  const { token } = await wrap('GET', 'secret/data/app');
+  const before = await listAccessors();
+  await Promise.all(Array.from({ length: 8 }, () => node.call('POST', 'sys/wrapping/rewrap', { body: { token } })));
+  expect((await listAccessors()).filter((accessor) => !before.includes(accessor))).toHaveLength(1);
+});
+
 test('rejects wrapping without a TTL', async () => {
   const { status, text } = await node.call('POST', 'sys/wrapping/wrap', { body: { a: 1 } });
   expect([status, text]).toEqual([400, expect.stringContaining('requires response wrapping')]);

@@ -129,10 +129,12 @@ export function getRemainingUses(state: TokenState, token: Token): number {
  */
 export function buildTokenUsedFact(token: Token): { readonly fact: Buffer; readonly expect: Expectation } | undefined {
   if (token.numUses === 0) return undefined;
-  return {
-    fact: tokenFacts.encode({ type: 'tokenUsed', id: token.id }),
-    expect: { kind: 'below', key: tokenUseCountStorageKey(token.id), limit: token.numUses },
-  };
+  return { fact: tokenFacts.encode({ type: 'tokenUsed', id: token.id }), expect: expectUseLeft(token) };
+}
+
+/** Returns the precondition of every request that spends a use of a limited-use token. */
+export function expectUseLeft({ id, numUses }: Token): Expectation {
+  return { kind: 'below', key: tokenUseCountStorageKey(id), limit: numUses };
 }
 
 /** Reports whether the token has a parent. Returns false for an orphan, including one created by `revoke-orphan`. */

@@ -25,10 +25,12 @@ import type { Host } from './host.ts';
 import type { Scope } from './scope.ts';
 import { buildLoginFacts, type LoginFacts } from './login.ts';
 import { replacePendingLogin } from './login-mfa.ts';
+import { buildWrappingToken } from './wrapping-token.ts';
 
 /** The token or lease issued for a request, with the facts and preconditions that store it. */
 export interface IssuedCredentialFacts extends LoginFacts {
   readonly lease: Lease | undefined;
+  readonly wrapped?: Reply['wrapped'];
 }
 
 const noGrants: IssuedCredentialFacts = {
@@ -51,7 +53,9 @@ export function buildIssuedCredentialFacts(
     readonly previous: readonly (JsonObject | undefined)[];
   },
 ): IssuedCredentialFacts {
-  const { login, lease, effect, mfaValidation: validation } = options.decision;
+  const { login, lease, effect, mfaValidation: validation, wrapping, reply } = options.decision;
+  if (wrapping !== undefined && typeof reply !== 'function')
+    return { ...noGrants, ...buildWrappingToken(host, options.admitted, reply, wrapping) };
   if (options.admitted.mount.view.id === options.admitted.scope.mounts.cubbyhole)
     return { ...noGrants, facts: markCubbyholeOwner(host, options.admitted) };
   const hasExternalEffect = effect !== undefined && options.admitted.engine.isSelfContained !== true;
@@ -167,8 +171,9 @@ function markCubbyholeOwner(host: Host, { route, caller, scope }: AdmittedReques
 /** Adds the issued token or lease to a reply. */
 export function addCredentialsToReply(
   reply: Reply,
-  { lease, login }: Pick<IssuedCredentialFacts, 'lease' | 'login'>,
+  { lease, login, wrapped }: Pick<IssuedCredentialFacts, 'lease' | 'login' | 'wrapped'>,
 ): Reply {
+  if (wrapped !== undefined) return { wrapped };
   if (lease === undefined && login === undefined) return reply;
   const warnings = [...(reply.warnings ?? []), ...(login?.warnings ?? [])];
   return {

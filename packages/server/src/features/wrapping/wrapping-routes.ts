@@ -1,5 +1,5 @@
 import { parseExactJson } from '@lockstep/contract/json';
-import { type Token, getTokenNamespace } from '@lockstep/auth/token/lookup';
+import { type Token, expectUseLeft, getTokenNamespace } from '@lockstep/auth/token/lookup';
 import { type TokenFact, tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { tokenStorageKey } from '@lockstep/auth/token/keys';
 import { tokenLengthMax } from '@lockstep/auth/token/limits';
@@ -16,13 +16,10 @@ import {
 import { bodyField, textField, withExactNumbers } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import { cubbyholePrefix, wrappedResponsePath } from '@lockstep/engine-system/cubbyhole/keys';
-import { requestDeadlineMs } from '../../limits.ts';
 import { findValidToken } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
 import { createInvalidWrappingTokenError } from '../../request/no-wrapping-token.ts';
-import { requireRoomForWrapping } from '../../request/namespace-quotas.ts';
-import { wrapReply } from './wrap-reply.ts';
-import { getCallScope, isWithin, readScope, requireAvailableScope } from '../../request/scope.ts';
+import { isWithin, readScope, requireAvailableScope } from '../../request/scope.ts';
 
 const token = textField({
   description: 'Wrapping token; defaults to the calling token',
@@ -50,26 +47,18 @@ export function wrappingRoutes(host: Host): Engine {
         path: 'wrapping/unwrap',
         summary: 'Unwrap a response and revoke its wrapping token',
         fields: { token },
-        handle: (call, fields) => unwrap(host, call, fields.token),
+        handle: (call, fields) => unwrap(call, requireWrapping(host, call, fields.token)),
       }),
       route({
         operation: 'write',
         path: 'wrapping/rewrap',
         summary: 'Replace a wrapping token with a new one of the same TTL',
         fields: { token },
-        handle: async (call, fields) => {
-          const { found } = requireWrapping(host, call, fields.token);
-          requireRoomForWrapping(host, getCallScope(call));
-          const decision = unwrap(host, call, fields.token);
-          const reply = await wrapReply(host, {
-            scope: getCallScope(call),
-            reply: decision.reply as Reply,
-            path: getCreationPath(host, call, found),
-            ttlSeconds: found.ttlSeconds,
-            now: call.now,
-            deadline: performance.now() + requestDeadlineMs,
-          });
-          return { ...decision, reply };
+        handle: (call, fields) => {
+          const response = requireWrapping(host, call, fields.token);
+          const { found } = response;
+          const wrapping = { path: getCreationPath(host, call, found), ttlSeconds: found.ttlSeconds };
+          return { ...unwrap(call, response), wrapping };
         },
       }),
       ...lookupRoutes(host),
@@ -129,11 +118,11 @@ function requireWrapping(host: Host, call: Call, tokenText: string): WrappedResp
   return { found, reply: parseExactJson(Buffer.from(stored).toString()) as Reply };
 }
 
-function unwrap(host: Host, call: Call, tokenText: string): Decision<TokenFact> {
-  const { found, reply } = requireWrapping(host, call, tokenText);
+/** Spends the token's only use, on the same condition as a request that presents the token, and revokes it. */
+function unwrap(call: Call, { found, reply }: WrappedResponse): Decision<TokenFact> {
   return {
     facts: [{ type: 'tokenRevoked', id: found.id, orphansChildren: false }],
-    expects: [expectUnchanged(call.state, tokenStorageKey(found.id))],
+    expects: [expectUnchanged(call.state, tokenStorageKey(found.id)), expectUseLeft(found)],
     reply,
     isSecret: true,
   };
