@@ -13,6 +13,8 @@ export interface TestCallOptions {
   /** Token to send. Defaults to the root token. */
   readonly token?: string;
   readonly headers?: { readonly [name: string]: string };
+  /** The loopback address to connect from. */
+  readonly localAddress?: string;
 }
 
 /** Timeout for startup, which needs a single-node election and one fsync. */
@@ -125,7 +127,8 @@ export class RealNode {
     });
   }
 
-  async call(method: string, path: string, { body, token, headers }: TestCallOptions = {}): Promise<AdminResponse> {
+  async call(method: string, path: string, options: TestCallOptions = {}): Promise<AdminResponse> {
+    const { body, token, headers, localAddress } = options;
     return await sendAdminRequest({
       address: this.files.http,
       caFile: this.#cluster.caFile,
@@ -135,6 +138,7 @@ export class RealNode {
       withinMs: responseTimeoutMs,
       ...(body === undefined ? {} : { body }),
       ...(headers === undefined ? {} : { headers }),
+      ...(localAddress === undefined ? {} : { localAddress }),
     });
   }
 

@@ -114,6 +114,11 @@ export const jobRetryMsMax: number = 5 * 60_000;
 export const jobErrorLengthMax = 500;
 /** Maximum client addresses tracked for rate limit quotas (about 10 MiB). */
 export const rateLimitAddressesMax = 50_000;
+/**
+ * Unauthenticated requests to a namespace from all addresses, as a multiple of its rate quota. One address may use the
+ * whole quota, because a tenant's clients may share an address, and must still leave room for the logins of others.
+ */
+export const unauthenticatedRateMultiplier = 4;
 /** Maximum leases listed or revoked in one batch. */
 export const leasesPerListOrRevokeBatchMax = 1_000;
 /** Maximum mounts with failed jobs that one search for irrevocable leases visits. Each costs one read. */

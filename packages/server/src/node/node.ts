@@ -6,7 +6,6 @@ import { requestDeadlineMs, requestsInFlightMax } from '../limits.ts';
 import { type NodeContext, requireNodeCanServeReads } from './node-context.ts';
 import { getRequestDeadline } from '../apply/wait.ts';
 import { matchNodeRoute } from './node-routes.ts';
-import { chargeRateLimitQuota } from '../request/charge-quota.ts';
 import { findValidToken } from '../request/authenticate.ts';
 import { handleRequest } from '../request/request.ts';
 import { tooManyRequests } from '../request/response-format.ts';
@@ -14,7 +13,12 @@ import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
 import { requestsLoggedPerSecondMax } from '../telemetry/limits.ts';
 import { LogRateLimiter } from '../telemetry/log-rate-limiter.ts';
 import type { MaybeScopedRequest } from '../request/scope.ts';
-import { mayBeNamespacedNodeRequest, requireNodeRouteInScope, resolveNodeRequestScope } from './scope-node-request.ts';
+import {
+  chargeNodeRequest,
+  mayBeNamespacedNodeRequest,
+  requireNodeRouteInScope,
+  resolveNodeRequestScope,
+} from './scope-node-request.ts';
 
 /** Creates the request handler that the HTTP and gRPC listeners share. */
 export function createRequestHandler(
@@ -140,9 +144,7 @@ async function dispatch(
     const local = matchNodeRoute(request);
     if (local !== undefined) {
       requireNodeRouteInScope(request);
-      // Skip the rate limit quota if the state is unreadable, because routes such as unseal must still work.
-      if (!node.sealController.isSealed && node.stateCorruption() === undefined)
-        chargeRateLimitQuota(node.host, request);
+      await chargeNodeRequest(node, request);
       const reply = await local(node, request);
       await node.host.audit.getLocalWriter(request)?.response(toAuditReply(reply));
       return reply;

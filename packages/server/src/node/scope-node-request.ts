@@ -1,5 +1,6 @@
 import { rootNamespace } from '@lockstep/contract/ids';
 import type { ApiRequest } from '../request/api-request.ts';
+import { chargeRateLimitQuota } from '../request/charge-quota.ts';
 import { type MaybeScopedRequest, createRootOnlyError, rootScope } from '../request/scope.ts';
 import { type NodeContext, requireNodeCanServeReads } from './node-context.ts';
 import { getRequestDeadline } from '../apply/wait.ts';
@@ -34,4 +35,16 @@ export async function resolveNodeRequestScope(node: NodeContext, request: ApiReq
 /** Throws unless the request is in the root namespace, or its node-local route is available in every namespace. */
 export function requireNodeRouteInScope({ scope = rootScope, path }: MaybeScopedRequest): void {
   if (scope.id !== rootNamespace && !isNamespacedNodePath(path)) throw createRootOnlyError();
+}
+
+/** Counts a request to a node-local route against the rate limit quotas. Throws `rate-limited` if one is exceeded. */
+export async function chargeNodeRequest(node: NodeContext, request: MaybeScopedRequest): Promise<void> {
+  // Skip the quotas if the state is unreadable, because routes such as unseal must still work.
+  if (node.sealController.isSealed || node.stateCorruption() !== undefined) return;
+  // A namespace's quota depends on the token's validity. Other node-local routes must work without a leader.
+  const now =
+    request.scope === undefined || request.token === undefined
+      ? undefined
+      : await node.host.confirmRead(getRequestDeadline(request, performance.now()));
+  chargeRateLimitQuota(node.host, request, now);
 }

@@ -13,8 +13,8 @@ import { rootScope, type MaybeScopedRequest, type Scope } from './scope.ts';
 
 /**
  * Counts a request against its rate limit quota. Throws `rate-limited` if the quota is exceeded.
- * @param nowMs - Current cluster time, from `confirmRead`. It is needed to validate a root token, which is exempt on
- * `sys/quotas/`. If omitted, that exemption does not apply.
+ * @param nowMs - Current cluster time, from `confirmRead`. It is needed to validate the token. If omitted, the request
+ * counts as unauthenticated, and a root token is not exempt on `sys/quotas/`.
  */
 export function chargeRateLimitQuota(host: Host, request: MaybeScopedRequest, nowMs?: number): void {
   const { scope = rootScope, remoteAddress } = request;
@@ -22,7 +22,7 @@ export function chargeRateLimitQuota(host: Host, request: MaybeScopedRequest, no
   const path = scope.path + request.path;
   const role = (): string => getLoginRole(host, scope, request);
   host.rateLimits.take(host.state(clusterMounts.system), { path, remoteAddress, role });
-  chargeNamespaceRates(host, scope, path);
+  chargeNamespaceRates(host, request, scope, nowMs);
 }
 
 /**

@@ -1,23 +1,72 @@
+import { getTokenNamespace } from '@lockstep/auth/token/lookup';
 import { LockstepError } from '@lockstep/contract/errors';
 import { rootNamespace } from '@lockstep/contract/ids';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { describeExceededQuota, readUsage } from '@lockstep/engine-system/namespaces/usage';
+import { isAddressInCidrs } from '@lockstep/net/cidr';
+import { responseWrappingPolicyName } from '@lockstep/policy/built-in';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { TransactionExpectation } from '../apply/transaction.ts';
+import { unauthenticatedRateMultiplier } from '../limits.ts';
+import type { ApiRequest } from './api-request.ts';
+import { findValidToken, resolvePermissions } from './authenticate.ts';
 import type { Host } from './host.ts';
 import type { Scope } from './scope.ts';
 
-/** Counts a request against the rate of its namespace and of each ancestor. Throws `rate-limited` if one is exceeded. */
-export function chargeNamespaceRates(host: Pick<Host, 'state' | 'rateLimits'>, scope: Scope, path: string): void {
+/** Takes the place of the address in a counter that all addresses share. */
+const allAddresses = 'all addresses';
+
+/**
+ * Counts a request against the rate of its namespace and of each ancestor. Unauthenticated requests have counters of their
+ * own, so that they cannot use up the rate of the namespace's clients.
+ *
+ * @param nowMs - Current cluster time. If omitted, the request counts as unauthenticated.
+ * @throws {LockstepError} `rate-limited` if a rate is exceeded.
+ */
+export function chargeNamespaceRates(
+  host: Host,
+  request: Pick<ApiRequest, 'path' | 'token' | 'remoteAddress'>,
+  scope: Scope,
+  nowMs: number | undefined,
+): void {
+  const { path, remoteAddress } = request;
+  let isClient: boolean | undefined;
   // Start with the innermost namespace, so that the requests that it refuses do not use up the rate of its ancestors.
   for (const id of listEnclosingTenants(scope)) {
     const { path: namespacePath, quota } = readNamespace(host.state(clusterMounts.namespace), id) ?? {};
     const rate = quota?.requestsPerSecond ?? 0;
     if (rate === 0) continue;
-    const message = `namespace "${namespacePath}" has reached its quota max_requests_per_second (${rate}); try again shortly`;
-    const limit = { name: id, milliRate: rate * 1_000, intervalSeconds: 1, blockSeconds: 0, message };
-    host.rateLimits.count(limit, { path, remoteAddress: 'all clients' });
+    const count = (subject: string, perSecond: number, address: string): void => {
+      const message = `namespace "${namespacePath}" has reached its quota max_requests_per_second (${rate}) for ${subject}; try again shortly`;
+      const name = `${id} ${subject}`;
+      const limit = { name, milliRate: perSecond * 1_000, intervalSeconds: 1, blockSeconds: 0, message };
+      host.rateLimits.count(limit, { path, remoteAddress: address });
+    };
+    isClient ??= nowMs !== undefined && isNamespaceClient(host, request, scope, nowMs);
+    if (isClient) count('authenticated requests', rate, allAddresses);
+    else {
+      // Count the address first, so that its excess does not use up the rate of other addresses.
+      count('unauthenticated requests from this address', rate, remoteAddress);
+      count('unauthenticated requests', rate * unauthenticatedRateMultiplier, allAddresses);
+    }
   }
+}
+
+/**
+ * Reports whether a request has a usable token of the namespace, or one of an ancestor with some access to it. A wrapping
+ * token does not qualify, because anyone can obtain one from a public route.
+ */
+function isNamespaceClient(
+  host: Host,
+  request: Pick<ApiRequest, 'token' | 'remoteAddress'>,
+  scope: Scope,
+  nowMs: number,
+): boolean {
+  const token = request.token === undefined ? undefined : findValidToken(host, request.token, nowMs);
+  if (token === undefined || token.policies.includes(responseWrappingPolicyName)) return false;
+  if (token.boundCidrs.length > 0 && !isAddressInCidrs(token.boundCidrs, request.remoteAddress)) return false;
+  const acl = resolvePermissions(host, token, scope)?.acl;
+  return acl !== undefined && (getTokenNamespace(token) === scope.id || acl.grantsBelow(''));
 }
 
 /** Returns the expectation that a request's transaction exceeds no quota of a namespace. */
