@@ -381,8 +381,17 @@ export interface Route<Fact> {
    * then access only the data of `call.namespace`. Routes of mountable engines are available in every namespace.
    */
   readonly isNamespaced: boolean;
+  /** Why a locked namespace still serves the route. If undefined, the route returns 503 there. */
+  readonly lockExemption: LockExemption | undefined;
   readonly handle: (call: Call, fields: never) => Decision<Fact> | Promise<Decision<Fact>>;
 }
+
+/**
+ * - `revocation`: the route lists, looks up or revokes credentials. It serves tokens of namespaces above the lock, and
+ *   only the policies of those namespaces apply.
+ * - `unlock`: the route ignores the lock of the request's namespace, but not the locks of its ancestors.
+ */
+export type LockExemption = 'revocation' | 'unlock';
 
 /**
  * The declaration of a route. Its `fields` determine the handler's input type. {@link Route} documents the properties.
@@ -401,6 +410,7 @@ export interface RouteDefinition<Fact, S extends Fields> {
   readonly allowedWhenDiskFull?: boolean;
   readonly isPathHint?: boolean;
   readonly isNamespaced?: boolean;
+  readonly lockExemption?: LockExemption;
   readonly handle: (call: Call, fields: FieldValues<S>) => Decision<Fact> | Promise<Decision<Fact>>;
 }
 
@@ -435,6 +445,7 @@ export function createRouteFactory<Fact>(): <S extends Fields>(definition: Route
     allowedWhenDiskFull: definition.allowedWhenDiskFull ?? definition.operation === 'delete',
     isPathHint: definition.isPathHint ?? false,
     isNamespaced: definition.isNamespaced ?? false,
+    lockExemption: definition.lockExemption,
     handle: definition.handle,
   });
 }

@@ -55,12 +55,12 @@ const roles: readonly Route<AppRoleFact>[] = [
 const secretIds: readonly Route<AppRoleFact>[] = [
   route({ operation: 'write', path: 'role/:role_name/secret-id', summary: 'Generate a secret ID', fields: { ...secretIdFields, ...nameFields }, onRepeat: 'supersede', handle: issueSecretId }),
   route({ operation: 'write', path: 'role/:role_name/custom-secret-id', summary: 'Register a custom secret ID', fields: { ...secretIdFields, ...bySecretId }, onRepeat: 'supersede', handle: issueSecretId }),
-  route({ operation: 'list', path: 'role/:role_name/secret-id', summary: 'List secret ID accessors', fields: { ...paginationFields, ...nameFields }, handle: async (call, fields) => ({ reply: { data: { keys: await listNames(call, accessorPrefix(requireRole(call.state, fields.role_name).role.uid), fields) } } }) }),
-  route({ operation: 'write', path: 'role/:role_name/secret-id/lookup', summary: 'Look up a secret ID', fields: bySecretId, handle: (call, fields) => lookUp(call, findBySecretId(call, fields)) }),
-  route({ operation: 'write', path: 'role/:role_name/secret-id-accessor/lookup', summary: 'Look up a secret ID by accessor', fields: byAccessor, handle: (call, fields) => lookUp(call, requireByAccessor(call, fields)) }),
+  route({ operation: 'list', path: 'role/:role_name/secret-id', summary: 'List secret ID accessors', lockExemption: 'revocation', fields: { ...paginationFields, ...nameFields }, handle: async (call, fields) => ({ reply: { data: { keys: await listNames(call, accessorPrefix(requireRole(call.state, fields.role_name).role.uid), fields) } } }) }),
+  route({ operation: 'write', path: 'role/:role_name/secret-id/lookup', summary: 'Look up a secret ID', lockExemption: 'revocation', fields: bySecretId, handle: (call, fields) => lookUp(call, findBySecretId(call, fields)) }),
+  route({ operation: 'write', path: 'role/:role_name/secret-id-accessor/lookup', summary: 'Look up a secret ID by accessor', lockExemption: 'revocation', fields: byAccessor, handle: (call, fields) => lookUp(call, requireByAccessor(call, fields)) }),
   ...(['write', 'delete'] as const).flatMap((operation) => [
-    route({ operation, path: 'role/:role_name/secret-id/destroy', summary: 'Destroy a secret ID', fields: bySecretId, allowedWhenDiskFull: true, handle: (call, fields) => destroy(findBySecretId(call, fields)) }),
-    route({ operation, path: 'role/:role_name/secret-id-accessor/destroy', summary: 'Destroy a secret ID by accessor', fields: byAccessor, allowedWhenDiskFull: true, handle: (call, fields) => destroy(requireByAccessor(call, fields)) }),
+    route({ operation, path: 'role/:role_name/secret-id/destroy', summary: 'Destroy a secret ID', lockExemption: 'revocation', fields: bySecretId, allowedWhenDiskFull: true, handle: (call, fields) => destroy(findBySecretId(call, fields)) }),
+    route({ operation, path: 'role/:role_name/secret-id-accessor/destroy', summary: 'Destroy a secret ID by accessor', lockExemption: 'revocation', fields: byAccessor, allowedWhenDiskFull: true, handle: (call, fields) => destroy(requireByAccessor(call, fields)) }),
   ]),
   route({ operation: 'write', path: 'tidy/secret-id', summary: 'Do nothing; expired secret IDs are deleted automatically', fields: {}, handle: () => tidyDecision }),
 ];

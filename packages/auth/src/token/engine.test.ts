@@ -489,6 +489,19 @@ describe('revoke', () => {
     expect(store.find(orphan)).toBeDefined();
   });
 
+  it.each(['revoke', 'revoke-accessor', 'revoke-orphan'])(
+    '%s deletes an expired token, and does not revive its children',
+    async (path) => {
+      const { store, user } = await withUser({ policies: ['web'], ttl: '1h' });
+      const child = (await store.create(user, { ttl: '2h' })).clientToken;
+      const { id = '', accessor } = store.find(user) ?? {};
+      store.harness.advance(3_600_000);
+      await store.requestAs(store.root, 'write', path, path === 'revoke-accessor' ? { accessor } : { token: user });
+      expect(store.harness.state.readable.get(revokedTokenCleanupPrefix + id)).toHaveLength(0);
+      expect(store.find(child)).toBeUndefined();
+    },
+  );
+
   it("revoke-self revokes the caller's token", async () => {
     const { store, user } = await withUser();
     await store.requestAs(user, 'write', 'revoke-self');

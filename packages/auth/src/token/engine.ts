@@ -15,13 +15,14 @@ import { createToken } from './create-token.ts';
 import { type TokenFact, tokenFacts } from './facts.generated.ts';
 import { batchTokenLengthMax, listedAccessorsMax, tokenLengthMax } from './limits.ts';
 import { listAccessors } from './list-accessors.ts';
-import { type Token, getTokenNamespace } from './lookup.ts';
+import { type Token, getTokenNamespace, keepIfAlive } from './lookup.ts';
 import { renewToken } from './renew-token.ts';
 import { formatTokenLookup } from './replies.ts';
 import {
   findTokenByValue,
   revealCallerToken,
-  findByAccessor,
+  findAnyTokenByAccessor,
+  findAnyTokenByValue,
   requireTokenByAccessor,
   requireCallerToken,
 } from './require-token.ts';
@@ -90,6 +91,7 @@ const lookupRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
       operation,
       path: 'lookup',
       summary: 'Look up a token',
+      lockExemption: 'revocation',
       fields: { token },
       handle: (call, fields) =>
         fields.token === ''
@@ -101,6 +103,7 @@ const lookupRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
     operation: 'write',
     path: 'lookup-accessor',
     summary: 'Look up a token by accessor, without revealing the token',
+    lockExemption: 'revocation',
     fields: { accessor },
     handle: (call, fields) => lookup(call, requireTokenByAccessor(call, fields.accessor), { presentedToken: '', host }),
   }),
@@ -108,6 +111,7 @@ const lookupRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
     operation: 'list',
     path: 'accessors',
     summary: 'List the accessors of all tokens',
+    lockExemption: 'revocation',
     fields: {
       after: textField({ description: 'List only accessors after this one', default: '' }),
       limit: integerField({
@@ -188,19 +192,21 @@ const revokeRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
     operation: 'write',
     path: 'revoke',
     summary: 'Revoke a token and its descendants',
+    lockExemption: 'revocation',
     allowedWhenDiskFull: true,
     fields: { token },
-    handle: (call, fields) => revokeToken(findTokenByValue(call, fields.token, host), { orphansChildren: false }),
+    handle: (call, fields) => revokeToken(findAnyTokenByValue(call, fields.token, host), { orphansChildren: false }),
   }),
   route({
     operation: 'write',
     path: 'revoke-accessor',
     summary: 'Revoke a token and its descendants by accessor',
+    lockExemption: 'revocation',
     allowedWhenDiskFull: true,
     fields: { accessor },
     handle: (call, fields) =>
       revokeToken(
-        findByAccessor(call, fields.accessor),
+        findAnyTokenByAccessor(call, fields.accessor),
         { orphansChildren: false },
         'No token found with this accessor',
       ),
@@ -209,10 +215,15 @@ const revokeRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
     operation: 'write',
     path: 'revoke-orphan',
     summary: 'Revoke a token and orphan its children',
+    lockExemption: 'revocation',
     allowedWhenDiskFull: true,
     fields: { token },
     needsSudo: true,
-    handle: (call, fields) => revokeToken(findTokenByValue(call, fields.token, host), { orphansChildren: true }),
+    handle: (call, fields) => {
+      const found = findAnyTokenByValue(call, fields.token, host);
+      // The children of an invalid token are invalid too. Orphaning them would make them valid again.
+      return revokeToken(found, { orphansChildren: keepIfAlive(call.state, found, call.now) !== undefined });
+    },
   }),
 ];
 

@@ -24,11 +24,30 @@ type TokenState = Pick<ReadableState, 'get'>;
  * reported.
  */
 export function authenticateToken(state: TokenState, presented: Secret, nowMs: number): Token | undefined {
+  return keepIfAlive(state, readTokenRecordByValue(state, presented), nowMs);
+}
+
+/** Like {@link readTokenRecord}, for a service token's value. A revocation uses it to find a token in any state. */
+export function readTokenRecordByValue(state: TokenState, presented: Secret): Token | undefined {
   const salt = state.get(saltStorageKey);
   const bytes = presented.reveal();
   if (salt === undefined || bytes.length === 0 || bytes.length > tokenLengthMax) return undefined;
-  const found = lookupToken(state, deriveTokenId(salt, presented), nowMs);
-  return found.kind === 'alive' ? found.token : undefined;
+  return readTokenRecord(state, deriveTokenId(salt, presented));
+}
+
+/** Like {@link readTokenRecord}, for the accessor of a token of `namespace`. */
+export function readTokenRecordByAccessor(
+  state: TokenState,
+  namespace: NamespaceId,
+  accessor: string,
+): Token | undefined {
+  const id = state.get(accessorIndexKey(namespace, accessor));
+  return id === undefined ? undefined : readTokenRecord(state, Buffer.from(id).toString('utf8'));
+}
+
+/** Returns a stored token if it and all its ancestors are valid at `nowMs`. */
+export function keepIfAlive(state: TokenState, token: Token | undefined, nowMs: number): Token | undefined {
+  return token !== undefined && validateRecord(state, token, nowMs).kind === 'alive' ? token : undefined;
 }
 
 /** Returns the namespace whose policies, identity and auth methods a token's record refers to. */
@@ -43,9 +62,7 @@ export function findTokenByAccessor(
   accessor: string,
   nowMs: number,
 ): Token | undefined {
-  const id = state.get(accessorIndexKey(namespace, accessor));
-  const found = id === undefined ? undefined : lookupToken(state, Buffer.from(id).toString('utf8'), nowMs);
-  return found?.kind === 'alive' ? found.token : undefined;
+  return keepIfAlive(state, readTokenRecordByAccessor(state, namespace, accessor), nowMs);
 }
 
 /**
@@ -61,8 +78,11 @@ export function isTokenAlive(state: TokenState, id: string, nowMs: number): bool
  * stops at an orphan or at a parent revoked with `revoke-orphan`.
  */
 export function lookupToken(state: TokenState, id: string, nowMs: number): TokenLookupResult {
-  const token = readRecord(state, id);
-  if (token === undefined || token.isReleased) return { kind: 'refused', reason: 'unknown' };
+  const token = readTokenRecord(state, id);
+  return token === undefined ? { kind: 'refused', reason: 'unknown' } : validateRecord(state, token, nowMs);
+}
+
+function validateRecord(state: TokenState, token: Token, nowMs: number): TokenLookupResult {
   const reason = getInvalidReason(state, token, nowMs);
   if (reason !== undefined) return { kind: 'refused', reason };
   let child = token;

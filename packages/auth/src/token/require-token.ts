@@ -1,8 +1,15 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
-import { openBatchToken } from './batch-token.ts';
-import { lookupToken, findTokenByAccessor, type Token, authenticateToken, getTokenNamespace } from './lookup.ts';
+import { isBatchToken, openBatchToken } from './batch-token.ts';
+import {
+  lookupToken,
+  keepIfAlive,
+  type Token,
+  getTokenNamespace,
+  readTokenRecordByAccessor,
+  readTokenRecordByValue,
+} from './lookup.ts';
 import type { TokenEngineHost } from './token-host.ts';
 
 /** Returns the caller's token. Throws `denied` if it is invalid. */
@@ -21,24 +28,34 @@ export function findTokenByValue(
   value: string,
   host: Pick<TokenEngineHost, 'openToken'>,
 ): Token | undefined {
+  const token = findAnyTokenByValue(call, value, host);
+  return token !== undefined && isBatchToken(token) ? token : keepIfAlive(call.state, token, call.now);
+}
+
+/** Like {@link findTokenByValue}, but also returns a service token that is invalid and not yet deleted. */
+export function findAnyTokenByValue(
+  call: Call,
+  value: string,
+  host: Pick<TokenEngineHost, 'openToken'>,
+): Token | undefined {
   if (value === '') throw new LockstepError('invalid-input', 'missing token ID');
   const presented = Secret.fromText(value);
   const token =
-    openBatchToken(host, call.state, { presented, nowMs: call.now }) ??
-    authenticateToken(call.state, presented, call.now);
+    openBatchToken(host, call.state, { presented, nowMs: call.now }) ?? readTokenRecordByValue(call.state, presented);
   return token !== undefined && getTokenNamespace(token) === call.namespace.id ? token : undefined;
 }
 
 /** Looks up a valid token by accessor. Throws Vault's `invalid accessor` error if there is none. */
 export function requireTokenByAccessor(call: Call, accessor: string): Token {
-  const found = findByAccessor(call, accessor);
+  const found = keepIfAlive(call.state, findAnyTokenByAccessor(call, accessor), call.now);
   if (found === undefined) throw new LockstepError('invalid-input', 'invalid accessor');
   return found;
 }
 
-export function findByAccessor(call: Call, accessor: string): Token | undefined {
+/** Looks up a token by accessor, even if it is invalid and not yet deleted. */
+export function findAnyTokenByAccessor(call: Call, accessor: string): Token | undefined {
   if (accessor === '') throw new LockstepError('invalid-input', 'missing accessor');
-  return findTokenByAccessor(call.state, call.namespace.id, accessor, call.now);
+  return readTokenRecordByAccessor(call.state, call.namespace.id, accessor);
 }
 
 /** Returns the caller's token as text, for responses that echo it. */

@@ -15,22 +15,14 @@ import type { ApiRequest } from './api-request.ts';
 import { toTemplateIdentity } from './caller-acl.ts';
 import { isNodeLocalPath } from './describe/node-paths.ts';
 import { type Principal, authenticateRequest } from './authenticate.ts';
+import { enforceNamespaceLocks } from './namespace-lock.ts';
 import type { Host } from './host.ts';
 import { requireAllowedByPolicy } from './require-allowed.ts';
 import { type ResolvedMount, resolveMount } from './resolve-mount.ts';
 import type { TransactionExpectation } from '../apply/transaction.ts';
 import { createInvalidWrappingTokenError } from './no-wrapping-token.ts';
 import { canonicalizeRequestTarget } from './canonicalize.ts';
-import {
-  type LockExemptions,
-  type Scope,
-  type ScopedRequest,
-  createRootOnlyError,
-  requireAvailableScope,
-} from './scope.ts';
-
-/** The only path that a locked namespace serves. */
-const unlockPath = 'sys/namespaces/api-lock/unlock';
+import { type Scope, type ScopedRequest, createRootOnlyError } from './scope.ts';
 
 /** A request that has passed authentication, authorization, routing and field validation. */
 export interface AdmittedRequest {
@@ -58,13 +50,12 @@ export function admitRequest(host: Host, request: ScopedRequest, now: TimeMs, de
   // Capture this before reading any state, so that a concurrent restore invalidates the request.
   const { restoredIndex } = host;
   const { scope } = request;
-  const principal = authenticateRequest(host, request, scope, now);
-  const scopeUnchanged = requireAvailableScope(host, scope, getLockExemptions(request.path, principal?.token));
-  const token = principal?.token;
-  const acl = principal?.acl;
+  const authenticated = authenticateRequest(host, request, scope, now);
   const mount = resolveMount(host, scope, request.operation, request.path);
-
   const found = mount?.routes.find(request.operation, mount.relativePath);
+  const exemption = found?.kind === 'found' ? found.match.route.lockExemption : undefined;
+  const { principal, scopeUnchanged } = enforceNamespaceLocks(host, scope, authenticated, exemption);
+  const { token, acl } = principal ?? {};
   requireRouteInScope(scope, mount, found);
   const isPublic = found?.kind === 'found' && found.match.route.isPublic;
   if (!isPublic && token === undefined) throw unauthenticatedError(request);
@@ -244,11 +235,4 @@ function buildCaller({ token, acl, identity }: Principal, scope: Scope, target: 
     },
     hasAccessUnder: acl.grantsBelow,
   };
-}
-
-/** A token from above a lock may look up and revoke the tokens below it, so that a stolen one ends before the unlock. */
-function getLockExemptions(path: string, token: Token | undefined): LockExemptions {
-  return token !== undefined && /^auth\/token\/(?:lookup|revoke)$/.test(path)
-    ? { ignoresLocksBelow: getTokenNamespace(token) }
-    : { ignoresOwnLock: path === unlockPath };
 }

@@ -5,6 +5,7 @@ import {
   mayTokenUseCountBeRolledBack,
   type Token,
   getTokenNamespace,
+  readTokenRecordByValue,
 } from '@lockstep/auth/token/lookup';
 import { effectiveGroupsPerEntityMax } from '@lockstep/auth/identity/limits';
 import {
@@ -87,6 +88,17 @@ export function findValidToken(host: Host, presented: Secret, nowMs: number): To
     mayTokenUseCountBeRolledBack(item, rollbackMs) ||
     (item.namespace !== token.namespace && hasInvalidEntity(host, item));
   return getTokenLineage(state, token).some(isInvalid) ? undefined : token;
+}
+
+/**
+ * Returns the token for a secret that a request acts on, even if it cannot authenticate. A revocation must reach such a
+ * token: it may become valid again, and its leases may still be active.
+ */
+export function findAnyToken(host: Host, presented: Secret, nowMs: number): Token | undefined {
+  const state = host.state(clusterMounts.token);
+  const token = openBatchToken(host.tokens, state, { presented, nowMs }) ?? readTokenRecordByValue(state, presented);
+  // The deletion of a namespace revokes all its tokens.
+  return token !== undefined && isNamespaceLive(host, getTokenNamespace(token)) ? token : undefined;
 }
 
 /**

@@ -10,13 +10,14 @@ import { responseWrappingPolicyName } from '@lockstep/policy/built-in';
 import type { ApiRequest } from './api-request.ts';
 import type { Host } from './host.ts';
 import { type Scope, type ScopedRequest, findScope, getRecordScope, isWithin, rootScope } from './scope.ts';
-import { findValidToken } from './authenticate.ts';
+import { findAnyToken, findValidToken } from './authenticate.ts';
 
 /** The listener rewrites `PATH?help=1` to this prefix followed by `PATH`, which may start with a namespace. */
 const helpPrefix = 'sys/internal/help/';
 const callerTokenPaths = /^auth\/token\/(?:lookup|renew|revoke)-self$/;
 const tokenValuePaths = /^auth\/token\/(?:lookup|renew|revoke|revoke-orphan)$/;
-const leaseIdPaths = /^sys\/(?:leases\/)?(?:lookup|renew|revoke)(?:\/(.+))?$/;
+/** The prefix of a revocation may be a complete lease id. */
+const leaseIdPaths = /^sys\/(?:leases\/)?(?:lookup|renew|revoke|revoke-prefix|revoke-force)(?:\/(.+))?$/;
 
 /**
  * Resolves the namespace of a request from its header and the first segments of its path. Call it after `confirmRead`.
@@ -86,7 +87,7 @@ function relocateExpectedMount({ expectedMount }: ApiRequest, prefix: string): P
  */
 function findOwnerScope(host: Host, request: ScopedRequest, nowMs: number): Scope | undefined {
   if (request.token === undefined) return undefined;
-  const namespace = findOwnerNamespace(request, (token) => findValidToken(host, token, nowMs));
+  const namespace = findOwnerNamespace(request, (token) => findAnyToken(host, token, nowMs));
   const owner = namespace === undefined || namespace === request.scope.id ? undefined : findScope(host, namespace);
   if (owner === undefined) return undefined;
   const caller = findValidToken(host, request.token, nowMs);

@@ -1,6 +1,6 @@
 import { derivePendingLoginId } from '@lockstep/auth/identity/mfa/pending-login';
 import { readPendingLogin } from '@lockstep/auth/identity/mfa/records';
-import { findTokenByAccessor } from '@lockstep/auth/token/lookup';
+import { readTokenRecordByAccessor } from '@lockstep/auth/token/lookup';
 import { Secret } from '@lockstep/contract/secret';
 import type { ForwardedMount, OldVault } from '@lockstep/engine-system/forwarding/facts.generated';
 import { readForwardedMounts, readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
@@ -8,8 +8,8 @@ import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { type TimeMs, rootNamespace } from '@lockstep/contract/ids';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from '../../request/api-request.ts';
-import { findTokenByLeaseId } from '../leases/token-leases.ts';
-import { findValidToken } from '../../request/authenticate.ts';
+import { findAnyTokenByLeaseId } from '../leases/token-leases.ts';
+import { findAnyToken, findValidToken } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
 import { rootScope } from '../../request/scope.ts';
 
@@ -98,16 +98,16 @@ function findTargetIssuer(host: Host, { operation, path, data }: ApiRequest, now
     return typeof id === 'string' && find(id) !== undefined ? 'local' : 'old';
   };
   if (path === 'auth/token/revoke' || path === 'auth/token/revoke-orphan')
-    return locate(data['token'], (token) => findValidToken(host, Secret.fromText(token), now));
+    return locate(data['token'], (token) => findAnyToken(host, Secret.fromText(token), now));
   if (path === 'auth/token/revoke-accessor')
     return locate(data['accessor'], (accessor) =>
-      findTokenByAccessor(host.state(clusterMounts.token), rootNamespace, accessor, now),
+      readTokenRecordByAccessor(host.state(clusterMounts.token), rootNamespace, accessor),
     );
   const lease = leasePathPattern.exec(path);
   if (lease === null) return undefined;
   return locate(
     data['lease_id'] || lease[1],
     (id) =>
-      readLease(host.state(rootScope.mounts.lease), id) ?? findTokenByLeaseId(host, id, { namespace: rootScope, now }),
+      readLease(host.state(rootScope.mounts.lease), id) ?? findAnyTokenByLeaseId(host, id, { namespace: rootScope }),
   );
 }

@@ -62,6 +62,7 @@ function lookupRoutes(host: Host): readonly Route<LeaseFact>[] {
       operation: 'write',
       path: 'leases/lookup',
       summary: 'Look up a lease',
+      lockExemption: 'revocation',
       fields: { lease_id: id },
       handle: (call, fields) => ({ reply: { data: describeLease(host, call, fields.lease_id) } }),
     }),
@@ -70,6 +71,7 @@ function lookupRoutes(host: Host): readonly Route<LeaseFact>[] {
         operation: 'list',
         path,
         summary: 'List the leases under a path prefix',
+        lockExemption: 'revocation',
         needsSudo: true,
         fields: {
           prefix,
@@ -108,6 +110,7 @@ function revocationRoutes(host: Host, onPrefixRevoked: PrefixRevocationHook): re
         operation: 'write',
         path,
         summary: 'Revoke a lease',
+        lockExemption: 'revocation',
         allowedWhenDiskFull: true,
         fields: { lease_id: id, url_lease_id: urlId, sync },
         handle: (_call, fields) => {
@@ -128,6 +131,7 @@ function revocationRoutes(host: Host, onPrefixRevoked: PrefixRevocationHook): re
       summary: isForced
         ? 'Delete all leases under a prefix without revoking their credentials'
         : 'Revoke all leases under a prefix',
+      lockExemption: 'revocation',
       needsSudo: true,
       allowedWhenDiskFull: true,
       fields: { prefix, sync },

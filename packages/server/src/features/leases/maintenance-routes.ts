@@ -33,6 +33,7 @@ export function leaseMaintenanceRoutes(host: Host): readonly Route<LeaseFact>[] 
       path: 'leases',
       isNamespaced: true,
       summary: 'List the leases whose revocation failed, with their errors',
+      lockExemption: 'revocation',
       needsSudo: true,
       fields: { type, include_child_namespaces: children },
       handle: async (call, fields) => ({
@@ -49,6 +50,7 @@ export function leaseMaintenanceRoutes(host: Host): readonly Route<LeaseFact>[] 
       path: 'leases/count',
       isNamespaced: true,
       summary: 'Count the leases',
+      lockExemption: 'revocation',
       fields: { type, include_child_namespaces: children },
       handle: async (call, fields) => {
         if (fields.include_child_namespaces && fields.type !== 'irrevocable')
@@ -60,22 +62,24 @@ export function leaseMaintenanceRoutes(host: Host): readonly Route<LeaseFact>[] 
         return { reply: { data: { lease_count: count, counts: {} } } };
       },
     }),
-    route({
-      operation: 'write',
-      path: 'leases/tidy',
-      isNamespaced: true,
-      summary: 'Accept a tidy request for compatibility; expired leases are removed automatically',
-      fields: {},
-      handle: () => ({
-        reply: {
-          http: { status: 202, headers: {} },
-          warnings: ['Expired leases are removed automatically: there is nothing to tidy.'],
-        },
-      }),
-    }),
+    tidyRoute,
     resumeRoute(host),
   ];
 }
+
+const tidyRoute = route({
+  operation: 'write',
+  path: 'leases/tidy',
+  isNamespaced: true,
+  summary: 'Accept a tidy request for compatibility; expired leases are removed automatically',
+  fields: {},
+  handle: () => ({
+    reply: {
+      http: { status: 202, headers: {} },
+      warnings: ['Expired leases are removed automatically: there is nothing to tidy.'],
+    },
+  }),
+});
 
 function resumeRoute(host: Host): Route<LeaseFact> {
   return route({

@@ -9,7 +9,7 @@ import { leasesPerListOrRevokeBatchMax, requestDeadlineMs } from '../../limits.t
 import type { Host } from '../../request/host.ts';
 import type { LeaseCall } from './lease-routes.ts';
 import { revokeCredential } from './revoke-credential.ts';
-import { revokeTokens, revokeTokensByPrefix, findTokenByLeaseId } from './token-leases.ts';
+import { revokeTokens, revokeTokensByPrefix, findAnyTokenByLeaseId } from './token-leases.ts';
 import { rootScope, getCallScope } from '../../request/scope.ts';
 
 /**
@@ -20,7 +20,7 @@ export async function revokeLease(
   host: Host,
   options: { readonly call: LeaseCall; readonly id: string; readonly isSync: boolean },
 ): Promise<Reply> {
-  const token = findTokenByLeaseId(host, options.id, options.call);
+  const token = findAnyTokenByLeaseId(host, options.id, options.call);
   if (token !== undefined) {
     await revokeTokens(host, [token.id]);
     return {};

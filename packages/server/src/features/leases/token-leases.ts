@@ -1,6 +1,6 @@
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { tokensByAuthMountPrefix, accessorPrefix } from '@lockstep/auth/token/keys';
-import { lookupToken, type Token, getTokenNamespace } from '@lockstep/auth/token/lookup';
+import { type Token, getTokenNamespace, keepIfAlive, readTokenRecord } from '@lockstep/auth/token/lookup';
 import { LockstepError } from '@lockstep/contract/errors';
 import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
 import { clusterMounts } from '@lockstep/storage/mounts';
@@ -19,10 +19,19 @@ export function findTokenByLeaseId(
   leaseId: string,
   call: Pick<LeaseCall, 'now' | 'namespace'>,
 ): Token | undefined {
+  return keepIfAlive(host.state(clusterMounts.token), findAnyTokenByLeaseId(host, leaseId, call), call.now);
+}
+
+/** Like {@link findTokenByLeaseId}, but also returns a token that is invalid and not yet deleted. */
+export function findAnyTokenByLeaseId(
+  host: Host,
+  leaseId: string,
+  call: Pick<LeaseCall, 'namespace'>,
+): Token | undefined {
   const [tokenId = ''] = leaseId.slice(leaseId.lastIndexOf('/') + 1).split('.', 1);
-  const found = lookupToken(host.state(clusterMounts.token), tokenId, call.now);
-  if (found.kind !== 'alive' || getTokenNamespace(found.token) !== call.namespace.id) return undefined;
-  return found.token.expiresMs > 0 && getLeaseId(found.token) === leaseId ? found.token : undefined;
+  const token = readTokenRecord(host.state(clusterMounts.token), tokenId);
+  if (token === undefined || getTokenNamespace(token) !== call.namespace.id) return undefined;
+  return token.expiresMs > 0 && getLeaseId(token) === leaseId ? token : undefined;
 }
 
 function getLeaseId(token: Token): string {
@@ -59,17 +68,16 @@ function listTokenSources(host: Host, folder: string, call: LeaseCall): readonly
   return sources.filter(({ path }) => path.startsWith(folder) || folder.startsWith(path));
 }
 
-/** Yields pages of expiring tokens issued under `folder`, which is empty or ends with a slash. */
+/** Yields pages of expiring tokens, valid or not, issued under `folder`, which is empty or ends with a slash. */
 async function* scanTokens(
   host: Host,
   { keys: prefix, readId, isOwn }: TokenSource,
-  { folder, nowMs }: { readonly folder: string; readonly nowMs: number },
+  folder: string,
 ): AsyncGenerator<{ readonly scanned: number; readonly tokens: readonly Token[] }> {
   const state = host.state(clusterMounts.token);
   for (let from = prefix; ; ) {
     const keys = await state.keys({ prefix, from, limit: keysPerExpirySweepMax });
-    const found = keys.map((key) => lookupToken(state, readId(key), nowMs));
-    const tokens = found.flatMap((item) => (item.kind === 'alive' ? [item.token] : []));
+    const tokens = keys.flatMap((key) => readTokenRecord(state, readId(key)) ?? []);
     yield {
       scanned: keys.length,
       tokens: tokens.filter((token) => token.expiresMs > 0 && isOwn(token) && `${token.path}/`.startsWith(folder)),
@@ -89,10 +97,13 @@ export async function listTokenLeasesInFolder(
   const names = new Set<string>();
   for (const source of listTokenSources(host, folder, call)) {
     let scanned = 0;
-    for await (const page of scanTokens(host, source, { folder, nowMs: call.now })) {
-      for (const token of page.tokens) names.add(getChildName(getLeaseId(token), folder));
+    for await (const page of scanTokens(host, source, folder)) {
+      const tokens = page.tokens.filter(
+        (token) => keepIfAlive(host.state(clusterMounts.token), token, call.now) !== undefined,
+      );
+      for (const token of tokens) names.add(getChildName(getLeaseId(token), folder));
       // Stop early if `folder` is above the mount path. All of the mount's tokens then appear under the same subfolder.
-      if (page.tokens.length > 0 && folder.length < source.path.length) break;
+      if (tokens.length > 0 && folder.length < source.path.length) break;
       scanned += page.scanned;
       if (scanned > listedTokensMax)
         throw new LockstepError(
@@ -113,7 +124,7 @@ function getChildName(id: string, folder: string): string {
 /** Revokes all expiring tokens issued under a path, in batches. */
 export async function revokeTokensByPrefix(host: Host, folder: string, call: LeaseCall): Promise<void> {
   for (const source of listTokenSources(host, folder, call)) {
-    for await (const { tokens } of scanTokens(host, source, { folder, nowMs: call.now })) {
+    for await (const { tokens } of scanTokens(host, source, folder)) {
       await revokeTokens(
         host,
         tokens.map(({ id }) => id),

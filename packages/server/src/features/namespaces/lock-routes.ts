@@ -15,7 +15,7 @@ import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespace
 import { textField } from '@lockstep/contract/fields';
 import type { Namespace, NamespaceFact, NamespaceLock } from '@lockstep/engine-system/namespaces/facts.generated';
 import type { Host } from '../../request/host.ts';
-import { type Scope, getCallScope, isWithin, readScope } from '../../request/scope.ts';
+import { type Scope, getCallScope, isWithin, readScope, requireAvailableScope } from '../../request/scope.ts';
 import { descendByPath } from '../../request/resolve-scope.ts';
 import { resolveCallerPermissions } from './visible-namespaces.ts';
 
@@ -37,6 +37,7 @@ export function lockRoutes(host: Host): readonly Route<NamespaceFact>[] {
       operation: 'write',
       path: 'namespaces/api-lock/unlock/:path*',
       summary: 'Unlock a namespace',
+      lockExemption: 'unlock',
       allowedWhenDiskFull: true,
       fields: {
         path,
@@ -52,7 +53,7 @@ export function lockRoutes(host: Host): readonly Route<NamespaceFact>[] {
 
 function lock(host: Host, call: Call, targetPath: string): Decision<NamespaceFact> {
   const record = requireTarget(host, call, targetPath);
-  const grantor = findHighestGrantor(host, call, `lock/${targetPath}`, 'update');
+  const grantor = findHighestGrantor(host, call, `api-lock/lock/${targetPath}`, 'update');
   const lockedBy = grantor?.id ?? call.namespace.id;
   // A lock from above replaces a tenant's own lock, whose key the tenant holds.
   if (record.lock !== undefined && !readScope(host, NamespaceId(record.lock.lockedBy)).ancestors.includes(lockedBy))
@@ -73,6 +74,8 @@ function lock(host: Host, call: Call, targetPath: string): Decision<NamespaceFac
 }
 
 function unlock(host: Host, call: Call, targetPath: string, key: string): Decision<NamespaceFact> {
+  // A locked namespace serves only its own unlock.
+  if (targetPath !== '') requireAvailableScope(host, call.namespace);
   const record = requireTarget(host, call, targetPath);
   if (record.lock === undefined)
     throw new LockstepError('failed-precondition', `namespace "${record.path}" is not locked`);
@@ -93,16 +96,34 @@ function unlock(host: Host, call: Call, targetPath: string, key: string): Decisi
 }
 
 /** Stops a tenant from removing a lock that was placed from above with a policy that the tenant wrote itself. */
-function requireSudoOverLock(host: Host, call: Call, targetPath: string, { lockedBy }: NamespaceLock): void {
+function requireSudoOverLock(host: Host, call: Call, targetPath: string, placed: NamespaceLock): void {
   if (call.caller?.hasSudo !== true) throw fieldError('unlock_key', 'is required without the sudo capability');
-  const grantor = findHighestGrantor(host, call, `unlock/${targetPath}`, 'sudo');
-  if (grantor === undefined || !isWithin(readScope(host, NamespaceId(lockedBy)), grantor.id))
+  if (!outranksLock(host, findHighestGrantor(host, call, `api-lock/unlock/${targetPath}`, 'sudo'), placed))
     throw fieldError('unlock_key', 'is required, because an administrator of an ancestor namespace placed the lock');
 }
 
-/** Returns the highest namespace whose own policies give the caller a capability on a path below `api-lock/`. */
+/**
+ * Stops a tenant from removing a lock from above by deleting the locked child.
+ *
+ * @throws {LockstepError} `failed-precondition` unless the namespace that placed the lock, or an ancestor of it, gives
+ * the caller `delete` on the child's path.
+ */
+export function requireDeletionOverLock(host: Host, call: Call, child: Namespace): void {
+  if (child.lock === undefined || outranksLock(host, findHighestGrantor(host, call, child.name, 'delete'), child.lock))
+    return;
+  throw new LockstepError(
+    'failed-precondition',
+    `cannot delete namespace "${child.path}": it was locked by an administrator of an ancestor namespace; unlock it first`,
+  );
+}
+
+function outranksLock(host: Host, grantor: Scope | undefined, { lockedBy }: NamespaceLock): boolean {
+  return grantor !== undefined && isWithin(readScope(host, NamespaceId(lockedBy)), grantor.id);
+}
+
+/** Returns the highest namespace whose own policies give the caller a capability on a path below `sys/namespaces/`. */
 function findHighestGrantor(host: Host, call: Call, below: string, capability: Capability): Scope | undefined {
-  const fullPath = `${call.namespace.path}sys/namespaces/api-lock/${below}`.replace(/\/$/, '');
+  const fullPath = `${call.namespace.path}sys/namespaces/${below}`.replace(/\/$/, '');
   return resolveCallerPermissions(host, call, getCallScope(call))?.grants.find(({ scope, acl }) =>
     acl.capabilities(fullPath.slice(scope.path.length)).some((name) => name === capability || name === 'root'),
   )?.scope;

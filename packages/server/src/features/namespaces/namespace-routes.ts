@@ -26,7 +26,7 @@ import { createNamespace } from './create-namespace.ts';
 import { describeDeletion, forceDeletion, startDeletion } from './deletion.ts';
 import { formatMetadata, formatNamespace, getMetadataLength, parseNamespaceMetadata } from './format-namespace.ts';
 import { accessRoutes, quotaRoutes } from './limit-routes.ts';
-import { lockRoutes } from './lock-routes.ts';
+import { lockRoutes, requireDeletionOverLock } from './lock-routes.ts';
 import { visibleNamespacesRoute } from './visible-namespaces.ts';
 
 const route = createRouteFactory<NamespaceFact>();
@@ -151,6 +151,7 @@ function childRoutes(host: Host): readonly Route<NamespaceFact>[] {
       handle: async (call, fields) => {
         const found = findChild(call, fields.name);
         if (found === undefined) return { reply: { warnings: ['requested namespace does not exist'] } };
+        requireDeletionOverLock(host, call, found);
         return fields.force ? await forceDeletion(host, call, found) : startDeletion(call, found);
       },
     }),

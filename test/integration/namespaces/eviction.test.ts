@@ -1,0 +1,206 @@
+// An operator locks a namespace and revokes an intruder's credentials. The intruder administers that namespace or its parent.
+import { readTokenRecord } from '@lockstep/auth/token/lookup';
+import { deriveTokenId, readSalt } from '@lockstep/auth/token/token-id';
+import { NamespaceId } from '@lockstep/contract/ids';
+import { Secret } from '@lockstep/contract/secret';
+import { parseLeaseIdSuffix } from '@lockstep/engine-system/leases/keys';
+import { readLease } from '@lockstep/engine-system/leases/read-leases';
+import type { Host } from '@lockstep/server/request/host';
+import { listMountedEngines } from '@lockstep/server/request/resolve-mount';
+import { readScope } from '@lockstep/server/request/scope';
+import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { getAt } from '../../support/login-mfa.fixture.ts';
+import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { allCapabilities, observeHost, Session } from './tenants.fixture.ts';
+
+let node: RealNode;
+let host: Host;
+let root: Session;
+/** The administrator of `team/`, and the root token with that namespace's header. */
+let team: Session;
+let rootInTeam: Session;
+
+beforeAll(async () => {
+  const observed = observeHost();
+  node = await openRealNode();
+  host = observed.host();
+  root = new Session(node, node.rootToken);
+  team = await root.createTenant('team');
+  rootInTeam = root.in('team/');
+  await root.write('sys/auth/userpass', { type: 'userpass' });
+  await team.write('sys/auth/approle', { type: 'approle' });
+  for (const type of ['ssh', 'pki']) await team.write(`sys/mounts/${type}`, { type });
+  await team.write('ssh/roles/otp', { key_type: 'otp', default_user: 'web', cidr_list: '127.0.0.0/8' });
+  await root.write('sys/policies/acl/operator', { policy: `path "team/*" { capabilities = ${allCapabilities} }` });
+}, 60_000);
+afterAll(() => node.close());
+
+const getTokenId = ({ token }: Session): string =>
+  deriveTokenId(readSalt(host.state(clusterMounts.token)), Secret.fromText(token));
+const readRecord = (session: Session) => readTokenRecord(host.state(clusterMounts.token), getTokenId(session));
+const issueLease = (session: Session): Promise<string> =>
+  session.writeFor('lease_id', 'ssh/creds/otp', { ip: '127.0.0.1' });
+const hasLease = (id: string): boolean =>
+  readLease(host.state(getNamespaceMounts(parseLeaseIdSuffix(id)!).lease), id) !== undefined;
+
+function getLeaseId(session: Session): string {
+  const { path, id, namespace } = readRecord(session)!;
+  return `${path}/${id}${namespace === '' ? '' : `.${namespace}`}`;
+}
+
+async function lock(path: string): Promise<void> {
+  await root.write(`sys/namespaces/api-lock/lock/${path}`);
+  onTestFinished(async () => void (await root.call('POST', `sys/namespaces/api-lock/unlock/${path}`)));
+}
+
+/** Creates a token that is the only one under its lease prefix. */
+async function createRoleToken(creator: Session, role: string, body = {}): Promise<Session> {
+  await creator.write(`auth/token/roles/${role}`, { allowed_policies: ['admin'] });
+  return creator.as(await creator.writeFor('auth.client_token', `auth/token/create/${role}`, { ttl: '1h', ...body }));
+}
+
+/** Each way to revoke a token. `inside` has the header of the token's namespace, which only some routes need. */
+const revocations: readonly (readonly [string, (target: Session, inside: Session) => Promise<unknown>])[] = [
+  ['revoke', ({ token }) => root.write('auth/token/revoke', { token })],
+  ['revoke-orphan', ({ token }) => root.write('auth/token/revoke-orphan', { token })],
+  [
+    'revoke-accessor',
+    (target, inside) => inside.write('auth/token/revoke-accessor', { accessor: readRecord(target)?.accessor }),
+  ],
+  ['lease', (target) => root.write('sys/leases/revoke', { lease_id: getLeaseId(target) })],
+  ['lease-as-prefix', (target) => root.write(`sys/leases/revoke-prefix/${getLeaseId(target)}`)],
+  ['prefix', (target, inside) => inside.write(`sys/leases/revoke-prefix/${readRecord(target)?.path}`)],
+  ['force', (target, inside) => inside.write(`sys/leases/revoke-force/${readRecord(target)?.path}`)],
+];
+
+describe.each(revocations)('%s finds a token', (name, revoke) => {
+  test("whose creator's entity is disabled", async () => {
+    const { session, entityId } = await root.logIn(name, ['operator']);
+    const target = await createRoleToken(session.in('team/'), name);
+    await root.write(`identity/entity/id/${entityId}`, { disabled: true });
+    await revoke(target, rootInTeam);
+    await root.write(`identity/entity/id/${entityId}`, { disabled: false });
+    expect(await target.status('GET', 'kv/secret')).toBe(403);
+  });
+
+  test.each(['', 'team/'])('whose uses are spent, in namespace "%s"', async (namespace) => {
+    const target = await createRoleToken(root.in(namespace), name, { num_uses: 1 });
+    await target.send('GET', 'auth/token/lookup-self');
+    // The sweeper also deletes such a token, but only when its scan of all tokens reaches it.
+    if (readRecord(target) !== undefined) await revoke(target, root.in(namespace));
+    expect(readRecord(target)).toBeUndefined();
+  });
+
+  test('in a locked namespace, and revokes its leases before the unlock', async () => {
+    const target = await createRoleToken(team, name);
+    const leaseId = await issueLease(target);
+    await lock('team');
+    await revoke(target, rootInTeam);
+    expect(readRecord(target)).toBeUndefined();
+    if (name === 'revoke-accessor') await waitUntil(async () => !hasLease(leaseId));
+  });
+});
+
+describe('in a locked namespace', () => {
+  test('an ancestor finds and revokes leases, secret IDs and certificates', async () => {
+    const leaseId = await issueLease(team);
+    await team.write('auth/approle/role/web');
+    const secret_id_accessor = await team.writeFor('data.secret_id_accessor', 'auth/approle/role/web/secret-id');
+    await team.write('pki/root/generate/internal', { common_name: 'CA', key_type: 'ec' });
+    await team.write('pki/roles/web', { allow_any_name: true, key_type: 'ec', ttl: '1h' });
+    const serial_number = await team.writeFor('data.serial_number', 'pki/issue/web', { common_name: 'a.example' });
+    await lock('team');
+    const accessor = readRecord(team)?.accessor;
+    expect(await rootInTeam.read('data.keys', 'auth/token/accessors?list=true')).toContain(accessor);
+    expect(await rootInTeam.writeFor('data.accessor', 'auth/token/lookup-accessor', { accessor })).toBe(accessor);
+    expect(await rootInTeam.read('data.keys', 'sys/leases/lookup/ssh?list=true')).toEqual(['creds/']);
+    expect(await root.writeFor('data.id', 'sys/leases/lookup', { lease_id: leaseId })).toBe(leaseId);
+    await rootInTeam.write('sys/leases/revoke-prefix/ssh');
+    expect(hasLease(leaseId)).toBe(false);
+    await rootInTeam.write('auth/approle/role/web/secret-id-accessor/destroy', { secret_id_accessor });
+    expect(await rootInTeam.status('LIST', 'auth/approle/role/web/secret-id')).toBe(404);
+    expect(await rootInTeam.writeFor('data.state', 'pki/revoke', { serial_number })).toBe('revoked');
+  });
+
+  test('no other route opens, and none but the unlock opens to its own tokens', async () => {
+    const scope = readScope(host, NamespaceId(String(await root.read('data.id', 'sys/namespaces/team'))));
+    const methods = { read: 'GET', list: 'LIST', scan: 'SCAN', write: 'POST', patch: 'PATCH', delete: 'DELETE' };
+    const requests = listMountedEngines(host, scope).flatMap(({ path, engine }) =>
+      engine.routes.map((route) => [methods[route.operation], path + route.path.replace(/:\w+\*?/g, 'x')] as const),
+    );
+    const listOpen = async (session: Session): Promise<readonly string[]> => {
+      // A request about the caller's own token runs in that token's namespace.
+      const tried = requests.filter(([, path]) => session === team || !/-self$|^auth\/token\/renew$/.test(path));
+      const open: string[] = [];
+      for (const [method, path] of tried)
+        if ((await session.status(method, path, method === 'PATCH' ? {} : undefined)) !== 503) open.push(path);
+      return open;
+    };
+    await lock('team');
+    expect(await listOpen(team)).toEqual([]);
+    const expected = /lookup|revoke|destroy$|accessors$|secret-id$|^sys\/leases(?:\/count)?$/;
+    expect((await listOpen(rootInTeam)).filter((path) => !expected.test(path))).toEqual([]);
+    expect(await rootInTeam.status('POST', 'auth/approle/role/web/secret-id')).toBe(503);
+  });
+
+  test('its own policies neither allow nor deny a revocation', async () => {
+    const [operator, intruder] = [await root.logIn('olga', ['operator']), await root.logIn('ivan')];
+    await team.write('sys/policies/acl/blocked', { policy: 'path "*" { capabilities = ["deny"] }' });
+    await team.write('identity/group', { member_entity_ids: [operator.entityId], policies: ['blocked'] });
+    await team.write('identity/group', { member_entity_ids: [intruder.entityId], policies: ['admin'] });
+    const target = await team.createToken({});
+    await lock('team');
+    expect(await intruder.session.status('POST', 'auth/token/revoke', { token: target.token })).toBe(403);
+    expect(await intruder.session.status('LIST', 'team/auth/token/accessors')).toBe(403);
+    await operator.session.write('auth/token/revoke', { token: target.token });
+    expect(readRecord(target)).toBeUndefined();
+  });
+});
+
+describe('a lock from above', () => {
+  test('stops a tenant from deleting the namespace or its parent', async () => {
+    const middle = await team.createTenant('middle');
+    await middle.write('sys/namespaces/inner');
+    await lock('team/middle/inner');
+    for (const session of [middle, team.in('team/middle')]) {
+      const { status, text } = await session.call('DELETE', 'sys/namespaces/inner');
+      expect([status, text]).toEqual([400, expect.stringContaining('locked by an administrator of an ancestor')]);
+      expect(await session.status('DELETE', 'sys/namespaces/inner?force=true')).toBe(400);
+      for (const action of ['lock', 'unlock'])
+        expect(await session.status('POST', `sys/namespaces/api-lock/${action}/inner`)).toBe(400);
+    }
+    expect(await team.status('DELETE', 'sys/namespaces/middle')).toBe(400);
+    expect(await middle.read('data', 'sys/namespaces/inner')).toMatchObject({ locked: true, tainted: false });
+    await root.send('DELETE', 'team/middle/sys/namespaces/inner');
+  });
+
+  test('stops a tenant from forcing a deletion that the ancestor started', async () => {
+    const stuck = await team.createTenant('stuck');
+    // A disabled mount is kept for a while, so the deletion is still in progress below.
+    await stuck.write('sys/mounts/db', { type: 'database' });
+    await lock('team/stuck');
+    await rootInTeam.send('DELETE', 'sys/namespaces/stuck');
+    const { body } = await team.call('DELETE', 'sys/namespaces/stuck?force=true');
+    expect(getAt(body, 'data.abandoned_lease_count')).toBeUndefined();
+  });
+
+  test('and a concurrent deletion do not both succeed', async () => {
+    for (let round = 0; round < 6; round++) {
+      const name = `race${round}`;
+      await team.write(`sys/namespaces/${name}`);
+      const requests = [
+        () => root.status('POST', `sys/namespaces/api-lock/lock/team/${name}`),
+        () => team.status('DELETE', `sys/namespaces/${name}`),
+      ];
+      const statuses = await Promise.all((round % 2 === 0 ? requests : requests.toReversed()).map((send) => send()));
+      expect(statuses.toSorted((a, b) => a - b)).toEqual([200, 400]);
+    }
+  });
+});
+
+test('a tenant can delete a child that it locked itself', async () => {
+  await team.write('sys/namespaces/own');
+  await team.write('sys/namespaces/api-lock/lock/own');
+  expect(await team.status('DELETE', 'sys/namespaces/own')).toBe(200);
+});
