@@ -1,29 +1,35 @@
 import type { Operation, Route } from './engine.ts';
 
+/** The parts of a route that select it for a request. */
+export type RoutePattern = Pick<Route<unknown>, 'operation' | 'path'>;
+
 /** A matched route and the values of its path parameters. */
-export interface RouteMatch<Fact> {
-  readonly route: Route<Fact>;
+export interface RouteMatch<R> {
+  readonly route: R;
   readonly parameters: { readonly [name: string]: string };
 }
 
 /** The result of a route lookup. `other-operations` means that the path exists but does not support the operation. */
-export type RouteLookup<Fact> =
-  | { readonly kind: 'found'; readonly match: RouteMatch<Fact> }
+export type RouteLookup<R> =
+  | { readonly kind: 'found'; readonly match: RouteMatch<R> }
   | { readonly kind: 'other-operations' }
   | { readonly kind: 'none' };
 
-interface CompiledRoute<Fact> {
-  readonly route: Route<Fact>;
+interface CompiledRoute<R> {
+  readonly route: R;
   readonly segments: readonly string[];
   readonly takesRest: boolean;
 }
 
 /** Matches request paths to routes. The route with the most literal segments wins, then the one declared first. */
-export class RouteTable<Fact> {
-  readonly #compiled: readonly CompiledRoute<Fact>[];
+export class RouteTable<R extends RoutePattern> {
+  /** The routes, in the order of their declaration. */
+  readonly routes: readonly R[];
+  readonly #compiled: readonly CompiledRoute<R>[];
 
-  constructor(routes: readonly Route<Fact>[]) {
-    const literalCount = (route: Route<Fact>): number => route.path.split('/').filter((s) => !s.startsWith(':')).length;
+  constructor(routes: readonly R[]) {
+    const literalCount = (route: R): number => route.path.split('/').filter((s) => !s.startsWith(':')).length;
+    this.routes = routes;
     this.#compiled = routes
       .map((route) => ({
         route,
@@ -38,7 +44,7 @@ export class RouteTable<Fact> {
    *
    * @param path - Decoded and validated path, relative to the mount and without a leading slash.
    */
-  find(operation: Operation, path: string): RouteLookup<Fact> {
+  find(operation: Operation, path: string): RouteLookup<R> {
     const segments = path === '' ? [] : path.replace(/\/$/, '').split('/');
     let pathExists = false;
     for (const compiled of this.#compiled) {
@@ -52,10 +58,7 @@ export class RouteTable<Fact> {
   }
 }
 
-function match<Fact>(
-  compiled: CompiledRoute<Fact>,
-  segments: readonly string[],
-): { [name: string]: string } | undefined {
+function match(compiled: CompiledRoute<unknown>, segments: readonly string[]): { [name: string]: string } | undefined {
   const { segments: pattern, takesRest } = compiled;
   if (takesRest ? segments.length < pattern.length - 1 : segments.length !== pattern.length) return undefined;
   const parameters: { [name: string]: string } = {};

@@ -13,6 +13,7 @@ import {
   type MountView,
   type Operation,
   type Reply,
+  type Route,
 } from './engine.ts';
 import { LockstepError } from './errors.ts';
 import { newestFactVersion } from './fact-version.ts';
@@ -178,7 +179,7 @@ class EngineRunner {
   readonly leases = new Map<string, HarnessLease>();
   readonly #engine: Engine;
   readonly #options: TryEngineOptions;
-  readonly #routes: RouteTable<Uint8Array>;
+  readonly #routes: RouteTable<Route<Uint8Array>>;
   readonly #resources = new Map<string, { readonly close?: () => void | Promise<void> }>();
   #index = 0;
   #rollback = neverRolledBack;

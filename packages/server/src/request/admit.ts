@@ -111,7 +111,7 @@ export function admitRequest(host: Host, request: ScopedRequest, now: TimeMs, de
 function requireRouteInScope(
   scope: Scope,
   mount: ResolvedMount | undefined,
-  found: RouteLookup<Uint8Array> | undefined,
+  found: RouteLookup<Route<Uint8Array>> | undefined,
 ): void {
   if (scope.id === rootNamespace || mount?.isNamespaced !== false || found?.kind !== 'found') return;
   if (!found.match.route.isNamespaced) throw createRootOnlyError();

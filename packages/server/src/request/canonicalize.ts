@@ -1,4 +1,4 @@
-import type { Operation } from '@lockstep/contract/engine';
+import type { Operation, Route } from '@lockstep/contract/engine';
 import type { Fields } from '@lockstep/contract/fields';
 import { isListOperation } from '@lockstep/contract/operation';
 import type { RouteMatch } from '@lockstep/contract/route-table';
@@ -24,7 +24,7 @@ type Requested = Pick<ApiRequest, 'operation' | 'path'>;
 export function canonicalizeRequestTarget(
   request: Requested,
   mountPath: string,
-  { route, parameters }: RouteMatch<Uint8Array>,
+  { route, parameters }: RouteMatch<Route<Uint8Array>>,
 ): CanonicalRequestTarget {
   const { fields } = route;
   if (Object.keys(parameters).every((name) => fields[name]?.canonical === undefined))

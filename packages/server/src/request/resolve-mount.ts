@@ -1,4 +1,4 @@
-import type { Engine, MountView, Operation } from '@lockstep/contract/engine';
+import type { Engine, MountView, Operation, Route } from '@lockstep/contract/engine';
 import { RouteTable } from '@lockstep/contract/route-table';
 import type { ReadableState } from '@lockstep/contract/state';
 import { systemLeaseTtlSeconds } from '@lockstep/engine-system/limits';
@@ -23,15 +23,15 @@ import { type Scope, isNamespaceLive, readScope } from './scope.ts';
 export interface ResolvedMount {
   readonly view: MountView;
   readonly engine: Engine;
-  readonly routes: RouteTable<Uint8Array>;
+  readonly routes: RouteTable<Route<Uint8Array>>;
   /** The path within the mount. */
   readonly relativePath: string;
   /** False for a built-in mount whose routes are available outside the root namespace only if they say so. */
   readonly isNamespaced: boolean;
 }
 
-const tables = new WeakMap<Engine, RouteTable<Uint8Array>>();
-function getRouteTable(engine: Engine): RouteTable<Uint8Array> {
+const tables = new WeakMap<Engine, RouteTable<Route<Uint8Array>>>();
+function getRouteTable(engine: Engine): RouteTable<Route<Uint8Array>> {
   const table = tables.get(engine) ?? new RouteTable(engine.routes);
   tables.set(engine, table);
   return table;

@@ -1,4 +1,4 @@
-import type { Operation } from '@lockstep/contract/engine';
+import type { Operation, Route } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { RouteTable } from '@lockstep/contract/route-table';
 import type { Host } from '../host.ts';
@@ -20,7 +20,7 @@ const builtInMounts = /^(?:sys|identity|cubbyhole|auth\/token)\/$/;
  * @param requests - Strings of the form `operation type mount/ path`, such as `read database db/ creds/app`.
  */
 export function findUnsupportedRequests(host: Host, requests: readonly string[]): readonly string[] {
-  const tables = new Map<DescribedEngine, RouteTable<unknown>>();
+  const tables = new Map<DescribedEngine, RouteTable<Route<unknown>>>();
   const serves = (engine: DescribedEngine, operation: Operation, path: string): boolean => {
     const table = tables.get(engine) ?? new RouteTable(engine.routes);
     tables.set(engine, table);
