@@ -160,6 +160,8 @@ export interface WrappingTerms {
   /** Path of the request whose reply is wrapped. */
   readonly path: string;
   readonly ttlSeconds: number;
+  /** True if the reply needed no authentication. The token is then short-lived, and is not authentication either. */
+  readonly isPublic: boolean;
 }
 
 /** The terms of a lease that a handler requests for a credential. */

@@ -14,6 +14,14 @@ export const leaseRevocationRetryDelayMs = 250;
  * They may have expired or been revoked in the meantime.
  */
 export const recheckIssuedCredentialsAfterMs = 1_000;
+/** Maximum TTL of a public wrapping token. A login that awaits MFA, which such a token may hold, lasts as long. */
+export const publicWrappingTtlSecondsMax = 300;
+/** Maximum size of the response in a public wrapping token. It fits a certificate chain. */
+export const publicWrappingBytesMax: number = 64 * 1024;
+/** Maximum public wrapping tokens in each of the two pools, which therefore hold at most 32 MiB each. */
+export const publicWrappingSlotsPerPool = 512;
+/** Maximum public wrapping tokens of one client. One SHA-512 digest selects its slots, with two bytes for each. */
+export const publicWrappingSlotsPerClient = 32;
 /** Maximum in-flight requests per node. Requests in a longer backlog would time out before being served. */
 export const requestsInFlightMax = 20_000;
 /**

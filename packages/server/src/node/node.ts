@@ -6,7 +6,7 @@ import { requestDeadlineMs, requestsInFlightMax } from '../limits.ts';
 import { type NodeContext, requireNodeCanServeReads } from './node-context.ts';
 import { getRequestDeadline } from '../apply/wait.ts';
 import { matchNodeRoute } from './node-routes.ts';
-import { findValidToken } from '../request/authenticate.ts';
+import { authenticatesConnection } from '../request/authenticate.ts';
 import { handleRequest } from '../request/request.ts';
 import { tooManyRequests } from '../request/response-format.ts';
 import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
@@ -77,7 +77,7 @@ export function createTokenChecker(node: NodeContext): TokenChecker {
     isAlive: (token) => {
       try {
         requireNodeCanServeReads(node);
-        return findValidToken(host, token, node.wallMs()) !== undefined || host.features.externalTokens.wasValid(token);
+        return authenticatesConnection(host, token, node.wallMs()) || host.features.externalTokens.wasValid(token);
       } catch (error) {
         if (error instanceof LockstepError) return false;
         throw error;

@@ -30,7 +30,11 @@ import type { ApiRequest } from './api-request.ts';
 import { buildSourceVaultIdentity, type SourceVaultToken } from './old-identity.ts';
 import { type VersionedIdentity, listPolicyStorageKeys, type KeyVersion } from './caller-acl.ts';
 import type { Host } from './host.ts';
+import { isPublicWrappingToken } from './public-wrapping.ts';
 import { rootScope, type Scope, findScope, isNamespaceLive, isWithin, readScope } from './scope.ts';
+
+/** The only paths on which a public wrapping token identifies the caller. */
+const unwrapPaths = /^(?:sys\/wrapping\/(?:unwrap|lookup)|cubbyhole\/response)$/;
 
 /**
  * An authenticated caller: its token, its permissions, and preconditions that they still hold when its write commits.
@@ -72,9 +76,16 @@ export function authenticateRequest(host: Host, request: ApiRequest, scope: Scop
   const token = findValidToken(host, request.token, now) ?? host.features.externalTokens.getResolvedToken(request);
   if (token === undefined) return undefined;
   if (token.boundCidrs.length > 0 && !isAddressInCidrs(token.boundCidrs, request.remoteAddress)) return undefined;
-  host.audit.setCaller(request, token);
+  if (!isPublicWrappingToken(token)) host.audit.setCaller(request, token);
+  else if (!unwrapPaths.test(request.path)) return undefined;
   const permissions = resolveTokenPermissions(host, token, scope);
   return permissions === undefined ? undefined : { token, ...permissions };
+}
+
+/** Reports whether a token exempts its connection from the limits for unauthenticated clients. */
+export function authenticatesConnection(host: Host, presented: Secret, nowMs: number): boolean {
+  const token = findValidToken(host, presented, nowMs);
+  return token !== undefined && !isPublicWrappingToken(token);
 }
 
 /** Returns the service or batch token for a presented secret, if it is valid. */

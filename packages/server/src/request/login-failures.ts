@@ -31,6 +31,11 @@ export type LoginFailure = {
 
 type RecordedLoginFailure = Omit<LoginFailure, 'visibleIn'> & { readonly time: string };
 
+/** Reports whether the request is a step of a login. */
+export function isLoginRoute({ engine, route }: Pick<AdmittedRequest, 'engine' | 'route'>): boolean {
+  return route.isPublic && (engine.class === 'auth' || engine === mfaValidationEngine);
+}
+
 /** Describes the failure of a login at any auth method. Returns undefined for other requests. */
 export function describeLoginFailure(
   request: ApiRequest,
@@ -38,8 +43,7 @@ export function describeLoginFailure(
   subject: LoginRoleAndUser,
   error: unknown,
 ): LoginFailure | undefined {
-  const isLogin = route.isPublic && (engine.class === 'auth' || engine === mfaValidationEngine);
-  if (!isLogin || error instanceof LoginPendingError) return undefined;
+  if (!isLoginRoute({ engine, route }) || error instanceof LoginPendingError) return undefined;
   const truncate = (text = ''): string => text.slice(0, loginFailureTextLengthMax).toWellFormed();
   return {
     request: request.requestId,

@@ -79,10 +79,7 @@ export function expectWithinQuotas(
   return [{ kind: 'within-quotas', limitsStorage }];
 }
 
-/**
- * Throws `rate-limited` unless the namespace has room for a wrapped response. Call it before the handler runs, because a
- * later refusal would lose the result of a write.
- */
+/** Throws `rate-limited` unless the namespace has room for a wrapped response. */
 export function requireRoomForWrapping(host: Pick<Host, 'state'>, scope: Scope): void {
   const state = host.state(clusterMounts.namespace);
   for (const id of listEnclosingTenants(scope)) {

@@ -24,7 +24,9 @@ import type { WriteOutcome } from '../apply/pending-writes.ts';
 import { buildEventFacts } from '../apply/event-facts.ts';
 import { chargeIssuanceLimit } from './charge-issuance.ts';
 import { chargeRateLimitQuota } from './charge-quota.ts';
-import { expectWithinQuotas, requireRoomForWrapping } from './namespace-quotas.ts';
+import { expectWithinQuotas } from './namespace-quotas.ts';
+import { isUnauthenticated } from './public-wrapping.ts';
+import { requireWrappable } from './wrapping-token.ts';
 import { runEffects } from './run-effects.ts';
 import { finalizeResponse } from './finalize-response.ts';
 import { consumeTokenUseOnFailure, type RequestProgressAtFailure } from './token-uses.ts';
@@ -74,9 +76,10 @@ export async function handleRequest(host: Host, received: ApiRequest, trace?: Re
       host.features.worker?.requireSupported(admitted);
       trace?.admitted(admitted.mount);
       progress = { now, deadline, token: admitted.token };
-      if (attempt === 1) await audited.request(admitted);
+      if (attempt === 1)
+        await audited.request(isUnauthenticated(admitted) ? { ...admitted, caller: undefined } : admitted);
       trace?.endStep('audit');
-      if (request.wrapTtl) requireRoomForWrapping(host, admitted.scope);
+      requireWrappable(host, request, admitted);
       const outcome = await decideAndRecord(host, { request, admitted, deadline, number: attempt, trace, noteLogin });
       if (outcome.kind === 'retry') continue;
       const result = { reply: withWarnings(outcome.reply, admitted, request), leased: outcome.leased };
@@ -142,7 +145,7 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
     await withWorkBudget(() =>
       route.handle({ ...call, noteLogin, supersedes: previous?.results }, admitted.fields as never),
     );
-  const decision = await (admitted.caller === undefined
+  const decision = await (isUnauthenticated(admitted)
     ? host.unauthenticatedQueue.run({ address: request.remoteAddress, signal: request.signal }, decide)
     : decide());
   trace?.endStep('handle');

@@ -11,9 +11,11 @@ import type { ApiRequest } from './api-request.ts';
 import type { Host } from './host.ts';
 import { type Scope, type ScopedRequest, findScope, getRecordScope, isWithin, rootScope } from './scope.ts';
 import { findAnyToken, findValidToken } from './authenticate.ts';
+import { isPublicWrappingToken } from './public-wrapping.ts';
 
 /** The listener rewrites `PATH?help=1` to this prefix followed by `PATH`, which may start with a namespace. */
 const helpPrefix = 'sys/internal/help/';
+const legacyUnwrapPath = 'cubbyhole/response';
 const callerTokenPaths = /^auth\/token\/(?:lookup|renew|revoke)-self$/;
 const tokenValuePaths = /^auth\/token\/(?:lookup|renew|revoke|revoke-orphan)$/;
 /** The prefix of a revocation may be a complete lease id. */
@@ -105,11 +107,14 @@ function findOwnerNamespace(
   // An unwrap moves only if the caller's own token is the wrapping token.
   if (request.path === 'sys/wrapping/unwrap' && token?.policies.includes(responseWrappingPolicyName) !== true)
     return undefined;
+  // A public wrapping token has its cubbyhole in the root namespace, whichever namespace issued it.
+  if (request.path === legacyUnwrapPath && !isPublicWrappingToken(token)) return undefined;
   return token === undefined ? undefined : getTokenNamespace(token);
 }
 
 function findNamedToken(request: ApiRequest): Secret | undefined {
-  if (callerTokenPaths.test(request.path) || request.path === 'sys/wrapping/unwrap') return request.token;
+  if (callerTokenPaths.test(request.path) || ['sys/wrapping/unwrap', legacyUnwrapPath].includes(request.path))
+    return request.token;
   if (!tokenValuePaths.test(request.path)) return undefined;
   const value = getText(request, 'token');
   return value === '' ? request.token : Secret.fromText(value);

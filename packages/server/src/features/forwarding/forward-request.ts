@@ -138,9 +138,9 @@ function identifyClient(
   return { isKnown, address: remoteAddress, signal };
 }
 
-/** Paths that Vault may serve without authentication: logins, CA certificates, CRLs and SSH public keys. */
+/** Paths that Vault may serve to anyone: logins, unwrapping, CA certificates, CRLs and SSH public keys. */
 const publicPaths =
-  /^(?:auth|sys\/wrapping|sys\/mfa)\/|\/(?:acme|ca|ca_chain|cert|crl|est|issuers?|ocsp|public_key|unified-crl|unified-ocsp|verify)(?:\/|$)/;
+  /^(?:auth|sys\/wrapping|sys\/mfa)\/|^cubbyhole\/response$|\/(?:acme|ca|ca_chain|cert|crl|est|issuers?|ocsp|public_key|unified-crl|unified-ocsp|verify)(?:\/|$)/;
 
 /** Returns true if the response shows that the source Vault accepts the request's token. */
 function provesTokenValid({ path }: ApiRequest, { http }: Reply): boolean {

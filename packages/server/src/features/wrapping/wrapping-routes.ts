@@ -19,7 +19,8 @@ import { cubbyholePrefix, wrappedResponsePath } from '@lockstep/engine-system/cu
 import { findValidToken } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
 import { createInvalidWrappingTokenError } from '../../request/no-wrapping-token.ts';
-import { isWithin, readScope, requireAvailableScope } from '../../request/scope.ts';
+import { getPublicWrappingOrigin, isPublicWrappingToken } from '../../request/public-wrapping.ts';
+import { findScope, isWithin, readScope, requireAvailableScope, type Scope } from '../../request/scope.ts';
 
 const token = textField({
   description: 'Wrapping token; defaults to the calling token',
@@ -57,7 +58,8 @@ export function wrappingRoutes(host: Host): Engine {
         handle: (call, fields) => {
           const response = requireWrapping(host, call, fields.token);
           const { found } = response;
-          const wrapping = { path: getCreationPath(host, call, found), ttlSeconds: found.ttlSeconds };
+          const path = getCreationPath(call, response);
+          const wrapping = { path, ttlSeconds: found.ttlSeconds, isPublic: isPublicWrappingToken(found) };
           return { ...unwrap(call, response), wrapping };
         },
       }),
@@ -78,9 +80,10 @@ function lookupRoutes(host: Host): readonly Route<TokenFact>[] {
       fields: { token },
       isPublic: true,
       handle: (call, fields) => {
-        const { found } = requireWrapping(host, call, fields.token);
+        const response = requireWrapping(host, call, fields.token);
+        const { found } = response;
         const data = {
-          creation_path: getCreationPath(host, call, found),
+          creation_path: getCreationPath(call, response),
           creation_time: new Date(found.createdMs).toISOString(),
           creation_ttl: found.ttlSeconds,
         };
@@ -94,15 +97,17 @@ function lookupRoutes(host: Host): readonly Route<TokenFact>[] {
  * Returns the path by which a recipient verifies the origin of a wrapped response. A tenant can produce any path in its
  * own namespace, so the path includes the namespace unless that is the recipient's own or an ancestor.
  */
-function getCreationPath(host: Host, { namespace }: Call, wrappingToken: Token): string {
-  const origin = readScope(host, getTokenNamespace(wrappingToken));
-  if (isWithin(namespace, origin.id)) return wrappingToken.path;
+function getCreationPath({ namespace }: Call, { found, origin }: WrappedResponse): string {
+  const path = isPublicWrappingToken(found) ? found.path.slice(origin.path.length) : found.path;
+  if (isWithin(namespace, origin.id)) return path;
   const prefix = isWithin(origin, namespace.id) ? origin.path.slice(namespace.path.length) : `/${origin.path}`;
-  return prefix + wrappingToken.path;
+  return prefix + path;
 }
 
 interface WrappedResponse {
   readonly found: Token;
+  /** The namespace that produced the response. */
+  readonly origin: Scope;
   readonly reply: Reply;
 }
 
@@ -113,9 +118,10 @@ function requireWrapping(host: Host, call: Call, tokenText: string): WrappedResp
   // As in OpenBao, the token's holder may use it from any namespace.
   const scope = readScope(host, getTokenNamespace(found));
   const stored = host.state(scope.mounts.cubbyhole).get(cubbyholePrefix(found.id) + wrappedResponsePath);
-  if (stored === undefined) throw createInvalidWrappingTokenError();
-  requireAvailableScope(host, scope);
-  return { found, reply: parseExactJson(Buffer.from(stored).toString()) as Reply };
+  const origin = isPublicWrappingToken(found) ? findScope(host, getPublicWrappingOrigin(found)) : scope;
+  if (stored === undefined || origin === undefined) throw createInvalidWrappingTokenError();
+  requireAvailableScope(host, origin);
+  return { found, origin, reply: parseExactJson(Buffer.from(stored).toString()) as Reply };
 }
 
 /** Spends the token's only use, on the same condition as a request that presents the token, and revokes it. */

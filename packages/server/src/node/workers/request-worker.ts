@@ -8,7 +8,7 @@ import { RecordSealer } from '@lockstep/seal/record-sealer';
 import { StateReplica } from '@lockstep/storage/state-replica';
 import { requestsInFlightMax } from '../../limits.ts';
 import type { ApiRequest, ApiResponse, RejectedRequest } from '../../request/api-request.ts';
-import { findValidToken } from '../../request/authenticate.ts';
+import { authenticatesConnection } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
 import type { KeyringSource } from '../../request/keyring-sealer.ts';
 import { handleRequest } from '../../request/request.ts';
@@ -101,7 +101,7 @@ export class RequestWorker {
       callers: {
         isAlive: (token) =>
           validTokens.has(token) ||
-          this.#findHost((host) => findValidToken(host, token, this.#wallMs()) !== undefined) !== undefined,
+          this.#findHost((host) => authenticatesConnection(host, token, this.#wallMs())) !== undefined,
         catchUp: async (token, address) => {
           if (await channel.call('checkToken', { token: token.revealText(), address })) validTokens.add(token);
         },
