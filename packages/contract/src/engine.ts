@@ -223,7 +223,10 @@ export interface Caller {
   readonly isFromOtherNamespace?: boolean;
   /** The caller's entity id, or empty if the token has no entity. */
   readonly entityId: string;
-  /** The caller's identity, for templates in roles. If it changes during the request, the handler runs again. */
+  /**
+   * The caller's identity, for templates in roles. If it changes during the request, the handler runs again. Empty for a
+   * caller from another namespace, whose names could equal those of this namespace's entities and groups.
+   */
   readonly identity: TemplateIdentity;
   /**
    * Returns whether the caller has any capability on a path under `prefix`. Used to decide which mounts the caller may

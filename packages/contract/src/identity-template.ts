@@ -14,12 +14,15 @@ export interface TemplateIdentity {
    * as matching any value.
    */
   readonly isPartial?: boolean;
+  /** The identity for `deny` rules, if it has attributes that must not grant access. */
+  readonly forDenyRules?: TemplateIdentity;
 }
 
 /** The values available under `identity.entity` in a template. */
 export interface TemplateEntity {
   readonly id: string;
-  readonly name: string;
+  /** Undefined if the entity belongs to another namespace than the template. */
+  readonly name: string | undefined;
   readonly metadata: ReadonlyMap<string, string>;
   /** The entity's aliases, at most one per auth mount. */
   readonly aliases: readonly TemplateAlias[];

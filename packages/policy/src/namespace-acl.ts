@@ -53,6 +53,25 @@ export function combineNamespaceAcls(layers: readonly NamespaceAcl[], namespaceP
   };
 }
 
+/** Returns an ACL that grants nothing. In {@link combineNamespaceAcls}, its `deny` rules still override other ACLs. */
+export function keepDenyRules(acl: Acl): Acl {
+  return {
+    size: acl.size,
+    allows: () => false,
+    allowsEvent: () => false,
+    allowsSudo: () => false,
+    grantsBelow: () => false,
+    capabilities: () => ['deny'],
+    rules: () => acl.rules().filter(({ isDeny }) => isDeny),
+    findEffectiveRule: (path) => {
+      const rule = acl.findEffectiveRule(path);
+      return rule?.isDeny === true ? rule : undefined;
+    },
+    inLowerCase: () => keepDenyRules(acl.inLowerCase()),
+    forIdentity: (identity) => keepDenyRules(acl.forIdentity(identity)),
+  };
+}
+
 function listAbsoluteRules(layers: readonly NamespaceAcl[]): readonly Rule[] {
   const byPath = new Map<string, Rule>();
   for (const { acl, namespacePath } of layers) {

@@ -13,9 +13,10 @@ export function expandPathTemplate(
   identity: TemplateIdentity,
   { isDeny }: { readonly isDeny: boolean },
 ): string | undefined {
+  const source = isDeny ? (identity.forDenyRules ?? identity) : identity;
   let path = '';
   for (const part of template) {
-    const value = typeof part === 'string' ? part : part(identity);
+    const value = typeof part === 'string' ? part : part(source);
     if (value === undefined || (typeof part !== 'string' && !isDeny && !isSafeSegment(value))) return undefined;
     path += value;
   }

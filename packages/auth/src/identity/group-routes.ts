@@ -11,6 +11,7 @@ import type { Group, IdentityFact } from './facts.generated.ts';
 import { groupStorageKey, groupNameIndexKey, groupPrefix } from './keys.ts';
 import { groupsPerMemberMax, memberChangesPerRequestMax, nameLengthMax } from './limits.ts';
 import { listRecords } from './list-records.ts';
+import { validateEnforcedMembers } from './mfa/ancestor-members.ts';
 import { listDirectGroups, findGroupByName, readGroup } from './read-identity.ts';
 import { summarizeGroup, formatGroup, listMemberIds, getMemberKind } from './replies.ts';
 
@@ -111,6 +112,7 @@ async function diffMembers(call: Call, group: Group, input: GroupInput): Promise
     if (listDirectGroups(call.state, member).length >= groupsPerMemberMax)
       throw fieldError('member_entity_ids', `has "${member}", which is in ${groupsPerMemberMax} groups already`);
   });
+  await validateEnforcedMembers(call, group, added);
   if (added.length + removed.length === 0) return [];
   return [{ type: 'membersChanged', groupId: group.id, added, removed }];
 }

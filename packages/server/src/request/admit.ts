@@ -217,6 +217,7 @@ function getRequiredCapabilities(
 }
 
 function buildCaller({ token, acl, identity }: Principal, scope: Scope, target: AclRequestPath): Caller {
+  const isFromOtherNamespace = getTokenNamespace(token) !== scope.id;
   return {
     tokenId: token.id,
     accessor: token.accessor,
@@ -227,11 +228,11 @@ function buildCaller({ token, acl, identity }: Principal, scope: Scope, target: 
     get hasSudo() {
       return listRequiredAclChecks(acl, target).every((check) => check.acl.allowsSudo(check.path));
     },
-    isFromOtherNamespace: getTokenNamespace(token) !== scope.id,
+    isFromOtherNamespace,
     entityId: token.entityId,
     // Computed lazily, because few roles use identity templates.
     get identity() {
-      return identity === undefined ? emptyIdentity : toTemplateIdentity(identity);
+      return identity === undefined || isFromOtherNamespace ? emptyIdentity : toTemplateIdentity(identity);
     },
     hasAccessUnder: acl.grantsBelow,
   };

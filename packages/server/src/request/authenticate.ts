@@ -22,13 +22,15 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { Acl } from '@lockstep/policy/acl';
 import { clusterMounts, getNamespaceMounts, getSiblingMounts } from '@lockstep/storage/mounts';
-import { type NamespaceAcl, combineNamespaceAcls } from '@lockstep/policy/namespace-acl';
+import { type NamespaceAcl, combineNamespaceAcls, keepDenyRules } from '@lockstep/policy/namespace-acl';
 import { entityStorageKey } from '@lockstep/auth/identity/keys';
+import { isAnyGroupEnforced } from '@lockstep/auth/identity/mfa/ancestor-members';
+import { mfaConfigStorageKey } from '@lockstep/auth/identity/mfa/keys';
 import { rootPolicyName } from '@lockstep/policy/built-in';
 import type { TransactionExpectation } from '../apply/transaction.ts';
 import type { ApiRequest } from './api-request.ts';
 import { buildSourceVaultIdentity, type SourceVaultToken } from './old-identity.ts';
-import { type VersionedIdentity, listPolicyStorageKeys, type KeyVersion } from './caller-acl.ts';
+import { type GrantIdentity, type VersionedIdentity, listPolicyStorageKeys, type KeyVersion } from './caller-acl.ts';
 import type { Host } from './host.ts';
 import { isPublicWrappingToken } from './public-wrapping.ts';
 import { rootScope, type Scope, findScope, isNamespaceLive, isWithin, readScope } from './scope.ts';
@@ -60,7 +62,9 @@ export interface NamespaceGrant {
   /** Names of all effective policies, from the token and its identity. */
   readonly policies: readonly string[];
   /** The token's entity, with its groups in this namespace. */
-  readonly identity: Identity | undefined;
+  readonly identity: GrantIdentity | undefined;
+  /** True if only the `deny` rules apply, because the entity cannot satisfy a login enforcement on one of its groups. */
+  readonly lacksMfa?: boolean;
   /** Paths are relative to `scope`. */
   readonly acl: Acl;
   readonly expects: readonly TransactionExpectation[];
@@ -223,14 +227,19 @@ function resolveGroupGrants(
   const memberIds = [owner.identity.entity.id, ...owner.identity.groups.map(({ id }) => id)];
   // Each level depends on the keys of all levels above it, because they determine which groups it reaches.
   const expects = [...owner.expects];
+  // As for a login, an enforcement covers all of the member's groups in its namespace and below.
+  let lacksMfa = false;
   return [...scope.ancestors, scope.id].slice(home.ancestors.length + 1).map((id) => {
     const level = readScope(host, id);
-    const { groups, keys } = resolveDescendantGroups(host.state(level.mounts.identity), memberIds);
+    const state = host.state(level.mounts.identity);
+    const { groups, keys } = resolveDescendantGroups(state, memberIds);
+    lacksMfa ||= isAnyGroupEnforced(state, groups);
     memberIds.push(...groups.map((group) => group.id));
     requireGroupsWithinLimit(memberIds.length - 1);
-    expects.push(...expectKeysUnchanged(host, level.mounts.identity, keys));
-    const member = { ...owner, identity: { ...owner.identity, groups }, expects: [...expects] };
-    return buildGrant(host, level, groups.flatMap(({ policies }) => policies).sort(), member);
+    expects.push(...expectKeysUnchanged(host, level.mounts.identity, [...keys, mfaConfigStorageKey]));
+    const member = { ...owner, identity: { ...owner.identity, groups, isFromAncestor: true }, expects: [...expects] };
+    const grant = buildGrant(host, level, groups.flatMap(({ policies }) => policies).sort(), member);
+    return lacksMfa ? { ...grant, lacksMfa, acl: keepDenyRules(grant.acl) } : grant;
   });
 }
 

@@ -32,9 +32,15 @@ interface CompiledAcl {
 /** A precondition that a storage key still has the version that was read. */
 export type KeyVersion = Extract<TransactionExpectation, { readonly kind: 'unchanged' }>;
 
+/** A caller's entity, with its groups in the namespace whose policies are evaluated. */
+export interface GrantIdentity extends Identity {
+  /** True if the entity belongs to an ancestor of that namespace. */
+  readonly isFromAncestor?: boolean;
+}
+
 /** A caller's entity and groups, with the versions of the storage keys that they were read from. */
 export interface VersionedIdentity {
-  readonly identity: Identity;
+  readonly identity: GrantIdentity;
 
   readonly expects: readonly KeyVersion[];
   readonly aliasExpects: readonly KeyVersion[];
@@ -115,13 +121,18 @@ export class AclCache {
   }
 }
 
-/** Converts an identity for policy templates. Calls `onAliasesRead` when a template reads the aliases. */
+/**
+ * Converts an identity for policy templates. Calls `onAliasesRead` when a template reads the aliases.
+ *
+ * Names and metadata identify an entity only within its namespace. An ancestor's entity is therefore granted access by
+ * its ID alone.
+ */
 export function toTemplateIdentity(
-  { entity, aliases, groups }: Identity,
+  { entity, aliases, groups, isFromAncestor }: GrantIdentity,
   onAliasesRead: () => void = () => undefined,
 ): TemplateIdentity {
   let converted: readonly TemplateAlias[] | undefined;
-  return {
+  const complete: TemplateIdentity = {
     entity: {
       id: entity.id,
       name: entity.name,
@@ -140,6 +151,9 @@ export function toTemplateIdentity(
     },
     groups: groups.map(({ id, name, metadata }) => ({ id, name, metadata: toMetadataMap(metadata) })),
   };
+  if (isFromAncestor !== true) return complete;
+  const unnamed = { id: entity.id, name: undefined, metadata: new Map<string, string>(), aliases: [] };
+  return { entity: unnamed, groups: complete.groups, forDenyRules: complete };
 }
 
 /** Returns the state keys of the named policies, except the built-in `root`. */

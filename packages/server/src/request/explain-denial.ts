@@ -52,7 +52,14 @@ export function explainDenial(host: Host, id: string, call: Pick<Call, 'now' | '
   };
 }
 
-type Grant = Pick<NamespaceGrant, 'scope' | 'policies' | 'identity'>;
+type Grant = Pick<NamespaceGrant, 'scope' | 'policies' | 'identity' | 'lacksMfa'>;
+
+const missingMfaExplanation = {
+  isAllowed: false,
+  reason:
+    "a login enforcement requires MFA of one of the entity's groups, which a login to an ancestor namespace cannot satisfy",
+  suggestion: undefined,
+};
 
 /** Explains each namespace's policies separately, and reports the reason of the namespace that decides. */
 function explainGrants(
@@ -67,7 +74,9 @@ function explainGrants(
     const policies = readPolicies(host.state(grant.scope.mounts.policy), grant.policies);
     const identity = grant.identity === undefined ? emptyIdentity : toTemplateIdentity(grant.identity);
     const required = { ...denial, ...target, given: undefined, brokenThen: denial.broken };
-    return { ...explainAccess(required, { policies, identity }), namespace: grant.scope.path };
+    const explanation = explainAccess(required, { policies, identity });
+    const isWithheld = grant.lacksMfa === true && explanation.isAllowed;
+    return { ...explanation, ...(isWithheld ? missingMfaExplanation : {}), namespace: grant.scope.path };
   };
   const own = explain(grants[0]);
   const all = [own, ...grants.slice(1).map(explain)];

@@ -45,7 +45,7 @@ export function buildSourceVaultIdentity(
   return { entity: { ...entity, aliases }, groups: [], isPartial: true };
 }
 
-function parseCommonFields(data: Fields): Pick<TemplateEntity, 'id' | 'name' | 'metadata'> {
+function parseCommonFields(data: Fields): Pick<TemplateAlias, 'id' | 'name' | 'metadata'> {
   return {
     id: getStringField(data, 'id'),
     name: getStringField(data, 'name'),

@@ -5,6 +5,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { generateUuid } from '@lockstep/contract/uuid';
 import type { IdentityFact, MfaEnforcement } from '../facts.generated.ts';
 import { readEntity, readGroup } from '../read-identity.ts';
+import { rejectAncestorMembers } from './ancestor-members.ts';
 import { mfaConfigStorageKey } from './keys.ts';
 import { mfaEnforcementsMax, mfaMethodsMax, mfaNameLengthMax, mfaTargetsMax } from './limits.ts';
 import type { MfaEngineHost } from './mfa-host.ts';
@@ -76,7 +77,11 @@ export function createEnforcementRoutes(host: MfaEngineHost): readonly Route<Ide
 }
 
 /** Creates or updates an enforcement. As in Vault, an omitted list keeps its value. */
-function writeEnforcement(host: MfaEngineHost, call: Call, input: EnforcementInput): Decision<IdentityFact> {
+async function writeEnforcement(
+  host: MfaEngineHost,
+  call: Call,
+  input: EnforcementInput,
+): Promise<Decision<IdentityFact>> {
   validateEnforcement(host, call, input);
   const [{ enforcements }] = host.readConfigs(call);
   const before = enforcements.find(({ name }) => name === input.name);
@@ -100,6 +105,11 @@ function writeEnforcement(host: MfaEngineHost, call: Call, input: EnforcementInp
       'invalid-input',
       `the login enforcements of a namespace list at most ${mfaTargetsMax} targets; put the entities in a group`,
     );
+  const listedBefore = new Set(before?.groupIds);
+  await rejectAncestorMembers(
+    call,
+    enforcement.groupIds.filter((id) => !listedBefore.has(id)),
+  );
   return {
     facts: [{ type: 'mfaEnforcementStored', ...enforcement }],
     expects: [expectUnchanged(call.state, mfaConfigStorageKey)],

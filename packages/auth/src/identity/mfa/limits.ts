@@ -4,6 +4,8 @@ export const mfaMethodsMax = 64;
 export const mfaEnforcementsMax = 256;
 /** Maximum accessors, types, groups and entities in all enforcements of a namespace. Use a group for more entities. */
 export const mfaTargetsMax = 10_000;
+/** Maximum direct and inherited members that one write reads to find a member of an ancestor namespace. */
+export const enforcedMembersCheckedMax = 1_000;
 /** Maximum length of the name of a method or enforcement. */
 export const mfaNameLengthMax = 128;
 /** Maximum passcodes in one request. */
