@@ -133,8 +133,12 @@ describe('in a locked namespace', () => {
       // A request about the caller's own token runs in that token's namespace.
       const tried = requests.filter(([, path]) => session === team || !/-self$|^auth\/token\/renew$/.test(path));
       const open: string[] = [];
-      for (const [method, path] of tried)
-        if ((await session.status(method, path, method === 'PATCH' ? {} : undefined)) !== 503) open.push(path);
+      const pending = tried.values();
+      const sendPending = async (): Promise<void> => {
+        for (const [method, path] of pending)
+          if ((await session.status(method, path, method === 'PATCH' ? {} : undefined)) !== 503) open.push(path);
+      };
+      await Promise.all(Array.from({ length: 8 }, sendPending));
       return open;
     };
     await lock('team');
@@ -142,7 +146,7 @@ describe('in a locked namespace', () => {
     const expected = /lookup|revoke|destroy$|accessors$|secret-id$|^sys\/leases(?:\/count)?$/;
     expect((await listOpen(rootInTeam)).filter((path) => !expected.test(path))).toEqual([]);
     expect(await rootInTeam.status('POST', 'auth/approle/role/web/secret-id')).toBe(503);
-  });
+  }, 60_000);
 
   test('its own policies neither allow nor deny a revocation', async () => {
     const [operator, intruder] = [await root.logIn('olga', ['operator']), await root.logIn('ivan')];
