@@ -4,7 +4,6 @@
 import { readFileSync } from 'node:fs';
 import { ScalarType } from '@bufbuild/protobuf';
 import { ChannelCredentials, Client, Metadata } from '@grpc/grpc-js';
-import type { Route } from '@lockstep/contract/engine';
 import { MountId, NamespaceId } from '@lockstep/contract/ids';
 import { registeredEngines } from '@lockstep/server/apply/mount-engines';
 import { getServiceDefinition, listMethods, loadDescriptors, loadProtos } from '@lockstep/server/listeners/grpc/protos';
@@ -12,7 +11,8 @@ import { rpcTable } from '@lockstep/server/listeners/grpc/rpc-table';
 import type { Host } from '@lockstep/server/request/host';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { describeNodeLocalRoutes, nodeLocalRouteDescriptions } from '@lockstep/server/request/describe/node-paths';
+import { describeNodeLocalRoutes } from '@lockstep/server/request/describe/node-paths';
+import type { DocumentedRoute } from '@lockstep/server/request/describe/openapi';
 import { listMountedEngines } from '@lockstep/server/request/resolve-mount';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { readScope, rootScope } from '@lockstep/server/request/scope';
@@ -26,7 +26,7 @@ import { observeHost, Session } from './tenants.fixture.ts';
 type Ids = { readonly [kind in 'accessor' | 'lease' | 'token' | 'id' | 'name']: readonly string[] };
 interface Endpoint {
   readonly mount: string;
-  readonly route: Route<unknown>;
+  readonly route: DocumentedRoute;
 }
 
 /** A value in each of the victims' objects. No response to the attacker may contain it. */
@@ -59,11 +59,11 @@ beforeAll(async () => {
   victims = [await populate(victim), await populate(root)];
   const attackerId = NamespaceId(String(await root.read('data.id', 'sys/namespaces/a')));
   const toEndpoints = (
-    mounts: readonly { path: string; engine: { routes: readonly Route<unknown>[] } }[],
+    mounts: readonly { path: string; engine: { routes: readonly DocumentedRoute[] } }[],
   ): Endpoint[] => mounts.flatMap(({ path, engine }) => engine.routes.map((route) => ({ mount: path, route })));
-  endpoints = toEndpoints([nodeLocalRouteDescriptions, ...host.features.mounts]);
+  endpoints = toEndpoints([describeNodeLocalRoutes(host, rootScope.id), ...host.features.mounts]);
   tenantEndpoints = toEndpoints([
-    describeNodeLocalRoutes(attackerId),
+    describeNodeLocalRoutes(host, attackerId),
     ...listMountedEngines(host, readScope(host, attackerId)),
   ]);
 }, 120_000);
@@ -172,7 +172,7 @@ function callRoute(
   return session.call(methods[route.operation], `${path}?${query.toString()}`);
 }
 
-const listPathFields = (route: Route<unknown>): readonly string[] =>
+const listPathFields = (route: DocumentedRoute): readonly string[] =>
   [...route.path.matchAll(/:(\w+)/g)].map(([, name = '']) => name);
 const describeEndpoint = ({ mount, route }: Endpoint): string => `${route.operation} ${mount}${route.path}`;
 const isBuiltIn = ({ mount }: Endpoint): boolean => host.features.mounts.some(({ path }) => path === mount);

@@ -1,8 +1,7 @@
+import { createRouteFactory } from '@lockstep/contract/engine';
 import { isObject } from '@lockstep/contract/fields';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { matchNodeRoute } from '@lockstep/server/node/node-routes';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
-import { nodeLocalRouteDescriptions } from '@lockstep/server/request/describe/node-paths';
 import { serializeOpenApi } from '@lockstep/server/request/describe/openapi';
 
 let node: RealNode;
@@ -80,11 +79,6 @@ describe('the OpenAPI document', () => {
   });
 });
 
-it.each(nodeLocalRouteDescriptions.engine.routes.map(({ operation, path }) => [operation, `sys/${path}`] as const))(
-  '%s %s is a node-local route',
-  (operation, path) => expect(matchNodeRoute({ operation, path: path.replace(':', '') })).toBeDefined(),
-);
-
 describe('help', () => {
   it('describes a path and its parameters', async () => {
     const { body } = await node.call('GET', 'team/pki/roles/web?help=1', { token });
@@ -118,10 +112,14 @@ it('describes more mounts than one step of the work budget allows', { timeout: t
 });
 
 it('rejects an OpenAPI document above 16 MiB', async () => {
-  const routes = nodeLocalRouteDescriptions.engine.routes
-    .slice(0, 1)
-    .map((route) => ({ ...route, summary: 'x'.repeat(2 ** 19) }));
-  const engine = { ...nodeLocalRouteDescriptions.engine, routes };
+  const route = createRouteFactory<never>()({
+    operation: 'read',
+    path: 'x',
+    summary: 'x'.repeat(2 ** 19),
+    fields: {},
+    handle: () => ({ reply: {} }),
+  });
+  const engine = { class: 'secret', kind: 'large', description: '', routes: [route] } as const;
   const mounts = Array.from({ length: 17 }, (_, index) => ({ path: `m${index}/`, engine }));
   await expect(serializeOpenApi(mounts, '1')).rejects.toThrow('exceeds 16 MiB');
 });

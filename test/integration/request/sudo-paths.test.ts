@@ -8,6 +8,8 @@ import { memberRoutes } from '@lockstep/server/features/cluster/member-routes';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 import { pluginRoutes } from '@lockstep/server/features/plugins/plugin-routes';
 import { capabilityRoutes } from '@lockstep/server/request/capability-routes';
+import { nodeRoutes } from '@lockstep/server/node/node-routes';
+import { needsSudo as isSudoRoute } from '@lockstep/server/request/node-route';
 
 /**
  * Vault's root-protected paths, from `x-vault-sudo` in its OpenAPI document and from checks in its handlers. `*`
@@ -34,7 +36,9 @@ const vaultSudoPaths = [
   'sys/revoke-force/*',
   'sys/revoke-prefix/*',
   'sys/rotate',
-  'sys/rotate/*',
+  'sys/rotate/config',
+  'sys/rotate/keyring*',
+  'sys/rotate/root',
   'sys/seal',
   'sys/step-down',
 ];
@@ -43,13 +47,24 @@ const vaultSudoPaths = [
  * Additional paths where writes need sudo, because changing members or replacing the state gives control of the
  * cluster.
  */
-const lockstepSudoPaths = ['sys/cluster/*', 'sys/leases/resume', 'sys/rekey/*', 'sys/storage/raft/*'];
+const lockstepSudoPaths = [
+  'sys/cluster/*',
+  'sys/generate-root*',
+  'sys/leases/resume',
+  'sys/rekey*',
+  'sys/rotate/*',
+  'sys/seals/*',
+  'sys/storage/raft/*',
+];
 /** Routes that need sudo because they reveal sensitive data. */
 const sensitiveRoutes = [
   'list sys/cluster/invites',
+  'read sys/login-failures',
   'read sys/storage/raft/snapshot',
   'write sys/policies/explain',
   'read sys/rekey/backup',
+  'read sys/rotate/root/backup',
+  'read sys/rotate/recovery/backup',
   'read sys/rekey/recovery-key-backup',
 ];
 
@@ -88,24 +103,21 @@ const rows: readonly Row[] = [
   ...listRows('sys/', capabilityRoutes({} as Parameters<typeof capabilityRoutes>[0])),
   ...listRows('sys/', memberRoutes({} as Parameters<typeof memberRoutes>[0])),
   ...listRows('sys/', pluginRoutes({} as Parameters<typeof pluginRoutes>[0])),
+  ...nodeRoutes.routes.map((route) => ({
+    operation: route.operation,
+    path: `sys/${route.path}`,
+    needsSudo: isSudoRoute(route),
+    isPublic: route.access === 'public',
+  })),
 ].filter((row) => !row.isPublic);
 
-/** Node-local routes, which are in no engine's route table. */
-const local: readonly (readonly [Operation, string])[] = [
-  ['write', 'sys/seal'],
-  ['write', 'sys/generate-root/attempt'],
-  ['write', 'sys/generate-root/update'],
-  ['delete', 'sys/generate-root/attempt'],
+const guarded: readonly (readonly [Operation, string])[] = [
+  ...rows.filter((row) => row.needsSudo).map((row) => [row.operation, row.path] as const),
+  // The routes of `sys/audit` cannot be built without a node.
   ['read', 'sys/audit'],
   ['write', 'sys/audit/x'],
   ['delete', 'sys/audit/x'],
-  ['write', 'sys/storage/raft/compact'],
-  ['read', 'sys/storage/raft/snapshot'],
-  ['write', 'sys/storage/raft/snapshot'],
-  ['write', 'sys/storage/raft/snapshot-force'],
 ];
-
-const guarded = [...rows.filter((row) => row.needsSudo).map((row) => [row.operation, row.path] as const), ...local];
 
 test.each(rows.map((row) => [row.operation, row.path, row] as const))(
   '%s %s has the expected sudo requirement',

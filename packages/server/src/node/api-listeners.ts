@@ -7,6 +7,7 @@ import { type HttpListener, type HttpListenerOptions, startHttpListener } from '
 import type { PortSharing } from '../listeners/port-sharing.ts';
 import type { RejectedRequestHandler, RequestHandler } from '../request/api-request.ts';
 import type { ListenerConfig, NodeConfig } from './config.ts';
+import { streamedUploadPaths } from './node-routes.ts';
 
 export type ApiListenerSettings = Pick<NodeConfig, 'http' | 'grpc' | 'hasConsole' | 'clusterId'> & PortSharing;
 
@@ -39,6 +40,7 @@ export async function startApiListeners(settings: ApiListenerSettings, hooks: Ap
     ...common,
     ...toListenerOptions(settings.http),
     requiresTls13: settings.http.requiresTls13,
+    streamedUploadPaths,
     contextFor: createJoinTlsResolver(hooks.getJoinCredentials),
     pages: settings.hasConsole ? createConsoleHandler(consoleAssetsDirectory) : undefined,
     stateIndex: { clusterId: settings.clusterId, applied: hooks.appliedIndex },

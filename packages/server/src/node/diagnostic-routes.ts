@@ -1,15 +1,13 @@
 import { statfs } from 'node:fs/promises';
 import { cpus, freemem, hostname, machine, platform, release, totalmem, uptime } from 'node:os';
+import type { Reply } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import { systemLeaseTtlSeconds } from '@lockstep/engine-system/limits';
-import type { ApiResponse, ApiRequest } from '../request/api-request.ts';
 import type { ListenerConfig } from './config.ts';
 import { getClusterName, type NodeContext } from './node-context.ts';
-import { requireCapability } from '../request/require-capability.ts';
 
 /** Serves `sys/host-info` with the Vault fields that Node.js can measure. */
-export async function handleHostInfo(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
-  await requireCapability(node, request, ['read']);
+export async function handleHostInfo(node: NodeContext): Promise<Reply> {
   const [nowMs, processors, total, available] = [node.wallMs(), cpus(), totalmem(), freemem()];
   const data = {
     timestamp: new Date(nowMs).toISOString(),
@@ -33,7 +31,7 @@ export async function handleHostInfo(node: NodeContext, request: ApiRequest): Pr
     },
     memory: { total, available, used: total - available, usedPercent: (100 * (total - available)) / total },
   };
-  return { kind: 'reply', requestId: request.requestId, reply: { data } };
+  return { data };
 }
 
 async function getDiskUsage(path: string): Promise<JsonObject> {
@@ -46,8 +44,7 @@ async function getDiskUsage(path: string): Promise<JsonObject> {
  * Serves `sys/config/state/sanitized`. Values are selected explicitly, so a secret added to the configuration cannot
  * leak here.
  */
-export async function handleSanitizedConfig(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
-  await requireCapability(node, request, ['read']);
+export function handleSanitizedConfig(node: NodeContext): Reply {
   const { config } = node;
   const self = node.consensus.status().members.find((member) => member.node === config.node.id);
   const apiAddress = self?.apiAddress ?? '';
@@ -68,7 +65,7 @@ export async function handleSanitizedConfig(node: NodeContext, request: ApiReque
     seals: seals.map((type) => ({ type, disabled: false })),
     storage: { type: 'raft', cluster_addr: clusterAddress, redirect_addr: apiAddress, disable_clustering: false },
   };
-  return { kind: 'reply', requestId: request.requestId, reply: { data } };
+  return { data };
 }
 
 function formatListener(type: string, { host, port, tls }: ListenerConfig): JsonObject {

@@ -1,5 +1,9 @@
+import { parseFields } from '@lockstep/contract/fields';
 import { expect, test } from 'vitest';
-import { getHealthStatusCode, type HealthCondition } from './health-status.ts';
+import { getHealthStatusCode, type HealthCondition, healthFields } from './health-status.ts';
+
+const getStatus = (condition: HealthCondition, query: { readonly [name: string]: unknown }): number =>
+  getHealthStatusCode(condition, parseFields(healthFields, query).values);
 
 test.each<[HealthCondition, string, number]>([
   ['active', '', 200],
@@ -13,17 +17,17 @@ test.each<[HealthCondition, string, number]>([
   ['haunhealthy', 'uninitcode=299&sealedcode=299&standbycode=299', 299],
   ['haunhealthy', 'sealedcode=204&haunhealthycode=474', 474],
 ])('%s with ?%s is %i', (condition, query, status) => {
-  expect(getHealthStatusCode(condition, Object.fromEntries(new URLSearchParams(query)))).toBe(status);
+  expect(getStatus(condition, Object.fromEntries(new URLSearchParams(query)))).toBe(status);
 });
 
 test('rejects a code that is not an HTTP status', () => {
-  expect(() => getHealthStatusCode('haunhealthy', { haunhealthycode: '99' })).toThrow('haunhealthycode');
+  expect(() => getStatus('haunhealthy', { haunhealthycode: '99' })).toThrow('haunhealthycode');
 });
 
 test('rejects a malformed code for another condition, as OpenBao does', () => {
-  expect(() => getHealthStatusCode('active', { sealedcode: 'x' })).toThrow('sealedcode');
+  expect(() => getStatus('active', { sealedcode: 'x' })).toThrow('sealedcode');
 });
 
 test('uses the first value of a repeated parameter, as OpenBao does', () => {
-  expect(getHealthStatusCode('standby', { standbyok: ['true', 'false'], activecode: ['201', '202'] })).toBe(201);
+  expect(getStatus('standby', { standbyok: ['true', 'false'], activecode: ['201', '202'] })).toBe(201);
 });

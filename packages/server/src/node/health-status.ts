@@ -1,31 +1,44 @@
-import { integerField, parseBoolean } from '@lockstep/contract/fields';
-import type { ApiRequest } from '../request/api-request.ts';
+import { booleanField, type FieldSpec, type FieldSpecs, integerField } from '@lockstep/contract/fields';
 
 const defaultCodes = { active: 200, standby: 429, haunhealthy: 474, uninit: 501, sealed: 503, removed: 530 } as const;
 
 /** A node's condition, named after the query parameter of Vault's `sys/health` that sets its status code. */
 export type HealthCondition = keyof typeof defaultCodes;
 
-/**
- * Returns the HTTP status of `sys/health`.
- *
- * @throws {LockstepError} `invalid-input` if a query parameter is malformed.
- */
-export function getHealthStatusCode(condition: HealthCondition, query: ApiRequest['data']): number {
-  const readFirst = (key: string): unknown => [query[key]].flat()[0];
-  // Validate every status code parameter, even those that do not apply now. A misconfigured probe then fails
-  // immediately, instead of when the node's condition changes.
-  const codes = new Map<string, number | undefined>();
-  for (const [name, code] of Object.entries(defaultCodes)) {
-    const key = `${name}code`;
-    const field = integerField({ description: key, default: code, min: 200, max: 599 });
-    if (query[key] !== undefined) codes.set(name, field.parse(key, readFirst(key)));
-  }
-  const standbyok = readFirst('standbyok') ?? false;
-  const isStandbyOk = standbyok === '' || parseBoolean('standbyok', standbyok);
-  if (condition === 'standby' && isStandbyOk) return codes.get('active') ?? defaultCodes.active;
+/** The query parameters of `sys/health`. */
+export type HealthQuery = { readonly [C in HealthCondition as `${C}code`]: number | undefined } & {
+  readonly standbyok: boolean;
+};
+
+const standbyOkField = booleanField({
+  description: 'Report a standby with the status of the active node',
+  default: false,
+});
+
+export const healthFields: FieldSpecs<HealthQuery> = {
+  standbyok: takeFirstValue({ ...standbyOkField, parse: (name, raw) => raw === '' || standbyOkField.parse(name, raw) }),
+  activecode: statusCodeField('the active node'),
+  standbycode: statusCodeField('a standby'),
+  haunhealthycode: statusCodeField('a node that is out of contact with the leader'),
+  uninitcode: statusCodeField('an uninitialized node'),
+  sealedcode: statusCodeField('a sealed node'),
+  removedcode: statusCodeField('a node that was removed from the cluster'),
+};
+
+/** Returns the HTTP status of `sys/health`. */
+export function getHealthStatusCode(condition: HealthCondition, query: HealthQuery): number {
+  if (condition === 'standby' && query.standbyok) return query.activecode ?? defaultCodes.active;
   // If `haunhealthycode` is not given, use `sealedcode`. Liveness probes, and Go clients older than Vault 1.19, set
   // `sealedcode` and expect any running node to report success.
-  const fallback = condition === 'haunhealthy' ? codes.get('sealed') : undefined;
-  return codes.get(condition) ?? fallback ?? defaultCodes[condition];
+  const fallback = condition === 'haunhealthy' ? query.sealedcode : undefined;
+  return query[`${condition}code`] ?? fallback ?? defaultCodes[condition];
+}
+
+function statusCodeField(subject: string): FieldSpec<number | undefined> {
+  return takeFirstValue(integerField({ description: `HTTP status for ${subject}`, min: 200, max: 599 }));
+}
+
+/** As in OpenBao, the first value of a repeated parameter counts, and an empty value is not a missing one. */
+function takeFirstValue<T>(spec: FieldSpec<T>): FieldSpec<T> {
+  return { ...spec, takesEmpty: true, parse: (name, raw) => spec.parse(name, [raw].flat()[0]) };
 }

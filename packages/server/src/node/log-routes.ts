@@ -1,74 +1,68 @@
+import type { Reply } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { parseFields } from '@lockstep/contract/fields';
-import { rootNamespace } from '@lockstep/contract/ids';
-import type { ApiRequest, ApiResponse } from '../request/api-request.ts';
-import { loggerFields } from '../request/describe/node-paths.ts';
-import { requireCapability } from '../request/require-capability.ts';
+import { type FieldSpec, textField } from '@lockstep/contract/fields';
+import { type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
+import { createNodeRouteFactory, type NodeRoute } from '../request/node-route.ts';
 import { type LoggerName, loggerNames, type LogLevel, logLevels, parseLogLevel } from '../telemetry/log-levels.ts';
 import type { NodeContext } from './node-context.ts';
-import type { MaybeScopedRequest } from '../request/scope.ts';
 
-const loggersPath = /^sys\/loggers(?:\/(.+))?$/;
+const route = createNodeRouteFactory<NodeContext>();
 
-/** Returns the handler for `sys/loggers` or `sys/loggers/:name`, or undefined for any other request. */
-export function matchLoggersRoute({
-  operation,
-  path,
-}: Pick<ApiRequest, 'operation' | 'path'>):
-  | ((node: NodeContext, request: ApiRequest) => Promise<ApiResponse>)
-  | undefined {
-  if (!loggersPath.test(path)) return undefined;
-  if (operation === 'read') return readLevels;
-  return operation === 'write' || operation === 'delete' ? changeLevels : undefined;
+const name = textField({ description: 'Name of the logger', required: true });
+const level = logLevelField({ description: 'Log level: trace, debug, info, warn or error', required: true });
+
+/** The routes that read this node's logs and change their levels. */
+// biome-ignore format: a table, one row for each route
+export const logRoutes: readonly NodeRoute<NodeContext>[] = [
+  route({ operation: 'read', path: 'loggers', summary: "Read the levels of this node's loggers", access: 'token', fields: {}, handle: (node) => readLevels(node, loggerNames) }),
+  route({ operation: 'write', path: 'loggers', summary: "Set the level of all of this node's loggers", access: 'token', fields: { level }, handle: (node, values) => changeLevels(node, loggerNames, values.level) }),
+  route({ operation: 'delete', path: 'loggers', summary: "Revert all of this node's loggers to the configured level", access: 'token', fields: {}, handle: (node) => changeLevels(node, loggerNames, undefined) }),
+  route({ operation: 'read', path: 'loggers/:name', summary: 'Read the level of a logger', access: 'token', fields: { name }, handle: (node, values) => readLevels(node, selectLogger(values.name)) }),
+  route({ operation: 'write', path: 'loggers/:name', summary: 'Set the level of a logger', access: 'token', fields: { name, level }, handle: (node, values) => changeLevels(node, selectLogger(values.name), values.level) }),
+  route({ operation: 'delete', path: 'loggers/:name', summary: 'Revert a logger to the configured level', access: 'token', fields: { name }, handle: (node, values) => changeLevels(node, selectLogger(values.name), undefined) }),
+  route({ operation: 'read', path: 'monitor/recent', summary: "Read this node's latest log lines", access: 'token', fields: {}, handle: readRecentLines }),
+  route({ operation: 'read', path: 'login-failures', summary: "Read this node's latest failed logins, with their reasons", access: 'sudo', namespaces: 'any', fields: {}, handle: (node, _fields, { request }) => readLoginFailures(node, request.scope?.id ?? rootNamespace) }),
+];
+
+function readLevels({ log }: NodeContext, loggers: readonly LoggerName[]): Reply {
+  return { data: Object.fromEntries(loggers.map((logger) => [logger, log.levels.get(logger)])) };
 }
 
-async function readLevels(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
-  await requireCapability(node, request, ['read']);
-  const data = Object.fromEntries(selectLoggers(request).map((name) => [name, node.log.levels.get(name)]));
-  return { kind: 'reply', requestId: request.requestId, reply: { data } };
-}
-
-async function changeLevels(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
-  const isRevert = request.operation === 'delete';
-  await requireCapability(node, request, [isRevert ? 'delete' : 'update']);
-  const level = isRevert ? undefined : requireLogLevel('level', parseFields(loggerFields, request.data).values.level);
-  const names = selectLoggers(request);
-  if (names.length === 0)
+/** Sets the level of the loggers. If `to` is undefined, reverts them to the configured level. */
+function changeLevels({ log }: NodeContext, loggers: readonly LoggerName[], to: LogLevel | undefined): Reply {
+  if (loggers.length === 0)
     throw new LockstepError('invalid-input', `logger not found; choose from ${loggerNames.join(', ')}`);
-  const { levels } = node.log;
-  node.log.info('log-level-changed', { loggers: names.join(','), to: level ?? levels.configured });
-  for (const name of names) {
-    if (level === undefined) levels.revert(name);
-    else levels.override(name, level);
+  log.info('log-level-changed', { loggers: loggers.join(','), to: to ?? log.levels.configured });
+  for (const logger of loggers) {
+    if (to === undefined) log.levels.revert(logger);
+    else log.levels.override(logger, to);
   }
-  return { kind: 'reply', requestId: request.requestId, reply: {} };
+  return {};
 }
 
-function selectLoggers({ path }: ApiRequest): readonly LoggerName[] {
-  const selected = loggersPath.exec(path)?.[1];
-  return loggerNames.filter((name) => selected === undefined || name === selected);
+function selectLogger(selected: string): readonly LoggerName[] {
+  return loggerNames.filter((logger) => logger === selected);
 }
 
-/** Parses a request field. Throws `invalid-input` for an unknown level. */
-export function requireLogLevel(field: string, text: string): LogLevel {
-  const level = parseLogLevel(text);
-  if (level === undefined) throw fieldError(field, `must be one of ${logLevels.join(', ')}`);
-  return level;
+function readRecentLines({ log }: NodeContext): Reply {
+  return { raw: { contentType: 'application/x-ndjson', body: Buffer.from(log.tail.listRecent().join('')) } };
 }
 
-/** Serves `sys/monitor/recent`: the log lines that this node keeps in memory, as one JSON object per line. */
-export async function handleRecentLogLines(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
-  await requireCapability(node, request, ['read']);
-  const raw = { contentType: 'application/x-ndjson', body: Buffer.from(node.log.tail.listRecent().join('')) };
-  return { kind: 'reply', requestId: request.requestId, reply: { raw } };
+/** The route needs `sudo`, because the reasons show which users and roles exist. */
+function readLoginFailures({ config, host }: NodeContext, namespace: NamespaceId): Reply {
+  return { data: { node: config.node.name, failures: host.loginFailures.listRecent(namespace) } };
 }
 
-/** Serves `sys/login-failures`. It needs `sudo`, because the reasons show which users and roles exist. */
-export async function handleLoginFailures(node: NodeContext, request: MaybeScopedRequest): Promise<ApiResponse> {
-  await requireCapability(node, request, ['read', 'sudo']);
-  const data = {
-    node: node.config.node.name,
-    failures: node.host.loginFailures.listRecent(request.scope?.id ?? rootNamespace),
+/** Declares a field that accepts any spelling of a log level. An optional field defaults to `info`. */
+export function logLevelField(options: {
+  readonly description: string;
+  readonly required: boolean;
+}): FieldSpec<LogLevel> {
+  const text = textField({ description: options.description, default: '' });
+  const parse = (field: string, raw: unknown): LogLevel => {
+    const parsed = parseLogLevel(text.parse(field, raw));
+    if (parsed === undefined) throw fieldError(field, `must be one of ${logLevels.join(', ')}`);
+    return parsed;
   };
-  return { kind: 'reply', requestId: request.requestId, reply: { data } };
+  return { ...text, isRequired: options.required, initial: 'info', takesEmpty: options.required, parse };
 }

@@ -1,10 +1,9 @@
 import { setTimeout } from 'node:timers/promises';
+import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { parseFields } from '@lockstep/contract/fields';
+import { type FieldValues, textField } from '@lockstep/contract/fields';
 import { SubscriptionAuthorizer } from '../features/events/subscription-authorizer.ts';
-import type { ApiRequest, ApiResponse } from '../request/api-request.ts';
-import { monitorFields } from '../request/describe/node-paths.ts';
-import { requireCapability } from '../request/require-capability.ts';
+import { createNodeRouteFactory, type NodeRoute, type NodeCall, type NodeReply } from '../request/node-route.ts';
 import {
   logMonitorTokenRecheckIntervalMs,
   logMonitorsMax,
@@ -12,14 +11,36 @@ import {
 } from '../telemetry/limits.ts';
 import { logFormats, parseLogFormat } from '../telemetry/log-format.ts';
 import { LogMonitor } from '../telemetry/log-monitor.ts';
-import { requireLogLevel } from './log-routes.ts';
+import { logLevelField } from './log-routes.ts';
 import { type NodeContext, requireNodeCanServeReads } from './node-context.ts';
 
-/** Serves `sys/monitor`, which streams this node's log for as long as the token may read it. */
-export async function handleMonitor(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
-  let confirmed = { clusterMs: await requireCapability(node, request, ['read']), localMs: performance.now() };
-  const { values } = parseFields(monitorFields, request.data);
-  const level = requireLogLevel('log_level', values.log_level || 'info');
+const fields = {
+  log_level: logLevelField({
+    description: 'Lowest level to stream: trace, debug, info, warn or error',
+    required: false,
+  }),
+  log_format: withCanonicalForm(
+    textField({ description: 'Output format: standard or json', default: 'standard' }),
+    (text) => parseLogFormat(text || 'standard') ?? text,
+  ),
+};
+
+export const monitorRoute: NodeRoute<NodeContext> = createNodeRouteFactory<NodeContext>()({
+  operation: 'read',
+  path: 'monitor',
+  summary: "Stream this node's log",
+  access: 'token',
+  fields,
+  handle: streamLog,
+});
+
+/** Streams this node's log for as long as the token may read it. */
+function streamLog(
+  node: NodeContext,
+  values: FieldValues<typeof fields>,
+  { request, authorizedAt }: NodeCall<'token'>,
+): NodeReply {
+  let confirmed = { clusterMs: authorizedAt, localMs: performance.now() };
   const format = parseLogFormat(values.log_format || 'standard');
   if (format === undefined) throw fieldError('log_format', `must be one of ${logFormats.join(', ')}`);
   if (request.transport !== 'http') throw new LockstepError('unsupported-operation', 'sys/monitor requires HTTP');
@@ -34,7 +55,7 @@ export async function handleMonitor(node: NodeContext, request: ApiRequest): Pro
   };
   const monitor = new LogMonitor(node.log, {
     node: node.config.node.name,
-    level,
+    level: values.log_level,
     format,
     wallMs: node.wallMs,
     authorize,

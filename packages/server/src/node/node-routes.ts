@@ -1,75 +1,72 @@
-import { createHash, timingSafeEqual } from 'node:crypto';
-import { parseFields } from '@lockstep/contract/fields';
+import { textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { metricsFields } from '../request/describe/node-paths.ts';
-import type { ApiResponse, ApiRequest } from '../request/api-request.ts';
-import { matchSubscribeRoute } from '../features/events/subscribe-route.ts';
+import { type RouteMatch, RouteTable } from '@lockstep/contract/route-table';
 import { isExcludedFromCluster } from '../features/cluster/excluded-node.ts';
-import { formatMetricsJson } from '../telemetry/metrics/metrics-json.ts';
-import { handleHostInfo, handleSanitizedConfig } from './diagnostic-routes.ts';
-import { getHealthStatusCode } from './health-status.ts';
-import { getClusterName, getHealthCondition, type NodeContext } from './node-context.ts';
-import { handleBreakGlass } from '../features/seals/break-glass.ts';
+import { requestLeadershipTransfer } from '../features/cluster/leader-requests.ts';
+import { subscribeRoute } from '../features/events/subscribe-route.ts';
+import { breakGlassRoute } from '../features/seals/break-glass.ts';
 import { keyCeremonyRoutes } from '../features/seals/ceremony-routes.ts';
 import { keyRotationRoutes } from '../features/seals/rotation-routes.ts';
-import { handleInit, seal, buildSealStatus, handleStepDown, handleUnseal } from './seal-routes.ts';
-import { findSealManagementRoute } from '../features/seals/seal-management-routes.ts';
-import {
-  handleSnapshotRestore,
-  handleForcedSnapshotRestore,
-  handleSnapshotSave,
-} from '../features/snapshots/snapshot-routes.ts';
+import { sealManagementRoutes } from '../features/seals/seal-management-routes.ts';
+import { snapshotRoutes } from '../features/snapshots/snapshot-routes.ts';
+import type { ApiRequest } from '../request/api-request.ts';
+import { createNodeRouteFactory, type NodeRoute, findNodeRoute, type NodeReply } from '../request/node-route.ts';
+import { formatMetricsJson } from '../telemetry/metrics/metrics-json.ts';
 import { vaultApiVersion, version } from '../version.ts';
-import { requireCapability } from '../request/require-capability.ts';
-import { handleLoginFailures, handleRecentLogLines, matchLoggersRoute } from './log-routes.ts';
-import { handleMonitor } from './monitor-route.ts';
+import { handleHostInfo, handleSanitizedConfig } from './diagnostic-routes.ts';
+import { getHealthStatusCode, healthFields, type HealthQuery } from './health-status.ts';
+import { logRoutes } from './log-routes.ts';
+import { monitorRoute } from './monitor-route.ts';
+import { getClusterName, getHealthCondition, type NodeContext } from './node-context.ts';
+import { sealRoutes } from './seal-routes.ts';
 
-type NodeRoute = (node: NodeContext, request: ApiRequest) => ApiResponse | Promise<ApiResponse>;
+const route = createNodeRouteFactory<NodeContext>();
 
-/**
- * Node-local routes, which bypass the engines and are dispatched even while sealed. Status bodies have no envelope, as
- * Vault clients expect.
- */
-const routes: { readonly [operationAndPath: string]: NodeRoute } = {
-  'read sys/health': handleHealth,
-  'read sys/seal-status': (node) => createFlatResponse(200, buildSealStatus(node)),
-  'read sys/init': (node) => createFlatResponse(200, { initialized: node.sealController.isInitialized }),
-  'write sys/init': async (node, request) => createFlatResponse(200, await handleInit(node, request)),
-  'write sys/unseal': async (node, request) => createFlatResponse(200, await handleUnseal(node, request)),
-  'write sys/seal': seal,
-  'write sys/step-down': handleStepDown,
-  'write sys/break-glass': handleBreakGlass,
+const formatField = textField({
+  description: 'Output format: prometheus, or Vault-compatible json',
+  default: 'prometheus',
+  oneOf: ['prometheus', 'json'],
+});
+
+/** The node-local routes, which bypass the engines. `node.ts` dispatches them even while the node is sealed. */
+// biome-ignore format: a table, one row for each route
+export const nodeRoutes: RouteTable<NodeRoute<NodeContext>> = new RouteTable([
+  route({ operation: 'read', path: 'health', summary: 'Check the health of this node, reported in the status code', access: 'public', namespaces: 'ignored', fields: healthFields, handle: handleHealth }),
+  route({ operation: 'read', path: 'leader', summary: 'Read the current leader', access: 'public', namespaces: 'ignored', fields: {}, handle: (node) => ({ kind: 'flat', status: 200, body: getLeaderStatus(node) }) }),
+  ...sealRoutes,
+  route({ operation: 'write', path: 'step-down', summary: 'Transfer leadership to another node', access: 'sudo', fields: {}, handle: handleStepDown }),
+  route({ operation: 'read', path: 'metrics', summary: "Read this node's metrics in JSON or Prometheus format", access: 'metrics', fields: { format: formatField }, handle: (node, { format }) => handleMetrics(node, format) }),
+  breakGlassRoute,
   ...keyCeremonyRoutes,
   ...keyRotationRoutes,
-  'write sys/storage/raft/compact': handleCompact,
-  'read sys/storage/raft/snapshot': handleSnapshotSave,
-  'write sys/storage/raft/snapshot': handleSnapshotRestore,
-  'write sys/storage/raft/snapshot-force': handleForcedSnapshotRestore,
-  'read sys/leader': (node) => createFlatResponse(200, getLeaderStatus(node)),
-  'read sys/metrics': handleMetrics,
-  'read sys/monitor': handleMonitor,
-  'read sys/monitor/recent': handleRecentLogLines,
-  'read sys/login-failures': handleLoginFailures,
-  'read sys/host-info': handleHostInfo,
-  'read sys/config/state/sanitized': handleSanitizedConfig,
-};
+  route({ operation: 'read', path: 'host-info', summary: "Read this node's processors, memory and data disk", access: 'token', fields: {}, handle: handleHostInfo }),
+  route({ operation: 'read', path: 'config/state/sanitized', summary: "Read this node's configuration, without secrets", access: 'token', fields: {}, handle: handleSanitizedConfig }),
+  ...logRoutes,
+  monitorRoute,
+  ...sealManagementRoutes,
+  ...snapshotRoutes,
+  subscribeRoute,
+  route({ operation: 'write', path: 'storage/raft/compact', summary: 'Compact the Raft log', access: 'sudo', fields: {}, handle: async (node) => ({ data: { compacted_index: await node.compact() } }) }),
+]);
 
-export function matchNodeRoute(request: Pick<ApiRequest, 'operation' | 'path'>): NodeRoute | undefined {
-  const key = `${request.operation} ${request.path}`;
-  return Object.hasOwn(routes, key)
-    ? routes[key]
-    : (findSealManagementRoute(request) ?? matchLoggersRoute(request) ?? matchSubscribeRoute(request));
-}
+/** Paths whose request bodies are streamed to the handler, because they are too large to buffer. */
+export const streamedUploadPaths: ReadonlySet<string> = new Set(
+  nodeRoutes.routes.filter(({ takesStreamedBody }) => takesStreamedBody === true).map(({ path }) => `sys/${path}`),
+);
 
-function createFlatResponse(status: number, body: JsonObject): ApiResponse {
-  return { kind: 'flat', status, body };
+/** Returns the node-local route of a request. A gRPC method that addresses an engine's mount has none. */
+export function matchNodeRoute(
+  request: Pick<ApiRequest, 'operation' | 'path' | 'expectedMount'>,
+): RouteMatch<NodeRoute<NodeContext>> | undefined {
+  const found = findNodeRoute(nodeRoutes, request);
+  return found.kind === 'found' && request.expectedMount === undefined ? found.match : undefined;
 }
 
 /**
  * Serves `sys/health` without authentication. The body has the same format for every status code, because Vault's Go
  * client always parses it.
  */
-async function handleHealth(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
+async function handleHealth(node: NodeContext, query: HealthQuery): Promise<NodeReply> {
   const isCaughtUp = await node.readiness.check();
   const { isSealed } = node.sealController;
   const status = node.consensus.status();
@@ -77,7 +74,7 @@ async function handleHealth(node: NodeContext, request: ApiRequest): Promise<Api
   const isQuarantined = node.consensus.quarantine() !== undefined;
   const isRemoved = isExcludedFromCluster(status.membershipStatus);
   const isCorrupt = node.stateCorruption() !== undefined;
-  return createFlatResponse(getHealthStatusCode(getHealthCondition(node), request.data), {
+  const body = {
     initialized: node.sealController.isInitialized,
     sealed: isSealed,
     standby: isStandby,
@@ -96,17 +93,14 @@ async function handleHealth(node: NodeContext, request: ApiRequest): Promise<Api
     build_version: version,
     cluster_name: getClusterName(node),
     cluster_id: node.config.clusterId,
-  });
+  };
+  return { kind: 'flat', status: getHealthStatusCode(getHealthCondition(node), query), body };
 }
 
-/**
- * Compacts this node's Raft log up to the last index whose state is synced to disk. A follower behind that index then
- * needs a snapshot.
- */
-async function handleCompact(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
-  await requireCapability(node, request, ['update', 'sudo']);
-  const index = await node.compact();
-  return { kind: 'reply', requestId: request.requestId, reply: { data: { compacted_index: index } } };
+/** Makes the leader transfer leadership. A follower forwards the request to the leader. */
+async function handleStepDown({ consensus }: NodeContext): Promise<NodeReply> {
+  await requestLeadershipTransfer(consensus, undefined);
+  return {};
 }
 
 function getLeaderStatus(node: NodeContext): JsonObject {
@@ -125,24 +119,7 @@ function getLeaderStatus(node: NodeContext): JsonObject {
   };
 }
 
-/**
- * Serves `sys/metrics`. Requires a token with read access, or the metrics token from the node's configuration. The
- * metrics token also works while the node is sealed.
- */
-async function handleMetrics(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
-  const hash = node.config.metricsTokenHash;
-  const presented =
-    request.token === undefined ? undefined : createHash('sha256').update(request.token.reveal()).digest();
-  const isOwnToken =
-    hash !== undefined && presented !== undefined && timingSafeEqual(presented, Buffer.from(hash, 'hex'));
-  if (!isOwnToken) await requireCapability(node, request, ['read']);
-  const { values } = parseFields(metricsFields, request.data);
-  if (values.format === 'json')
-    return createFlatResponse(200, await formatMetricsJson(node.metrics.registry, node.wallMs()));
-  const body = Buffer.from(await node.metrics.registry.metrics());
-  return {
-    kind: 'reply',
-    requestId: request.requestId,
-    reply: { raw: { contentType: node.metrics.registry.contentType, body } },
-  };
+async function handleMetrics({ metrics: { registry }, wallMs }: NodeContext, format: string): Promise<NodeReply> {
+  if (format === 'json') return { kind: 'flat', status: 200, body: await formatMetricsJson(registry, wallMs()) };
+  return { raw: { contentType: registry.contentType, body: Buffer.from(await registry.metrics()) } };
 }

@@ -1,10 +1,15 @@
 import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import { parseFields } from '@lockstep/contract/fields';
+import { rootNamespace } from '@lockstep/contract/ids';
+import type { RouteMatch } from '@lockstep/contract/route-table';
 import type { ApiResponse, ApiRequest, RejectedRequestHandler, RejectedRequest } from '../request/api-request.ts';
 import type { TokenChecker } from '../listeners/connection-tracker.ts';
 import { requestDeadlineMs, requestsInFlightMax } from '../limits.ts';
 import { type NodeContext, requireNodeCanServeReads } from './node-context.ts';
 import { getRequestDeadline } from '../apply/wait.ts';
+import type { NodeCall, NodeRoute } from '../request/node-route.ts';
+import { authorizeNodeRequest } from './authorize-node-request.ts';
 import { matchNodeRoute } from './node-routes.ts';
 import { authenticatesConnection } from '../request/authenticate.ts';
 import { handleRequest } from '../request/request.ts';
@@ -12,13 +17,8 @@ import { tooManyRequests } from '../request/response-format.ts';
 import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
 import { requestsLoggedPerSecondMax } from '../telemetry/limits.ts';
 import { LogRateLimiter } from '../telemetry/log-rate-limiter.ts';
-import type { MaybeScopedRequest } from '../request/scope.ts';
-import {
-  chargeNodeRequest,
-  mayBeNamespacedNodeRequest,
-  requireNodeRouteInScope,
-  resolveNodeRequestScope,
-} from './scope-node-request.ts';
+import { createRootOnlyError, type MaybeScopedRequest, rootScope } from '../request/scope.ts';
+import { chargeNodeRequest, mayBeNamespacedNodeRequest, resolveNodeRequestScope } from './scope-node-request.ts';
 
 /** Creates the request handler that the HTTP and gRPC listeners share. */
 export function createRequestHandler(
@@ -142,13 +142,7 @@ async function dispatch(
       throw new LockstepError('denied', 'permission denied');
     if (mayBeNamespacedNodeRequest(request)) request = await resolveNodeRequestScope(node, request);
     const local = matchNodeRoute(request);
-    if (local !== undefined) {
-      requireNodeRouteInScope(request);
-      await chargeNodeRequest(node, request);
-      const reply = await local(node, request);
-      await node.host.audit.getLocalWriter(request)?.response(toAuditReply(reply));
-      return reply;
-    }
+    if (local !== undefined) return await handleNodeRequest(node, request, local);
     // A node that is installing a forced restore has the new keys but not yet the new state. Wait until it has both.
     if (node.sealController.isSealed && node.sealController.hasKeys)
       await node.host.confirmRead(getRequestDeadline(request, performance.now()));
@@ -157,6 +151,27 @@ async function dispatch(
   } catch (error) {
     return await auditRejection(node, request, node.host.toErrorResponse(error, request));
   }
+}
+
+/** Serves a node-local route. As for engine routes, only an authorized client learns that its fields are invalid. */
+async function handleNodeRequest(
+  node: NodeContext,
+  request: MaybeScopedRequest,
+  match: RouteMatch<NodeRoute<NodeContext>>,
+): Promise<ApiResponse> {
+  const { route, parameters } = match;
+  const { scope = rootScope, requestId } = request;
+  if (scope.id !== rootNamespace && route.namespaces === undefined) throw createRootOnlyError();
+  // An operator must be able to remove a quota that blocks all requests.
+  if (route.access !== 'break-glass') await chargeNodeRequest(node, request);
+  const authorizedAt = await authorizeNodeRequest(node, request, match);
+  if (request.rawBody !== undefined) throw new LockstepError('unsupported-media-type', 'this path takes JSON');
+  const { values, unknown } = parseFields(route.fields, request.data, parameters);
+  const call: NodeCall = { request, authorizedAt, unknownFields: unknown };
+  const reply = await route.handle(node, values as never, call as never);
+  const response: ApiResponse = 'kind' in reply ? reply : { kind: 'reply', requestId, reply };
+  await node.host.audit.getLocalWriter(request)?.response(toAuditReply(response));
+  return response;
 }
 
 function toAuditReply(reply: ApiResponse): Reply {

@@ -31,6 +31,7 @@ import type { HostFeatures } from '../request/host-features.ts';
 import { createMfaEngineHost } from '../request/login-mfa.ts';
 import { locateInDescendant } from '../features/namespaces/visible-namespaces.ts';
 import { namespaceRoutes } from '../features/namespaces/namespace-routes.ts';
+import { nodeRoutes } from './node-routes.ts';
 
 export interface FeatureOptions {
   readonly consensus: Consensus;
@@ -77,6 +78,7 @@ export function registerFeatures(host: Host, options: FeatureOptions): HostFeatu
       { path: 'sys/', id: mounts.policy, engine: policyEngine, isNamespaced: true },
       { path: 'sys/', id: mounts.system, engine: system },
     ],
+    nodeRoutes,
     forward: (request, context) => forwardRequest(forwarding, request, context),
     externalTokens: {
       getResolvedToken: (request) => forwarding.getResolvedToken(request),

@@ -1,25 +1,20 @@
-import { rootNamespace } from '@lockstep/contract/ids';
 import type { ApiRequest } from '../request/api-request.ts';
 import { chargeRateLimitQuota } from '../request/charge-quota.ts';
-import { type MaybeScopedRequest, createRootOnlyError, rootScope } from '../request/scope.ts';
+import type { MaybeScopedRequest } from '../request/scope.ts';
 import { type NodeContext, requireNodeCanServeReads } from './node-context.ts';
 import { getRequestDeadline } from '../apply/wait.ts';
-import { isNamespacedNodePath } from '../request/describe/node-paths.ts';
 import { isRootNamespaceHeader, resolveRequestScope } from '../request/resolve-scope.ts';
 import { matchNodeRoute } from './node-routes.ts';
-
-/** Routes that report on the node alone. They ignore the namespace header, so that they work while the node is sealed. */
-const statusPaths: ReadonlySet<string> = new Set(['sys/health', 'sys/seal-status', 'sys/leader']);
 
 /**
  * Reports whether a request may address a node-local route in another namespace than root. Only the state can tell,
  * because `team/sys/health` may also be a path in the mount `team/`.
  */
 export function mayBeNamespacedNodeRequest({ operation, path, namespace }: ApiRequest): boolean {
-  if (path.startsWith('sys/'))
-    return (
-      !isRootNamespaceHeader(namespace) && !statusPaths.has(path) && matchNodeRoute({ operation, path }) !== undefined
-    );
+  if (path.startsWith('sys/')) {
+    const match = isRootNamespaceHeader(namespace) ? undefined : matchNodeRoute({ operation, path });
+    return match !== undefined && match.route.namespaces !== 'ignored';
+  }
   const at = path.indexOf('/sys/');
   return at > 0 && matchNodeRoute({ operation, path: path.slice(at + 1) }) !== undefined;
 }
@@ -30,11 +25,6 @@ export async function resolveNodeRequestScope(node: NodeContext, request: ApiReq
   const now = await node.host.confirmRead(getRequestDeadline(request, performance.now()));
   const scoped = resolveRequestScope(node.host, request, now);
   return matchNodeRoute(scoped) === undefined ? request : scoped;
-}
-
-/** Throws unless the request is in the root namespace, or its node-local route is available in every namespace. */
-export function requireNodeRouteInScope({ scope = rootScope, path }: MaybeScopedRequest): void {
-  if (scope.id !== rootNamespace && !isNamespacedNodePath(path)) throw createRootOnlyError();
 }
 
 /** Counts a request to a node-local route against the rate limit quotas. Throws `rate-limited` if one is exceeded. */

@@ -1,21 +1,83 @@
+import type { Reply } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { parseFields } from '@lockstep/contract/fields';
+import {
+  booleanField,
+  type FieldSpec,
+  type FieldValues,
+  integerField,
+  listField,
+  textField,
+} from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { pgpKeyCharsMax } from '@lockstep/seal/limits';
 import { readPgpKeys, requirePgpKeyPerShare } from '@lockstep/seal/pgp-keys';
 import type { SealMethod } from '@lockstep/seal/root-key';
 import { shamirSealType } from '@lockstep/seal/seal-configuration';
-import type { ApiResponse, ApiRequest } from '../request/api-request.ts';
-import { requestLeadershipTransfer } from '../features/cluster/leader-requests.ts';
+import { createNodeRouteFactory, type NodeRoute, type NodeReply } from '../request/node-route.ts';
 import { isExcludedFromCluster } from '../features/cluster/excluded-node.ts';
 import { initializeNode } from './initialize-node.ts';
 import { getClusterName, type NodeContext } from './node-context.ts';
 import { vaultApiVersion, version } from '../version.ts';
 import { unsealTimeoutMs } from '../limits.ts';
-import { initFields, unsealFields } from '../request/describe/seal-fields.ts';
-import { requireCapability } from '../request/require-capability.ts';
 
-/** Builds the response of `sys/seal-status`, which needs no token and works while sealed. */
-export function buildSealStatus(node: NodeContext): JsonObject {
+const route = createNodeRouteFactory<NodeContext>();
+
+const shareCount = (description: string): FieldSpec<number | undefined> =>
+  integerField({ description, min: 0, max: 255 });
+
+const initFields = {
+  secret_shares: shareCount('Shares to split the unseal key into'),
+  secret_threshold: shareCount('Shares needed to unseal'),
+  recovery_shares: shareCount(
+    'Number of recovery shares with auto-unseal; they can unseal the cluster if all other seals fail',
+  ),
+  recovery_threshold: shareCount('Recovery shares needed'),
+  pgp_keys: listField({
+    description: 'Base64-encoded PGP public keys that encrypt the shares, one per share',
+    max: 255,
+    elementMax: pgpKeyCharsMax,
+  }),
+  recovery_pgp_keys: listField({
+    description: 'Base64-encoded PGP public keys that encrypt the recovery shares, one per share',
+    max: 255,
+    elementMax: pgpKeyCharsMax,
+  }),
+  root_token_pgp_key: textField({
+    description: 'Base64-encoded PGP public key that encrypts the root token',
+    default: '',
+    max: pgpKeyCharsMax,
+  }),
+};
+
+type InitValues = FieldValues<typeof initFields>;
+
+const unsealFields = {
+  key: textField({
+    description: "One key share in hex or base64; omit it to use the node's auto-unseal seals",
+    default: '',
+  }),
+  reset: booleanField({ description: 'Discard the shares submitted so far', default: false }),
+  migrate: booleanField({
+    description: 'Not supported: seals are changed while the cluster is running',
+    default: false,
+  }),
+};
+
+/** The routes that initialize, unseal and seal a node. */
+// biome-ignore format: a table, one row for each route
+export const sealRoutes: readonly NodeRoute<NodeContext>[] = [
+  route({ operation: 'read', path: 'seal-status', summary: 'Read the seal status and unseal progress of this node', access: 'public', namespaces: 'ignored', fields: {}, handle: (node) => toFlatReply(buildSealStatus(node)) }),
+  route({ operation: 'read', path: 'init', summary: 'Check whether the cluster is initialized', access: 'public', fields: {}, handle: (node) => toFlatReply({ initialized: node.sealController.isInitialized }) }),
+  route({ operation: 'write', path: 'init', summary: "Initialize the cluster's keys and root token", access: 'public', fields: initFields, handle: async (node, values) => toFlatReply(await initialize(node, values)) }),
+  route({ operation: 'write', path: 'unseal', summary: 'Submit an unseal key share', access: 'public', fields: unsealFields, handle: async (node, values, { request }) => toFlatReply(await unseal(node, values, request.signal)) }),
+  route({ operation: 'write', path: 'seal', summary: 'Seal this node', access: 'sudo', fields: {}, handle: seal }),
+];
+
+function toFlatReply(body: JsonObject): NodeReply {
+  return { kind: 'flat', status: 200, body };
+}
+
+function buildSealStatus(node: NodeContext): JsonObject {
   const { config, sealController } = node;
   const { threshold, shares, given: input, nonce } = sealController.progress;
   // Before initialization, report the seals in the node's configuration. Clients use the seal type to choose between
@@ -42,8 +104,7 @@ export function buildSealStatus(node: NodeContext): JsonObject {
   };
 }
 
-export async function handleInit(node: NodeContext, request: ApiRequest): Promise<JsonObject> {
-  const { values } = parseFields(initFields, request.data);
+async function initialize(node: NodeContext, values: InitValues): Promise<JsonObject> {
   const seals = selectSeals(node, values);
   const [name, other] =
     node.sealController.autoSeals.length === 0
@@ -62,8 +123,6 @@ export async function handleInit(node: NodeContext, request: ApiRequest): Promis
   return await initializeNode(node, seals, { shareKeys, tokenKey });
 }
 
-type InitValues = ReturnType<typeof parseFields<typeof initFields>>['values'];
-
 /**
  * Selects the seals for initialization: Shamir shares alone, or all auto-unseal seals plus optional recovery shares, as
  * in Vault.
@@ -81,8 +140,11 @@ function selectSeals({ sealController }: NodeContext, values: InitValues): reado
   return shares === 0 && threshold === 0 ? auto : [...auto, { kind: 'shamir', shares, threshold }];
 }
 
-export async function handleUnseal(node: NodeContext, request: ApiRequest): Promise<JsonObject> {
-  const { values } = parseFields(unsealFields, request.data);
+async function unseal(
+  node: NodeContext,
+  values: FieldValues<typeof unsealFields>,
+  signal: AbortSignal,
+): Promise<JsonObject> {
   const { sealController } = node;
   if (values.migrate)
     throw fieldError(
@@ -95,7 +157,7 @@ export async function handleUnseal(node: NodeContext, request: ApiRequest): Prom
   else if (values.key !== '') sealController.submitShare(values.key);
   else if (sealController.autoSeals.length > 0) {
     sealController.allowAutoUnseal();
-    await sealController.autoUnseal(AbortSignal.any([request.signal, AbortSignal.timeout(unsealTimeoutMs)]));
+    await sealController.autoUnseal(AbortSignal.any([signal, AbortSignal.timeout(unsealTimeoutMs)]));
   } else
     throw new LockstepError('invalid-input', "'key' must be specified in request body as JSON, or 'reset' set to true");
   return buildSealStatus(node);
@@ -104,17 +166,9 @@ export async function handleUnseal(node: NodeContext, request: ApiRequest): Prom
 /**
  * Seals only this node. It keeps storing entries and voting, and stays sealed until an operator unseals or restarts it.
  */
-export async function seal(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
-  await requireCapability(node, request, ['update', 'sudo']);
+function seal(node: NodeContext): Reply {
   node.consensus.transferLeader();
   node.sealController.sealManually();
   node.log.named('seal').info('sealed', { reason: 'requested' });
-  return { kind: 'reply', requestId: request.requestId, reply: {} };
-}
-
-/** Makes the leader transfer leadership. A follower forwards the request to the leader. */
-export async function handleStepDown(node: NodeContext, request: ApiRequest): Promise<ApiResponse> {
-  await requireCapability(node, request, ['update', 'sudo']);
-  await requestLeadershipTransfer(node.consensus, undefined);
-  return { kind: 'reply', requestId: request.requestId, reply: {} };
+  return {};
 }

@@ -13,7 +13,7 @@ import { childNameCountKey } from '@lockstep/engine-system/namespaces/keys';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from './api-request.ts';
 import { toTemplateIdentity } from './caller-acl.ts';
-import { isNodeLocalPath } from './describe/node-paths.ts';
+import { findNodeRoute } from './node-route.ts';
 import { type Principal, authenticateRequest } from './authenticate.ts';
 import { enforceNamespaceLocks } from './namespace-lock.ts';
 import type { Host } from './host.ts';
@@ -62,7 +62,7 @@ export function admitRequest(host: Host, request: ScopedRequest, now: TimeMs, de
   if (found?.kind !== 'found' || mount === undefined) {
     const anyOf = request.operation === 'write' ? (['create', 'update'] as const) : [request.operation];
     if (acl !== undefined) requireAllowedByPolicy(host, request, { acl, now, anyOf, needsSudo: false });
-    throw noRouteError(request, found?.kind);
+    throw noRouteError(host, request, found?.kind);
   }
   const { route } = found.match;
   const target = canonicalizeRequestTarget(request, mount.view.path, found.match);
@@ -151,12 +151,14 @@ function requireExpectedMount({ expectedMount }: ApiRequest, { view, engine }: R
  * is undefined if no mount matches.
  */
 function noRouteError(
+  host: Host,
   { operation, path }: ApiRequest,
   lookup: RouteLookup<unknown>['kind'] | undefined,
 ): LockstepError {
   if (lookup === undefined)
     return new LockstepError('not-found', `no handler for route "${path}". route entry not found.`);
-  return lookup === 'other-operations' || isNodeLocalPath(path)
+  return lookup === 'other-operations' ||
+    findNodeRoute(host.features.nodeRoutes, { operation, path }).kind === 'other-operations'
     ? new LockstepError('unsupported-operation', `unsupported operation: ${operation} ${path}`)
     : new LockstepError('not-found', `unsupported path: ${path}`);
 }

@@ -47,7 +47,7 @@ export interface ApiRequest {
   /** Aborts when the client disconnects. The server's deadline does not abort it. */
   readonly signal: AbortSignal;
   /**
-   * The streamed body of a write to one of `streamedUploadPaths`; `data` is then empty. It is read lazily, so an
+   * The streamed body of a route with `takesStreamedBody`; `data` is then empty. It is read lazily, so an
    * unauthorized upload is rejected immediately. Iteration throws `invalid-input` if the body is truncated.
    */
   readonly body?: AsyncIterable<Uint8Array>;
@@ -59,12 +59,6 @@ export interface ApiRequest {
   /** Whether the request arrived on a WebSocket upgrade or gRPC stream that can carry events. */
   readonly takesEvents?: boolean;
 }
-
-/** Paths whose request bodies are streamed to the handler, because they are too large to buffer. */
-export const streamedUploadPaths: ReadonlySet<string> = new Set([
-  'sys/storage/raft/snapshot',
-  'sys/storage/raft/snapshot-force',
-]);
 
 /** A transport-independent response. Each listener converts it to its wire format. */
 export type ApiResponse =

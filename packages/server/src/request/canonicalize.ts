@@ -5,6 +5,7 @@ import type { RouteMatch } from '@lockstep/contract/route-table';
 import type { AclRequestPath } from '@lockstep/policy/policy-path';
 import type { ApiRequest } from './api-request.ts';
 import type { Host } from './host.ts';
+import { findNodeRoute } from './node-route.ts';
 import { resolveMount } from './resolve-mount.ts';
 import { requestPathBytesMax, requestPathSegmentsMax } from '../limits.ts';
 import type { Scope } from './scope.ts';
@@ -24,7 +25,7 @@ type Requested = Pick<ApiRequest, 'operation' | 'path'>;
 export function canonicalizeRequestTarget(
   request: Requested,
   mountPath: string,
-  { route, parameters }: RouteMatch<Route<Uint8Array>>,
+  { route, parameters }: RouteMatch<Pick<Route<unknown>, 'path' | 'fields'>>,
 ): CanonicalRequestTarget {
   const { fields } = route;
   if (Object.keys(parameters).every((name) => fields[name]?.canonical === undefined))
@@ -40,6 +41,14 @@ export function canonicalizeRequestTarget(
     return policyPath({ operation: request.operation, path: `${mountPath}${relative}`.replace(/\/$/, '') });
   };
   return { path: buildPath(pathParameters), canonicalPath: buildPath(canonical).toLowerCase(), fields, pathParameters };
+}
+
+/** Returns the target of a request to a node-local route. */
+export function canonicalizeNodeRequestTarget(host: Host, request: Requested): CanonicalRequestTarget {
+  const found = findNodeRoute(host.features.nodeRoutes, request);
+  return found.kind === 'found'
+    ? canonicalizeRequestTarget(request, 'sys/', found.match)
+    : getUnnormalizedRequestTarget(request);
 }
 
 /** Returns the request's path without normalization, for the ACL check of a request that matches no engine route. */

@@ -27,10 +27,9 @@ export function chargeRateLimitQuota(host: Host, request: MaybeScopedRequest, no
 
 /**
  * Returns true if the request is exempt from rate limits, so that an operator can always remove a quota that blocks all
- * requests. This covers `sys/break-glass`, and `sys/quotas/` with a root token.
+ * requests. This covers `sys/quotas/` with a root token.
  */
 function isLockoutRecovery(host: Host, { path, token }: ApiRequest, nowMs: number | undefined): boolean {
-  if (path === 'sys/break-glass') return true;
   if (!path.startsWith('sys/quotas/') || token === undefined || nowMs === undefined) return false;
   return findValidToken(host, token, nowMs)?.policies.includes(rootPolicyName) === true;
 }

@@ -1,16 +1,20 @@
 import type { Token } from '@lockstep/auth/token/lookup';
 import type { Call, Engine, Reply } from '@lockstep/contract/engine';
 import type { MountId, TimeMs } from '@lockstep/contract/ids';
+import type { RouteTable } from '@lockstep/contract/route-table';
 import type { Secret } from '@lockstep/contract/secret';
 import type { RequestAuditWriter } from './request-auditor.ts';
 import type { ApiResponse, ApiRequest } from './api-request.ts';
 import type { RequestContext } from './finalize-response.ts';
+import type { NodeRouteDescription } from './node-route.ts';
 import type { ScopedRequest } from './scope.ts';
 
 /** The routes and hooks that features add to the request pipeline. `node/register-features.ts` provides them. */
 export interface HostFeatures {
   /** The built-in mounts. If several share a path, the first with a matching route handles the request. */
   readonly mounts: readonly FixedPathEngineMount[];
+  /** The routes that the node serves before the pipeline. */
+  readonly nodeRoutes: RouteTable<NodeRouteDescription>;
   /**
    * Forwards a request to the source Vault during a migration. Runs before authorization, and only in the root namespace. Returns the response, already
    * audited, or undefined if this cluster should handle the request.

@@ -1,61 +1,70 @@
+import { withCanonicalForm } from '@lockstep/contract/canonical';
+import type { Reply } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
-import { booleanField, listField, parseFields, textField } from '@lockstep/contract/fields';
+import { booleanField, type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import { namespacePathLengthMax } from '@lockstep/engine-system/namespaces/limits';
-import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
+import type { ApiRequest } from '../../request/api-request.ts';
 import type { EventPosition } from '../../apply/event-history.ts';
 import { eventPathFilterLengthMax, eventTypeFilterLengthMax, eventNamespacePatternsMax } from './limits.ts';
 import { parseEventPosition } from './published-event.ts';
-import { requireCapability, type AuthContext } from '../../request/require-capability.ts';
+import type { Host } from '../../request/host.ts';
+import { createNodeRouteFactory, type NodeRoute, type NodeCall, type NodeReply } from '../../request/node-route.ts';
 import type { PendingWrites } from '../../apply/pending-writes.ts';
 import type { Subscriptions } from './subscriptions.ts';
 
-interface SubscribeContext extends AuthContext {
+interface SubscribeContext {
+  readonly host: Host;
   readonly pendingWrites: PendingWrites;
   readonly subscriptions: Subscriptions;
 }
 
-const prefix = 'sys/events/subscribe/';
-
 const fields = {
+  type: {
+    ...textField({ description: 'Pattern of the event types to send', required: true, max: eventTypeFilterLengthMax }),
+    takesEmpty: false,
+  },
   json: booleanField({ description: 'Send events as JSON, the only supported format', default: false }),
   after: textField({
     description: 'ID of the last event received, to resume after it',
     default: '',
     max: 64,
   }),
-  path: textField({
-    description: 'Send only events at or below this path',
-    default: '',
-    max: eventPathFilterLengthMax,
-  }),
-  namespaces: listField({
-    description: 'Patterns of descendant namespaces whose events are also sent; * matches any text',
-    default: [],
-    max: eventNamespacePatternsMax,
-  }),
+  path: withCanonicalForm(
+    textField({
+      description: 'Send only events at or below this path',
+      default: '',
+      max: eventPathFilterLengthMax,
+    }),
+    trimSlashes,
+  ),
+  namespaces: withCanonicalForm(
+    listField({
+      description: 'Patterns of descendant namespaces whose events are also sent; * matches any text',
+      default: [],
+      max: eventNamespacePatternsMax,
+    }),
+    trimSlashes,
+  ),
 } as const;
 
-/** Returns the handler for `sys/events/subscribe/<types>`, or undefined for other requests. */
-export function matchSubscribeRoute({
-  operation,
-  path,
-}: Pick<ApiRequest, 'operation' | 'path'>):
-  | ((node: SubscribeContext, request: ApiRequest) => Promise<ApiResponse>)
-  | undefined {
-  return operation === 'read' && path.startsWith(prefix) ? subscribe : undefined;
-}
+export const subscribeRoute: NodeRoute<SubscribeContext> = createNodeRouteFactory<SubscribeContext>()({
+  operation: 'read',
+  path: 'events/subscribe/:type*',
+  summary: 'Subscribe to events over a WebSocket',
+  access: 'token',
+  namespaces: 'any',
+  fields,
+  handle: subscribe,
+});
 
-async function subscribe(node: SubscribeContext, request: ApiRequest): Promise<ApiResponse> {
-  // `requireCapability` also waits until the local state includes every acknowledged write, so no separate linearizable
-  // read is needed.
-  const now = await requireCapability(node, request, ['read']);
+function subscribe(
+  node: SubscribeContext,
+  values: FieldValues<typeof fields>,
+  { request, authorizedAt, unknownFields: [unknown] }: NodeCall<'token'>,
+): NodeReply {
   requireFactVersion(node.host, 3, 'a subscription to events');
-  const { values, unknown } = parseFields(fields, request.data);
-  if (unknown.length > 0) throw fieldError(unknown[0] ?? '', 'is not a subscription option');
-  const types = request.path.slice(prefix.length);
-  if (types.length > eventTypeFilterLengthMax)
-    throw fieldError('type', `must be at most ${eventTypeFilterLengthMax} characters long`);
+  if (unknown !== undefined) throw fieldError(unknown, 'is not a subscription option');
   if (values.namespaces.some(({ length }) => length > namespacePathLengthMax))
     throw fieldError('namespaces', `must have patterns of at most ${namespacePathLengthMax} characters`);
   if (request.takesEvents !== true) return rejectNonStreamingRequest(request);
@@ -64,8 +73,8 @@ async function subscribe(node: SubscribeContext, request: ApiRequest): Promise<A
   const after = values.after === '' ? getLatestPosition(node) : parseResumePosition(node, values.after);
   const subscription = node.subscriptions.open(
     request,
-    { types, pathPrefix: trimSlashes(values.path), namespaces: values.namespaces.map(trimSlashes) },
-    { after, nowMs: now },
+    { types: values.type, pathPrefix: trimSlashes(values.path), namespaces: values.namespaces.map(trimSlashes) },
+    { after, nowMs: authorizedAt },
   );
   return { kind: 'events', requestId: request.requestId, subscription };
 }
@@ -92,11 +101,11 @@ function parseResumePosition(node: SubscribeContext, text: string): EventPositio
 }
 
 /** Rejects a subscription that cannot stream. Over HTTP it returns 426, as Vault does. */
-function rejectNonStreamingRequest({ requestId, transport }: ApiRequest): ApiResponse {
+function rejectNonStreamingRequest({ transport }: ApiRequest): Reply {
   if (transport === 'grpc')
     throw new LockstepError('unsupported-operation', 'events require a stream: use EventService.Subscribe');
   const errors = ['events are sent over a WebSocket, or over gRPC: lockstep events subscribe'];
   const raw = { contentType: 'application/json', body: Buffer.from(JSON.stringify({ errors })) };
   const http = { status: 426, headers: { Upgrade: 'websocket', Connection: 'Upgrade' } };
-  return { kind: 'reply', requestId, reply: { raw, http } };
+  return { raw, http };
 }

@@ -6,6 +6,7 @@ import type { Acl } from '@lockstep/policy/acl';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import type { TransactionExpectation } from '../../apply/transaction.ts';
 import { authenticateRequest, resolveTokenPermissions } from '../../request/authenticate.ts';
+import { canonicalizeNodeRequestTarget } from '../../request/canonicalize.ts';
 import type { Host } from '../../request/host.ts';
 import { requireAllowedByPolicy } from '../../request/require-allowed.ts';
 import { rootScope, type MaybeScopedRequest, type Scope, requireAvailableScope } from '../../request/scope.ts';
@@ -57,11 +58,12 @@ export class SubscriptionAuthorizer {
   allowsEvent(event: EventRecord, origin: Scope, nowMs: number): boolean {
     const { acl, token } = this.authorize(nowMs);
     if (origin.id === this.scope.id) return acl.allowsEvent(getEventDataPath(event), event.type);
-    const { path, data } = this.#request;
+    const { path, fields } = canonicalizeNodeRequestTarget(this.#host, this.#request);
+    const given = { parameters: this.#request.data, fields, wrapSeconds: undefined };
     try {
       requireAvailableScope(this.#host, origin);
       const there = resolveTokenPermissions(this.#host, token, origin)?.acl;
-      if (there?.allows(path, 'read', { parameters: data, wrapSeconds: undefined }) !== true) return false;
+      if (there?.allows(path, 'read', given) !== true) return false;
       return there.allowsEvent(getEventDataPath(event), event.type);
     } catch (error) {
       // A locked descendant, or its oversized policies, must not end the subscription to the other namespaces.
@@ -84,7 +86,15 @@ export class SubscriptionAuthorizer {
     const caller = authenticateRequest(host, this.#request, scope, now);
     if (caller === undefined) throw new LockstepError('denied', 'permission denied');
     const { acl, expects, token } = caller;
-    requireAllowedByPolicy(host, this.#request, { acl, now, anyOf: ['read'], needsSudo: false, canWrap: false });
+    const target = canonicalizeNodeRequestTarget(host, this.#request);
+    requireAllowedByPolicy(host, this.#request, {
+      acl,
+      now,
+      anyOf: ['read'],
+      needsSudo: false,
+      target,
+      canWrap: false,
+    });
     return { acl, token, expects: [...expects, ...mounts, ...scopeUnchanged], restoredIndex };
   }
 }

@@ -8,37 +8,46 @@ import { createHash, randomBytes } from 'node:crypto';
 import { rm, unlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { generateToken } from '@lockstep/auth/token/generate-token';
+import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { parseFields } from '@lockstep/contract/fields';
+import { type FieldSpecs, type FieldValues, textField } from '@lockstep/contract/fields';
 import type { Secret } from '@lockstep/contract/secret';
 import { findLocalSealsUsedByCluster } from '@lockstep/seal/open-root-key';
 import { findShamirSeal } from '@lockstep/seal/seal-configuration';
 import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
-import { getRequestDeadline } from '../../apply/wait.ts';
 import { breakGlassTokenTtlSeconds, unsealTimeoutMs } from '../../limits.ts';
-import type { ApiRequest, ApiResponse } from '../../request/api-request.ts';
-import { breakGlassTokenRequestFields } from '../../request/describe/seal-fields.ts';
+import { createNodeRouteFactory, type NodeRoute, type NodeCall } from '../../request/node-route.ts';
 import { createAutoSeals } from './open-seals.ts';
 import { recordRootToken } from './record-root-token.ts';
 import type { SealManagementDependencies } from './seal-context.ts';
 
-/** Serves `sys/break-glass`. Throws `denied` without a proof file, or `failed-precondition` if key shares exist. */
-export async function handleBreakGlass(
-  {
-    config,
-    host,
-    sealController,
-    log,
-  }: SealManagementDependencies & { readonly config: { readonly dataDirectory: string } },
-  request: ApiRequest,
-): Promise<ApiResponse> {
-  if (sealController.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
-  const { key, seal: name } = parseFields(breakGlassTokenRequestFields, request.data).values;
-  await unlink(getProofPath(config.dataDirectory, key)).catch((cause: unknown) => {
+export const breakGlassFields: FieldSpecs<{ readonly key: string; readonly seal: string }> = {
+  key: textField({ description: "Single-use key whose hash names a file in the node's data directory", default: '' }),
+  seal: textField({ description: 'Name of the seal that encrypts the token', default: '' }),
+};
+
+export const breakGlassRoute: NodeRoute<SealManagementDependencies> =
+  createNodeRouteFactory<SealManagementDependencies>()({
+    operation: 'write',
+    path: 'break-glass',
+    summary: 'Generate a root token with access to a node and its seal',
+    access: 'break-glass',
+    fields: breakGlassFields,
+    handle: issueToken,
+  });
+
+/** Deletes the proof file that the key names. Throws `denied` if there is none. */
+export async function consumeBreakGlassProof(dataDirectory: string, key: string): Promise<void> {
+  await unlink(getProofPath(dataDirectory, key)).catch((cause: unknown) => {
     throw new LockstepError('denied', "permission denied: run lockstep break-glass on this node's machine", { cause });
   });
-  const nowMs = await host.confirmRead(getRequestDeadline(request, performance.now()));
-  await host.audit.beginLocal(request, undefined);
+}
+
+async function issueToken(
+  { host, sealController, log }: SealManagementDependencies,
+  { key, seal: name }: FieldValues<typeof breakGlassFields>,
+  { request, authorizedAt }: NodeCall<'break-glass'>,
+): Promise<Reply> {
   const { configuration, autoSeals } = sealController;
   if (configuration === undefined || findShamirSeal(configuration) !== undefined)
     throw new LockstepError(
@@ -52,10 +61,9 @@ export async function handleBreakGlass(
     // Encrypt the token before storing it, so that no root token is created if the seal fails.
     const encrypted = await seal.wrap(token, buildSealContext(key), AbortSignal.timeout(unsealTimeoutMs));
     const settings = { token, displayName: 'break-glass', ttlSeconds: breakGlassTokenTtlSeconds };
-    (await recordRootToken(host, nowMs, settings)).wipe();
+    (await recordRootToken(host, authorizedAt, settings)).wipe();
     log.named('seal').warn('break-glass-token-issued', { request: request.requestId, seal: name });
-    const data = { encrypted_token: Buffer.from(encrypted).toString('base64') };
-    return { kind: 'reply', requestId: request.requestId, reply: { data } };
+    return { data: { encrypted_token: Buffer.from(encrypted).toString('base64') } };
   } finally {
     token.wipe();
   }

@@ -1,148 +1,110 @@
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { parseFields } from '@lockstep/contract/fields';
-import type { JsonObject } from '@lockstep/contract/json';
+import { booleanField, type FieldValues, integerField, listField, textField } from '@lockstep/contract/fields';
+import { pgpKeyCharsMax } from '@lockstep/seal/limits';
 import { readPgpKeys } from '@lockstep/seal/pgp-keys';
 import { shamirSealType } from '@lockstep/seal/seal-configuration';
-import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
-import { generateRootRequestsPerMinute } from '../../limits.ts';
+import { createNodeRouteFactory, type NodeRoute, defineAliases, type NodeReply } from '../../request/node-route.ts';
 import { runCeremonyStepOnLeader } from './ceremony-rpc.ts';
 import type { KeyCeremonyStep } from './ceremonies.ts';
-import { generateRootFields, rekeyFields, keyShareFields } from '../../request/describe/seal-fields.ts';
-import { requireCapability } from '../../request/require-capability.ts';
 import type { SealManagementDependencies } from './seal-context.ts';
 
-type Route = (node: SealManagementDependencies, request: ApiRequest) => Promise<ApiResponse>;
-type StepParser = (request: ApiRequest) => KeyCeremonyStep | Promise<KeyCeremonyStep>;
-type Capability = 'read' | 'update' | 'delete';
-type ResponseFormatter = (request: ApiRequest, body: JsonObject) => ApiResponse;
+const route = createNodeRouteFactory<SealManagementDependencies>();
 
-const flat: ResponseFormatter = (_, body) => ({ kind: 'flat', status: 200, body });
-const enveloped: ResponseFormatter = (request, data) => ({
-  kind: 'reply',
-  requestId: request.requestId,
-  reply: { data },
-});
-
-/**
- * Vault's rekey and generate-root routes. Rekeying unseal keys and rekeying recovery keys replace the same set of
- * shares.
- */
-export const keyCeremonyRoutes: { readonly [operationAndPath: string]: Route } = {
-  ...rekeyRoutes('sys/rekey', () => undefined),
-  ...rekeyRoutes('sys/rekey-recovery-key', requireRecoveryKeys),
-  // OpenBao's alternative paths for rekey. Their responses wrap the fields in `data`.
-  ...rekeyRoutes('sys/rotate/root', () => undefined, enveloped),
-  ...rekeyRoutes('sys/rotate/recovery', requireRecoveryKeys, enveloped),
-  'read sys/generate-root/attempt': generateRootRoute('read', generationRead, (node) =>
-    runStep(node, generationRead()),
-  ),
-  'write sys/generate-root/attempt': generateRootRoute(
-    'update',
-    parseGenerationStart,
-    unauthenticatedRoute(parseGenerationStart),
-  ),
-  'write sys/generate-root/update': generateRootRoute(
-    'update',
-    parseGenerationUpdate,
-    unauthenticatedRoute(parseGenerationUpdate),
-  ),
-  'delete sys/generate-root/attempt': generateRootRoute('delete', generationCancel, cancelUnauthenticated),
-  // OpenBao's aliases for generate-root, which always require an authorized token.
-  'read sys/generate-root-token/attempt': authenticatedRoute('read', generationRead, enveloped),
-  'write sys/generate-root-token/attempt': authenticatedRoute('update', parseGenerationStart, enveloped),
-  'delete sys/generate-root-token/attempt': authenticatedRoute('delete', generationCancel, enveloped),
-  'write sys/generate-root-token/update': authenticatedRoute('update', parseGenerationUpdate, enveloped),
+const rekeyFields = {
+  secret_shares: integerField({ description: 'Number of shares to generate', min: 1, max: 255 }),
+  secret_threshold: integerField({ description: 'Shares needed to unseal', min: 1, max: 255 }),
+  require_verification: booleanField({
+    description: 'Activate the new shares only after a threshold of them is submitted',
+    default: false,
+  }),
+  pgp_keys: listField({
+    description: 'Base64-encoded PGP public keys that encrypt the shares, one per share',
+    max: 255,
+    elementMax: pgpKeyCharsMax,
+  }),
+  backup: booleanField({ description: 'Store a backup of the PGP-encrypted shares', default: false }),
 };
 
-function rekeyRoutes(
+const generateRootFields = {
+  pgp_key: textField({
+    description: 'Base64-encoded PGP public key that encrypts the root token',
+    default: '',
+    max: pgpKeyCharsMax,
+  }),
+  otp: textField({ description: 'Not supported: the server generates the one-time password', default: '' }),
+};
+
+const keyShareFields = {
+  key: textField({ description: 'One share, hex or base64', default: '' }),
+  nonce: textField({ description: 'Nonce of the rekey or generate-root operation', default: '' }),
+};
+
+/**
+ * Vault's rekey and generate-root routes, and OpenBao's paths for them, which put the response in `data`. Rekeying unseal
+ * keys and rekeying recovery keys replace the same set of shares.
+ */
+export const keyCeremonyRoutes: readonly NodeRoute<SealManagementDependencies>[] = [
+  ...defineAliases(['rekey', 'rekey-recovery-key', 'rotate/root', 'rotate/recovery'], (prefix) =>
+    defineRekeyRoutes(prefix, (node, step) => {
+      if (prefix.includes('recovery')) requireRecoveryKeys(node);
+      return runStep(node, step, prefix.startsWith('rotate/') ? 'enveloped' : 'flat');
+    }),
+  ),
+  ...defineAliases(['generate-root', 'generate-root-token'], defineGenerateRootRoutes),
+];
+
+function defineRekeyRoutes(
   prefix: string,
-  check: (node: SealManagementDependencies) => void,
-  format: ResponseFormatter = flat,
-): { readonly [operationAndPath: string]: Route } {
-  const route = (capability: Capability, step: StepParser): Route =>
-    authenticatedRoute(capability, step, format, check);
-  return {
-    [`read ${prefix}/init`]: route('read', () => ({ of: 'rekey', step: 'read' })),
-    [`write ${prefix}/init`]: route('update', parseRekeyStart),
-    [`delete ${prefix}/init`]: route('delete', () => ({ of: 'rekey', step: 'cancel' })),
-    [`write ${prefix}/update`]: route('update', (request) => ({ of: 'rekey', step: 'update', ...parseShare(request) })),
-    [`read ${prefix}/verify`]: route('read', () => ({ of: 'rekey', step: 'read-verification' })),
-    [`write ${prefix}/verify`]: route('update', (request) => ({ of: 'rekey', step: 'verify', ...parseShare(request) })),
-    [`delete ${prefix}/verify`]: route('delete', () => ({ of: 'rekey', step: 'restart-verification' })),
-  };
+  run: (node: SealManagementDependencies, step: KeyCeremonyStep) => Promise<NodeReply>,
+): readonly NodeRoute<SealManagementDependencies>[] {
+  const [init, update, verify] = [`${prefix}/init`, `${prefix}/update`, `${prefix}/verify`];
+  // biome-ignore format: a table, one row for each route
+  return [
+    route({ operation: 'read', path: init, summary: 'Read the progress of a rekey', access: 'token', fields: {}, handle: (node) => run(node, { of: 'rekey', step: 'read' }) }),
+    route({ operation: 'write', path: init, summary: 'Start a rekey', access: 'sudo', fields: rekeyFields, handle: async (node, values) => await run(node, await parseRekeyStart(values)) }),
+    route({ operation: 'write', path: update, summary: 'Submit an old share', access: 'sudo', fields: keyShareFields, handle: (node, share) => run(node, { of: 'rekey', step: 'update', ...share }) }),
+    route({ operation: 'delete', path: init, summary: 'Cancel the rekey', access: 'sudo', fields: {}, handle: (node) => run(node, { of: 'rekey', step: 'cancel' }) }),
+    route({ operation: 'read', path: verify, summary: 'Read the progress of the verification', access: 'token', fields: {}, handle: (node) => run(node, { of: 'rekey', step: 'read-verification' }) }),
+    route({ operation: 'write', path: verify, summary: 'Submit a new share to verify it', access: 'sudo', fields: keyShareFields, handle: (node, share) => run(node, { of: 'rekey', step: 'verify', ...share }) }),
+    route({ operation: 'delete', path: verify, summary: 'Restart the verification', access: 'sudo', fields: {}, handle: (node) => run(node, { of: 'rekey', step: 'restart-verification' }) }),
+  ];
 }
 
-/** Builds a route that requires the given capability, plus `sudo` unless it is a read. */
-function authenticatedRoute(
-  capability: Capability,
-  step: StepParser,
-  format: ResponseFormatter,
-  check: (node: SealManagementDependencies) => void = () => undefined,
-): Route {
-  return async (node, request) => {
-    await requireCapability(node, request, capability === 'read' ? ['read'] : [capability, 'sudo']);
-    check(node);
-    const body = await runCeremonyStepOnLeader(node.consensus, await step(request));
-    return Object.keys(body).length === 0
-      ? { kind: 'reply', requestId: request.requestId, reply: {} }
-      : format(request, body);
-  };
+function defineGenerateRootRoutes(prefix: string): readonly NodeRoute<SealManagementDependencies>[] {
+  // OpenBao's path always requires a token.
+  const [readAccess, access, format] =
+    prefix === 'generate-root-token'
+      ? (['token', 'sudo', 'enveloped'] as const)
+      : (['generate-root', 'generate-root', 'flat'] as const);
+  // biome-ignore format: a table, one row for each route
+  return [
+    route({ operation: 'read', path: `${prefix}/attempt`, summary: 'Read the progress of root token generation', access: readAccess, fields: {}, handle: (node) => runStep(node, { of: 'generate-root', step: 'read' }, format) }),
+    route({ operation: 'write', path: `${prefix}/attempt`, summary: 'Start root token generation', access, fields: generateRootFields, handle: async (node, values) => await runStep(node, await parseGenerationStart(values), format) }),
+    route({ operation: 'write', path: `${prefix}/update`, summary: 'Submit a key share for root token generation', access, fields: keyShareFields, handle: (node, share) => runStep(node, { of: 'generate-root', step: 'update', ...share }, format) }),
+    route({
+      operation: 'delete',
+      path: `${prefix}/attempt`,
+      summary: 'Cancel root token generation',
+      access,
+      fields: {},
+      // A client without a token can cancel an attempt only until the first share is submitted.
+      handle: (node, _fields, { authorizedAt }) =>
+        runStep(node, { of: 'generate-root', step: 'cancel', mayEndAny: authorizedAt !== undefined }, format),
+    }),
+  ];
 }
 
-/**
- * Builds a generate-root route. The route requires a token, unless the listener is configured to allow unauthenticated
- * generate-root.
- */
-function generateRootRoute(capability: Capability, step: StepParser, unauthenticated: Route): Route {
-  const authenticated = authenticatedRoute(capability, step, flat);
-  return async (node, request) => {
-    if (node.config[request.transport].allowsUnauthenticatedGenerateRoot === true)
-      return await unauthenticated(node, request);
-    if (request.token !== undefined) return await authenticated(node, request);
-    throw new LockstepError(
-      'denied',
-      'missing client token; if no token is left, restart a node with http.disable_unauthed_generate_root_endpoints set to false, or run lockstep break-glass if the cluster has no key shares',
-    );
-  };
+async function runStep(
+  { consensus }: SealManagementDependencies,
+  step: KeyCeremonyStep,
+  format: 'flat' | 'enveloped',
+): Promise<NodeReply> {
+  const body = await runCeremonyStepOnLeader(consensus, step);
+  if (Object.keys(body).length === 0) return {};
+  return format === 'flat' ? { kind: 'flat', status: 200, body } : { data: body };
 }
 
-/** A client without a token can cancel an attempt only until the first share is submitted. */
-async function cancelUnauthenticated(node: SealManagementDependencies, request: ApiRequest): Promise<ApiResponse> {
-  const mayEndAny = request.token !== undefined;
-  if (mayEndAny) await requireCapability(node, request, ['delete', 'sudo']);
-  else await rateLimitAndAudit(node, request);
-  await runCeremonyStepOnLeader(node.consensus, { of: 'generate-root', step: 'cancel', mayEndAny });
-  return { kind: 'reply', requestId: request.requestId, reply: {} };
-}
-
-/**
- * Builds a route that needs no token, because the key shares authorize it. The request and response are audited as
- * usual.
- */
-function unauthenticatedRoute(step: StepParser): Route {
-  return async (node, request) => {
-    await rateLimitAndAudit(node, request);
-    return await runStep(node, await step(request));
-  };
-}
-
-async function rateLimitAndAudit({ host }: SealManagementDependencies, request: ApiRequest): Promise<void> {
-  host.rateLimits.count(
-    { name: '', milliRate: generateRootRequestsPerMinute * 1_000, intervalSeconds: 60, blockSeconds: 0 },
-    request,
-  );
-  await host.audit.beginLocal(request, undefined);
-}
-
-async function runStep(node: SealManagementDependencies, step: KeyCeremonyStep): Promise<ApiResponse> {
-  if (!node.sealController.isInitialized)
-    throw new LockstepError('not-initialized', 'the cluster is not initialized yet: run lockstep init first');
-  if (node.sealController.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
-  return { kind: 'flat', status: 200, body: await runCeremonyStepOnLeader(node.consensus, step) };
-}
-
-async function parseRekeyStart(request: ApiRequest): Promise<KeyCeremonyStep> {
-  const { values } = parseFields(rekeyFields, request.data);
+async function parseRekeyStart(values: FieldValues<typeof rekeyFields>): Promise<KeyCeremonyStep> {
   const pgpKeys = await readPgpKeys('pgp_keys', values.pgp_keys ?? []);
   if (values.backup && pgpKeys.length === 0)
     throw fieldError('backup', 'needs pgp_keys: only encrypted shares can be backed up');
@@ -157,28 +119,13 @@ async function parseRekeyStart(request: ApiRequest): Promise<KeyCeremonyStep> {
   };
 }
 
-async function parseGenerationStart(request: ApiRequest): Promise<KeyCeremonyStep> {
-  const { pgp_key: input, otp } = parseFields(generateRootFields, request.data).values;
+async function parseGenerationStart({
+  pgp_key: input,
+  otp,
+}: FieldValues<typeof generateRootFields>): Promise<KeyCeremonyStep> {
   if (otp !== '') throw fieldError('otp', 'is not accepted: the server generates it and returns it in the response');
   const [pgpKey] = await readPgpKeys('pgp_key', input === '' ? [] : [input]);
   return { of: 'generate-root', step: 'start', pgpKey };
-}
-
-function generationRead(): KeyCeremonyStep {
-  return { of: 'generate-root', step: 'read' };
-}
-
-function generationCancel(): KeyCeremonyStep {
-  return { of: 'generate-root', step: 'cancel', mayEndAny: true };
-}
-
-function parseGenerationUpdate(request: ApiRequest): KeyCeremonyStep {
-  return { of: 'generate-root', step: 'update', ...parseShare(request) };
-}
-
-function parseShare(request: ApiRequest): { readonly key: string; readonly nonce: string } {
-  const { values } = parseFields(keyShareFields, request.data);
-  return { key: values.key, nonce: values.nonce };
 }
 
 function requireRecoveryKeys({ sealController }: SealManagementDependencies): void {

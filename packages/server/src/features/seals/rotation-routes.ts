@@ -1,49 +1,52 @@
 import { randomBytes } from 'node:crypto';
+import type { Reply } from '@lockstep/contract/engine';
 import { formatGoDuration } from '@lockstep/contract/duration';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { parseFields } from '@lockstep/contract/fields';
+import { booleanField, durationField, type FieldValues, integerField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { defaultKeyRotationPolicy } from '@lockstep/seal/key-rotation';
 import { generateSymmetricKey } from '@lockstep/seal/keyring';
 import { findShamirSeal } from '@lockstep/seal/seal-configuration';
-import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
+import { createNodeRouteFactory, type NodeRoute, defineAliases } from '../../request/node-route.ts';
 import { changeSealConfiguration, rotateKeyring } from './change-configuration.ts';
 import { wrapRootKeyWithAutoSeals } from './wrap-with-auto-seals.ts';
-import { keyRotationFields } from '../../request/describe/seal-fields.ts';
-import { requireCapability } from '../../request/require-capability.ts';
 import type { SealManagementDependencies } from './seal-context.ts';
 
-type Route = (node: SealManagementDependencies, request: ApiRequest) => Promise<ApiResponse>;
+const route = createNodeRouteFactory<SealManagementDependencies>();
 
-/** Routes for key rotation. The newest key version encrypts new data, and older versions still decrypt. */
-export const keyRotationRoutes: { readonly [operationAndPath: string]: Route } = {
-  'write sys/rotate': rotate,
-  'write sys/rotate/keyring': rotate,
-  'write sys/rotate/root': rotateRoot,
-  'read sys/key-status': async (node, request) => {
-    await requireCapability(node, request, ['read']);
-    return buildResponse(request, buildKeyStatus(node));
-  },
-  'read sys/rotate/config': readConfig,
-  'write sys/rotate/config': configure,
-  'read sys/rotate/keyring/config': readConfig,
-  'write sys/rotate/keyring/config': configure,
+/** Minimum value of `max_operations`, as in Vault. */
+const operationsMin = 1_000_000;
+
+const keyRotationFields = {
+  enabled: booleanField({ description: 'Rotate the keyring automatically' }),
+  interval: durationField({ description: 'Maximum age of a key version before rotation; 0 means no limit' }),
+  max_operations: integerField({
+    description: 'Maximum number of log entries encrypted with one key version',
+    min: operationsMin,
+    max: defaultKeyRotationPolicy.operationsMax,
+  }),
 };
 
-function buildResponse(request: ApiRequest, data?: JsonObject): ApiResponse {
-  return { kind: 'reply', requestId: request.requestId, reply: data === undefined ? {} : { data } };
-}
+/** Routes for key rotation. The newest key version encrypts new data, and older versions still decrypt. */
+// biome-ignore format: a table, one row for each route
+export const keyRotationRoutes: readonly NodeRoute<SealManagementDependencies>[] = [
+  ...defineAliases(['rotate', 'rotate/keyring'], (prefix) => [
+    route({ operation: 'write', path: prefix, summary: 'Add a new encryption key; old keys still decrypt', access: 'sudo', fields: {}, handle: rotate }),
+    route({ operation: 'read', path: `${prefix}/config`, summary: 'Read the settings of automatic key rotation', access: 'sudo', fields: {}, handle: readConfig }),
+    route({ operation: 'write', path: `${prefix}/config`, summary: 'Configure automatic key rotation', access: 'sudo', fields: keyRotationFields, handle: configure }),
+  ]),
+  route({ operation: 'write', path: 'rotate/root', summary: 'Replace the root key of a cluster without shares', access: 'sudo', fields: {}, handle: rotateRoot }),
+  route({ operation: 'read', path: 'key-status', summary: 'Read the version and installation time of the active encryption key', access: 'token', fields: {}, handle: (node) => ({ data: buildKeyStatus(node) }) }),
+];
 
-async function rotate(node: SealManagementDependencies, request: ApiRequest): Promise<ApiResponse> {
-  await requireCapability(node, request, ['update', 'sudo']);
+async function rotate(node: SealManagementDependencies): Promise<Reply> {
   await rotateKeyring(node, node.wallMs);
   node.log.named('seal').info('keyring-rotated', { reason: 'requested' });
-  return buildResponse(request);
+  return {};
 }
 
 /** Rotates the root key without a quorum of share holders. Allowed only if the cluster has no key shares. */
-async function rotateRoot(node: SealManagementDependencies, request: ApiRequest): Promise<ApiResponse> {
-  await requireCapability(node, request, ['update', 'sudo']);
+async function rotateRoot(node: SealManagementDependencies): Promise<Reply> {
   const { sealController } = node;
   const rootKey = generateSymmetricKey(randomBytes);
   await changeSealConfiguration(node, () =>
@@ -58,15 +61,14 @@ async function rotateRoot(node: SealManagementDependencies, request: ApiRequest)
   );
   await rotateKeyring(node, node.wallMs);
   node.log.named('seal').info('root-key-rotated');
-  return buildResponse(request);
+  return {};
 }
 
-async function readConfig(node: SealManagementDependencies, request: ApiRequest): Promise<ApiResponse> {
-  await requireCapability(node, request, ['read', 'sudo']);
+function readConfig(node: SealManagementDependencies): Reply {
   const { isEnabled, intervalSeconds, operationsMax } =
     node.sealController.configuration?.rotation ?? defaultKeyRotationPolicy;
   const interval = intervalSeconds === 0 ? 0 : formatGoDuration(intervalSeconds);
-  return buildResponse(request, { enabled: isEnabled, interval, max_operations: operationsMax });
+  return { data: { enabled: isEnabled, interval, max_operations: operationsMax } };
 }
 
 /**
@@ -95,9 +97,10 @@ export function countKeyEncryptions({
 /** Minimum automatic rotation interval, as in Vault. */
 const intervalSecondsMin = 86_400;
 
-async function configure(node: SealManagementDependencies, request: ApiRequest): Promise<ApiResponse> {
-  await requireCapability(node, request, ['update', 'sudo']);
-  const { enabled, interval, max_operations: operationsMax } = parseFields(keyRotationFields, request.data).values;
+async function configure(
+  node: SealManagementDependencies,
+  { enabled, interval, max_operations: operationsMax }: FieldValues<typeof keyRotationFields>,
+): Promise<Reply> {
   if (interval !== undefined && interval !== 0 && interval < intervalSecondsMin)
     throw fieldError('interval', `must be greater or equal to ${formatGoDuration(intervalSecondsMin)}`);
   const { sealController } = node;
@@ -109,5 +112,5 @@ async function configure(node: SealManagementDependencies, request: ApiRequest):
       operationsMax: operationsMax ?? current.operationsMax,
     });
   });
-  return buildResponse(request);
+  return {};
 }

@@ -1,11 +1,13 @@
 import type { ConsensusNode } from '@lockstep/core/node';
-import type { AuthContext } from '../../request/require-capability.ts';
+import type { SealController } from '../../apply/seal-controller.ts';
+import type { Host } from '../../request/host.ts';
 import type { PendingWrites } from '../../apply/pending-writes.ts';
 import type { Logger } from '../../telemetry/log.ts';
 
 /** The parts of a node that seal management and key rotation use. */
-export interface SealManagementDependencies extends AuthContext {
-  readonly config: Readonly<Record<'http' | 'grpc', { readonly allowsUnauthenticatedGenerateRoot?: boolean }>>;
+export interface SealManagementDependencies {
+  readonly host: Host;
+  readonly sealController: SealController;
   readonly consensus: ConsensusNode;
   readonly pendingWrites: PendingWrites;
   readonly log: Logger;

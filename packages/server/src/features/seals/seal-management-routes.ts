@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { integerField, parseFields } from '@lockstep/contract/fields';
+import { type FieldValues, integerField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Secret } from '@lockstep/contract/secret';
 import { generateSymmetricKey } from '@lockstep/seal/keyring';
@@ -10,32 +10,32 @@ import { wrapRootKey, splitRootKey } from '@lockstep/seal/root-key';
 import { type SealConfiguration, shamirSealType, findShamirSeal } from '@lockstep/seal/seal-configuration';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 import { formatShare } from '@lockstep/seal/shamir/share';
-import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
+import { createNodeRouteFactory, type NodeRoute } from '../../request/node-route.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import { changeSealConfiguration, rotateKeyring } from './change-configuration.ts';
 import { wrapRootKeyWithAutoSeals } from './wrap-with-auto-seals.ts';
-import { requireCapability } from '../../request/require-capability.ts';
 import type { SealManagementDependencies } from './seal-context.ts';
 
-const prefix = 'sys/seals/';
+const route = createNodeRouteFactory<SealManagementDependencies>();
 
-/** Returns the handler for `sys/seals` or `sys/seals/<name>`, or undefined for any other request. */
-export function findSealManagementRoute(
-  request: Pick<ApiRequest, 'operation' | 'path'>,
-): ((node: SealManagementDependencies, request: ApiRequest) => Promise<ApiResponse>) | undefined {
-  const { operation, path } = request;
-  if (path === 'sys/seals' && (operation === 'read' || operation === 'list')) return list;
-  const name = path.startsWith(prefix) ? path.slice(prefix.length) : '';
-  if (name === '') return undefined;
-  if (operation === 'write')
-    return (node, apiRequest) => authorizeAndChange(node, apiRequest, () => add(node, apiRequest, name));
-  return operation === 'delete'
-    ? (node, apiRequest) => authorizeAndChange(node, apiRequest, () => remove(node, name))
-    : undefined;
-}
+const nameField = textField({ description: 'Name of the seal', required: true });
+const addFields = {
+  name: nameField,
+  secret_shares: integerField({ description: 'Number of shares to generate', min: 1, max: 255, default: 5 }),
+  secret_threshold: integerField({ description: 'Shares needed to unseal', min: 1, max: 255, default: 3 }),
+};
 
-async function list(node: SealManagementDependencies, request: ApiRequest): Promise<ApiResponse> {
-  await requireCapability(node, request, [request.operation === 'list' ? 'list' : 'read']);
+/** The routes of `sys/seals`. */
+// biome-ignore format: a table, one row for each route
+export const sealManagementRoutes: readonly NodeRoute<SealManagementDependencies>[] = [
+  ...(['read', 'list'] as const).map((operation) =>
+    route({ operation, path: 'seals', summary: 'List the configured seals', access: 'token', fields: {}, handle: list }),
+  ),
+  route({ operation: 'write', path: 'seals/:name', summary: 'Add a seal', access: 'sudo', fields: addFields, handle: add }),
+  route({ operation: 'delete', path: 'seals/:name', summary: 'Remove a seal', access: 'sudo', fields: { name: nameField }, handle: (node, { name }) => remove(node, name) }),
+];
+
+function list(node: SealManagementDependencies): Reply {
   const seals = node.sealController.configuration?.seals ?? [];
   const entries = seals.map(({ name, kind, shares, threshold }): JsonObject => {
     const isConfiguredLocally = node.sealController.autoSeals.some(
@@ -43,33 +43,16 @@ async function list(node: SealManagementDependencies, request: ApiRequest): Prom
     );
     return { name, type: kind, shares, threshold, on_this_node: kind === shamirSealType || isConfiguredLocally };
   });
-  return {
-    kind: 'reply',
-    requestId: request.requestId,
-    reply: { data: { keys: seals.map(({ name }) => name), seals: entries } },
-  };
+  return { data: { keys: seals.map(({ name }) => name), seals: entries } };
 }
-
-async function authorizeAndChange(
-  node: SealManagementDependencies,
-  request: ApiRequest,
-  change: () => Promise<Reply>,
-): Promise<ApiResponse> {
-  await requireCapability(node, request, [request.operation === 'delete' ? 'delete' : 'update', 'sudo']);
-  return { kind: 'reply', requestId: request.requestId, reply: await change() };
-}
-
-const shareFields = {
-  secret_shares: integerField({ description: 'Number of shares to generate', min: 1, max: 255, default: 5 }),
-  secret_threshold: integerField({ description: 'Shares needed to unseal', min: 1, max: 255, default: 3 }),
-} as const;
 
 /**
  * Adds a seal from this node's configuration by encrypting the root key with it. If the seal was already added,
  * re-encrypts the root key with the seal's current key.
  */
-async function add(node: SealManagementDependencies, request: ApiRequest, name: string): Promise<Reply> {
-  if (name === shamirSealType) return await addShares(node, request);
+async function add(node: SealManagementDependencies, values: FieldValues<typeof addFields>): Promise<Reply> {
+  const { name } = values;
+  if (name === shamirSealType) return await addShares(node, values.secret_shares, values.secret_threshold);
   const { sealController, log } = node;
   const seal = sealController.autoSeals.find((candidate) => candidate.name === name);
   if (seal === undefined)
@@ -94,8 +77,7 @@ function sharesLast(a: WrappedRootKey, b: WrappedRootKey): number {
   return Number(a.kind === shamirSealType) - Number(b.kind === shamirSealType);
 }
 
-async function addShares(node: SealManagementDependencies, request: ApiRequest): Promise<Reply> {
-  const { secret_shares: shares, secret_threshold: threshold } = parseFields(shareFields, request.data).values;
+async function addShares(node: SealManagementDependencies, shares: number, threshold: number): Promise<Reply> {
   let newShares: readonly Secret[] = [];
   await changeSealConfiguration(node, () =>
     node.sealController.barrier.prepareSealChange(async (rootKey, current) => {

@@ -1,24 +1,30 @@
+import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
+import type { ApiRequest } from '../../request/api-request.ts';
 import { createSnapshotArchive, extractSnapshotArchive } from '@lockstep/storage/snapshot-archive/archive';
-import { requireCapability, type AuthContext } from '../../request/require-capability.ts';
+import { createNodeRouteFactory, type NodeRoute, type NodeReply } from '../../request/node-route.ts';
 import type { Logger } from '../../telemetry/log.ts';
 import type { SnapshotRestorer } from './restore/restore-snapshot.ts';
 import type { SnapshotSaver } from './save-snapshot.ts';
 
-interface SnapshotContext extends AuthContext {
+interface SnapshotContext {
   readonly saver: SnapshotSaver;
   readonly restorer: SnapshotRestorer;
   readonly log: Logger;
 }
 
-/**
- * Handles `sys/storage/raft/snapshot` by streaming an encrypted snapshot of the current state. Works on any unsealed
- * node.
- */
-export async function handleSnapshotSave(node: SnapshotContext, request: ApiRequest): Promise<ApiResponse> {
-  // This check also waits until the local state, and therefore the snapshot, includes every acknowledged write.
-  await requireCapability(node, request, ['read', 'sudo']);
+const route = createNodeRouteFactory<SnapshotContext>();
+
+/** The routes that save and restore snapshots. */
+// biome-ignore format: a table, one row for each route
+export const snapshotRoutes: readonly NodeRoute<SnapshotContext>[] = [
+  route({ operation: 'read', path: 'storage/raft/snapshot', summary: 'Save a snapshot', access: 'sudo', fields: {}, handle: (node, _fields, { request }) => save(node, request) }),
+  route({ operation: 'write', path: 'storage/raft/snapshot', summary: 'Restore a snapshot', access: 'sudo', takesStreamedBody: true, fields: {}, handle: (node, _fields, { request }) => restore(node, request, false) }),
+  route({ operation: 'write', path: 'storage/raft/snapshot-force', summary: 'Restore a snapshot from another cluster', access: 'sudo', takesStreamedBody: true, fields: {}, handle: (node, _fields, { request }) => restore(node, request, true) }),
+];
+
+/** Streams an encrypted snapshot that includes every acknowledged write. Works on any unsealed node. */
+async function save(node: SnapshotContext, request: ApiRequest): Promise<NodeReply> {
   const { saved, close, ...file } = await node.saver.save();
   const { bytes, chunks } = createSnapshotArchive(file);
   node.log.named('storage').info('snapshot-saved', { index: saved.index, bytes });
@@ -34,18 +40,8 @@ export async function handleSnapshotSave(node: SnapshotContext, request: ApiRequ
 }
 
 /** Replaces the cluster's state with an uploaded snapshot. Runs only on the leader. */
-export async function handleSnapshotRestore(node: SnapshotContext, request: ApiRequest): Promise<ApiResponse> {
-  return await replaceState(node, request, false);
-}
-
-/** Restores an uploaded snapshot even if it belongs to another cluster. */
-export async function handleForcedSnapshotRestore(node: SnapshotContext, request: ApiRequest): Promise<ApiResponse> {
-  return await replaceState(node, request, true);
-}
-
-async function replaceState(node: SnapshotContext, request: ApiRequest, force: boolean): Promise<ApiResponse> {
-  await requireCapability(node, request, ['update', 'sudo']);
-  const { body, requestId, signal } = request;
+async function restore(node: SnapshotContext, request: ApiRequest, force: boolean): Promise<Reply> {
+  const { body, signal } = request;
   if (body === undefined)
     throw new LockstepError(
       'invalid-input',
@@ -61,17 +57,13 @@ async function replaceState(node: SnapshotContext, request: ApiRequest, force: b
     signal,
   });
   node.log.named('storage').info('restore-committed', { index, snapshot: saved.index, force });
-  return {
-    kind: 'reply',
-    requestId,
-    reply: { data: { index, snapshot_index: saved.index, cluster_id: saved.clusterId, sealed: isSealed } },
-  };
+  return { data: { index, snapshot_index: saved.index, cluster_id: saved.clusterId, sealed: isSealed } };
 }
 
 /** Redirects to the leader like a Vault standby. Vault clients then upload the file again. */
-function redirect({ path, requestId }: ApiRequest, leader: string): ApiResponse {
+function redirect({ path }: ApiRequest, leader: string): Reply {
   const errors = [`this node is not the leader; send the restore to ${leader}`];
   const raw = { contentType: 'application/json', body: Buffer.from(JSON.stringify({ errors })) };
   const http = { status: 307, headers: { Location: `${leader}/v1/${path}` } };
-  return { kind: 'reply', requestId, reply: { raw, http } };
+  return { raw, http };
 }

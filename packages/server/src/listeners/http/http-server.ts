@@ -79,6 +79,8 @@ export interface HttpListenerOptions extends PortSharing {
   /** Token lookup for the connection limits. If omitted, all clients count as unauthenticated. */
   readonly callers?: TokenChecker;
   readonly limits?: Partial<HttpLimits>;
+  /** Paths whose POST and PUT bodies are streamed to `handle` instead of buffered. */
+  readonly streamedUploadPaths?: ReadonlySet<string>;
   /** Handler for the web console. If omitted, only the API is served. */
   readonly pages?: ConsoleHandler | undefined;
   /** Source of `X-Vault-Index`. If omitted, the header is neither sent nor checked. */
@@ -120,6 +122,7 @@ export async function startHttpListener(options: HttpListenerOptions): Promise<H
     onRefused: options.onRefused,
     bodyBytesMax: limits.bodyBytesMax,
     pages: options.pages,
+    streamedUploadPaths: options.streamedUploadPaths,
     stateIndex: options.stateIndex,
     newRequestId: options.newRequestId ?? randomUUID,
     onFault: options.onFault,
@@ -165,6 +168,7 @@ interface ListenerContext {
   readonly onRefused: RejectedRequestHandler;
   readonly bodyBytesMax: number;
   readonly pages: ConsoleHandler | undefined;
+  readonly streamedUploadPaths: ReadonlySet<string> | undefined;
   readonly stateIndex: VaultIndexHeaderInputs | undefined;
   readonly newRequestId: () => string;
   readonly onFault: (error: unknown, requestId: string) => void;
@@ -194,7 +198,7 @@ async function serve(listener: ListenerContext, request: IncomingMessage, respon
     reservation.grow(requestOverheadBytes);
     const head = parseRequestHead(request, origin);
     ({ known } = head);
-    if (isStreamedUploadRequest(request)) {
+    if (isStreamedUploadRequest(request, listener.streamedUploadPaths)) {
       using body = listener.uploads.open(request, response);
       apiResponse = await listener.handle({ ...head.known, data: {}, body, requestId, signal });
     } else {

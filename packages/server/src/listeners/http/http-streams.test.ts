@@ -14,6 +14,7 @@ beforeAll(async () => {
   listener = await startHttpListener({
     host: '127.0.0.1',
     port: 0,
+    streamedUploadPaths: new Set([path, `${path}-force`]),
     limits: { bodyBytesMax: 1000, headersTimeoutMs: requestTimeoutMs, requestTimeoutMs },
     onFault: (error) => errors.push(error),
     onRefused: async ({ refusal: rejection }) => rejection,

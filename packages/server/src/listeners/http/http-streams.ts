@@ -1,16 +1,16 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type ApiResponse, streamedUploadPaths } from '../../request/api-request.ts';
+import type { ApiResponse } from '../../request/api-request.ts';
 import { uploadResponseTimeoutMs } from '../limits.ts';
 import { parseRequestPath } from '../request-path.ts';
 import { drainBody, expectsContinue } from './http-body.ts';
 
 /** Returns whether the request's body is streamed to the handler. */
-export function isStreamedUploadRequest(request: IncomingMessage): boolean {
+export function isStreamedUploadRequest(request: IncomingMessage, paths: ReadonlySet<string> | undefined): boolean {
   if (request.method !== 'POST' && request.method !== 'PUT') return false;
   const path = parseRequestPath(request.url ?? '');
-  return path !== undefined && streamedUploadPaths.has(path);
+  return path !== undefined && paths?.has(path) === true;
 }
 
 /**

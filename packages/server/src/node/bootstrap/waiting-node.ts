@@ -15,7 +15,8 @@ import { autoJoinRequestField } from '../../features/cluster/auto-join/handle-au
 import { openAutoJoinRequest, sealAutoJoinResponse } from '../../features/cluster/auto-join/protocol.ts';
 import { listAdvertisedHosts } from '../../features/cluster/hosts.ts';
 import { startCertificateReloaders } from '../certificate-reloader.ts';
-import { getHealthStatusCode } from '../health-status.ts';
+import { getHealthStatusCode, healthFields } from '../health-status.ts';
+import { streamedUploadPaths } from '../node-routes.ts';
 import { joinCluster } from './join-cluster.ts';
 import { decodeJoinToken, type JoinToken } from '../../features/cluster/join-token.ts';
 import type { NodeIdentity } from './node-identity.ts';
@@ -61,6 +62,7 @@ export async function waitForJoinToken(
     ...common,
     ...buildListenerOptions(config.http, temporaryTls),
     requiresTls13,
+    streamedUploadPaths,
   });
   opened.defer(() => http.close());
   const grpc = await startGrpcListener({
@@ -103,7 +105,7 @@ async function handleRequest(waiting: WaitingNode, request: ApiRequest): Promise
       case 'read sys/health':
         return {
           kind: 'flat',
-          status: getHealthStatusCode('uninit', request.data),
+          status: getHealthStatusCode('uninit', parseFields(healthFields, request.data).values),
           body: { ...buildStatusFields(), standby: true, membership_status: 'waiting' },
         };
       case 'read sys/seal-status':

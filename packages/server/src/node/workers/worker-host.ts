@@ -13,6 +13,7 @@ import type { HostFeatures } from '../../request/host-features.ts';
 import type { KeyringSource } from '../../request/keyring-sealer.ts';
 import { LoginFailureLog } from '../../request/login-failures.ts';
 import { RequestAuditor } from '../../request/request-auditor.ts';
+import { nodeRoutes } from '../node-routes.ts';
 import type { MainThreadClient } from './main-thread-client.ts';
 import { canRunInWorker, isWorkerRoute } from './worker-routes.ts';
 
@@ -70,6 +71,7 @@ function createWorkerFeatures(host: Host, main: MainThreadClient): HostFeatures 
       { path: 'auth/token/', id: clusterMounts.token, engine: host.tokenEngine, isNamespaced: true },
       { path: 'cubbyhole/', id: rootNamespaceMounts.cubbyhole, engine: cubbyhole, isNamespaced: true },
     ],
+    nodeRoutes,
     worker: {
       accept: async (request, now) => {
         // Check again, because the state may have been out of date before the read was confirmed.

@@ -71,7 +71,7 @@ export function apiDescriptionRoutes(host: Host): readonly Route<never>[] {
 
 function listVisibleMounts(host: Host, call: Call): Promise<readonly DocumentedMount[]> {
   return filterYielding(
-    [describeNodeLocalRoutes(call.namespace.id), ...listMountedEngines(host, getCallScope(call))],
+    [describeNodeLocalRoutes(host, call.namespace.id), ...listMountedEngines(host, getCallScope(call))],
     ({ path }) => call.caller?.hasAccessUnder(path) === true,
   );
 }

@@ -6,10 +6,16 @@ import { isJsonObject, type JsonObject } from '@lockstep/contract/json';
 import { chargeWorkBudget, mapYielding } from '@lockstep/contract/work-budget';
 import { describeFieldDisplay, findFormHints } from './form-hints.ts';
 
+/** The parts of a route that the API reference shows. */
+export type DocumentedRoute = Pick<
+  Route<unknown>,
+  'operation' | 'path' | 'summary' | 'fields' | 'exists' | 'needsSudo' | 'isPublic' | 'isPathHint'
+>;
+
 export interface DocumentedMount {
   /** Mount path with a trailing slash. */
   readonly path: string;
-  readonly engine: Pick<Engine, 'class' | 'kind' | 'description' | 'routes'>;
+  readonly engine: Pick<Engine, 'class' | 'kind' | 'description'> & { readonly routes: readonly DocumentedRoute[] };
 }
 
 const methods: { readonly [operation in Operation]: string } = {
@@ -92,7 +98,7 @@ export function buildOpenApiDocument(mounts: readonly DocumentedMount[], version
 }
 
 /** Converts a route to an OpenAPI path: `issue/:role` on `pki/` becomes `/pki/issue/{role}`. */
-export function toPathTemplate(mountPath: string, route: Pick<Route<unknown>, 'path'>): string {
+export function toPathTemplate(mountPath: string, route: Pick<DocumentedRoute, 'path'>): string {
   return `/${mountPath}${route.path.replaceAll(/:(\w+)\*?/g, '{$1}')}`;
 }
 
@@ -103,7 +109,7 @@ export function toPathTemplate(mountPath: string, route: Pick<Route<unknown>, 'p
 function mergeOperations(
   existing: JsonObject,
   added: JsonObject,
-  { operation }: Route<unknown>,
+  { operation }: DocumentedRoute,
 ): JsonObject | undefined {
   const [before, more] = [getParameters(existing), getParameters(added)];
   const isKnown = isListOperation(operation)
@@ -119,7 +125,7 @@ function mergeOperations(
 const getParameters = ({ parameters }: JsonObject): readonly JsonObject[] =>
   Array.isArray(parameters) ? parameters.filter(isJsonObject) : [];
 
-function buildExtensions(route: Route<unknown>): JsonObject {
+function buildExtensions(route: DocumentedRoute): JsonObject {
   return {
     ...(route.isPublic ? { 'x-vault-unauthenticated': true } : {}),
     ...(route.needsSudo ? { 'x-vault-sudo': true } : {}),
@@ -127,11 +133,11 @@ function buildExtensions(route: Route<unknown>): JsonObject {
   };
 }
 
-function parameterNames(route: Pick<Route<unknown>, 'path'>): ReadonlySet<string> {
+function parameterNames(route: Pick<DocumentedRoute, 'path'>): ReadonlySet<string> {
   return new Set([...route.path.matchAll(/:(\w+)/g)].map(([, name = '']) => name));
 }
 
-function pathParameters(route: Route<unknown>): JsonObject[] {
+function pathParameters(route: DocumentedRoute): JsonObject[] {
   return [...parameterNames(route)].map((name) => ({
     name,
     in: 'path',
@@ -141,7 +147,7 @@ function pathParameters(route: Route<unknown>): JsonObject[] {
   }));
 }
 
-function buildOperation(mountPath: string, route: Route<unknown>, engine: DocumentedMount['engine']): JsonObject {
+function buildOperation(mountPath: string, route: DocumentedRoute, engine: DocumentedMount['engine']): JsonObject {
   const inPath = parameterNames(route);
   const fields = Object.entries(route.fields).filter(([name]) => !inPath.has(name));
   const takesBody = route.operation === 'write' || route.operation === 'patch';

@@ -1,8 +1,7 @@
-import type { Route } from '@lockstep/contract/engine';
-import { type DocumentedMount, toPathTemplate } from './openapi.ts';
+import { type DocumentedMount, type DocumentedRoute, toPathTemplate } from './openapi.ts';
 
 /** Formats a path's operations and fields for `bao path-help`. */
-export function formatPathHelp(mountPath: string, routes: readonly Route<unknown>[]): string {
+export function formatPathHelp(mountPath: string, routes: readonly DocumentedRoute[]): string {
   const [first] = routes;
   if (first === undefined) return '';
   const fields = new Map(routes.flatMap((route) => Object.entries(route.fields)));

@@ -1,10 +1,10 @@
-import type { Operation, Route } from '@lockstep/contract/engine';
+import type { Operation } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { RouteTable } from '@lockstep/contract/route-table';
 import type { Host } from '../host.ts';
 import { listMountedEngines } from '../resolve-mount.ts';
-import { nodeLocalRouteDescriptions } from './node-paths.ts';
-import type { DocumentedMount } from './openapi.ts';
+import { describeNodeLocalRoutes } from './node-paths.ts';
+import type { DocumentedMount, DocumentedRoute } from './openapi.ts';
 import { findEngine } from '../../apply/mount-engines.ts';
 import { rootScope } from '../scope.ts';
 
@@ -20,7 +20,8 @@ const builtInMounts = /^(?:sys|identity|cubbyhole|auth\/token)\/$/;
  * @param requests - Strings of the form `operation type mount/ path`, such as `read database db/ creds/app`.
  */
 export function findUnsupportedRequests(host: Host, requests: readonly string[]): readonly string[] {
-  const tables = new Map<DescribedEngine, RouteTable<Route<unknown>>>();
+  const nodeLocal = describeNodeLocalRoutes(host, rootScope.id);
+  const tables = new Map<DescribedEngine, RouteTable<DocumentedRoute>>();
   const serves = (engine: DescribedEngine, operation: Operation, path: string): boolean => {
     const table = tables.get(engine) ?? new RouteTable(engine.routes);
     tables.set(engine, table);
@@ -33,7 +34,7 @@ export function findUnsupportedRequests(host: Host, requests: readonly string[])
       throw fieldError('requests', `must be like "read database db/ creds/app", not "${request}"`);
     const fullPath = `${mount}${path}`;
     if (builtInMounts.test(mount))
-      return ![nodeLocalRouteDescriptions, ...listMountedEngines(host, rootScope)].some(
+      return ![nodeLocal, ...listMountedEngines(host, rootScope)].some(
         (known) =>
           fullPath.startsWith(known.path) && serves(known.engine, parsedOperation, fullPath.slice(known.path.length)),
       );

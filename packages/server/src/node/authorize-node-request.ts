@@ -1,0 +1,120 @@
+import { createHash, timingSafeEqual } from 'node:crypto';
+import { LockstepError } from '@lockstep/contract/errors';
+import { parseFields } from '@lockstep/contract/fields';
+import type { TimeMs } from '@lockstep/contract/ids';
+import type { RouteMatch } from '@lockstep/contract/route-table';
+import { getRequestDeadline } from '../apply/wait.ts';
+import { breakGlassFields, consumeBreakGlassProof } from '../features/seals/break-glass.ts';
+import { generateRootRequestsPerMinute } from '../limits.ts';
+import type { ApiRequest } from '../request/api-request.ts';
+import { authenticateRequest } from '../request/authenticate.ts';
+import { canonicalizeNodeRequestTarget } from '../request/canonicalize.ts';
+import { type NodeRouteDescription, needsSudo } from '../request/node-route.ts';
+import { requireAllowedByPolicy } from '../request/require-allowed.ts';
+import { type MaybeScopedRequest, requireAvailableScope, rootScope } from '../request/scope.ts';
+import { consumeTokenUse, consumeTokenUseOnFailure } from '../request/token-uses.ts';
+import type { NodeContext } from './node-context.ts';
+
+type Match = RouteMatch<NodeRouteDescription>;
+
+/**
+ * Enforces the access rule of a node-local route, and writes the request's audit line if the rule has one.
+ *
+ * @returns The cluster time, or undefined if the rule admits the client without a token or proof.
+ * @throws {LockstepError} `denied` unless the rule allows the request; `sealed` if it needs an unsealed node.
+ */
+export async function authorizeNodeRequest(
+  node: NodeContext,
+  request: MaybeScopedRequest,
+  match: Match,
+): Promise<TimeMs | undefined> {
+  const { access } = match.route;
+  switch (access) {
+    case 'public':
+      return undefined;
+    case 'token':
+    case 'sudo':
+      return await authorizeToken(node, request, match);
+    case 'metrics':
+      return hasMetricsToken(node, request) ? undefined : await authorizeToken(node, request, match);
+    case 'generate-root':
+      return await authorizeGenerateRoot(node, request, match);
+    case 'break-glass':
+      return await authorizeBreakGlass(node, request);
+    default:
+      return access satisfies never;
+  }
+}
+
+/** Checks the token's policies, and consumes one use of a limited-use token. */
+async function authorizeToken(
+  { host, sealController }: NodeContext,
+  request: MaybeScopedRequest,
+  { route }: Match,
+): Promise<TimeMs> {
+  if (!sealController.hasKeys) throw new LockstepError('sealed', 'Vault is sealed');
+  if (request.token === undefined) throw new LockstepError('denied', 'missing client token');
+  const deadline = getRequestDeadline(request, performance.now());
+  const now = await host.confirmRead(deadline);
+  const { scope = rootScope } = request;
+  const caller = authenticateRequest(host, request, scope, now);
+  requireAvailableScope(host, scope);
+  try {
+    if (caller === undefined) throw new LockstepError('denied', 'permission denied');
+    requireAllowedByPolicy(host, request, {
+      acl: caller.acl,
+      now,
+      anyOf: [route.operation === 'write' ? 'update' : route.operation],
+      needsSudo: needsSudo(route),
+      target: canonicalizeNodeRequestTarget(host, request),
+      canWrap: false,
+    });
+  } catch (error) {
+    throw await consumeTokenUseOnFailure(host, request, { now, deadline }, error);
+  }
+  await host.audit.beginLocal(request, caller.token);
+  await consumeTokenUse(host, caller.token, deadline);
+  return now;
+}
+
+function hasMetricsToken({ config: { metricsTokenHash } }: NodeContext, { token }: ApiRequest): boolean {
+  if (metricsTokenHash === undefined || token === undefined) return false;
+  return timingSafeEqual(createHash('sha256').update(token.reveal()).digest(), Buffer.from(metricsTokenHash, 'hex'));
+}
+
+/** On a listener that allows it, generate-root needs no token, because the key shares authorize it. */
+async function authorizeGenerateRoot(
+  node: NodeContext,
+  request: MaybeScopedRequest,
+  match: Match,
+): Promise<TimeMs | undefined> {
+  const { config, host, sealController } = node;
+  const needsToken = config[request.transport].allowsUnauthenticatedGenerateRoot !== true;
+  // A cancellation with a token can end any attempt, so that token is checked on every listener.
+  if (request.token !== undefined && (needsToken || request.operation === 'delete'))
+    return await authorizeToken(node, request, match);
+  if (needsToken)
+    throw new LockstepError(
+      'denied',
+      'missing client token; if no token is left, restart a node with http.disable_unauthed_generate_root_endpoints set to false, or run lockstep break-glass if the cluster has no key shares',
+    );
+  if (!sealController.isInitialized)
+    throw new LockstepError('not-initialized', 'the cluster is not initialized yet: run lockstep init first');
+  if (sealController.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
+  if (request.operation === 'read') return undefined;
+  const milliRate = generateRootRequestsPerMinute * 1_000;
+  host.rateLimits.count({ name: '', milliRate, intervalSeconds: 60, blockSeconds: 0 }, request);
+  await host.audit.beginLocal(request, undefined);
+  return undefined;
+}
+
+async function authorizeBreakGlass(
+  { config, host, sealController }: NodeContext,
+  request: ApiRequest,
+): Promise<TimeMs> {
+  if (sealController.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
+  await consumeBreakGlassProof(config.dataDirectory, parseFields(breakGlassFields, request.data).values.key);
+  const now = await host.confirmRead(getRequestDeadline(request, performance.now()));
+  await host.audit.beginLocal(request, undefined);
+  return now;
+}

@@ -1,0 +1,104 @@
+import type { Operation, Reply } from '@lockstep/contract/engine';
+import type { Fields, FieldValues } from '@lockstep/contract/fields';
+import type { TimeMs } from '@lockstep/contract/ids';
+import type { RouteLookup, RouteTable } from '@lockstep/contract/route-table';
+import type { ApiRequest, ApiResponse } from './api-request.ts';
+import type { MaybeScopedRequest } from './scope.ts';
+
+/**
+ * Who may call a node-local route. `node/authorize-node-request.ts` enforces the rule before the handler runs. A sealed
+ * node serves only `public` routes, and the holder of the metrics token.
+ */
+export type NodeAccess =
+  /** Anyone. The request is not audited. */
+  | 'public'
+  /** A token with the capability of the operation. A write needs `update`. */
+  | 'token'
+  /** As `token`, and the `sudo` capability. */
+  | 'sudo'
+  /** The metrics token of the node's configuration, or as `token`. */
+  | 'metrics'
+  /** As `token` for a read and `sudo` otherwise, unless the listener allows generate-root without a token. */
+  | 'generate-root'
+  /** A client whose `key` field names a proof file in the node's data directory. */
+  | 'break-glass';
+
+/** An admitted request to a node-local route. */
+export interface NodeCall<Access extends NodeAccess = NodeAccess> {
+  readonly request: MaybeScopedRequest;
+  /**
+   * The cluster time at which the token or proof was checked. The local state includes every write acknowledged before
+   * it. Undefined if the rule admitted the client without either.
+   */
+  readonly authorizedAt: Access extends 'token' | 'sudo' | 'break-glass' ? TimeMs : TimeMs | undefined;
+  /** The names of the request's fields that the route does not declare. */
+  readonly unknownFields: readonly string[];
+}
+
+/** A reply in the usual envelope, or a response of another kind. */
+export type NodeReply = Reply | Extract<ApiResponse, { readonly kind: 'flat' | 'stream' | 'events' }>;
+
+/** A route that a node serves itself, without an engine. */
+export interface NodeRouteDescription {
+  readonly operation: Operation;
+  /** Path pattern relative to `sys/`, in the syntax of engine routes. Each parameter must be declared in `fields`. */
+  readonly path: string;
+  readonly summary: string;
+  readonly fields: Fields;
+  readonly access: NodeAccess;
+  /**
+   * `any` makes the route available in every namespace. `ignored` also skips resolving the namespace header, so that the
+   * route works while the node is sealed. By default, the route exists only in the root namespace.
+   */
+  readonly namespaces?: 'any' | 'ignored';
+  /** True if the listener streams the body to the handler as `request.body`. The path must have no parameters. */
+  readonly takesStreamedBody?: boolean;
+  /** The paths of the route's aliases, relative to `sys/`. See {@link defineAliases}. */
+  readonly aliases?: readonly string[];
+}
+
+/** A node-local route whose handler uses the parts `Node` of the node. */
+export interface NodeRoute<Node> extends NodeRouteDescription {
+  readonly handle: (node: Node, fields: never, call: never) => NodeReply | Promise<NodeReply>;
+}
+
+/** Returns a function that defines node-local routes, and infers each handler's types from `fields` and `access`. */
+export function createNodeRouteFactory<Node>(): <S extends Fields, Access extends NodeAccess>(
+  definition: NodeRouteDescription & {
+    readonly fields: S;
+    readonly access: Access;
+    readonly handle: (node: Node, fields: FieldValues<S>, call: NodeCall<Access>) => NodeReply | Promise<NodeReply>;
+  },
+) => NodeRoute<Node> {
+  return (definition) => definition;
+}
+
+/**
+ * Defines the same routes below several prefixes. A policy's `deny` or parameter rule on one path also binds the others.
+ *
+ * @param define - Returns the routes of one prefix. Their paths must start with it, and have no parameters.
+ */
+export function defineAliases<Prefix extends string, Node>(
+  prefixes: readonly Prefix[],
+  define: (prefix: Prefix) => readonly NodeRoute<Node>[],
+): readonly NodeRoute<Node>[] {
+  return prefixes.flatMap((prefix) =>
+    define(prefix).map((route) => ({
+      ...route,
+      aliases: prefixes.filter((other) => other !== prefix).map((other) => other + route.path.slice(prefix.length)),
+    })),
+  );
+}
+
+/** Finds the node-local route for a request whose path is relative to its namespace. */
+export function findNodeRoute<R extends NodeRouteDescription>(
+  table: RouteTable<R>,
+  { operation, path }: Pick<ApiRequest, 'operation' | 'path'>,
+): RouteLookup<R> {
+  return path.startsWith('sys/') ? table.find(operation, path.slice('sys/'.length)) : { kind: 'none' };
+}
+
+/** Reports whether a token needs the `sudo` capability for the route. */
+export function needsSudo({ access, operation }: NodeRouteDescription): boolean {
+  return access === 'sudo' || (access === 'generate-root' && operation !== 'read');
+}

@@ -1,0 +1,131 @@
+import type { Operation } from '@lockstep/contract/engine';
+import { matchNodeRoute, nodeRoutes } from '@lockstep/server/node/node-routes';
+import { createNodeRouteFactory, type NodeRouteDescription, needsSudo } from '@lockstep/server/request/node-route';
+import { afterAll, beforeAll, describe, expect, expectTypeOf, test } from 'vitest';
+import { getAt } from '../../support/login-mfa.fixture.ts';
+import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { Session } from '../namespaces/tenants.fixture.ts';
+
+const methods = { read: 'GET', list: 'LIST', scan: 'SCAN', write: 'POST', patch: 'PATCH', delete: 'DELETE' } as const;
+const capabilities = ['create', 'read', 'update', 'patch', 'delete', 'list', 'scan', 'sudo'];
+const all = `capabilities = ${JSON.stringify(capabilities)}`;
+
+let node: RealNode;
+let root: Session;
+/** For each capability, a session that has all the others on every path. */
+const lacking = new Map<string, Session>();
+
+beforeAll(async () => {
+  node = await openRealNode({ init: { recovery_shares: 3, recovery_threshold: 2 } });
+  root = new Session(node, node.rootToken);
+  for (const missing of capabilities) {
+    const others = JSON.stringify(capabilities.filter((name) => name !== missing));
+    lacking.set(missing, await root.grant(`no-${missing}`, `path "*" { capabilities = ${others} }`));
+  }
+  await root.write('sys/namespaces/tenant');
+  // Give the deletions something to undo.
+  await root.write('sys/loggers', { level: 'warn' });
+  await root.write('sys/rekey/init', { secret_shares: 2, secret_threshold: 2 });
+  await root.write('sys/generate-root/attempt');
+}, 60_000);
+afterAll(() => node.close());
+
+function call(
+  session: Session | undefined,
+  { operation, path }: Pick<NodeRouteDescription, 'operation' | 'path'>,
+): Promise<number> | undefined {
+  const body = operation === 'write' ? { level: 'trace', enabled: false } : undefined;
+  return session?.status(methods[operation], `sys/${path.replace(/:\w+\*?/, 'core')}`, body);
+}
+
+/** Returns the state that the routes can change. */
+async function readState(): Promise<unknown> {
+  return await Promise.all([
+    root.read('data.term', 'sys/key-status'),
+    ...['loggers', 'rotate/config', 'seals'].map((path) => root.read('data', `sys/${path}`)),
+    ...['seal-status', 'rekey/init', 'generate-root/attempt'].map((path) => root.send('GET', `sys/${path}`)),
+  ]);
+}
+
+const toRows = (routes: readonly NodeRouteDescription[]): (readonly [Operation, string, NodeRouteDescription])[] =>
+  routes.map((route) => [route.operation, route.path, route]);
+const protectedRoutes = nodeRoutes.routes.filter(({ access }) => access !== 'public');
+
+test('a route without an access rule does not compile', () => {
+  type Definition = Parameters<ReturnType<typeof createNodeRouteFactory>>[0];
+  expectTypeOf<Omit<Definition, 'access'>>().not.toExtend<Definition>();
+  expectTypeOf<Omit<(typeof nodeRoutes.routes)[number], 'access'>>().not.toExtend<(typeof nodeRoutes.routes)[number]>();
+});
+
+test('only status, initialization and unsealing are public', () => {
+  const open = nodeRoutes.routes.filter(({ access }) => access === 'public').map(({ path }) => path);
+  expect(new Set(open)).toEqual(new Set(['health', 'leader', 'seal-status', 'init', 'unseal']));
+});
+
+describe('an unauthorized client', () => {
+  let before: unknown;
+  beforeAll(async () => {
+    before = await readState();
+  });
+
+  test.each(toRows(protectedRoutes))('is refused %s sys/%s', async (operation, _path, route) => {
+    const sessions = [
+      root.as(''),
+      root.as(route.access === 'metrics' ? 'unknown' : node.metricsToken),
+      lacking.get(operation === 'write' ? 'update' : operation),
+      ...(needsSudo(route) ? [lacking.get('sudo')] : []),
+    ];
+    expect(await Promise.all(sessions.map(async (session) => await call(session, route)))).toEqual(
+      sessions.map(() => 403),
+    );
+    if (route.namespaces === undefined) expect(await call(root.in('tenant'), route)).toBe(400);
+  });
+
+  test('has changed nothing', async () => {
+    expect(await readState()).toEqual(before);
+  });
+});
+
+test.each([
+  ['POST', 'sys/loggers', 'denied_parameters = { level = ["warn"] }', { level: 'WARNING' }],
+  ['POST', 'sys/rotate/config', 'denied_parameters = { enabled = [false] }', { enabled: '0' }],
+  ['POST', 'sys/rekey/init', 'required_parameters = ["require_verification"]', { require_verification: '' }],
+  ['POST', 'sys/rekey/init', 'denied_parameters = { secret_threshold = [1] }', { secret_threshold: '01' }],
+  ['GET', 'sys/events/subscribe/kv?path=/secret/a/', 'denied_parameters = { path = ["secret/a"] }', undefined],
+])('checks the parsed fields of %s %s against %s', async (method, path, rule, body) => {
+  const session = await root.grant('tested', `path "sys/*" { ${all}\n${rule} }`);
+  expect(await session.status(method, path, body)).toBe(403);
+});
+
+test('rejects a body that is not JSON instead of using the default fields', async () => {
+  const headers = { 'Content-Type': 'application/ocsp-request' };
+  const response = await node.call('POST', 'sys/rotate/config', { headers, body: { enabled: false } });
+  expect(response.status).toBe(415);
+});
+
+test.each(['sys/seal', 'sys/loggers/core', 'sys/seals/shamir'])('responds to PATCH %s with 405', async (path) => {
+  const headers = { 'Content-Type': 'application/merge-patch+json' };
+  expect((await node.call('PATCH', path, { headers, body: {} })).status).toBe(405);
+});
+
+test('does not serve a gRPC method that addresses the mount of an engine', () => {
+  const request = { operation: 'write', path: 'sys/seals/revoke' } as const;
+  expect(matchNodeRoute(request)).toBeDefined();
+  expect(matchNodeRoute({ ...request, expectedMount: { path: 'sys/seals/', kinds: ['pki'] } })).toBeUndefined();
+});
+
+test('describes the fields that the handlers accept', async () => {
+  const paths = getAt((await node.call('GET', 'sys/internal/specs/openapi')).body, 'paths');
+  const describePath = (path: string): string => JSON.stringify(getAt(paths, path));
+  expect(describePath('/sys/seals/{name}')).toContain('secret_shares');
+  expect(describePath('/sys/events/subscribe/{type}')).toContain('"namespaces"');
+  expect(describePath('/sys/health')).toContain('standbyok');
+});
+
+describe('a sealed node', () => {
+  beforeAll(() => root.write('sys/seal'));
+
+  test.each(toRows(protectedRoutes))('refuses %s sys/%s', async (_operation, _path, route) => {
+    expect(await call(root, route)).toBe(503);
+  });
+});
