@@ -53,8 +53,8 @@ export interface NodeRouteDescription {
   readonly namespaces?: 'any' | 'ignored';
   /** True if the listener streams the body to the handler as `request.body`. The path must have no parameters. */
   readonly takesStreamedBody?: boolean;
-  /** The paths of the route's aliases, relative to `sys/`. See {@link defineAliases}. */
-  readonly aliases?: readonly string[];
+  /** The path of the route for which this route is another name. See {@link defineAliases}. */
+  readonly aliasOf?: string;
 }
 
 /** A node-local route whose handler uses the parts `Node` of the node. */
@@ -76,17 +76,14 @@ export function createNodeRouteFactory<Node>(): <S extends Fields, Access extend
 /**
  * Defines the same routes below several prefixes. A policy's `deny` or parameter rule on one path also binds the others.
  *
- * @param define - Returns the routes of one prefix. Their paths must start with it, and have no parameters.
+ * @param define - Returns the routes of one prefix. Their paths must start with it.
  */
-export function defineAliases<Prefix extends string, Node>(
-  prefixes: readonly Prefix[],
-  define: (prefix: Prefix) => readonly NodeRoute<Node>[],
+export function defineAliases<Node>(
+  prefixes: readonly [string, ...string[]],
+  define: (prefix: string) => readonly NodeRoute<Node>[],
 ): readonly NodeRoute<Node>[] {
   return prefixes.flatMap((prefix) =>
-    define(prefix).map((route) => ({
-      ...route,
-      aliases: prefixes.filter((other) => other !== prefix).map((other) => other + route.path.slice(prefix.length)),
-    })),
+    define(prefix).map((route) => ({ ...route, aliasOf: prefixes[0] + route.path.slice(prefix.length) })),
   );
 }
 
