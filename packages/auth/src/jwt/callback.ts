@@ -1,4 +1,4 @@
-import type { Call, Decision, Expectation } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Expectation, observe } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { renderConfirmationPage, loginSuccessPage } from './confirmation-page.ts';
@@ -8,6 +8,7 @@ import { sanitizeErrorCode, exchangeAuthorizationCode } from './exchange-code.ts
 import { type JwtConfig, type JwtFact, jwtLoginCodec, type JwtRole } from './facts.generated.ts';
 import { decodeOidcFlow, type OidcFlow, isEqualConstantTime } from './flow-state.ts';
 import { buildLoginGrant, buildLoginFromClaims } from './grant.ts';
+import { confirmedOidcLoginStorageKey } from './keys.ts';
 import { oidcLoginTimeoutMs } from './limits.ts';
 import { createInvalidTokenError, requireAudience, validateTimeClaims, requireBoundSubject } from './validate-token.ts';
 import { jwtRoles } from './write-role.ts';
@@ -34,11 +35,11 @@ export async function handleCallback(call: Call, fields: CallbackValues): Promis
   // Require confirmation: otherwise an attacker could send the auth URL to a victim and poll for the victim's token.
   if (isDirect && !isEqualConstantTime(fields.confirmation, flow.confirmation))
     return renderConfirmationPage(flow, fields);
-  const { role, claims, expects } = await fetchVerifiedClaims(call, config, { flow, code: fields.code });
+  const { role, claims, facts, expects } = await fetchVerifiedClaims(call, config, { flow, code: fields.code });
   const login = buildLoginFromClaims(role, claims);
-  if (!isDirect) return { expects, reply: {}, login: buildLoginGrant(role, login) };
+  if (!isDirect) return { facts, expects, reply: {}, login: buildLoginGrant(role, login) };
   const confirmed = { id: flow.id, login: jwtLoginCodec.encode(login), expiresMs: call.now + oidcLoginTimeoutMs };
-  return { facts: [{ type: 'loginConfirmed', ...confirmed }], expects, reply: loginSuccessPage };
+  return { facts: [...facts, { type: 'loginConfirmed', ...confirmed }], expects, reply: loginSuccessPage };
 }
 
 /**
@@ -62,19 +63,42 @@ function loginFailedError(reason: string): LockstepError {
 }
 
 /**
- * Exchanges the authorization code for an ID token and validates the token. Returns its claims and the login's role.
+ * Exchanges the authorization code for an ID token and validates the token. Returns its claims, the login's role,
+ * and the facts that spend the OAuth state.
  */
 export async function fetchVerifiedClaims(
   call: Call,
   config: JwtConfig,
   authorization: { readonly flow: OidcFlow; readonly code: string },
-): Promise<{ readonly role: JwtRole; readonly claims: JsonObject; readonly expects: readonly Expectation[] }> {
+): Promise<{
+  readonly role: JwtRole;
+  readonly claims: JsonObject;
+  readonly facts: readonly JwtFact[];
+  readonly expects: readonly Expectation[];
+}> {
+  const spent = spendOAuthState(call, authorization.flow);
   const { unchanged } = findConfig(call);
   const found = jwtRoles.find(call.state, authorization.flow.roleName);
   if (found?.role.kind !== 'oidc') throw loginFailedError('role could not be found');
   const claims = await exchangeAuthorizationCode(call, config, authorization);
   validateIdTokenClaims(claims, { config, flow: authorization.flow, role: found.role, nowMs: call.now });
-  return { role: found.role, claims, expects: [found.unchanged, unchanged] };
+  return { role: found.role, claims, facts: [spent.fact], expects: [found.unchanged, unchanged, spent.unchanged] };
+}
+
+/**
+ * Returns the fact that marks a flow's state as used until it expires. The mark is stored as an empty confirmed login,
+ * under an ID that no flow has, so every fact version supports it.
+ *
+ * @throws {LockstepError} `invalid-input` if the state was used, or if a restore or recovery may have lost its mark.
+ */
+function spendOAuthState(call: Call, flow: OidcFlow): { readonly fact: JwtFact; readonly unchanged: Expectation } {
+  const id = `${flow.id}.used`;
+  const { value, unchanged } = observe(call.state, confirmedOidcLoginStorageKey(id));
+  // An idempotent retry replaces the token of the request that used the state.
+  const isUsed = value !== undefined && call.supersedes === undefined;
+  if (isUsed || flow.startedMs < call.cluster.rollback().timeMs) throw createInvalidOAuthStateError();
+  const expiresMs = flow.startedMs + oidcLoginTimeoutMs;
+  return { fact: { type: 'loginConfirmed', id, login: new Uint8Array(0), expiresMs }, unchanged };
 }
 
 /** Validates ID token claims (OpenID Connect Core 1.0 §3.1.3.7). */

@@ -32,6 +32,7 @@ interface FlowParams {
 export interface OidcFlow extends Omit<FlowParams, 'clientNonce'> {
   /** Storage ID for the result of this login. The ID is an HMAC of the OAuth state, so clients cannot compute it. */
   readonly id: string;
+  readonly startedMs: number;
   /** PKCE code verifier (RFC 7636). */
   readonly codeVerifier: string;
   /** Nonce that binds the ID token to this flow. */
@@ -43,7 +44,7 @@ export interface OidcFlow extends Omit<FlowParams, 'clientNonce'> {
 
 /**
  * Starts an OIDC flow. The flow is encoded in the HMAC-authenticated OAuth `state`, and its secrets are derived from
- * that state. Nothing is stored, so unauthenticated clients cannot exhaust storage and any node can complete the flow.
+ * that state. Nothing is stored yet, so unauthenticated clients cannot exhaust storage and any node can complete the flow.
  */
 export function beginOidcFlow(
   key: Uint8Array,
@@ -72,13 +73,14 @@ export function decodeOidcFlow(key: Uint8Array, state: string, nowMs: number): O
 }
 
 function buildFlow(key: Uint8Array, state: string, payload: StatePayload): OidcFlow {
-  const { mode, roleName, redirectUri, clientAddress, deviceCode, random, nonceHash } = payload;
+  const { mode, roleName, redirectUri, clientAddress, deviceCode, random, nonceHash, startedMs } = payload;
   return {
     mode,
     roleName,
     redirectUri,
     clientAddress,
     deviceCode,
+    startedMs,
     id: derive(key, 'id', state),
     codeVerifier: derive(key, 'code verifier', state),
     nonce: derive(key, 'nonce', state),

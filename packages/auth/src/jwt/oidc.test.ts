@@ -65,6 +65,15 @@ describe('OIDC login', () => {
     expect(await captureError(complete(await getCallbackParams(await begin())))).toMatch(/: \[secret\]$/);
   });
 
+  it('accepts a state once, and not after a restore or recovery', async () => {
+    const callback = { ...(await getCallbackParams(await begin())), client_nonce: 'mine' };
+    await mount.logIn('oidc/callback', callback);
+    expect(await captureError(complete(callback))).toContain('expired or missing OAuth state');
+    const earlier = await getCallbackParams(await begin());
+    mount.markRollback();
+    expect(await captureError(complete(earlier))).toContain('expired or missing OAuth state');
+  });
+
   it('survives a handler retry although the code is single-use', async () => {
     const callback = await getCallbackParams(await begin());
     expect(await complete(callback)).toEqual(await complete(callback));
@@ -138,6 +147,10 @@ describe('a polling client', () => {
     expect(await captureError(poll(state, 'theirs'))).toContain('expired or missing OAuth state');
     expect((await poll(state)).alias?.name).toBe('ann');
     expect(await captureError(poll(state))).toBe(pending);
+    const replay = mount.request('read', 'oidc/callback', { ...callback, confirmation });
+    expect(await captureError(replay)).toContain('expired or missing OAuth state');
+    mount.advance(oidcLoginTimeoutMs);
+    await mount.runDue();
     expect(mount.state.due(Number.POSITIVE_INFINITY)).toEqual([]);
   });
 
@@ -150,7 +163,7 @@ describe('a polling client', () => {
     const html = Buffer.from((await mount.request('read', 'oidc/callback', callback)).raw?.body ?? []).toString();
     const confirmation = /name="confirmation" value="([\w-]+)"/.exec(html)?.[1];
     await mount.request('read', 'oidc/callback', { ...callback, confirmation });
-    expect(mount.state.size).toBe(before + 1);
+    expect(mount.state.size).toBe(before + 2);
     mount.advance(oidcLoginTimeoutMs);
     await mount.runDue();
     expect(mount.state.size).toBe(before);
@@ -163,6 +176,7 @@ describe('a polling client', () => {
     await provider.approveDeviceCode(String(user_code as string));
     expect(await captureError(poll(state, 'theirs'))).toContain('expired or missing OAuth state');
     expect((await poll(state)).metadata).toMatchObject({ role: 'people' });
+    expect(await captureError(poll(state))).toContain('expired or missing OAuth state');
   });
 
   it('cannot poll a client-mode login', async () => {

@@ -15,8 +15,8 @@ export async function pollOidcLogin(
   const { config, flow } = requireOidcFlow(call, fields.state);
   if (flow.mode === 'client' || !flow.matchesClientNonce(fields.client_nonce)) throw createInvalidOAuthStateError();
   if (flow.mode === 'device') {
-    const { role, claims, expects } = await fetchVerifiedClaims(call, config, { flow, code: '' });
-    return { expects, reply: {}, login: buildLoginGrant(role, buildLoginFromClaims(role, claims)) };
+    const { role, claims, facts, expects } = await fetchVerifiedClaims(call, config, { flow, code: '' });
+    return { facts, expects, reply: {}, login: buildLoginGrant(role, buildLoginFromClaims(role, claims)) };
   }
   const { value, unchanged } = observe(call.state, confirmedOidcLoginStorageKey(flow.id));
   if (value === undefined) throw createAuthorizationPendingError();
@@ -31,7 +31,7 @@ export async function pollOidcLogin(
   };
 }
 
-/** Deletes a confirmed login that its client did not collect in time. */
+/** Deletes a confirmed login that its client did not collect in time, or the mark of a used state. */
 export function deleteExpiredOidcLogin(key: string): Decision<JwtFact> {
   return {
     facts: [{ type: 'confirmedLoginDeleted', id: key.slice(confirmedOidcLoginStorageKey('').length) }],
