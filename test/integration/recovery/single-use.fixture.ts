@@ -41,18 +41,18 @@ export async function trySingleUseCredentials(
     token: await sendAdminRequest({ ...admin, token, method: 'GET', path: 'auth/token/lookup-self' }),
     secretId: await post(admin, 'auth/approle/login', { role_id: 'web', secret_id: secretId }),
     otp: await post(admin, 'ssh/verify', { otp }),
-    invitation: await join(admin, invitation),
+    invitation: await joinWithInvitation(admin, invitation, 9),
   };
   return Object.entries(responses).flatMap(([kind, { status }]) => (status === 200 ? [kind] : []));
 }
 
 /** Uses an invitation to add a learner to the cluster. No process is started for that learner. */
-async function join(admin: Admin, invitation: string): Promise<AdminResponse> {
+export async function joinWithInvitation(admin: Admin, invitation: string, id: number): Promise<AdminResponse> {
   const { inviteId, secret, clusterId } = decodeJoinToken(invitation);
-  const node = { node: 9, incarnation: 9, name: 'node-9' };
+  const node = { node: id, incarnation: id, name: `node-${id}` };
   const key = await generateNodeKey((size) => randomBytes(size));
   const csr = createNodeCsr({ spki: key.publicKey.spki, pkcs8: key.pkcs8 }, node.name);
-  const addresses = { peerAddress: '127.0.0.1:1', apiAddress: 'https://127.0.0.1:2', grpcAddress: '127.0.0.1:3' };
+  const addresses = { peerAddress: `127.0.0.${id}:1`, apiAddress: 'https://127.0.0.1:2', grpcAddress: '127.0.0.1:3' };
   return await post(admin, 'sys/cluster/admit', {
     ...node,
     invite: inviteId,
