@@ -79,6 +79,8 @@ export interface RecordReplayNodeOptions {
   readonly staticKey: Uint8Array;
   readonly startMs: number;
   readonly freeBytes?: (directory: string) => Promise<number>;
+  /** Creates additional built-in mounts. */
+  readonly mounts?: (host: Host) => Host['features']['mounts'];
 }
 
 /**
@@ -102,6 +104,7 @@ export async function openRecordReplayNode(options: RecordReplayNodeOptions): Pr
   const { audit, auditRoutes } = await openFileAudit(options.directory, { sealController, wallMs: clock.wallMs });
   const offload = new WorkerPool();
   const members = { clusterId: options.clusterId, readBootstrapCa: () => undefined };
+  const plugins = { databasePlugins: [], pluginDirectory: undefined };
   const host = new Host({
     state,
     replicatedLog: createReplicatedLog(consensus, pendingWrites),
@@ -112,13 +115,10 @@ export async function openRecordReplayNode(options: RecordReplayNodeOptions): Pr
     environment: {},
     random: randomBytes,
     clusterId: options.clusterId,
-    features: (created) =>
-      registerFeatures(created, {
-        consensus,
-        auditRoutes,
-        plugins: { databasePlugins: [], pluginDirectory: undefined },
-        members,
-      }),
+    features: (created) => {
+      const features = registerFeatures(created, { consensus, auditRoutes, plugins, members });
+      return { ...features, mounts: [...features.mounts, ...(options.mounts?.(created) ?? [])] };
+    },
     loginFailures: new LoginFailureLog(createLogger({ node: '', wallMs: () => 0, write: () => undefined }), () => 0),
     logFault: rethrow,
   });

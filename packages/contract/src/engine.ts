@@ -117,7 +117,13 @@ export interface AuthReply {
 /** A handler's result: the facts to record, their preconditions, and the reply to send once they are applied. */
 export interface Decision<Fact> {
   readonly facts?: readonly Fact[];
+  /**
+   * Preconditions that the reads do not imply, such as a counter's bound. The server adds an `unchanged` expectation for
+   * every other key that the handler read.
+   */
   readonly expects?: readonly Expectation[];
+  /** The reason why the facts are recorded even if a key that the handler read has changed. `expects` still applies. */
+  readonly ignoresConflicts?: string;
   /** Events sent to subscribers once the facts are applied; see `withEventOnSuccess`. */
   readonly events?: readonly EngineEvent[];
   /**
@@ -504,7 +510,8 @@ export interface EngineSpec<Fact> {
     credential: IssuedLeaseOrToken & { readonly incrementSeconds: number },
   ) => Promise<Decision<Fact>>;
   /**
-   * Revokes a leased credential. Must succeed if the credential is already gone, because any node may retry the call.
+   * Revokes a leased credential. Must succeed if the credential is already gone, because any node may retry the call. Its
+   * facts are recorded even if a key that it read has changed.
    *
    * An engine that implements `revoke` is assumed to change external systems. After a snapshot restore, those changes
    * are paused until an operator runs `lockstep lease resume`.

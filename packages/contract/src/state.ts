@@ -1,11 +1,14 @@
-/** The read-only view of a mount's state that handlers receive. Keys are relative to the mount. */
+/**
+ * The read-only view of a mount's state that handlers receive. Keys are relative to the mount. A decision commits only if
+ * every key that was passed to `get` or `version` is unchanged; see `read-set.ts` for the exceptions.
+ */
 export interface ReadableState {
   /**
    * Returns the value at `key`, or undefined. Callers must not modify the array. Repeated calls can return the same
    * array while the value is unchanged, which lets `memoizeParser` cache parsed results.
    */
   readonly get: (key: string) => Uint8Array | undefined;
-  /** Returns the log index of the last write to `key`, or 0 if it is absent. Used to detect conflicting writes. */
+  /** Returns the log index of the last write to `key`, or 0 if it is absent, as of the handler's first read. */
   readonly version: (key: string) => number;
   /** Lists up to `limit` keys with `prefix` in byte order, starting at `from` (inclusive). Not available in apply. */
   readonly keys: (range: KeyRange) => Promise<readonly string[]>;
@@ -50,28 +53,5 @@ export function memoizeParser<T extends object>(parse: (bytes: Uint8Array) => T)
     const parsed = parse(bytes);
     cache.set(bytes, parsed);
     return parsed;
-  };
-}
-
-/**
- * Wraps the state so that it remembers each key's version when a request first reads it. These versions are checked
- * again at commit, to detect concurrent writes.
- */
-export function trackReadVersions(state: ReadableState): ReadableState {
-  const versions = new Map<string, number>();
-  const version = (key: string): number => {
-    const cached = versions.get(key);
-    if (cached !== undefined) return cached;
-    const current = state.version(key);
-    versions.set(key, current);
-    return current;
-  };
-  return {
-    get: (key) => {
-      version(key);
-      return state.get(key);
-    },
-    version,
-    keys: state.keys,
   };
 }

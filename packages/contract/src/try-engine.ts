@@ -24,9 +24,10 @@ import { LogIndex, MountId, TimeMs } from './ids.ts';
 import type { JsonObject } from './json.ts';
 import { MemoryState } from './memory-state.ts';
 import { unrestrictedNetwork } from './outbound-network.ts';
+import { ReadSet, ignoreUpdates } from './read-set.ts';
 import { RouteTable } from './route-table.ts';
 import type { Secret } from './secret.ts';
-import { type ReadableState, trackReadVersions } from './state.ts';
+import type { ReadableState } from './state.ts';
 import { calculateTtl } from './ttl.ts';
 import { type NamespaceView, rootNamespaceView } from './namespace-view.ts';
 
@@ -73,13 +74,13 @@ export interface EngineHarness {
   readonly request: (operation: Operation, path: string, raw?: { readonly [name: string]: unknown }) => Promise<Reply>;
   /** Runs a login request and returns the authenticated identity. Rejects if the handler authenticates no client. */
   readonly logIn: (path: string, raw: { readonly [name: string]: unknown }) => Promise<LoginGrant>;
-  /** Runs the handler and returns its result without applying it, so that a test can run other requests in between. */
+  /** Runs the handler and returns its result, with the derived expectations. A test can run other requests before `record`. */
   readonly decide: (
     operation: Operation,
     path: string,
     raw?: { readonly [name: string]: unknown },
   ) => Promise<Decision<Uint8Array>>;
-  /** Builds a `Call` for invoking a handler directly. */
+  /** Builds a `Call` for invoking a handler directly. Its reads do not become expectations. */
   readonly call: (overrides?: Partial<Call>) => Call;
   /** Checks the preconditions of a handler's result and applies its facts. Does not call external systems. */
   readonly record: (
@@ -212,7 +213,22 @@ class EngineRunner {
     if (lookup.kind === 'other-operations') throw new LockstepError('unsupported-operation', 'unsupported operation');
     const { route, parameters } = lookup.match;
     const { values } = parseFields(route.fields, raw, parameters);
-    return await route.handle(this.call(undefined), values as never);
+    return await this.#run((call) => {
+      // A node checks existence to choose between the `create` and `update` capabilities.
+      route.exists?.({ ...call, state: ignoreUpdates(call.state, 'only existence matters') }, values as never);
+      return route.handle(call, values as never);
+    });
+  }
+
+  /** Runs a handler, and adds the expectations that a node derives from its reads. */
+  async #run(
+    handle: (call: Call) => Decision<Uint8Array> | Promise<Decision<Uint8Array>>,
+    lease?: Call['lease'],
+  ): Promise<Decision<Uint8Array>> {
+    const call = this.call(lease);
+    const reads = new ReadSet();
+    const decision = await handle({ ...call, state: reads.track(call.mount.id, call.state) });
+    return { ...decision, expects: reads.takeForDecision(call.mount.id, decision) };
   }
 
   record(decision: Decision<Uint8Array>): ReturnType<EngineHarness['record']> {
@@ -236,7 +252,7 @@ class EngineRunner {
     const lease = decision.lease === undefined ? undefined : this.#lease(decision.lease);
     if (decision.effect === undefined) return recorded.reply;
     const created = lease === undefined ? undefined : { id: lease.id, expiresMs: TimeMs(lease.expiresMs) };
-    return await this.settle(await decision.effect(this.call(created)));
+    return await this.settle(await this.#run(decision.effect, created));
   }
 
   #lease(grant: LeaseGrant): HarnessLease {
@@ -258,8 +274,9 @@ class EngineRunner {
   }
 
   async renew(lease: HarnessLease, incrementSeconds: number): Promise<LeaseGrant | undefined> {
-    if (this.#engine.renew === undefined) throw new Error('the engine has no `renew` handler');
-    const decision = await this.#engine.renew(this.call(undefined), { ...lease, incrementSeconds });
+    const { renew } = this.#engine;
+    if (renew === undefined) throw new Error('the engine has no `renew` handler');
+    const decision = await this.#run((call) => renew(call, { ...lease, incrementSeconds }));
     const { lease: grant, ...rest } = decision;
     await this.settle(rest);
     if (grant === undefined) return undefined;
@@ -275,10 +292,11 @@ class EngineRunner {
   }
 
   async runDue(): Promise<readonly string[]> {
+    const { due } = this.#engine;
     const keys = this.state.due(this.nowMs);
     for (const key of keys) {
-      if (this.#engine.due === undefined) throw new Error('the engine schedules work but has no `due` handler');
-      const decision = await this.#engine.due(this.call(undefined), key);
+      if (due === undefined) throw new Error('the engine schedules work but has no `due` handler');
+      const decision = await this.#run((call) => due(call, key));
       this.state.transact(this.#index, (writable) => writable.wake(key, undefined));
       await this.settle(decision);
     }
@@ -293,7 +311,7 @@ class EngineRunner {
   call(lease: Call['lease']): Call {
     const { random, caller, presentedToken, from, fetch, passwordPolicy, environment } = this.#options;
     return {
-      state: trackReadVersions(this.state.readable),
+      state: this.state.readable,
       now: TimeMs(this.nowMs),
       random,
       mount: buildMountView(this.#options),

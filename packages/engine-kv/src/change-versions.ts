@@ -5,7 +5,7 @@ import { withCanonicalForm } from '@lockstep/contract/canonical';
 import type { KvFact } from './facts.generated.ts';
 import { metadataKey } from './keys.ts';
 import { versionsPerRequestMax } from './limits.ts';
-import { isDeletedOrDestroyed, readMetadata } from './records.ts';
+import { isDeletedOrDestroyed, hasSecret, readMetadata } from './records.ts';
 import { requireSecretPath } from './secret-path.ts';
 
 const versionList = listField({
@@ -40,7 +40,7 @@ export function changeVersionDeletionState(
 ): Decision<KvFact> {
   const path = requireSecretPath(request.path);
   const versions = requireVersions(request.versions);
-  if (readMetadata(call.state, path) === undefined) return { reply: {} };
+  if (!hasSecret(call.state, path)) return { reply: {} };
   return { facts: [{ type, path, versions }], reply: {} };
 }
 

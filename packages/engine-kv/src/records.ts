@@ -1,5 +1,5 @@
-import type { Expectation } from '@lockstep/contract/engine';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
+import { ignoreUpdates } from '@lockstep/contract/read-set';
 import {
   type KvConfig,
   kvConfigCodec,
@@ -37,10 +37,7 @@ export function isDeletedOrDestroyed(version: SecretVersion, nowMs: number): boo
   return version.isDestroyed || (version.deletionMs > 0 && version.deletionMs <= nowMs);
 }
 
-/**
- * If the secret does not exist, returns a precondition that it is still absent when the write is applied. This stops a
- * caller with only the `create` capability from overwriting a secret that was created concurrently.
- */
-export function expectNoConcurrentCreate(state: PointState, path: string): readonly Expectation[] {
-  return readMetadata(state, path) === undefined ? [{ kind: 'absent', key: metadataKey(path) }] : [];
+/** Reports whether a secret exists. The decision does not conflict with a concurrent write of a new version. */
+export function hasSecret(state: ReadableState, path: string): boolean {
+  return ignoreUpdates(state, 'apply finds the versions that the fact affects').version(metadataKey(path)) > 0;
 }

@@ -4,7 +4,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { KvFact, MetadataPair } from './facts.generated.ts';
 import { metadataKey, settingsKey } from './keys.ts';
 import { customMetadataKeyBytesMax, customMetadataKeysMax, customMetadataValueBytesMax } from './limits.ts';
-import { expectNoConcurrentCreate, readMetadata, readSecretSettings } from './records.ts';
+import { hasSecret, readMetadata, readSecretSettings } from './records.ts';
 import { formatSecretMetadata, createNotFoundError } from './replies.ts';
 import { requireSecretPath } from './secret-path.ts';
 import type { SettingsRequest } from './settings.ts';
@@ -27,13 +27,12 @@ export interface MetadataRequest extends SettingsRequest {
  * Updates a secret's settings, creating the secret if needed. Omitted fields are unchanged, and custom metadata is
  * replaced as a whole.
  */
-export function writeSecretMetadata(call: Call, request: MetadataRequest): Decision<KvFact> {
+export function writeSecretMetadata(_call: Call, request: MetadataRequest): Decision<KvFact> {
   const path = requireSecretPath(request.path);
   const given = request.custom_metadata;
   const customMetadata = given === undefined ? undefined : checkCountAndSort(parseCustomMetadata(given));
   return {
     facts: [buildMetadataFact(path, request, customMetadata)],
-    expects: expectNoConcurrentCreate(call.state, path),
     reply: {},
   };
 }
@@ -59,7 +58,7 @@ export function patchSecretMetadata(call: Call, request: MetadataRequest): Decis
 /** Permanently removes a secret with all its versions and settings. */
 export function removeSecret(call: Call, request: { readonly path: string }): Decision<KvFact> {
   const path = requireSecretPath(request.path);
-  if (readMetadata(call.state, path) === undefined) return { reply: {} };
+  if (!hasSecret(call.state, path)) return { reply: {} };
   return { facts: [{ type: 'secretRemoved', path }], reply: {} };
 }
 

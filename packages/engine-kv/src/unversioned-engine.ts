@@ -10,7 +10,7 @@ import { applyKvFact } from './apply.ts';
 import { type KvFact, kvFacts } from './facts.generated.ts';
 import { listSecretsFields, listSecrets, listSecretsRecursively } from './list-secrets.ts';
 import { requireSecretVersion } from './read-secret.ts';
-import { expectNoConcurrentCreate, readMetadata } from './records.ts';
+import { readMetadata } from './records.ts';
 import { buildRecursiveListReply } from './replies.ts';
 import { encodeSecret } from './secret-json.ts';
 import { removeSecret } from './secret-metadata.ts';
@@ -38,12 +38,11 @@ function getRefreshSeconds(call: Call, data: JsonObject): number {
   }
 }
 
-function writeSecret(call: Call, request: { readonly path: string; readonly secret: JsonObject }): Decision<KvFact> {
+function writeSecret(_call: Call, request: { readonly path: string; readonly secret: JsonObject }): Decision<KvFact> {
   const path = requireSecretPath(request.path);
   if (Object.keys(request.secret).length === 0) throw new LockstepError('invalid-input', 'missing data fields');
   return {
     facts: [{ type: 'unversionedSecretWritten', path, data: encodeSecret(request.secret) }],
-    expects: expectNoConcurrentCreate(call.state, path),
     reply: {},
   };
 }

@@ -1,11 +1,10 @@
-import { type Call, type Decision, type Expectation, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { integerField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { KvFact } from './facts.generated.ts';
-import { configKey, metadataKey, settingsKey } from './keys.ts';
 import { requireSecretVersion } from './read-secret.ts';
-import { expectNoConcurrentCreate, readKvConfig, readMetadata, readSecretSettings } from './records.ts';
+import { readKvConfig, readMetadata, readSecretSettings } from './records.ts';
 import { encodeSecret, mergePatch } from './secret-json.ts';
 import { requireSecretPath } from './secret-path.ts';
 
@@ -22,7 +21,8 @@ export interface WriteRequest {
 export function writeSecret(call: Call, request: WriteRequest): Decision<KvFact> {
   const path = requireSecretPath(request.path);
   const data = encodeSecret(requireData(request));
-  return { ...buildWriteDecision(path, data), expects: requireCas(call, path, parseCas(request.options)) };
+  requireCas(call, path, parseCas(request.options));
+  return buildWriteDecision(path, data);
 }
 
 /** Creates a new version by patching the latest one (RFC 7396). Throws `not-found` if it is missing or deleted. */
@@ -33,12 +33,8 @@ export function patchSecret(call: Call, request: WriteRequest): Decision<KvFact>
   encodeSecret(patch);
   const before = requireSecretVersion(call, { path, version: 0, replyName: undefined });
   const data = encodeSecret(mergePatch(before.data, patch));
-  // Even without check-and-set, the version that was patched must still be the latest when the write is applied.
-  const expects = [
-    ...requireCas(call, path, parseCas(request.options)),
-    expectUnchanged(call.state, metadataKey(path)),
-  ];
-  return { ...buildWriteDecision(path, data), expects };
+  requireCas(call, path, parseCas(request.options));
+  return buildWriteDecision(path, data);
 }
 
 function buildWriteDecision(path: string, data: Uint8Array): Decision<KvFact> {
@@ -62,20 +58,12 @@ function parseCas(options: JsonObject): number | undefined {
   return given === undefined || given === null ? undefined : casField.parse('options.cas', given);
 }
 
-/**
- * Validates a write's check-and-set (`cas`) value. Returns preconditions that abort the write if the settings or the
- * checked version change concurrently.
- */
-function requireCas(call: Call, path: string, cas: number | undefined): readonly Expectation[] {
+/** Validates a write's check-and-set (`cas`) value. Reads the current version only if there is one to compare. */
+function requireCas(call: Call, path: string, cas: number | undefined): void {
   const { state } = call;
   const isRequired = readKvConfig(state).isCasRequired || readSecretSettings(state, path).isCasRequired;
   if (isRequired && cas === undefined)
     throw new LockstepError('failed-precondition', 'check-and-set parameter required for this call');
   if (cas !== undefined && cas !== (readMetadata(state, path)?.currentVersion ?? 0))
     throw new LockstepError('failed-precondition', 'check-and-set parameter did not match the current version');
-  return [
-    expectUnchanged(state, configKey),
-    expectUnchanged(state, settingsKey(path)),
-    ...(cas === undefined ? expectNoConcurrentCreate(state, path) : [expectUnchanged(state, metadataKey(path))]),
-  ];
 }

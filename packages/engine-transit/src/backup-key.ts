@@ -1,6 +1,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpecs, textField } from '@lockstep/contract/fields';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { decodeBackup, encodeBackup } from './backup-format.ts';
 import { requireKey } from './configure-key.ts';
 import { requireKeyName } from './create-key.ts';
@@ -21,7 +22,8 @@ export async function backupKey(call: Call, { name }: { readonly name: string })
   if (!settings.isExportable) throw new LockstepError('invalid-input', 'exporting is disallowed on the policy');
   if (!settings.allowsBackup) throw new LockstepError('invalid-input', 'plaintext backup is disallowed on the policy');
   const updatedSettings = { ...settings, backup: { atMs: call.now, version: settings.latestVersion } };
-  const versions = readKeyVersions(call, name, { ...settings, oldest: getOldestVersion(settings) });
+  const state = ignoreConflicts(call.state, 'a key may have thousands of versions, and a new one changes its settings');
+  const versions = readKeyVersions({ ...call, state }, name, { ...settings, oldest: getOldestVersion(settings) });
   return {
     facts: [{ type: 'keyConfigured', name, ...updatedSettings }],
     expects,

@@ -3,6 +3,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { parsePolicyName } from '@lockstep/contract/policy-name';
+import { ignoreUpdates } from '@lockstep/contract/read-set';
 import { responseWrappingPolicyName, rootPolicyName } from './built-in.ts';
 import { compilePolicy } from './compile.ts';
 import type { PolicyFact } from './facts.generated.ts';
@@ -28,7 +29,7 @@ export function writePolicy(
   // deny every token that has it.
   const [newKeyword] = /"scan"|"subscribe"|subscribe_event_types/.exec(text) ?? [];
   if (newKeyword !== undefined) requireFactVersion(call, 3, `a policy with ${newKeyword}`);
-  const isNew = call.state.get(policyStorageKey(name)) === undefined;
+  const isNew = ignoreUpdates(call.state, 'the text is replaced as a whole').get(policyStorageKey(name)) === undefined;
   if (isNew && readCounter(call.state.get(policyCountStorageKey)) >= policiesPerNamespaceMax)
     throw new LockstepError('failed-precondition', `the limit of ${policiesPerNamespaceMax} policies has been reached`);
   return {

@@ -3,19 +3,16 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 import { generateUuid } from '@lockstep/contract/uuid';
 import type { IdentityFact, Pair } from './facts.generated.ts';
-import { aliasLookupKeys, groupStorageKey, groupMembershipsStorageKey } from './keys.ts';
 import { groupsPerMemberMax } from './limits.ts';
 import { findAliasByName, listDirectGroups, readAlias, readEntity, readGroup } from './read-identity.ts';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 
-/**
- * The entity that a login maps to, the facts that create or update it, and the storage keys that were read to find it.
- */
+/** The entity that a login maps to, and the facts that create or update it. */
 export interface ResolvedLoginEntity {
   /** ID of the user's entity. Empty if the auth method supplied no alias. */
   readonly entityId: string;
   readonly facts: readonly IdentityFact[];
-  readonly keys: readonly string[];
 }
 
 /**
@@ -32,10 +29,11 @@ export function resolveLoginEntity(options: {
   readonly random: Call['random'];
 }): ResolvedLoginEntity {
   const { state, mountAccessor, login, now, random } = options;
-  if (login.alias === undefined) return { entityId: '', facts: [], keys: [] };
+  if (login.alias === undefined) return { entityId: '', facts: [] };
   const { name } = login.alias;
   const metadata = toMetadataPairs(login.alias.metadata);
-  const existing = findAliasByName(state, { mountAccessor, name, isGroupAlias: false });
+  const aliases = ignoreConflicts(state, 'any login may update the metadata, and a new owner changes the entity too');
+  const existing = findAliasByName(state, { mountAccessor, name, isGroupAlias: false }, aliases);
   const entityId = existing?.ownerId ?? generateUuid(random);
   const facts: IdentityFact[] = [];
   if (existing === undefined)
@@ -45,18 +43,7 @@ export function resolveLoginEntity(options: {
   else if (JSON.stringify(existing.metadata) !== JSON.stringify(metadata))
     facts.push({ type: 'aliasMetadataUpdated', id: existing.id, metadata, updatedMs: now });
   facts.push(...diffExternalGroupMemberships(state, { mountAccessor, groups: login.groups, entityId }));
-  // Also check at commit time that these groups are unchanged. Otherwise the entity could join a group through an alias
-  // that was just changed.
-  const groupKeys = facts.flatMap((fact) => (fact.type === 'membersChanged' ? [groupStorageKey(fact.groupId)] : []));
-  return {
-    entityId,
-    facts,
-    keys: [
-      ...aliasLookupKeys({ mountAccessor, name, isGroupAlias: false }),
-      groupMembershipsStorageKey(entityId),
-      ...groupKeys,
-    ],
-  };
+  return { entityId, facts };
 }
 
 function buildNewEntityFacts(options: {
@@ -83,8 +70,12 @@ export function diffExternalGroupMemberships(
   options: { readonly mountAccessor: string; readonly groups: readonly string[]; readonly entityId: string },
 ): readonly IdentityFact[] {
   const { mountAccessor, entityId } = options;
+  const aliases = ignoreConflicts(
+    state,
+    'a login may report thousands of names, and a changed alias changes its group',
+  );
   const reportedIds = [...new Set(options.groups)]
-    .flatMap((name) => findAliasByName(state, { mountAccessor, name, isGroupAlias: true }) ?? [])
+    .flatMap((name) => findAliasByName(aliases, { mountAccessor, name, isGroupAlias: true }) ?? [])
     // Ignore stale group aliases. Older releases did not delete an alias when its group stopped using it.
     .filter(({ id, ownerId }) => readGroup(state, ownerId)?.aliasId === id)
     .map(({ ownerId }) => ownerId);

@@ -1,4 +1,5 @@
 import type { ReadableState, WritableState } from '@lockstep/contract/state';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { applyIdentityFact } from './apply.ts';
 import type { IdentityFact } from './facts.generated.ts';
 
@@ -9,12 +10,13 @@ export function previewStateAfterFacts(
   factVersion: number,
 ): Pick<ReadableState, 'get'> {
   const changes = new Map<string, Uint8Array | undefined>();
+  const overlay = (base: typeof state) => (key: string) => (changes.has(key) ? changes.get(key) : base.get(key));
   const preview: WritableState = {
-    get: (key) => (changes.has(key) ? changes.get(key) : state.get(key)),
+    get: overlay(ignoreConflicts(state, 'apply repeats these reads')),
     put: (key, value) => changes.set(key, value),
     delete: (key) => changes.set(key, undefined),
     wake: () => {},
   };
   for (const fact of facts) applyIdentityFact(preview, fact, { factVersion });
-  return preview;
+  return { get: overlay(state) };
 }

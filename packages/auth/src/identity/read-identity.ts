@@ -50,15 +50,16 @@ export function readAlias(state: PointReader, id: string): Alias | undefined {
   return read(state, aliasStorageKey(id), decodeAlias);
 }
 
-/** Finds a mount's alias by name, ignoring case as OpenBao does. */
+/** Finds a mount's alias by name, ignoring case as OpenBao does. The name is looked up in `state`, the alias in `records`. */
 export function findAliasByName(
   state: PointReader,
   criteria: Parameters<typeof aliasLookupKeys>[0],
+  records: PointReader = state,
 ): Alias | undefined {
   const id = aliasLookupKeys(criteria)
     .map((key) => readText(state, key))
     .find((found) => found !== undefined);
-  return id === undefined ? undefined : readAlias(state, id);
+  return id === undefined ? undefined : readAlias(records, id);
 }
 
 export function readGroup(state: PointReader, id: string): Group | undefined {
@@ -100,22 +101,15 @@ export function isCurrentGroupMember(state: PointReader, parent: Group, memberId
 
 export interface Identity {
   readonly entity: Entity;
-  readonly aliases: readonly Alias[];
+  /** Reads the entity's aliases. Any login can update an alias, so only a decision that needs them should read them. */
+  readonly readAliases: () => readonly Alias[];
   /**
    * The entity's direct groups, followed by its inherited groups. The list may be truncated once it exceeds
    * `effectiveGroupsPerEntityMax`.
    */
   readonly groups: readonly Group[];
-  /**
-   * Storage keys read to resolve this identity, excluding the entity's aliases. A write that relies on the identity
-   * must check at commit time that they are unchanged.
-   */
+  /** Storage keys read to resolve the entity and its groups. A cache can compare their versions. */
   readonly keys: readonly string[];
-  /**
-   * Storage keys of the entity's aliases. Require them to be unchanged at commit only if the write depends on alias
-   * data. Any login can update an alias, so checking these keys causes extra write conflicts.
-   */
-  readonly aliasKeys: readonly string[];
 }
 
 /**
@@ -131,7 +125,8 @@ export function resolveIdentity(
   const trackingReader = trackKeys(state, keys);
   const found = readEntity(trackingReader, entityId);
   if (found === undefined) return undefined;
-  const aliases = found.aliasIds.map((id) => readAlias(state, id)).filter((known) => known !== undefined);
+  const readAliases = (): readonly Alias[] =>
+    found.aliasIds.map((id) => readAlias(state, id)).filter((known) => known !== undefined);
   const groups = new Map<string, Group>();
   const pending = [entityId];
   for (let member = pending.shift(); member !== undefined; member = pending.shift()) {
@@ -143,7 +138,7 @@ export function resolveIdentity(
       pending.push(parent.id);
     }
   }
-  return { entity: found, aliases, groups: [...groups.values()], keys, aliasKeys: found.aliasIds.map(aliasStorageKey) };
+  return { entity: found, readAliases, groups: [...groups.values()], keys };
 }
 
 /**

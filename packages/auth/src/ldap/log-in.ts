@@ -10,6 +10,7 @@ import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
 import { embed, message, type MessageCodec, repeatedText, text } from '@lockstep/contract/wire';
 import {
   buildFailedLoginRecord,
+  everyFailureCounts,
   failedLoginsStorageKey,
   hasFailedLogins,
   isLockedOut,
@@ -61,7 +62,11 @@ export async function logIn(
   );
   if (isLockedOut(call, name)) return refuse(lockedOutReason);
   if ('reason' in person)
-    return { facts: [{ type: 'loginFailed', ...buildFailedLoginRecord(call, name) }], ...refuse(person.reason) };
+    return {
+      facts: [{ type: 'loginFailed', ...buildFailedLoginRecord(call, name) }],
+      ignoresConflicts: everyFailureCounts,
+      ...refuse(person.reason),
+    };
   const { login, expects } = buildGrant(call, config, { name: username, person });
   return {
     facts: hasFailedLogins(call.state, name) ? [{ type: 'failuresReset', name }] : [],

@@ -5,6 +5,8 @@ import { type FailedLogin, type Failures, failuresCodec } from './facts.generate
 
 export const failedLoginsPrefix = 'failures/';
 
+/** `Decision.ignoresConflicts` of a failed login. */
+export const everyFailureCounts = 'apply counts each of several concurrent failures';
 export const lockedOutReason = 'the user is locked out after failed logins; see sys/locked-users';
 
 /** Returns the storage key of a user's failed-login counter. Usernames are case-insensitive. */

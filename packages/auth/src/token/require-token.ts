@@ -1,6 +1,7 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { isBatchToken, openBatchToken } from './batch-token.ts';
 import {
   lookupToken,
@@ -14,10 +15,10 @@ import type { TokenEngineHost } from './token-host.ts';
 
 /** Returns the caller's token. Throws `denied` if it is invalid. */
 export function requireCallerToken(call: Call, host: Pick<TokenEngineHost, 'openToken'>): Token {
-  const batch =
-    call.presentedToken && openBatchToken(host, call.state, { presented: call.presentedToken, nowMs: call.now });
+  const state = ignoreConflicts(call.state, '`token-alive` checks the token and its ancestors');
+  const batch = call.presentedToken && openBatchToken(host, state, { presented: call.presentedToken, nowMs: call.now });
   if (batch !== undefined) return batch;
-  const found = call.caller === undefined ? undefined : lookupToken(call.state, call.caller.tokenId, call.now);
+  const found = call.caller === undefined ? undefined : lookupToken(state, call.caller.tokenId, call.now);
   if (found?.kind !== 'alive') throw new LockstepError('denied', 'permission denied');
   return found.token;
 }

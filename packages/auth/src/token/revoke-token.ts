@@ -14,5 +14,11 @@ export function revokeToken(
   // Revocation is idempotent, so that a retried request does not fail.
   if (token === undefined) return { reply: warning === undefined ? {} : { warnings: [warning] } };
   if (isBatchToken(token)) throw new LockstepError('invalid-input', 'batch tokens cannot be revoked');
-  return { facts: [{ type: 'tokenRevoked', id: token.id, orphansChildren: options.orphansChildren }], reply: {} };
+  const facts = [{ type: 'tokenRevoked', id: token.id, orphansChildren: options.orphansChildren }] as const;
+  if (options.orphansChildren) return { facts, reply: {} };
+  return {
+    facts,
+    ignoresConflicts: 'the holder must not delay the revocation by using or renewing the token',
+    reply: {},
+  };
 }

@@ -2,6 +2,7 @@ import { createHmac, createSecretKey } from 'node:crypto';
 import type { Secret } from '@lockstep/contract/secret';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { saltStorageKey } from './keys.ts';
 
 /**
@@ -15,7 +16,7 @@ export function deriveTokenId(salt: Uint8Array, token: Secret): string {
 
 /** Returns the salt generated at cluster initialization. Throws `not-initialized` if there is none. */
 export function readSalt(state: Pick<ReadableState, 'get'>): Uint8Array {
-  const salt = state.get(saltStorageKey);
+  const salt = ignoreConflicts(state, 'the salt never changes').get(saltStorageKey);
   if (salt === undefined) throw new LockstepError('not-initialized', 'the cluster has no tokens yet');
   return salt;
 }

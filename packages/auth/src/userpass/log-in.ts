@@ -9,6 +9,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
 import {
   buildFailedLoginRecord,
+  everyFailureCounts,
   failedLoginsStorageKey,
   hasFailedLogins,
   isLockedOut,
@@ -43,12 +44,14 @@ export async function logIn(
   if (found === undefined || isLocked)
     return {
       facts: [{ type: 'failuresReset', name: '' }],
+      ignoresConflicts: everyFailureCounts,
       refusal: invalidCredentialsError(found === undefined ? 'the user is unknown' : lockedOutReason),
       reply: {},
     };
   if (!isCorrect)
     return {
       facts: [{ type: 'loginFailed', ...buildFailedLoginRecord(call, found.role.name) }],
+      ignoresConflicts: everyFailureCounts,
       refusal: invalidCredentialsError('the password is wrong'),
       reply: {},
     };

@@ -101,6 +101,7 @@ export async function finishRootRotation(call: Call, name: string): Promise<Deci
   const rotateAtMs = getNextRotationMs(connection, call.now);
   return {
     facts: [{ type: 'rootPasswordChanged', connection: name, password: next, rotateAtMs }],
+    ignoresConflicts: 'the database has already changed',
     events: [
       { type: 'database/rotate-root', path: `rotate-root/${name}`, dataPath: `config/${name}`, metadata: { name } },
     ],

@@ -30,6 +30,7 @@ export async function issueCredential(
       const given = typeof assignedName === 'string' ? assignedName : username;
       return {
         facts: given === username ? [] : [{ type: 'userRenamed', username, actualUsername: given }],
+        ignoresConflicts: 'the database has already changed',
         reply: { data: { username: given, ...generated.reply() } },
       };
     },

@@ -37,6 +37,7 @@ async function findOrphans(call: Call, name: string): Promise<Decision<DatabaseF
     // Commit a fact before dropping any account, so that this node has applied all earlier leases. `dropOrphans` then
     // checks again that each account has no lease.
     facts: [{ type: 'orphansFound', connection: name, usernames: orphans }],
+    ignoresConflicts: '`dropOrphans` reads the leases again',
     reply: {},
     effect: (during) => dropOrphans(during, connection, orphans),
   };

@@ -52,6 +52,7 @@ export async function testDatabaseRole(
         const given = account.username;
         return {
           facts: given === username ? [] : [{ type: 'userRenamed', username, actualUsername: given }],
+          ignoresConflicts: 'the database has already changed',
           reply: { data: { username: given, success: steps.every((step) => step['error'] === ''), steps } },
         };
       } finally {

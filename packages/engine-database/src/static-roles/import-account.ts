@@ -54,6 +54,11 @@ async function finishFirstRotation(call: Call, name: string): Promise<Decision<D
     if (!(error instanceof LockstepError) || error.code === 'unavailable')
       throw prefixErrorMessage(error, 'the role was created, but its first rotation is incomplete and will be retried');
     const refusal = new LockstepError(error.code, `error setting credentials: ${error.message}`);
-    return { facts: [{ type: 'staticRoleDeleted', name }], refusal, reply: {} };
+    return {
+      facts: [{ type: 'staticRoleDeleted', name }],
+      ignoresConflicts: 'the client is told that the role was not created',
+      refusal,
+      reply: {},
+    };
   }
 }

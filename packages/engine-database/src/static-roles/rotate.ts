@@ -115,6 +115,7 @@ export async function finishStaticRoleRotation(call: Call, name: string): Promis
   const rotateAtMs = getNextRotationMs(role, call.now);
   return {
     facts: [{ type: 'staticCredentialChanged', role: name, rotation: next.rotation, rotateAtMs }],
+    ignoresConflicts: 'the database has already changed',
     events: [
       { type: 'database/rotate', path: `rotate-role/${name}`, dataPath: `static-creds/${name}`, metadata: { name } },
     ],

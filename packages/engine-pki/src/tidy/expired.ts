@@ -1,5 +1,6 @@
 // Finds the expired records that tidy may delete: those whose retention period (`safety_buffer`) has also passed.
 import type { Call, Expectation } from '@lockstep/contract/engine';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { decodeCrlConfig } from '../apply.ts';
 import { loadIssuersAndKeys, buildIssuerChangeFacts } from '../issuers/issuer-chains.ts';
 import { findIssuer } from '../issuers/load-issuer.ts';
@@ -40,6 +41,7 @@ export async function scanExpiredRecords(call: Call, from: string, work: TidyOpt
   const latest = Math.max(cutoffs.expired, cutoffs.revoked);
   let at: string | undefined = from === '' ? certificateIndexPrefix : from;
   let seen = 0;
+  const certificates = ignoreConflicts(call.state, 'a page has thousands of certificates, and all have expired');
   for (let skips = 0; at !== undefined && skips < tidyRangeReadsPerStepMax && seen < work.pageSize; skips++) {
     const prefix: string = at.startsWith(legacyExpiryPrefix) ? legacyExpiryPrefix : certificateIndexPrefix;
     const limit = work.pageSize - seen;
@@ -48,7 +50,7 @@ export async function scanExpiredRecords(call: Call, from: string, work: TidyOpt
     const due = keys.filter((key) => getGroup(key) === group && parseCertificateIndexKey(key).notAfterSeconds < latest);
     for (const key of due) {
       const { serial, notAfterSeconds } = parseCertificateIndexKey(key);
-      const stored = call.state.get(certificateStorageKey(serial));
+      const stored = certificates.get(certificateStorageKey(serial));
       const isRevoked = stored !== undefined && certificateCodec.decode(stored).revokedAtMs !== undefined;
       if (isRevoked && work.revokedCertificates && notAfterSeconds < cutoffs.revoked) revoked.push(serial);
       if (!isRevoked && work.certificates && notAfterSeconds < cutoffs.expired) expired.push(serial);

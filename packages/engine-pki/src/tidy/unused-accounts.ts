@@ -1,5 +1,6 @@
 import { readCounter } from '@lockstep/contract/counter';
 import type { Call } from '@lockstep/contract/engine';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { accountPrefix, accountLastUsedStorageKey, ordersByAccountPrefix } from '../acme/keys.ts';
 import { acmeTtlSecondsMax } from '../acme/limits.ts';
 import { acmeAccountCodec, type TidyOptions } from '../facts.generated.ts';
@@ -15,16 +16,19 @@ export async function findUnusedAcmeAccounts(
 ): Promise<{ readonly accounts: readonly string[]; readonly next: string | undefined }> {
   const keys = await state.keys({ prefix: accountPrefix, from, limit: pageSize });
   const accounts: string[] = [];
+  const scanned = ignoreConflicts(state, 'accounts that are in use must not delay the scan');
   for (const key of keys) {
     const id = key.slice(accountPrefix.length);
-    const stored = state.get(key);
-    const used = state.get(accountLastUsedStorageKey(id));
+    const stored = scanned.get(key);
+    const used = scanned.get(accountLastUsedStorageKey(id));
     if (stored === undefined) continue;
     const unusedSinceMs =
       used === undefined ? acmeAccountCodec.decode(stored).createdMs : readCounter(used) + acmeTtlSecondsMax * 1000;
     const isOld = unusedSinceMs + acmeSafetySeconds * 1000 < now;
     if (isOld && (await state.keys({ prefix: ordersByAccountPrefix(id), limit: 1 })).length === 0) accounts.push(id);
   }
+  // An account that gets a certificate before the commit is kept.
+  for (const id of accounts) state.version(accountLastUsedStorageKey(id));
   const last = keys.at(-1);
   return { accounts, next: last !== undefined && keys.length === pageSize ? `${last}0` : undefined };
 }

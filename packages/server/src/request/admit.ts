@@ -4,9 +4,10 @@ import type { Call, Caller, RequestNetworkOrigin, Capability, Engine, Route } fr
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { parseFields } from '@lockstep/contract/fields';
 import { emptyIdentity } from '@lockstep/contract/identity-template';
-import { type TimeMs, MountId, rootNamespace } from '@lockstep/contract/ids';
+import { type TimeMs, rootNamespace } from '@lockstep/contract/ids';
 import type { RouteLookup } from '@lockstep/contract/route-table';
 import { validateUndeclaredFields } from '@lockstep/contract/vault-fields';
+import { ReadSet, ignoreUpdates } from '@lockstep/contract/read-set';
 import { mountsKey } from '@lockstep/engine-system/keys';
 import { listRequiredAclChecks, type AclRequestPath } from '@lockstep/policy/policy-path';
 import { childNameCountKey } from '@lockstep/engine-system/namespaces/keys';
@@ -22,7 +23,7 @@ import { type ResolvedMount, resolveMount } from './resolve-mount.ts';
 import type { TransactionExpectation } from '../apply/transaction.ts';
 import { createInvalidWrappingTokenError } from './no-wrapping-token.ts';
 import { canonicalizeRequestTarget } from './canonicalize.ts';
-import { type Scope, type ScopedRequest, createRootOnlyError } from './scope.ts';
+import { type Scope, type ScopedRequest, createRootOnlyError, getRoutingState } from './scope.ts';
 
 /** A request that has passed authentication, authorization, routing and field validation. */
 export interface AdmittedRequest {
@@ -35,11 +36,14 @@ export interface AdmittedRequest {
   readonly fields: { readonly [name: string]: unknown };
   readonly call: Call;
   readonly unknownFields: readonly string[];
+  /** The token is valid, and the policies, identity and namespaces that admitted the request are unchanged. */
   readonly expects: readonly TransactionExpectation[];
+  /** Collects the reads of the later steps. `call.state` records in it. */
+  readonly reads: ReadSet;
   /** Log index of the last snapshot restore at the time that the request was authorized, or 0 if there was none. */
   readonly restoredIndex: number;
-  /** Precondition that the mount table is unchanged. Needed when issuing a lease, whose id contains the mount path. */
-  readonly mountsUnchanged: TransactionExpectation;
+  /** The version of the mount table that routed the request. A lease or login depends on it, because it stores the path. */
+  readonly mountsVersion: number;
 }
 
 /**
@@ -47,6 +51,17 @@ export interface AdmittedRequest {
  * fields, so a caller learns nothing that its policies do not allow.
  */
 export function admitRequest(host: Host, request: ScopedRequest, now: TimeMs, deadline: number): AdmittedRequest {
+  const reads = new ReadSet();
+  return host.trackReads(reads, () => admit(host, request, { now, deadline, reads }));
+}
+
+interface Admission {
+  readonly now: TimeMs;
+  readonly deadline: number;
+  readonly reads: ReadSet;
+}
+
+function admit(host: Host, request: ScopedRequest, { now, deadline, reads }: Admission): AdmittedRequest {
   // Capture this before reading any state, so that a concurrent restore invalidates the request.
   const { restoredIndex } = host;
   const { scope } = request;
@@ -54,7 +69,7 @@ export function admitRequest(host: Host, request: ScopedRequest, now: TimeMs, de
   const mount = resolveMount(host, scope, request.operation, request.path);
   const found = mount?.routes.find(request.operation, mount.relativePath);
   const exemption = found?.kind === 'found' ? found.match.route.lockExemption : undefined;
-  const { principal, scopeUnchanged } = enforceNamespaceLocks(host, scope, authenticated, exemption);
+  const principal = enforceNamespaceLocks(host, scope, authenticated, exemption);
   const { token, acl } = principal ?? {};
   requireRouteInScope(scope, mount, found);
   const isPublic = found?.kind === 'found' && found.match.route.isPublic;
@@ -89,7 +104,7 @@ export function admitRequest(host: Host, request: ScopedRequest, now: TimeMs, de
     });
   requireMatchingRequest(request, mount, route);
   if (parsed.kind === 'refused') throw parsed.error;
-  const mountExpects = expectMountsUnchanged(host, request, mount);
+  dependOnMountTable(host, request, mount);
   const engineKind = mount.view.path === 'sys/' ? 'sys' : mount.engine.kind;
   return {
     scope,
@@ -101,9 +116,10 @@ export function admitRequest(host: Host, request: ScopedRequest, now: TimeMs, de
     fields: parsed.values,
     call,
     unknownFields: validateUndeclaredFields(engineKind, request, parsed.unknown),
-    expects: [...(principal?.expects ?? []), ...scopeUnchanged, ...mountExpects],
+    expects: reads.take(principal?.expects ?? []),
+    reads,
     restoredIndex,
-    mountsUnchanged: expectKeyUnchanged(host, scope.mounts.system, mountsKey),
+    mountsVersion: getRoutingState(host, scope.mounts).version(mountsKey),
   };
 }
 
@@ -117,20 +133,12 @@ function requireRouteInScope(
   if (!found.match.route.isNamespaced) throw createRootOnlyError();
 }
 
-/** Returns the preconditions of a request that depends on the mount table, or that may change it. */
-function expectMountsUnchanged(
-  host: Host,
-  { scope, operation }: ScopedRequest,
-  { view, engine }: ResolvedMount,
-): readonly TransactionExpectation[] {
-  if (engine.dependsOnOptions === true) return [expectKeyUnchanged(host, scope.mounts.system, mountsKey)];
-  if (operation !== 'write' || view.id !== scope.mounts.system) return [];
+/** Adds to the read set of a request that depends on the mount table, or that may change it. */
+function dependOnMountTable(host: Host, { scope, operation }: ScopedRequest, { view, engine }: ResolvedMount): void {
+  if (engine.dependsOnOptions === true) host.state(scope.mounts.system).version(mountsKey);
   // A new mount must not overlap a namespace that is created concurrently.
-  return [expectKeyUnchanged(host, clusterMounts.namespace, childNameCountKey(scope.id))];
-}
-
-function expectKeyUnchanged(host: Host, mount: MountId, key: string): TransactionExpectation {
-  return { kind: 'unchanged', mount, key, version: host.state(mount).version(key) };
+  if (operation === 'write' && view.id === scope.mounts.system)
+    host.state(clusterMounts.namespace).version(childNameCountKey(scope.id));
 }
 
 function requireMatchingRequest(request: ApiRequest, mount: ResolvedMount, route: Route<Uint8Array>): void {
@@ -215,7 +223,9 @@ function getRequiredCapabilities(
 ): readonly Capability[] {
   if (route.operation !== 'write') return [route.operation];
   if (route.exists === undefined) return ['update'];
-  return fields === undefined ? ['create', 'update'] : route.exists(call, fields as never) ? ['update'] : ['create'];
+  if (fields === undefined) return ['create', 'update'];
+  const state = ignoreUpdates(call.state, 'the capability depends only on whether the target exists');
+  return route.exists({ ...call, state }, fields as never) ? ['update'] : ['create'];
 }
 
 function buildCaller({ token, acl, identity }: Principal, scope: Scope, target: AclRequestPath): Caller {

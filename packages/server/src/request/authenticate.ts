@@ -19,30 +19,30 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type MountId, type TimeMs, rootNamespace } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import type { ReadableState } from '@lockstep/contract/state';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { Acl } from '@lockstep/policy/acl';
 import { clusterMounts, getNamespaceMounts, getSiblingMounts } from '@lockstep/storage/mounts';
 import { type NamespaceAcl, combineNamespaceAcls, keepDenyRules } from '@lockstep/policy/namespace-acl';
-import { entityStorageKey } from '@lockstep/auth/identity/keys';
+import { aliasStorageKey } from '@lockstep/auth/identity/keys';
 import { isAnyGroupEnforced } from '@lockstep/auth/identity/mfa/ancestor-members';
-import { mfaConfigStorageKey } from '@lockstep/auth/identity/mfa/keys';
 import { rootPolicyName } from '@lockstep/policy/built-in';
 import type { TransactionExpectation } from '../apply/transaction.ts';
 import type { ApiRequest } from './api-request.ts';
 import { buildSourceVaultIdentity, type SourceVaultToken } from './old-identity.ts';
-import { type GrantIdentity, type VersionedIdentity, listPolicyStorageKeys, type KeyVersion } from './caller-acl.ts';
+import type { GrantIdentity, VersionedIdentity } from './caller-acl.ts';
 import type { Host } from './host.ts';
 import { isPublicWrappingToken } from './public-wrapping.ts';
-import { rootScope, type Scope, findScope, isNamespaceLive, isWithin, readScope } from './scope.ts';
+import { rootScope, type Scope, findScope, getRoutingState, isNamespaceLive, isWithin, readScope } from './scope.ts';
 
 /** The only paths on which a public wrapping token identifies the caller. */
 const unwrapPaths = /^(?:sys\/wrapping\/(?:unwrap|lookup)|cubbyhole\/response)$/;
 
-/**
- * An authenticated caller: its token, its permissions, and preconditions that they still hold when its write commits.
- */
+/** An authenticated caller: its token and its permissions. */
 export interface Principal extends Permissions {
   readonly token: Token;
+  /** Preconditions that the token is still valid. The permissions need none, because their reads are tracked. */
+  readonly expects: readonly TransactionExpectation[];
 }
 
 /** What a token may do in one namespace. */
@@ -53,7 +53,6 @@ export interface Permissions {
   readonly grants: readonly NamespaceGrant[];
   /** The token's entity and groups in its own namespace. */
   readonly identity: Identity | undefined;
-  readonly expects: readonly TransactionExpectation[];
 }
 
 /** The policies that one namespace gives a token. */
@@ -67,7 +66,6 @@ export interface NamespaceGrant {
   readonly lacksMfa?: boolean;
   /** Paths are relative to `scope`. */
   readonly acl: Acl;
-  readonly expects: readonly TransactionExpectation[];
 }
 
 /**
@@ -77,13 +75,15 @@ export interface NamespaceGrant {
  */
 export function authenticateRequest(host: Host, request: ApiRequest, scope: Scope, now: TimeMs): Principal | undefined {
   if (request.token === undefined) return undefined;
-  const token = findValidToken(host, request.token, now) ?? host.features.externalTokens.getResolvedToken(request);
+  const tokens = ignoreConflicts(host.state(clusterMounts.token), '`token-alive` checks the token and its ancestors');
+  const token =
+    findValidToken(host, request.token, now, tokens) ?? host.features.externalTokens.getResolvedToken(request);
   if (token === undefined) return undefined;
   if (token.boundCidrs.length > 0 && !isAddressInCidrs(token.boundCidrs, request.remoteAddress)) return undefined;
   if (!isPublicWrappingToken(token)) host.audit.setCaller(request, token);
   else if (!unwrapPaths.test(request.path)) return undefined;
-  const permissions = resolveTokenPermissions(host, token, scope);
-  return permissions === undefined ? undefined : { token, ...permissions };
+  const permissions = resolvePermissions(host, token, scope);
+  return permissions === undefined ? undefined : { token, ...permissions, expects: expectTokenValid(token) };
 }
 
 /** Reports whether a token exempts its connection from the limits for unauthenticated clients. */
@@ -93,8 +93,12 @@ export function authenticatesConnection(host: Host, presented: Secret, nowMs: nu
 }
 
 /** Returns the service or batch token for a presented secret, if it is valid. */
-export function findValidToken(host: Host, presented: Secret, nowMs: number): Token | undefined {
-  const state = host.state(clusterMounts.token);
+export function findValidToken(
+  host: Host,
+  presented: Secret,
+  nowMs: number,
+  state: ReadableState = host.state(clusterMounts.token),
+): Token | undefined {
   const token = openBatchToken(host.tokens, state, { presented, nowMs }) ?? authenticateToken(state, presented, nowMs);
   if (token === undefined || !isNamespaceLive(host, getTokenNamespace(token))) return undefined;
   const rollbackMs = host.rollback.timeMs;
@@ -121,7 +125,7 @@ export function findAnyToken(host: Host, presented: Secret, nowMs: number): Toke
  */
 function isAuthMethodDisabled(host: Host, { loginMount }: Token): boolean {
   if (loginMount === '') return false;
-  return readMountTable(host.state(getSiblingMounts(loginMount).system)).byId.get(loginMount)?.isClosing !== false;
+  return readMountTable(getRoutingState(host, getSiblingMounts(loginMount))).byId.get(loginMount)?.isClosing !== false;
 }
 
 /** Reports whether a token's entity is deleted or disabled. Its children in other namespaces do not inherit the entity. */
@@ -129,18 +133,6 @@ function hasInvalidEntity(host: Host, token: Token): boolean {
   if (token.entityId === '') return false;
   const { identity } = getNamespaceMounts(getTokenNamespace(token));
   return readEntity(host.state(identity), token.entityId)?.isDisabled !== false;
-}
-
-/** Builds preconditions that the entities of a token's ancestors in other namespaces are unchanged. */
-function expectAncestorEntitiesUnchanged(host: Host, token: Token): readonly TransactionExpectation[] {
-  if (token.namespace === '' || token.parentId === '') return [];
-  return getTokenLineage(host.state(clusterMounts.token), token)
-    .filter(({ namespace, entityId }) => namespace !== token.namespace && entityId !== '')
-    .map((ancestor) => {
-      const mount = getNamespaceMounts(getTokenNamespace(ancestor)).identity;
-      const key = entityStorageKey(ancestor.entityId);
-      return expectUnchanged(mount, key, host.state(mount).version(key));
-    });
 }
 
 /**
@@ -156,16 +148,8 @@ function expectTokenValid(token: Token): readonly TransactionExpectation[] {
 
 /**
  * Resolves a token's permissions in `scope` from its policies and identity. Returns undefined if its entity is deleted or
- * disabled.
+ * disabled. Does not require that the token still exists.
  */
-export function resolveTokenPermissions(host: Host, token: Token, scope: Scope): Permissions | undefined {
-  const permissions = resolvePermissions(host, token, scope);
-  if (permissions === undefined) return undefined;
-  const valid = [...expectTokenValid(token), ...expectAncestorEntitiesUnchanged(host, token)];
-  return { ...permissions, expects: [...valid, ...permissions.expects] };
-}
-
-/** Resolves permissions from policies and an entity alone, without requiring that the token still exists. */
 export function resolvePermissions(
   host: Host,
   token: Pick<SourceVaultToken, 'policies' | 'entityId' | 'oldEntity' | 'namespace'>,
@@ -175,8 +159,7 @@ export function resolvePermissions(
   const owner = home === undefined ? undefined : readTokenIdentity(host, home, token);
   if (home === undefined || owner === 'invalid-entity') return undefined;
   const identity = owner?.identity;
-  if (!isWithin(scope, home.id))
-    return { acl: combineNamespaceAcls([], scope.path), grants: [], identity, expects: [] };
+  if (!isWithin(scope, home.id)) return { acl: combineNamespaceAcls([], scope.path), grants: [], identity };
   const own = buildGrant(host, home, [...token.policies, ...listIdentityPolicies(identity)], owner);
   const isRoot = own.policies.includes(rootPolicyName);
   const grants = [
@@ -189,7 +172,6 @@ export function resolvePermissions(
     acl: isRoot || scope.id === rootNamespace ? grants[0].acl : combineNamespaceAcls(layers(), scope.path),
     grants,
     identity,
-    expects: grants.length === 1 ? own.expects : [...new Set(grants.flatMap(({ expects }) => expects))],
   };
 }
 
@@ -203,18 +185,8 @@ function buildGrant(
   // The `root` policy exists only in the root namespace.
   const policies = [...new Set(named)].filter((name) => name !== rootPolicyName || scope.id === rootNamespace);
   const baseAcl = host.acls.compile(scope.id, state, policies);
-  const expanded = owner === undefined ? undefined : host.acls.expand(baseAcl, owner);
-  return {
-    scope,
-    policies,
-    identity: owner?.identity,
-    acl: expanded?.acl ?? baseAcl,
-    expects: [
-      ...listPolicyStorageKeys(policies).map((key) => expectUnchanged(scope.mounts.policy, key, state.version(key))),
-      ...(owner?.expects ?? []),
-      ...(expanded?.usesAliases === true ? (owner?.aliasExpects ?? []) : []),
-    ],
-  };
+  const acl = owner === undefined ? baseAcl : host.acls.expand(baseAcl, owner);
+  return { scope, policies, identity: owner?.identity, acl };
 }
 
 /** Returns the grants of the groups that list an entity in each namespace below `home`, down to `scope`. */
@@ -226,7 +198,7 @@ function resolveGroupGrants(
   if (scope.id === home.id) return [];
   const memberIds = [owner.identity.entity.id, ...owner.identity.groups.map(({ id }) => id)];
   // Each level depends on the keys of all levels above it, because they determine which groups it reaches.
-  const expects = [...owner.expects];
+  const versions = [...owner.versions];
   // As for a login, an enforcement covers all of the member's groups in its namespace and below.
   let lacksMfa = false;
   return [...scope.ancestors, scope.id].slice(home.ancestors.length + 1).map((id) => {
@@ -236,8 +208,8 @@ function resolveGroupGrants(
     lacksMfa ||= isAnyGroupEnforced(state, groups);
     memberIds.push(...groups.map((group) => group.id));
     requireGroupsWithinLimit(memberIds.length - 1);
-    expects.push(...expectKeysUnchanged(host, level.mounts.identity, [...keys, mfaConfigStorageKey]));
-    const member = { ...owner, identity: { ...owner.identity, groups, isFromAncestor: true }, expects: [...expects] };
+    versions.push(...readVersions(host, level.mounts.identity, keys));
+    const member = { ...owner, identity: { ...owner.identity, groups, isFromAncestor: true }, versions: [...versions] };
     const grant = buildGrant(host, level, groups.flatMap(({ policies }) => policies).sort(), member);
     return lacksMfa ? { ...grant, lacksMfa, acl: keepDenyRules(grant.acl) } : grant;
   });
@@ -245,7 +217,7 @@ function resolveGroupGrants(
 
 function withOldEntity(host: Host, baseAcl: Acl, entity: SourceVaultToken['oldEntity']): Acl {
   if (entity === undefined) return baseAcl;
-  const { byPath } = readMountTable(host.state(rootScope.mounts.system));
+  const { byPath } = readMountTable(getRoutingState(host, rootScope.mounts));
   return baseAcl.forIdentity(buildSourceVaultIdentity(entity, (path) => byPath.get(path)?.accessor));
 }
 
@@ -261,8 +233,8 @@ function readTokenIdentity(
   requireGroupsWithinLimit(identity.groups.length);
   return {
     identity,
-    expects: expectKeysUnchanged(host, scope.mounts.identity, identity.keys),
-    aliasExpects: expectKeysUnchanged(host, scope.mounts.identity, identity.aliasKeys),
+    versions: readVersions(host, scope.mounts.identity, identity.keys),
+    readAliasVersions: () => readVersions(host, scope.mounts.identity, identity.entity.aliasIds.map(aliasStorageKey)),
   };
 }
 
@@ -277,25 +249,21 @@ function requireGroupsWithinLimit(count: number): void {
 
 /** Reads an entity with its current groups. Returns undefined if the entity does not exist. */
 export function readIdentity(
-  host: Host,
+  host: Pick<Host, 'state'>,
   scope: Pick<Scope, 'mounts'>,
   entityId: string,
   state: Pick<ReadableState, 'get'> = host.state(scope.mounts.identity),
 ): Identity | undefined {
   return resolveIdentity(state, entityId, (accessor) =>
-    readMountTable(host.state(scope.mounts.system)).mounts.some(
+    readMountTable(getRoutingState(host, scope.mounts)).mounts.some(
       (mount) => mount.accessor === accessor && !mount.isClosing,
     ),
   );
 }
 
-function expectKeysUnchanged(host: Host, mount: MountId, keys: readonly string[]): readonly KeyVersion[] {
+function readVersions(host: Host, mount: MountId, keys: readonly string[]): readonly number[] {
   const state = host.state(mount);
-  return keys.map((key) => expectUnchanged(mount, key, state.version(key)));
-}
-
-function expectUnchanged(mount: MountId, key: string, version: number): KeyVersion {
-  return { kind: 'unchanged', mount, key, version };
+  return keys.map((key) => state.version(key));
 }
 
 /** Returns the sorted policy names of an entity and its groups. */

@@ -2,10 +2,8 @@ import { type Identity, toMetadataMap } from '@lockstep/auth/identity/read-ident
 import type { ReadableState } from '@lockstep/contract/state';
 import { type Acl, buildAcl } from '@lockstep/policy/acl';
 import type { TemplateAlias, TemplateIdentity } from '@lockstep/contract/identity-template';
-import { policyStorageKey } from '@lockstep/policy/keys';
 import { readPolicies } from '@lockstep/policy/read-policy';
 import { NamespaceId } from '@lockstep/contract/ids';
-import type { TransactionExpectation } from '../apply/transaction.ts';
 
 /** Maximum number of cached ACLs, one for each distinct set of policies in each namespace. */
 const aclsMax = 20_000;
@@ -29,9 +27,6 @@ interface CompiledAcl {
   size: number;
 }
 
-/** A precondition that a storage key still has the version that was read. */
-export type KeyVersion = Extract<TransactionExpectation, { readonly kind: 'unchanged' }>;
-
 /** A caller's entity, with its groups in the namespace whose policies are evaluated. */
 export interface GrantIdentity extends Identity {
   /** True if the entity belongs to an ancestor of that namespace. */
@@ -41,12 +36,12 @@ export interface GrantIdentity extends Identity {
 /** A caller's entity and groups, with the versions of the storage keys that they were read from. */
 export interface VersionedIdentity {
   readonly identity: GrantIdentity;
-
-  readonly expects: readonly KeyVersion[];
-  readonly aliasExpects: readonly KeyVersion[];
+  readonly versions: readonly number[];
+  /** Reads the versions of the aliases, which makes the request depend on them even if its ACL is cached. */
+  readonly readAliasVersions: () => readonly number[];
 }
 
-export interface TemplateExpandedAcl {
+interface TemplateExpandedAcl {
   readonly acl: Acl;
   /**
    * True if a policy template refers to the entity's aliases. The ACL can then change when a login updates an alias.
@@ -62,12 +57,12 @@ export class AclCache {
   #size = 0;
 
   /** Expands the templates of an ACL from `compile` for an identity. The result is cached until the identity changes. */
-  expand(baseAcl: Acl, { identity, expects, aliasExpects }: VersionedIdentity): TemplateExpandedAcl {
+  expand(baseAcl: Acl, { identity, versions, readAliasVersions }: VersionedIdentity): Acl {
     const entry = this.#byAcl.get(baseAcl);
     const cached = entry?.expanded.get(identity.entity.id);
     const buildStamp = (usesAliases: boolean): string =>
-      [...expects, ...(usesAliases ? aliasExpects : [])].map(({ version }) => version).join();
-    if (cached !== undefined && cached.stamp === buildStamp(cached.usesAliases)) return cached;
+      [...versions, ...(usesAliases ? readAliasVersions() : [])].join();
+    if (cached !== undefined && cached.stamp === buildStamp(cached.usesAliases)) return cached.acl;
     let usesAliases = false;
     const acl = baseAcl.forIdentity(
       toTemplateIdentity(identity, () => {
@@ -75,11 +70,11 @@ export class AclCache {
       }),
     );
     const expanded = { acl, usesAliases, stamp: buildStamp(usesAliases) };
-    if (entry === undefined) return expanded;
+    if (entry === undefined) return acl;
     if (entry.expanded.size >= expandedAclsMax) entry.expanded.clear();
     entry.expanded.set(identity.entity.id, expanded);
     this.#grow(entry, acl.size - baseAcl.size + expandedAclOverhead);
-    return expanded;
+    return acl;
   }
 
   /** @param policies - The state of the namespace's policy mount. */
@@ -128,7 +123,7 @@ export class AclCache {
  * its ID alone.
  */
 export function toTemplateIdentity(
-  { entity, aliases, groups, isFromAncestor }: GrantIdentity,
+  { entity, readAliases, groups, isFromAncestor }: GrantIdentity,
   onAliasesRead: () => void = () => undefined,
 ): TemplateIdentity {
   let converted: readonly TemplateAlias[] | undefined;
@@ -139,7 +134,7 @@ export function toTemplateIdentity(
       metadata: toMetadataMap(entity.metadata),
       get aliases() {
         onAliasesRead();
-        converted ??= aliases.map(({ id, name, mountAccessor, metadata, customMetadata }) => ({
+        converted ??= readAliases().map(({ id, name, mountAccessor, metadata, customMetadata }) => ({
           id,
           name,
           mountAccessor,
@@ -154,9 +149,4 @@ export function toTemplateIdentity(
   if (isFromAncestor !== true) return complete;
   const unnamed = { id: entity.id, name: undefined, metadata: new Map<string, string>(), aliases: [] };
   return { entity: unnamed, groups: complete.groups, forDenyRules: complete };
-}
-
-/** Returns the state keys of the named policies, except the built-in `root`. */
-export function listPolicyStorageKeys(names: readonly string[]): readonly string[] {
-  return names.filter((name) => name !== 'root').map(policyStorageKey);
 }

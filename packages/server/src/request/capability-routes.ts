@@ -23,7 +23,7 @@ import { NamespaceId } from '@lockstep/contract/ids';
 import { apiDescriptionRoutes } from './describe/describe-routes.ts';
 import { explainDenial } from './explain-denial.ts';
 import { denialIdLengthMax } from './denials.ts';
-import { resolveTokenPermissions, findValidToken } from './authenticate.ts';
+import { resolvePermissions, findValidToken } from './authenticate.ts';
 import type { Host } from './host.ts';
 import { readOnlySysRoutes } from './operator-routes.ts';
 import { canonicalizePath } from './canonicalize.ts';
@@ -111,7 +111,7 @@ function aclInspectionRoutes(host: Host): readonly Route<never>[] {
       summary: 'Read the effective ACL of the calling token',
       fields: {},
       handle: async (call) => {
-        const acl = resolveTokenPermissions(host, requireCallerToken(host, call), getCallScope(call))?.acl;
+        const acl = resolvePermissions(host, requireCallerToken(host, call), getCallScope(call))?.acl;
         // Yield to the event loop between compiling and formatting the ACL. Both steps are slow for a large ACL.
         await setImmediate();
         return { reply: { data: acl === undefined ? { root: false } : formatResultantAcl(acl) } };
@@ -148,7 +148,7 @@ async function buildCapabilitiesReply(host: Host, call: Call, token: Token, { pa
   const acls = new Map<NamespaceId, Acl | undefined>();
   const capabilities = (item: string): readonly string[] => {
     const { scope, path: relative } = descendByPath(host, from, item.replace(/^\/+/, ''));
-    const acl = acls.get(scope.id) ?? resolveTokenPermissions(host, token, scope)?.acl;
+    const acl = acls.get(scope.id) ?? resolvePermissions(host, token, scope)?.acl;
     acls.set(scope.id, acl);
     return acl === undefined ? ['deny'] : getEffectiveCapabilities(acl, canonicalizePath(host, scope, relative));
   };

@@ -8,7 +8,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { emptyIdentity } from '@lockstep/contract/identity-template';
 import { findTokenByAccessor } from '@lockstep/auth/token/lookup';
 import { type Denial, createInvalidDenialIdError } from './denials.ts';
-import { type NamespaceGrant, resolveTokenPermissions } from './authenticate.ts';
+import { type NamespaceGrant, resolvePermissions } from './authenticate.ts';
 import { type Scope, findScope, isWithin, rootScope } from './scope.ts';
 import type { Host } from './host.ts';
 import { canonicalizePath } from './canonicalize.ts';
@@ -29,7 +29,7 @@ export function explainDenial(host: Host, id: string, call: Pick<Call, 'now' | '
   if (denial.path === '')
     throw new LockstepError('failed-precondition', 'the path was too long to be stored in this id; see the audit log');
   const token = findTokenByAccessor(host.state(clusterMounts.token), home.id, denial.accessor, call.now);
-  const permissions = token === undefined ? undefined : resolveTokenPermissions(host, token, scope);
+  const permissions = token === undefined ? undefined : resolvePermissions(host, token, scope);
   const isEntityInvalid = token !== undefined && permissions === undefined;
   const [own = { scope: home, policies: denial.policies, identity: undefined }, ...others] = permissions?.grants ?? [];
   const explanation = isWithin(scope, home.id)

@@ -17,6 +17,8 @@ import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.gen
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { clusterMounts, getSiblingMounts } from '@lockstep/storage/mounts';
 import { type NamespaceId, encodeNamespaceId, getMountNamespace, rootNamespace } from '@lockstep/contract/ids';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
+import { mountsKey } from '@lockstep/engine-system/keys';
 import type { FactRecord, TransactionExpectation } from '../apply/transaction.ts';
 import { createExternalCallsPausedError } from '../apply/external-calls.ts';
 import type { ApiRequest } from './api-request.ts';
@@ -42,17 +44,22 @@ const noGrants: IssuedCredentialFacts = {
   hasCheckedPasscode: false,
 };
 
+interface DecidedRequest {
+  readonly request: ApiRequest;
+  readonly admitted: AdmittedRequest;
+  readonly decision: Decision<Uint8Array>;
+  /** The apply results of the earlier request with the same idempotency key. */
+  readonly previous: readonly (JsonObject | undefined)[];
+}
+
 /** Creates the token or lease that an engine's handler asked for, with the facts and preconditions that store it. */
-export function buildIssuedCredentialFacts(
-  host: Host,
-  options: {
-    readonly request: ApiRequest;
-    readonly admitted: AdmittedRequest;
-    readonly decision: Decision<Uint8Array>;
-    /** The apply results of the earlier request with the same idempotency key. */
-    readonly previous: readonly (JsonObject | undefined)[];
-  },
-): IssuedCredentialFacts {
+export function buildIssuedCredentialFacts(host: Host, options: DecidedRequest): IssuedCredentialFacts {
+  const { reads } = options.admitted;
+  const grants = host.trackReads(reads, () => issueCredentials(host, options));
+  return grants === noGrants ? grants : { ...grants, expects: reads.take(grants.expects) };
+}
+
+function issueCredentials(host: Host, options: DecidedRequest): IssuedCredentialFacts {
   const { login, lease, effect, mfaValidation: validation, wrapping, reply } = options.decision;
   if (wrapping !== undefined && typeof reply !== 'function')
     return { ...noGrants, ...buildWrappingToken(host, options.admitted, reply, wrapping) };
@@ -74,11 +81,13 @@ export function buildIssuedCredentialFacts(
     login === undefined
       ? noGrants
       : buildLoginFacts(host, { request, call: admitted.call, grant: login, validation, isRetry });
+  const { system: mount } = admitted.scope.mounts;
+  const mountsUnchanged = { kind: 'unchanged', mount, key: mountsKey, version: admitted.mountsVersion } as const;
   const replaced = replacePendingLogin(host, admitted.call, previous);
   return {
     ...loggedIn,
     facts: [...(newLease === undefined ? [] : buildLeaseFacts(host, newLease)), ...replaced.facts, ...loggedIn.facts],
-    expects: [...replaced.expects, ...loggedIn.expects, admitted.mountsUnchanged, ...quotaExpects],
+    expects: [...replaced.expects, ...loggedIn.expects, mountsUnchanged, ...quotaExpects],
     lease: newLease,
   };
 }
@@ -156,7 +165,8 @@ function markHasDependents(host: Host, tokenId: string, namespace: NamespaceId):
     namespace === rootNamespace
       ? tokenHasDependentsStorageKey(tokenId)
       : dependentNamespacesPrefix(tokenId) + namespace;
-  if (host.state(clusterMounts.token).get(key) !== undefined) return [];
+  const state = ignoreConflicts(host.state(clusterMounts.token), 'marking a token twice is harmless');
+  if (state.get(key) !== undefined) return [];
   const fact = tokenFacts.encode({ type: 'tokenDependentAdded', id: tokenId, namespace: encodeNamespaceId(namespace) });
   return [toTokenFactRecord(host, { fact })];
 }

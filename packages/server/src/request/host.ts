@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import type { TokenEngineHost } from '@lockstep/auth/token/token-host';
 import { createTokenEngine } from '@lockstep/auth/token/engine';
 import { type Token, buildTokenUsedFact } from '@lockstep/auth/token/lookup';
@@ -6,7 +7,8 @@ import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 import type { NodeEnvironment } from '@lockstep/contract/node-environment';
 import { type MountId, type TimeMs, rootNamespace } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
-import { type ReadableState, trackReadVersions } from '@lockstep/contract/state';
+import type { ReadSet } from '@lockstep/contract/read-set';
+import type { ReadableState } from '@lockstep/contract/state';
 import type { StateRollback } from '@lockstep/contract/rollback';
 import { loadPasswordPolicy } from '@lockstep/policy/passwords/routes';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
@@ -76,6 +78,7 @@ export class Host {
   readonly tokenEngine: Engine;
   readonly #options: HostOptions;
   readonly #outbound: OutboundAccess;
+  readonly #tracking = new AsyncLocalStorage<{ reads: ReadSet | undefined } | undefined>();
 
   constructor(options: HostOptions) {
     this.audit = options.audit;
@@ -92,13 +95,37 @@ export class Host {
     this.features = options.features(this);
   }
 
+  /** Returns a mount's state. Inside `trackReads`, the view records its reads. */
   state(mount: MountId): ReadableState {
-    return this.#options.state.mountState(mount);
+    const state = this.#options.state.mountState(mount);
+    return this.#tracking.getStore()?.reads?.track(mount, state) ?? state;
+  }
+
+  /** Runs synchronous `work`, and adds every key that it reads through this host, in any mount, to `reads`. */
+  trackReads<T>(reads: ReadSet, work: () => T): T {
+    return this.#tracking.run({ reads }, work);
+  }
+
+  /** Like `trackReads`, until `work` settles. A timer or connection that outlives `work` then reads without tracking. */
+  async trackReadsAsync<T>(reads: ReadSet, work: () => T | Promise<T>): Promise<T> {
+    const tracking: { reads: ReadSet | undefined } = { reads };
+    try {
+      return await this.#tracking.run(tracking, work);
+    } finally {
+      tracking.reads = undefined;
+    }
+  }
+
+  /** Runs shared work, such as the Raft loop, so that its reads are not attributed to the request that woke it. */
+  #withoutTracking<T>(work: () => T): T {
+    return this.#tracking.getStore() === undefined ? work() : this.#tracking.run(undefined, work);
   }
 
   /** The most recent event that may have discarded writes: a snapshot restore or a forced recovery. */
   get rollback(): StateRollback {
-    return readLastRestoreOrRecovery(this.state(internalMountId), this.#options.state.restored);
+    // Not tracked: a restore invalidates transactions through `restoredIndex`, and a recovery restarts the node.
+    const { state } = this.#options;
+    return readLastRestoreOrRecovery(state.mountState(internalMountId), state.restored);
   }
 
   /** Timestamp of the log entry that recorded the last snapshot restore, or 0 if there was none. */
@@ -118,7 +145,7 @@ export class Host {
    * @returns The current cluster time, as reported by the leader.
    */
   async confirmRead(deadline: number): Promise<TimeMs> {
-    return await this.#options.replicatedLog.confirmRead(deadline);
+    return await this.#withoutTracking(() => this.#options.replicatedLog.confirmRead(deadline));
   }
 
   /** Proposes an encoded transaction to the leader and waits until this node has applied it. */
@@ -127,11 +154,12 @@ export class Host {
     deadline: number,
     requestOptions: { readonly allowedWhenDiskFull: boolean },
   ): Promise<WriteOutcome> {
-    return this.#options.replicatedLog.record(transaction, deadline, requestOptions);
+    return this.#withoutTracking(() => this.#options.replicatedLog.record(transaction, deadline, requestOptions));
   }
 
   /**
-   * Records facts in their own transaction, for background work or an intermediate step of a request.
+   * Records facts in their own transaction, for background work or an intermediate step of a request. Only `expects` is
+   * checked. If the facts depend on the state, build them in `trackReads` and pass the result of `ReadSet.take`.
    *
    * @throws {LockstepError} `contended` on a conflict, or `outcome-unknown` if the result is uncertain.
    */
@@ -156,9 +184,10 @@ export class Host {
 
   /** Returns true if all of the preconditions hold in the current local state. */
   areExpectationsMet(expects: readonly TransactionExpectation[], now: TimeMs): boolean {
+    const { state } = this.#options;
     const reader = {
-      get: (mount: MountId, key: string) => this.state(mount).get(key),
-      version: (mount: MountId, key: string) => this.state(mount).version(key),
+      get: (mount: MountId, key: string) => state.mountState(mount).get(key),
+      version: (mount: MountId, key: string) => state.mountState(mount).version(key),
     };
     return expects.every((expect) => isExpectationMet(reader, expect, now));
   }
@@ -187,7 +216,8 @@ export class Host {
 
   /** The cluster's active fact version, which all members support. */
   get factVersion(): number {
-    return readFactVersion(this.state(clusterMounts.system));
+    // Not tracked: the version only grows, and each fact carries the version for which it was built.
+    return readFactVersion(this.#options.state.mountState(clusterMounts.system));
   }
 
   createCall(options: {
@@ -210,7 +240,7 @@ export class Host {
     // A tenant can create any number of tokens, so they share one turn.
     const slowClient = tenant === rootNamespace ? (options.caller?.tokenId ?? '') : tenant;
     return {
-      state: trackReadVersions(this.state(options.mount.view.id)),
+      state: this.state(options.mount.view.id),
       now: options.now,
       random: this.#options.random,
       mount: options.mount.view,

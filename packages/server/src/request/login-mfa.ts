@@ -152,11 +152,7 @@ export function replacePendingLogin(
 /** Creates the node services that the routes of `identity/mfa/` depend on. */
 export function createMfaEngineHost(host: Host): MfaEngineHost {
   return {
-    readConfigs: (call) => {
-      // Record the version that the handler's expectation refers to.
-      call.state.version(mfaConfigStorageKey);
-      return readMfaConfigs(host, call);
-    },
+    readConfigs: (call) => readMfaConfigs(host, call),
     hasAuthType: (call, type) =>
       type === 'token' ||
       readMountTable(host.state(getCallScope(call).mounts.system)).mounts.some(

@@ -1,7 +1,6 @@
 import { identityFacts } from '@lockstep/auth/identity/facts.generated';
 import { resolveLoginEntity } from '@lockstep/auth/identity/log-in-entity';
 import { previewStateAfterFacts } from '@lockstep/auth/identity/preview-facts';
-import { entityStorageKey } from '@lockstep/auth/identity/keys';
 import type { Identity } from '@lockstep/auth/identity/read-identity';
 import { issueLoginToken, type LoginToken } from '@lockstep/auth/token/issue-login';
 import { withIdentityPolicies } from '@lockstep/auth/token/replies';
@@ -9,7 +8,6 @@ import type { Call, LoginGrant, MountView } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
 import type { MfaValidation } from '@lockstep/contract/login-mfa';
-import { trackReadVersions } from '@lockstep/contract/state';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { FactRecord, TransactionExpectation } from '../apply/transaction.ts';
@@ -31,8 +29,8 @@ export interface LoginFacts {
   readonly hasCheckedPasscode: boolean;
 }
 
-/** The entity of a login, with the facts that create or update it and their preconditions. */
-interface LoginEntity extends Pick<LoginFacts, 'facts' | 'expects'> {
+/** The entity of a login, with the facts that create or update it. */
+interface LoginEntity extends Pick<LoginFacts, 'facts'> {
   /** Empty if the login has no entity. */
   readonly entityId: string;
   /** The identity after this login has updated its group memberships. */
@@ -58,7 +56,7 @@ export function buildLoginFacts(host: Host, accepted: Omit<AcceptedLogin, 'origi
   rejectIdempotentBatchLogin(request, token);
   const mfa = checkLoginMfa(host, { ...accepted, origin, identity });
   const facts = [...entity.facts, ...mfa.facts];
-  const expects = [...entity.expects, ...mfa.expects];
+  const expects = mfa.expects;
   if (mfa.kind === 'denied')
     return { facts, expects, login: undefined, refusal: mfa.refusal, hasCheckedPasscode: true };
   const result = { facts, expects, refusal: undefined, hasCheckedPasscode: mfa.kind === 'allowed' && mfa.isEnforced };
@@ -82,9 +80,9 @@ export function findOrCreateLoginEntity(
   login: Pick<LoginGrant, 'alias' | 'groups'>,
 ): LoginEntity {
   const scope = getCallScope(call);
-  const state = trackReadVersions(host.state(scope.mounts.identity));
+  const state = host.state(scope.mounts.identity);
   const { accessor: mountAccessor } = mount.view;
-  const { entityId, facts, keys } = resolveLoginEntity({
+  const { entityId, facts } = resolveLoginEntity({
     state,
     mountAccessor,
     login,
@@ -92,12 +90,11 @@ export function findOrCreateLoginEntity(
     random: call.random,
   });
   const { factVersion } = host;
-  const preview = previewStateAfterFacts(host.state(scope.mounts.identity), facts, factVersion);
+  const preview = previewStateAfterFacts(state, facts, factVersion);
   return {
     entityId,
     identity: readIdentity(host, scope, entityId, preview),
     facts: facts.map((fact) => ({ mount: scope.mounts.identity, factVersion, fact: identityFacts.encode(fact) })),
-    expects: keys.map((key) => ({ kind: 'unchanged', mount: scope.mounts.identity, key, version: state.version(key) })),
   };
 }
 
@@ -112,10 +109,7 @@ function requireEnabledEntity(host: Host, scope: Scope, entityId: string): Login
   const identity = readIdentity(host, scope, entityId, host.state(scope.mounts.identity));
   if (identity === undefined || identity.entity.isDisabled)
     throw new LoginFailedError('denied', 'permission denied', `the entity ${entityId} was disabled or deleted`);
-  const mount = scope.mounts.identity;
-  const key = entityStorageKey(entityId);
-  const version = host.state(mount).version(key);
-  return { entityId, identity, facts: [], expects: [{ kind: 'unchanged', mount, key, version }] };
+  return { entityId, identity, facts: [] };
 }
 
 /** Rejects an idempotency key for a batch token. The token is not stored, so a retry could not revoke it. */

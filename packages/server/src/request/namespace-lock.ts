@@ -3,7 +3,6 @@ import type { LockExemption } from '@lockstep/contract/engine';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { combineNamespaceAcls } from '@lockstep/policy/namespace-acl';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import type { TransactionExpectation } from '../apply/transaction.ts';
 import type { Principal } from './authenticate.ts';
 import type { Host } from './host.ts';
 import { type Scope, requireAvailableScope } from './scope.ts';
@@ -11,7 +10,7 @@ import { type Scope, requireAvailableScope } from './scope.ts';
 /**
  * Checks that a namespace serves a request, given the route's exemption from locks.
  *
- * @returns The caller with the permissions that it has despite the locks, and preconditions that no lock changes.
+ * @returns The caller with the permissions that it has despite the locks.
  * @throws {LockstepError} As {@link requireAvailableScope}.
  */
 export function enforceNamespaceLocks(
@@ -19,18 +18,17 @@ export function enforceNamespaceLocks(
   scope: Scope,
   principal: Principal | undefined,
   exemption: LockExemption | undefined,
-): { readonly principal: Principal | undefined; readonly scopeUnchanged: readonly TransactionExpectation[] } {
-  if (exemption !== 'revocation' || principal === undefined)
-    return {
-      principal,
-      scopeUnchanged: requireAvailableScope(host, scope, { ignoresOwnLock: exemption === 'unlock' }),
-    };
-  const scopeUnchanged = requireAvailableScope(host, scope, { ignoresLocksBelow: getTokenNamespace(principal.token) });
+): Principal | undefined {
+  if (exemption !== 'revocation' || principal === undefined) {
+    requireAvailableScope(host, scope, { ignoresOwnLock: exemption === 'unlock' });
+    return principal;
+  }
+  requireAvailableScope(host, scope, { ignoresLocksBelow: getTokenNamespace(principal.token) });
   // An intruder may have written the policies and groups of a locked namespace, so they neither allow nor deny.
   const state = host.state(clusterMounts.namespace);
   const lockedAt = principal.grants.findIndex((grant) => readNamespace(state, grant.scope.id)?.lock !== undefined);
-  if (lockedAt < 0) return { principal, scopeUnchanged };
+  if (lockedAt < 0) return principal;
   const grants = principal.grants.slice(0, lockedAt);
   const layers = grants.map((grant) => ({ acl: grant.acl, namespacePath: grant.scope.path }));
-  return { principal: { ...principal, grants, acl: combineNamespaceAcls(layers, scope.path) }, scopeUnchanged };
+  return { ...principal, grants, acl: combineNamespaceAcls(layers, scope.path) };
 }

@@ -9,6 +9,7 @@ import { readSalt } from '@lockstep/auth/token/token-id';
 import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { NamespaceId, rootNamespace } from '@lockstep/contract/ids';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { type CubbyholeFact, cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts.generated';
 import { cubbyholePrefix, wrappedResponsePath } from '@lockstep/engine-system/cubbyhole/keys';
 import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
@@ -87,10 +88,12 @@ export function findFreePublicWrappingSlot(
   reply: Reply = {},
 ): { readonly path: string; readonly previousId: string } {
   const { now, random } = admitted.call;
-  const slots = host.state(rootNamespaceMounts.cubbyhole);
+  const reason = 'only the slot that is picked must stay free';
+  const slots = ignoreConflicts(host.state(rootNamespaceMounts.cubbyhole), reason);
+  const tokens = ignoreConflicts(host.state(clusterMounts.token), reason);
   const free = listClientSlots(host, admitted, reply)
     .map((path) => ({ path, previousId: Buffer.from(slots.get(cubbyholePrefix(slotsOwner) + path) ?? []).toString() }))
-    .filter(({ previousId }) => !isTokenAlive(host.state(clusterMounts.token), previousId, now));
+    .filter(({ previousId }) => !isTokenAlive(tokens, previousId, now));
   const slot = free[random(2).readUInt16BE() % free.length];
   if (slot === undefined)
     throw new LockstepError(

@@ -6,10 +6,11 @@ import type { LoginRenewalResult } from '@lockstep/auth/token/token-host';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs, MountId } from '@lockstep/contract/ids';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { requestDeadlineMs } from '../limits.ts';
 import type { Host } from './host.ts';
 import { findMountedEngine } from './resolve-mount.ts';
-import { getCallScope } from './scope.ts';
+import { getCallScope, getRoutingState } from './scope.ts';
 
 /**
  * Asks a token's auth method whether the login is still valid, and checks that it still grants the token's policies.
@@ -20,7 +21,7 @@ export async function renewLoginToken(
   options: { readonly call: Call; readonly token: Token; readonly seconds: number },
 ): Promise<LoginRenewalResult> {
   const { call, token, seconds } = options;
-  const mount = findMountedEngine(host.state(getCallScope(call).mounts.system), token.loginMount);
+  const mount = findMountedEngine(getRoutingState(host, getCallScope(call).mounts), token.loginMount);
   if (mount?.engine.renew === undefined)
     throw new LockstepError(
       'failed-precondition',
@@ -52,7 +53,8 @@ async function leaveGroups(
   mount: MountId,
   reported: Parameters<typeof diffExternalGroupMemberships>[1],
 ): Promise<void> {
-  const facts = diffExternalGroupMemberships(host.state(mount), reported)
+  const state = ignoreConflicts(host.state(mount), 'leaving a group twice is harmless');
+  const facts = diffExternalGroupMemberships(state, reported)
     .filter((fact) => fact.type === 'membersChanged' && fact.added.length === 0)
     .map((fact) => ({ mount, factVersion: host.factVersion, fact: identityFacts.encode(fact) }));
   await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);

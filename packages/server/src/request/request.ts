@@ -134,7 +134,7 @@ interface Attempt {
 
 async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   const { request, admitted, deadline, trace, noteLogin } = attempt;
-  const { route, call } = admitted;
+  const { route, call, reads } = admitted;
   const idempotency = findIdempotencyRecord(host, request, admitted);
   const previous = idempotency?.outcome;
   const mayReplay = route.onRepeat === 'replay' && !hasIssuedCredentials(previous?.results ?? []);
@@ -142,8 +142,10 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   if (previous !== undefined) await requireLiveRetry(attempt);
   const replaceable = requireTokensReplaceableOnRetry(host, previous?.results ?? [], call.now);
   const decide = async (): Promise<Decision<Uint8Array>> =>
-    await withWorkBudget(() =>
-      route.handle({ ...call, noteLogin, supersedes: previous?.results }, admitted.fields as never),
+    await host.trackReadsAsync(reads, () =>
+      withWorkBudget(() =>
+        route.handle({ ...call, noteLogin, supersedes: previous?.results }, admitted.fields as never),
+      ),
     );
   const decision = await (isUnauthenticated(admitted)
     ? host.unauthenticatedQueue.run({ address: request.remoteAddress, signal: request.signal }, decide)
@@ -153,23 +155,24 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   // A write proposed after the deadline would have an unknown outcome, and no client would be waiting for it.
   if (performance.now() > deadline)
     throw new LockstepError('deadline-exceeded', 'the node was too busy to decide this in time; nothing was changed');
+  const expects = [...admitted.expects, ...reads.takeForDecision(call.mount.id, decision)];
   const grants = buildIssuedCredentialFacts(host, { request, admitted, decision, previous: previous?.results ?? [] });
   const refusal = decision.refusal ?? grants.refusal;
   const charged = chargeIssuanceLimit(host, admitted, { decision, grants });
-  if (charged.refusal !== undefined) return await refuseIssuance(host, attempt, decision, charged.refusal);
+  if (charged.refusal !== undefined) return await refuseIssuance(host, attempt, { decision, expects }, charged.refusal);
   // Public routes don't count against a token's use limit.
   const use = host.buildTokenUse(route.isPublic ? undefined : admitted.token);
   const superseded =
     route.onRepeat === 'replay' ? buildCredentialRevocationFacts(host, admitted.scope, previous?.results) : [];
   const hostChanges = {
     facts: [...superseded, ...grants.facts, ...use.facts, ...charged.facts],
-    expects: [...replaceable, ...grants.expects, ...use.expects, ...charged.expects],
+    expects: [...expects, ...replaceable, ...grants.expects, ...use.expects, ...charged.expects],
     hasGrants: grants.facts.length > 0,
     isRefused: refusal !== undefined,
   };
   const outcome =
     (decision.facts ?? []).length + hostChanges.facts.length === 0
-      ? completeWithoutWrite(host, admitted, decision)
+      ? completeWithoutWrite(host, admitted, decision, expects)
       : toOutcome(
           await host.record(buildTransaction({ admitted, decision, idempotency, hostChanges }), deadline, {
             allowedWhenDiskFull: route.allowedWhenDiskFull,
@@ -194,12 +197,14 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
 async function refuseIssuance(
   host: Host,
   { admitted, deadline }: Attempt,
-  decision: Decision<Uint8Array>,
+  {
+    decision,
+    expects,
+  }: { readonly decision: Decision<Uint8Array>; readonly expects: readonly TransactionExpectation[] },
   refusal: LockstepError,
 ): Promise<Outcome> {
   if (decision.login === undefined) throw refusal;
   const { restoredIndex, route } = admitted;
-  const expects = [...admitted.expects, ...bindExpectations(admitted, decision)];
   const transaction = encodeTransaction({ expects, facts: [], idempotency: undefined, restoredIndex });
   const { kind } = await host.record(transaction, deadline, { allowedWhenDiskFull: route.allowedWhenDiskFull });
   if (kind === 'applied') throw refusal;
@@ -210,8 +215,12 @@ async function refuseIssuance(
  * Completes a request that writes nothing. Its preconditions are checked here, because it never goes through the Raft
  * log.
  */
-function completeWithoutWrite(host: Host, admitted: AdmittedRequest, decision: Decision<Uint8Array>): Outcome {
-  const expects = [...admitted.expects, ...bindExpectations(admitted, decision)];
+function completeWithoutWrite(
+  host: Host,
+  admitted: AdmittedRequest,
+  decision: Decision<Uint8Array>,
+  expects: readonly TransactionExpectation[],
+): Outcome {
   if (admitted.restoredIndex !== host.restoredIndex || !host.areExpectationsMet(expects, admitted.call.now))
     return { kind: 'retry' };
   return { kind: 'completed', reply: resolveReply(decision, []) };
@@ -316,7 +325,7 @@ interface TransactionInput {
   readonly admitted: AdmittedRequest;
   readonly decision: Decision<Uint8Array>;
   readonly idempotency: IdempotencyRecord | undefined;
-  /** Facts and preconditions that the server adds to those returned by the engine. */
+  /** The facts that the server adds to those of the engine, and the preconditions of both. */
   readonly hostChanges: {
     readonly facts: readonly FactRecord[];
     readonly expects: readonly TransactionExpectation[];
@@ -327,20 +336,10 @@ interface TransactionInput {
   };
 }
 
-function bindExpectations(
-  admitted: AdmittedRequest,
-  decision: Decision<Uint8Array>,
-): readonly TransactionExpectation[] {
-  const mount = admitted.mount.view.id;
-  return (decision.expects ?? []).map((expect) => ({ ...expect, mount }));
-}
-
 function buildTransaction({ admitted, decision, idempotency, hostChanges }: TransactionInput): Buffer {
   const mount = admitted.mount.view.id;
   const expects = [
-    ...admitted.expects,
     ...hostChanges.expects,
-    ...bindExpectations(admitted, decision),
     ...expectWithinQuotas(admitted.scope, {
       limitsStorage: !admitted.route.allowedWhenDiskFull || decision.addsData === true,
       isRefused: hostChanges.isRefused,

@@ -17,7 +17,7 @@ import { rootNamespace, splitMountId } from '@lockstep/contract/ids';
 import type { Host } from './host.ts';
 import { findEngine } from '../apply/mount-engines.ts';
 import type { FixedPathEngineMount } from './host-features.ts';
-import { type Scope, isNamespaceLive, readScope } from './scope.ts';
+import { type Scope, getRoutingState, isNamespaceLive, readScope } from './scope.ts';
 
 /** The mount, engine and route table that serve a request path. */
 export interface ResolvedMount {
@@ -51,7 +51,7 @@ export function resolveMount(host: Host, scope: Scope, operation: Operation, pat
       ...toResolvedMount(createBuiltInView(host, scope, found), found.engine, path),
       isNamespaced: found.isNamespaced === true,
     };
-  const mount = findMountByPath(host.state(scope.mounts.system), path);
+  const mount = findMountByPath(getRoutingState(host, scope.mounts), path);
   if (mount === undefined) return undefined;
   const engine = findEngine(mount);
   return engine === undefined ? undefined : toResolvedMount(mount.view, engine, path);
@@ -77,7 +77,7 @@ export function listMountedEngines(
 }
 
 function createBuiltInView(host: Host, scope: Scope, mount: FixedPathEngineMount): MountView {
-  const token = mount.engine === host.tokenEngine ? readTokenMount(host.state(scope.mounts.system)) : undefined;
+  const token = mount.engine === host.tokenEngine ? readTokenMount(getRoutingState(host, scope.mounts)) : undefined;
   return {
     id: getMountInNamespace(mount.id, scope.id),
     namespace: scope.id,

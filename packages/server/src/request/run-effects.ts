@@ -1,6 +1,7 @@
 import type { Call, Decision, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
+import type { ReadSet } from '@lockstep/contract/read-set';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { stepsPerExternalOperationMax } from '../limits.ts';
 import { buildEventFacts } from '../apply/event-facts.ts';
@@ -21,7 +22,7 @@ export async function runEffects(
   const leaseInfo = lease === undefined ? undefined : { id: lease.id, expiresMs: TimeMs(lease.expiresMs) };
   const call: Call = { ...admitted.call, lease: leaseInfo, signal };
   try {
-    const reply = await runEffectSteps(host, { call, decision: context.decision, deadline });
+    const reply = await runEffectSteps(host, { call, reads: admitted.reads, decision: context.decision, deadline });
     // Revalidate the caller's token only if the reply contains data. A request may legitimately revoke its own token,
     // for example by disabling its auth method.
     const returnsData = lease !== undefined || [reply.data, reply.auth, reply.raw].some((part) => part !== undefined);
@@ -34,12 +35,17 @@ export async function runEffects(
 }
 
 /**
- * Runs a multi-step operation on an external system. Commits each step's facts before starting the next step. Returns
- * the last reply.
+ * Runs a multi-step operation on an external system. Commits each step's facts before starting the next step. A step
+ * depends only on the keys that it reads itself. Returns the last reply.
  */
 export async function runEffectSteps(
   host: Host,
-  context: { readonly call: Call; readonly decision: Decision<Uint8Array>; readonly deadline: number },
+  context: {
+    readonly call: Call;
+    readonly reads: ReadSet;
+    readonly decision: Decision<Uint8Array>;
+    readonly deadline: number;
+  },
 ): Promise<Reply> {
   const { id: mount } = context.call.mount;
   const { factVersion } = context.call;
@@ -51,14 +57,15 @@ export async function runEffectSteps(
     // Check the deadline before each step, because it may have passed while the process was paused.
     if (performance.now() > context.deadline)
       throw new LockstepError('deadline-exceeded', 'the request timed out; anything it created is being revoked');
-    decision = await decision.effect(context.call);
+    const { effect } = decision;
+    decision = await host.trackReadsAsync(context.reads, () => effect(context.call));
     const results = await host.recordFacts(
       {
         facts: [
           ...(decision.facts ?? []).map((fact) => ({ mount, factVersion, fact })),
           ...buildEventFacts(context.call.mount, decision.events, factVersion),
         ],
-        expects: (decision.expects ?? []).map((expect) => ({ ...expect, mount })),
+        expects: context.reads.takeForDecision(mount, decision),
       },
       context.deadline,
     );

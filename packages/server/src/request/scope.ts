@@ -1,14 +1,14 @@
-import { type Call, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call } from '@lockstep/contract/engine';
 import { NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { type NamespaceView, rootNamespaceView } from '@lockstep/contract/namespace-view';
 import { getNamespaceMounts, type NamespaceMounts, clusterMounts } from '@lockstep/storage/mounts';
 import { LockstepError } from '@lockstep/contract/errors';
-import { namespaceRecordKey } from '@lockstep/engine-system/namespaces/keys';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
+import type { ReadableState } from '@lockstep/contract/state';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import type { Namespace } from '@lockstep/engine-system/namespaces/facts.generated';
 import type { ApiRequest } from './api-request.ts';
 import type { Host } from './host.ts';
-import type { TransactionExpectation } from '../apply/transaction.ts';
 
 /** The namespace in which a request or job runs. A scope is plain data and holds no resources. */
 export interface Scope extends NamespaceView {
@@ -69,18 +69,16 @@ export interface LockExemptions {
  *
  * @param ignoresOwnLock - True for a request that unlocks the namespace. The locks of its ancestors still apply.
  * @param ignoresLocksBelow - A namespace whose descendants may be locked.
- * @returns Preconditions that the namespace and its ancestors are unchanged.
  * @throws {LockstepError} `not-found` if it is being deleted, or `namespace-locked` if it or an ancestor is locked.
  */
 export function requireAvailableScope(
   host: HostState,
   scope: NamespaceView,
   { ignoresOwnLock = false, ignoresLocksBelow }: LockExemptions = {},
-): readonly TransactionExpectation[] {
-  if (scope.id === rootNamespace) return [];
-  const mount = clusterMounts.namespace;
-  const state = host.state(mount);
-  return [...scope.ancestors.slice(1), scope.id].map((id) => {
+): void {
+  if (scope.id === rootNamespace) return;
+  const state = host.state(clusterMounts.namespace);
+  for (const id of [...scope.ancestors.slice(1), scope.id]) {
     const record = readNamespace(state, id);
     if (record === undefined || record.deletion !== undefined)
       throw new LockstepError('not-found', 'namespace not found', { hint: `"${scope.path}" is being deleted` });
@@ -91,8 +89,15 @@ export function requireAvailableScope(
         'namespace-locked',
         `API access to this namespace has been locked by an administrator - "${record.path}" must be unlocked to gain access.`,
       );
-    return { ...expectUnchanged(state, namespaceRecordKey(id)), mount };
-  });
+  }
+}
+
+/** Returns the state that holds a namespace's mount table, for looking up a mount without depending on the whole table. */
+export function getRoutingState(host: HostState, { system }: Pick<NamespaceMounts, 'system'>): ReadableState {
+  return ignoreConflicts(
+    host.state(system),
+    'the table is one key, so a change of any mount would rerun every request',
+  );
 }
 
 /** Returns OpenBao's error for a cluster-wide route that is requested in another namespace than root. */

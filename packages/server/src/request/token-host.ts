@@ -1,5 +1,6 @@
 import type { TokenEngineHost } from '@lockstep/auth/token/token-host';
 import { LockstepError } from '@lockstep/contract/errors';
+import { ReadSet, ignoreConflicts } from '@lockstep/contract/read-set';
 import { hasPolicy } from '@lockstep/policy/read-policy';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import { requestDeadlineMs } from '../limits.ts';
@@ -13,16 +14,23 @@ import type { Host } from './host.ts';
 /** Creates the node services that the token engine depends on. */
 export function createTokenEngineHost(host: Host, sealController: KeyringSource): TokenEngineHost {
   const sealer = new ClientHeldValueEncryptor(sealController, 'token');
+  const forReply: Pick<Host, 'state'> = {
+    state: (mount) => ignoreConflicts(host.state(mount), 'the result appears only in the reply'),
+  };
   return {
     identityPolicies: (namespace, entityId) =>
-      listIdentityPolicies(readIdentity(host, { mounts: getNamespaceMounts(namespace) }, entityId)),
+      listIdentityPolicies(readIdentity(forReply, { mounts: getNamespaceMounts(namespace) }, entityId)),
     unknownPolicies: (namespace, names) =>
-      names.filter((name) => !hasPolicy(host.state(getNamespaceMounts(namespace).policy), name)),
+      names.filter((name) => !hasPolicy(forReply.state(getNamespaceMounts(namespace).policy), name)),
     resolveAliasEntity: async (call, name) => {
       const login = { alias: { name, metadata: {} }, groups: [] };
-      const { entityId, facts, expects } = findOrCreateLoginEntity(host, { call, mount: { view: call.mount } }, login);
-      const withinQuotas = expectWithinQuotas(call.namespace);
-      await host.recordFacts({ facts, expects: [...expects, ...withinQuotas] }, performance.now() + requestDeadlineMs);
+      // The entity has its own transaction, and so its own read set.
+      const reads = new ReadSet();
+      const { entityId, facts } = host.trackReads(reads, () =>
+        findOrCreateLoginEntity(host, { call, mount: { view: call.mount } }, login),
+      );
+      const expects = reads.take(expectWithinQuotas(call.namespace));
+      await host.recordFacts({ facts, expects }, performance.now() + requestDeadlineMs);
       return entityId;
     },
     renewLogin: (call, token, seconds) => renewLoginToken(host, { call, token, seconds }),

@@ -3,6 +3,7 @@ import { expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { Secret } from '@lockstep/contract/secret';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import type { LeaderClusterView } from '@lockstep/core/members/members-view';
 import { type MembershipChangeRules, planMembershipChange } from '@lockstep/core/members/plan-change';
 import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
@@ -130,8 +131,9 @@ function isUsable({ use, expiresMs }: StoredInvite, nowMs: number): boolean {
 
 export async function readInvites(call: Call): Promise<readonly StoredInvite[]> {
   const keys = await call.state.keys({ prefix: invitePrefix, limit: 2 * storedInvitesMax });
+  const state = ignoreConflicts(call.state, 'nodes that join concurrently use and prune other invitations');
   return keys.flatMap((key) => {
-    const stored = call.state.get(key);
+    const stored = state.get(key);
     return stored === undefined ? [] : [storedInviteCodec.decode(stored)];
   });
 }

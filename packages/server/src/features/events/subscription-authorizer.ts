@@ -1,11 +1,12 @@
 import type { Token } from '@lockstep/auth/token/lookup';
 import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
+import { ReadSet } from '@lockstep/contract/read-set';
 import { mountsKey } from '@lockstep/engine-system/keys';
 import type { Acl } from '@lockstep/policy/acl';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import type { TransactionExpectation } from '../../apply/transaction.ts';
-import { authenticateRequest, resolveTokenPermissions } from '../../request/authenticate.ts';
+import { authenticateRequest, resolvePermissions } from '../../request/authenticate.ts';
 import { canonicalizeNodeRequestTarget } from '../../request/canonicalize.ts';
 import type { Host } from '../../request/host.ts';
 import { requireAllowedByPolicy } from '../../request/require-allowed.ts';
@@ -41,7 +42,9 @@ export class SubscriptionAuthorizer {
     const isCurrent =
       cached?.restoredIndex === this.#host.restoredIndex && this.#host.areExpectationsMet(cached.expects, now);
     if (cached !== undefined && isCurrent) return cached;
-    const authorization = this.#evaluate(now);
+    const reads = new ReadSet();
+    const evaluated = this.#host.trackReads(reads, () => this.#evaluate(now));
+    const authorization = { ...evaluated, expects: reads.take(evaluated.expects) };
     this.#cached = authorization;
     return authorization;
   }
@@ -62,7 +65,7 @@ export class SubscriptionAuthorizer {
     const given = { parameters: this.#request.data, fields, wrapSeconds: undefined };
     try {
       requireAvailableScope(this.#host, origin);
-      const there = resolveTokenPermissions(this.#host, token, origin)?.acl;
+      const there = resolvePermissions(this.#host, token, origin)?.acl;
       if (there?.allows(path, 'read', given) !== true) return false;
       return there.allowsEvent(getEventDataPath(event), event.type);
     } catch (error) {
@@ -78,11 +81,8 @@ export class SubscriptionAuthorizer {
     const { restoredIndex } = host;
     // Invalidate the cached authorization when the mount table changes. The token's auth method may have been disabled.
     const { scope } = this;
-    const mounts = [...scope.ancestors, scope.id].map((id): TransactionExpectation => {
-      const mount = getNamespaceMounts(id).system;
-      return { kind: 'unchanged', mount, key: mountsKey, version: host.state(mount).version(mountsKey) };
-    });
-    const scopeUnchanged = requireAvailableScope(host, scope);
+    for (const id of [...scope.ancestors, scope.id]) host.state(getNamespaceMounts(id).system).version(mountsKey);
+    requireAvailableScope(host, scope);
     const caller = authenticateRequest(host, this.#request, scope, now);
     if (caller === undefined) throw new LockstepError('denied', 'permission denied');
     const { acl, expects, token } = caller;
@@ -95,6 +95,6 @@ export class SubscriptionAuthorizer {
       target,
       canWrap: false,
     });
-    return { acl, token, expects: [...expects, ...mounts, ...scopeUnchanged], restoredIndex };
+    return { acl, token, expects, restoredIndex };
   }
 }

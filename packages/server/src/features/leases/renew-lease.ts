@@ -3,8 +3,9 @@ import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
 import { calculateTtl } from '@lockstep/contract/ttl';
+import { ReadSet } from '@lockstep/contract/read-set';
+import type { TransactionExpectation } from '../../apply/transaction.ts';
 import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
-import { leaseKey } from '@lockstep/engine-system/leases/keys';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
@@ -12,24 +13,31 @@ import { findMountedEngine } from '../../request/resolve-mount.ts';
 import type { LeaseCall } from './lease-routes.ts';
 import { requireLease } from './read-routes.ts';
 import { findTokenByLeaseId } from './token-leases.ts';
-import { getCallScope } from '../../request/scope.ts';
+import { getCallScope, getRoutingState } from '../../request/scope.ts';
 
 /**
  * Renews a credential in the external system, then records the lease's new expiry. This order ensures that the lease
  * never outlives the credential. If recording fails, the credential is revoked at the old expiry.
  */
-export async function renewLease(
-  host: Host,
-  options: { readonly call: LeaseCall; readonly id: string; readonly incrementSeconds: number },
-): Promise<Reply> {
+export async function renewLease(host: Host, options: Renewal): Promise<Reply> {
+  const reads = new ReadSet();
+  return await host.trackReadsAsync(reads, () => renew(host, reads, options));
+}
+
+interface Renewal {
+  readonly call: LeaseCall;
+  readonly id: string;
+  readonly incrementSeconds: number;
+}
+
+async function renew(host: Host, reads: ReadSet, options: Renewal): Promise<Reply> {
   const { call, incrementSeconds } = options;
   const { mounts } = getCallScope(call);
   if (findTokenByLeaseId(host, options.id, call) !== undefined)
     throw new LockstepError('invalid-input', 'tokens cannot be renewed through this endpoint');
   const lease = requireLease(host, call, options.id);
-  const version = host.state(mounts.lease).version(leaseKey(lease.id));
   if (lease.isRevoking || lease.expiresMs <= call.now) throw new LockstepError('invalid-input', 'lease expired');
-  const mount = findMountedEngine(host.state(mounts.system), lease.mount);
+  const mount = findMountedEngine(getRoutingState(host, mounts), lease.mount);
   if (!lease.isRenewable || mount?.engine.renew === undefined)
     throw new LockstepError('invalid-input', 'lease is not renewable');
   if (!host.areExternalCallsAllowed()) throw createExternalCallsPausedError();
@@ -63,12 +71,11 @@ export async function renewLease(
   await host.recordFacts(
     {
       facts: [{ mount: mounts.lease, factVersion, fact: renewed }, ...engineFacts],
-      expects: [
-        { kind: 'unchanged', mount: mounts.lease, key: leaseKey(lease.id), version },
+      expects: reads.take<TransactionExpectation>([
         // After the lease expires, the leader may already be revoking it.
         { kind: 'before', timeMs: lease.expiresMs },
         ...(isBatchToken({ id: lease.tokenId }) ? [] : [{ kind: 'token-alive' as const, tokenId: lease.tokenId }]),
-      ],
+      ]),
     },
     performance.now() + requestDeadlineMs,
   );

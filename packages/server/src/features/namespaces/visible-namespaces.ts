@@ -21,7 +21,7 @@ import {
   requireAvailableScope,
 } from '../../request/scope.ts';
 import { descendByPath } from '../../request/resolve-scope.ts';
-import { findValidToken, resolveTokenPermissions, type Permissions } from '../../request/authenticate.ts';
+import { findValidToken, resolvePermissions, type Permissions } from '../../request/authenticate.ts';
 import { groupLookupsPerNamespaceListMax } from '../../limits.ts';
 
 const route = createRouteFactory<NamespaceFact>();
@@ -59,7 +59,7 @@ export function locateInDescendant(host: Host, call: Call, path: string): Locate
 /** Returns the permissions of the caller's token in `scope`, or undefined if the call has no token of this cluster. */
 export function resolveCallerPermissions(host: Host, call: Call, scope: Scope): Permissions | undefined {
   const token = findCallerToken(host, call);
-  return token === undefined ? undefined : resolveTokenPermissions(host, token, scope);
+  return token === undefined ? undefined : resolvePermissions(host, token, scope);
 }
 
 function findCallerToken(host: Host, { presentedToken, now }: Call): Token | undefined {
@@ -76,7 +76,7 @@ async function listVisibleChildren(host: Host, call: Call, token: Token): Promis
     const child = id === undefined ? undefined : readNamespace(call.state, id);
     return child === undefined ? [] : [child];
   }
-  const permissions = resolveTokenPermissions(host, token, scope);
+  const permissions = resolvePermissions(host, token, scope);
   if (permissions === undefined) return [];
   const granting = await listNamespacesWithCallerGroups(host, call, permissions);
   const grantingChildren = new Set(granting.map(({ id, ancestorIds }) => ancestorIds[depth] ?? id));

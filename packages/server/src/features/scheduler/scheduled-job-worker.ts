@@ -2,6 +2,7 @@ import type { ScheduledJob } from '@lockstep/contract/scheduled-job';
 import { findTenant } from './find-tenant.ts';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type TimeMs, MountId } from '@lockstep/contract/ids';
+import { ReadSet } from '@lockstep/contract/read-set';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { revokeCredential } from '../leases/revoke-credential.ts';
@@ -300,19 +301,21 @@ export class ScheduledJobWorker {
     const host = this.#host;
     const mount = findEngineForScheduledJob(host, due.mount);
     const { factVersion } = host;
-    if (mount?.engine.due === undefined || mount.leftMs !== undefined) {
+    const handle = mount?.engine.due;
+    if (mount === undefined || handle === undefined || mount.leftMs !== undefined) {
       await host.recordFacts({ facts: [this.#buildDoneFact(due)], expects: [] }, context.deadline);
       return;
     }
     if (mount.engine.isSelfContained !== true && !host.areExternalCallsAllowed()) return;
-    const call = host.createInternalCall(mount.view, context.now, context.signal);
-    const decision = await mount.engine.due(call, due.key);
+    const reads = new ReadSet();
+    const call = host.trackReads(reads, () => host.createInternalCall(mount.view, context.now, context.signal));
+    const decision = await host.trackReadsAsync(reads, () => handle(call, due.key));
     const id = mount.view.id;
     const facts = (decision.facts ?? []).map((fact): FactRecord => ({ mount: id, factVersion, fact }));
-    const expects = (decision.expects ?? []).map((expect): TransactionExpectation => ({ ...expect, mount: id }));
+    const expects = reads.takeForDecision(id, decision, true);
     const eventRecords = buildEventFacts(mount.view, decision.events, factVersion);
     await host.recordFacts({ facts: [this.#buildDoneFact(due), ...facts, ...eventRecords], expects }, context.deadline);
-    await runEffectSteps(host, { call, decision, deadline: context.deadline });
+    await runEffectSteps(host, { call, reads, decision, deadline: context.deadline });
     // Run the next step of a long job, such as a PKI tidy, without waiting for the periodic scan.
     const nextMs = getJobRunTime(host.state(internalMountId), due);
     if (nextMs !== undefined && nextMs < context.now + jobScanIntervalMs) this.#scheduleScan(0);

@@ -1,0 +1,205 @@
+import { randomBytes } from 'node:crypto';
+import { setImmediate } from 'node:timers/promises';
+import { type Call, createRouteFactory, defineEngine, type Reply } from '@lockstep/contract/engine';
+import { textField } from '@lockstep/contract/fields';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
+import { Secret } from '@lockstep/contract/secret';
+import { createEmptyMemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
+import { type CubbyholeFact, cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts.generated';
+import { cubbyholePrefix } from '@lockstep/engine-system/cubbyhole/keys';
+import { policyStorageKey } from '@lockstep/policy/keys';
+import { createStaticSeal } from '@lockstep/seal/static/static-seal';
+import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
+import type { Host } from '@lockstep/server/request/host';
+import { rootNamespaceMounts } from '@lockstep/storage/mounts';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import {
+  openRecordReplayNode,
+  type RecordedRequest,
+  type RecordReplayNode,
+  recordReplayNodeId,
+  waitForCondition,
+} from '../../support/recorded-node.fixture.ts';
+import { createTemporaryFolder } from '../../support/temporary-folder.ts';
+
+type Data = NonNullable<RecordedRequest['data']>;
+
+const folder = createTemporaryFolder('lockstep-conflicts-');
+let node: RecordReplayNode;
+let rootToken: string;
+let runCount = 0;
+/** Runs once, after the reads of the probe's first run. */
+let interrupt: (() => Promise<unknown>) | undefined;
+
+const write = (path: string, data: Data = {}, token = rootToken): Promise<Reply> =>
+  node.send({ operation: 'write', path, data, token });
+const getText = ({ data }: Reply, name: string): string => data?.[name] as string;
+const policy = 'path "*" { capabilities = ["create", "read", "update"] }';
+
+const readers = {
+  own: (call: Call) => call.state.get(`${cubbyholePrefix(call.caller?.tokenId ?? '')}read`),
+  other: (_call: Call, host: Host) => host.state(rootNamespaceMounts.policy).get(policyStorageKey('read')),
+  ignored: (_call: Call, host: Host) =>
+    ignoreConflicts(host.state(rootNamespaceMounts.policy), 'a test').get(policyStorageKey('read')),
+  nothing: () => undefined,
+};
+
+/** A mount whose handlers read a key after an `await`, and state no expectation. Only its writes record a fact. */
+function createProbeMount(host: Host): Host['features']['mounts'] {
+  const fact = { type: 'valueStored', tokenId: 'probe', path: 'written', value: Buffer.from('{}') } as const;
+  const routes = (['read', 'write'] as const).map((operation) =>
+    createRouteFactory<CubbyholeFact>()({
+      operation,
+      path: ':reader',
+      summary: 'Read a key',
+      fields: { reader: textField({ description: 'Name of the reader', required: true }) },
+      handle: async (call, { reader }) => {
+        await setImmediate();
+        readers[reader as keyof typeof readers](call, host);
+        if (++runCount === 1) await interrupt?.();
+        return { facts: operation === 'write' ? [fact] : [], reply: {} };
+      },
+    }),
+  );
+  const engine = defineEngine({
+    kind: 'probe',
+    description: '',
+    facts: cubbyholeFacts,
+    routes,
+    apply: () => undefined,
+  });
+  return [{ path: 'probe/', id: rootNamespaceMounts.cubbyhole, engine }];
+}
+
+beforeAll(async () => {
+  const [clusterId, staticKey, startMs] = ['conflicts', randomBytes(32), Date.now()];
+  const bootstrap = await prepareClusterInitialization({
+    clusterId,
+    seals: [{ kind: 'auto', seal: createStaticSeal({ key: new Secret(Buffer.from(staticKey)), random: randomBytes }) }],
+    nowMs: startMs,
+    random: randomBytes,
+    signal: new AbortController().signal,
+  });
+  rootToken = bootstrap.rootToken.revealText();
+  const membership = { voters: [recordReplayNodeId], votersOutgoing: [], learners: [], learnersNext: [] };
+  const image = createEmptyMemoryLogImage({ ...membership, autoLeave: false });
+  const directory = folder.path;
+  node = await openRecordReplayNode({ directory, clusterId, staticKey, image, startMs, mounts: createProbeMount });
+  node.consensus.proposeControl(bootstrap.controlEntry, () => undefined);
+  await waitForCondition('the node is initialized', () => !node.sealController.isSealed && node.state.appliedIndex > 1);
+  await write('sys/policies/acl/client', { policy });
+  for (const type of ['pki', 'kv-v2', 'kv', 'transit', 'ssh']) await write(`sys/mounts/${type}`, { type });
+  for (const type of ['approle', 'userpass']) await write(`sys/auth/${type}`, { type });
+  await write('auth/approle/role/web', { token_policies: ['client'] });
+});
+
+afterAll(async () => {
+  await node.close();
+  folder.remove();
+});
+
+async function createSecretId(data: Data = {}): Promise<Data> {
+  const role = await node.send({ operation: 'read', path: 'auth/approle/role/web/role-id', token: rootToken });
+  const issued = await write('auth/approle/role/web/secret-id', data);
+  return { role_id: getText(role, 'role_id'), secret_id: getText(issued, 'secret_id') };
+}
+
+const logIn = async (credentials: Data) => (await write('auth/approle/login', credentials, '')).auth!;
+
+describe('a handler that states no expectation', () => {
+  const writePolicy = (name: string) => () => write(`sys/policies/acl/${name}`, { policy });
+
+  async function countRuns(request: Omit<RecordedRequest, 'data'>, change: () => Promise<unknown>): Promise<number> {
+    [runCount, interrupt] = [0, change];
+    await node.send({ token: rootToken, ...request });
+    return runCount;
+  }
+
+  test.each([
+    ['runs again if a key of its mount changes', 'write', 'own', () => write('cubbyhole/read', { a: 1 }), 2],
+    ['runs again if a key of another mount changes', 'write', 'other', writePolicy('read'), 2],
+    ['runs once if a key changes that it did not read', 'write', 'other', writePolicy('unread'), 1],
+    ['runs once if it ignores the conflict', 'write', 'ignored', writePolicy('read'), 1],
+    ['runs once if it records nothing', 'read', 'other', writePolicy('read'), 1],
+  ] as const)('%s', async (_name, operation, reader, change, expected) => {
+    expect(await countRuns({ operation, path: `probe/${reader}` }, change)).toBe(expected);
+  });
+
+  test("depends on its caller's policies and entity, but not on the mount table, a renewal or a login", async () => {
+    const { clientToken: token, entityId } = await logIn(await createSecretId());
+    const count = (change: () => Promise<unknown>) =>
+      countRuns({ operation: 'write', path: 'probe/nothing', token }, change);
+    expect(await count(writePolicy('client'))).toBe(2);
+    expect(await count(() => write(`identity/entity/id/${entityId}`, { metadata: { a: 'b' } }))).toBe(2);
+    expect(await count(() => write('sys/mounts/another', { type: 'kv' }))).toBe(1);
+    expect(await count(() => write('auth/token/renew-self', {}, token))).toBe(1);
+    expect(await count(async () => await logIn(await createSecretId({ metadata: '{"a":"b"}' })))).toBe(1);
+    await expect(count(() => write('auth/token/revoke', { token }))).rejects.toThrow('permission denied');
+  });
+});
+
+describe('64 concurrent clients see no contention', () => {
+  const runAll = <T>(run: (index: number) => Promise<T>): Promise<T[]> =>
+    Promise.all(Array.from({ length: 64 }, (_, index) => run(index)));
+  let token: string;
+  let publicKey: string;
+
+  beforeAll(async () => {
+    token = (await logIn(await createSecretId())).clientToken;
+    await write('pki/root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '48h' });
+    await write('pki/roles/web', { allow_any_name: true, key_type: 'ec', ttl: '1h' });
+    await write('pki/roles/leased', { allow_any_name: true, key_type: 'ec', ttl: '1h', generate_lease: true });
+    await write('sys/quotas/lease-count/all', { max_leases: 1_000 });
+    await write('auth/token/roles/web', { allowed_entity_aliases: ['*'] });
+    publicKey = getText(await write('ssh/config/ca', { key_type: 'ed25519' }), 'public_key');
+    await write('ssh/roles/web', { key_type: 'ca', allow_user_certificates: true, allowed_users: '*' });
+  });
+
+  test.each<[string, (index: number) => [string, Data]]>([
+    ['certificates', () => ['pki/issue/web', { common_name: 'a.example.com' }]],
+    ['certificates with leases', () => ['pki/issue/leased', { common_name: 'a.example.com' }]],
+    ['distinct secrets', (index) => [`kv-v2/data/${index}`, { data: { index } }]],
+    ['one secret', (index) => ['kv-v2/data/shared', { data: { index } }]],
+    ['the metadata of one secret', (index) => ['kv-v2/metadata/shared', { max_versions: index }]],
+    ['one unversioned secret', (index) => ['kv/shared', { index }]],
+    ['one cubbyhole value', (index) => ['cubbyhole/shared', { index }]],
+    ['one policy', () => ['sys/policies/acl/shared', { policy }]],
+    ['distinct policies', (index) => [`sys/policies/acl/p${index}`, { policy }]],
+    ['distinct entities', (index) => ['identity/entity', { name: `e${index}` }]],
+    ['distinct namespaces', (index) => [`sys/namespaces/n${index}`, {}]],
+    ['secret IDs', () => ['auth/approle/role/web/secret-id', {}]],
+    ['tokens', () => ['auth/token/create', {}]],
+    ['tokens of a role', () => ['auth/token/create/web', {}]],
+    ['tokens with new entities', (index) => ['auth/token/create/web', { entity_alias: `a${index}` }]],
+    ['ciphertexts of a new key', () => ['transit/encrypt/shared', { plaintext: 'YQ==' }]],
+    ['SSH certificates', () => ['ssh/sign/web', { public_key: publicKey, valid_principals: 'a' }]],
+  ])('when they write %s', async (_name, build) => {
+    await expect(runAll((index) => write(...build(index), token))).resolves.toHaveLength(64);
+  });
+
+  test('when they share a token with exactly 64 uses', async () => {
+    const limited = (await write('auth/token/create', { policies: ['client'], num_uses: 64 })).auth!.clientToken;
+    await runAll((index) => write('kv/shared', { index }, limited));
+    await expect(write('kv/shared', { a: 1 }, limited)).rejects.toThrow('permission denied');
+  });
+
+  test.each([0, 64])('when they share a secret ID with num_uses=%i', async (num_uses) => {
+    const credentials = await createSecretId({ num_uses });
+    await expect(runAll(() => logIn(credentials))).resolves.toHaveLength(64);
+  });
+
+  test("when each login rewrites their alias's metadata", async () => {
+    const credentials = await runAll((index) => createSecretId({ metadata: `{"host":"${index}"}` }));
+    const logins = await Promise.all(credentials.map(logIn));
+    expect(new Set(logins.map(({ entityId }) => entityId)).size).toBe(1);
+  });
+
+  test('when they log in as one user, or give a wrong password', { timeout: 90_000 }, async () => {
+    const logInWith = (password: string) => write('auth/userpass/login/anna', { password }, '');
+    await write('auth/userpass/users/anna', { password: 'right' });
+    await logInWith('right');
+    await expect(runAll(() => logInWith('right'))).resolves.toHaveLength(64);
+    // Hashing is slow, and conflicts would exhaust the eight attempts of some of these.
+    await Promise.all(Array.from({ length: 12 }, () => expect(logInWith('wrong')).rejects.toThrow('invalid username')));
+  });
+});
