@@ -13,6 +13,7 @@ import type { NodeEnvironment } from './node-environment.ts';
 import type { OutboundNetwork } from './outbound-network.ts';
 import type { MfaRequirement, MfaValidation } from './login-mfa.ts';
 import type { OutboundRequest } from './outbound-request.ts';
+import type { RequestSubject } from './request-subject.ts';
 import type { ScheduledJob } from './scheduled-job.ts';
 import type { Secret } from './secret.ts';
 import type { ReadableState, WritableState } from './state.ts';
@@ -362,10 +363,21 @@ export interface MountView {
 export interface Route<Fact> {
   readonly operation: Operation;
   /**
-   * Path pattern relative to the mount, such as `issue/:role`. A final `:path*` matches the rest of the path, including
-   * slashes. Each parameter must also be declared in `fields`.
+   * Path pattern relative to the mount, such as `issue/:role`. One parameter may have the form `:path*`, which matches
+   * several segments. Each parameter must also be declared in `fields`.
    */
   readonly path: string;
+  /**
+   * The path pattern of the route for which this route is another name. A policy's `deny` rules and constraints on any
+   * name bind all of them. Grants do not carry over.
+   */
+  readonly aliasOf?: string | undefined;
+  /**
+   * Path patterns whose `deny` rules and constraints also bind this route, but not the reverse. Declare them on a batch
+   * form, or on any route that can do the work of another. A parameter takes the request's values of the field with
+   * that name, and a pattern with a missing value is skipped.
+   */
+  readonly restrictedBy?: readonly string[] | undefined;
   readonly summary: string;
   readonly fields: Fields;
   /**
@@ -373,6 +385,8 @@ export interface Route<Fact> {
    * otherwise `create`. Routes without this check always require `update`.
    */
   readonly exists: ((call: Call, fields: never) => boolean) | undefined;
+  /** Returns the token or lease that the request acts on, if it may belong to another namespace. */
+  readonly findSubject: ((fields: never) => RequestSubject | undefined) | undefined;
   /** Also requires the `sudo` capability. */
   readonly needsSudo: boolean;
   /** Requires no token. */
@@ -410,9 +424,12 @@ export type LockExemption = 'revocation' | 'unlock';
 export interface RouteDefinition<Fact, S extends Fields> {
   readonly operation: Operation;
   readonly path: string;
+  readonly aliasOf?: string | undefined;
+  readonly restrictedBy?: readonly string[] | undefined;
   readonly summary: string;
   readonly fields: S;
   readonly exists?: (call: Call, fields: FieldValues<S>) => boolean;
+  readonly findSubject?: (fields: FieldValues<S>) => RequestSubject | undefined;
   readonly needsSudo?: boolean;
   readonly isPublic?: boolean;
   readonly onRepeat?: 'replay' | 'supersede';
@@ -446,9 +463,12 @@ export function createRouteFactory<Fact>(): <S extends Fields>(definition: Route
   return (definition) => ({
     operation: definition.operation,
     path: definition.path,
+    aliasOf: definition.aliasOf,
+    restrictedBy: definition.restrictedBy,
     summary: definition.summary,
     fields: definition.fields,
     exists: definition.exists,
+    findSubject: definition.findSubject,
     needsSudo: definition.needsSudo ?? false,
     isPublic: definition.isPublic ?? false,
     onRepeat: definition.onRepeat ?? 'replay',
@@ -459,6 +479,11 @@ export function createRouteFactory<Fact>(): <S extends Fields>(definition: Route
     lockExemption: definition.lockExemption,
     handle: definition.handle,
   });
+}
+
+/** Returns a route, followed by a copy of it at each of `paths`. See {@link Route.aliasOf}. */
+export function withAliases<Fact>(route: Route<Fact>, ...paths: readonly string[]): readonly Route<Fact>[] {
+  return [route, ...paths.map((path) => ({ ...route, path, aliasOf: route.aliasOf ?? route.path }))];
 }
 
 /** Sets {@link Route.isNamespaced} on each route. */

@@ -30,11 +30,10 @@ export interface FieldSpec<T> {
   readonly aliasOf?: string;
   /** A string that the handler splits at commas. The ACL checks each element. */
   readonly isCommaSeparated?: boolean;
-  /**
-   * Marks this field as a batch of sub-requests. Each item accepts the route's fields plus the fields listed here. The
-   * ACL checks each item.
-   */
+  /** Marks this field as a batch of requests with these fields. The ACL checks each item as it would check a request. */
   readonly itemFields?: Fields;
+  /** The members of an object field. A policy's constraint on a member's name applies to the member. */
+  readonly memberFields?: Fields;
   /** If true, the handler receives JSON numbers exactly as the client wrote them. See {@link withExactNumbers}. */
   readonly hasExactNumbers?: boolean;
   /** Validates and converts a raw value. Throws `invalid-input`, naming the field and the rule. */

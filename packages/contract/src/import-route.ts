@@ -44,6 +44,8 @@ const dryRunField = booleanField({ description: 'Validate and compare, but chang
  */
 export function createImportRoute<Fact, S extends Fields>(definition: {
   readonly path: string;
+  /** The ordinary routes that write the same data. See `Route.restrictedBy`. */
+  readonly restrictedBy: readonly string[];
   readonly summary: string;
   readonly fields: S;
   readonly handle: (call: Call, fields: FieldValues<S>) => ImportDecision<Fact> | Promise<ImportDecision<Fact>>;
@@ -52,6 +54,7 @@ export function createImportRoute<Fact, S extends Fields>(definition: {
   return createRouteFactory<Fact>()({
     operation: 'write',
     path: `import/${definition.path}`,
+    restrictedBy: definition.restrictedBy,
     summary: definition.summary,
     fields,
     needsSudo: true,

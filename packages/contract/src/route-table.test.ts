@@ -16,6 +16,8 @@ const table = new RouteTable([
   createRoute('read', 'data/:path*'),
   createRoute('list', 'data/:path*'),
   createRoute('read', 'data/fixed'),
+  createRoute('delete', 'mounts/:path*'),
+  createRoute('write', 'mounts/:path*/tune'),
 ]);
 
 function describeMatch(operation: Operation, path: string): string {
@@ -33,6 +35,8 @@ describe('RouteTable', () => {
     ['delete', 'roles/a', 'other-operations'],
     ['read', 'roles', 'other-operations'],
     ['patch', 'data/a', 'other-operations'],
+    ['list', 'data/fixed', 'other-operations'],
+    ['delete', 'mounts/a/tune', 'other-operations'],
   ] as const)('finds no route for %s %s: %s', (operation, path, kind) => {
     expect(describeMatch(operation, path)).toBe(kind);
   });
@@ -46,6 +50,8 @@ describe('RouteTable', () => {
     ['read', 'roles/__proto__', 'roles/:name name=__proto__'],
     ['read', 'issuer/a/crl', 'issuer/:issuer/crl issuer=a'],
     ['read', 'data/a/b/c', 'data/:path* path=a/b/c'],
+    ['write', 'mounts/a/b/tune', 'mounts/:path*/tune path=a/b'],
+    ['delete', 'mounts/tune', 'mounts/:path* path=tune'],
     ['list', 'data/a/', 'data/:path* path=a'],
     ['list', 'data/', 'data/:path* path='],
     ['list', 'data', 'data/:path* path='],

@@ -1,12 +1,14 @@
 import type { Operation, Route } from './engine.ts';
 
-/** The parts of a route that select it for a request. */
-export type RoutePattern = Pick<Route<unknown>, 'operation' | 'path'>;
+/** The parts of a route that select it for a request, and that relate it to other routes. */
+export type RoutePattern = Pick<Route<unknown>, 'operation' | 'path' | 'aliasOf' | 'restrictedBy'>;
 
 /** A matched route and the values of its path parameters. */
 export interface RouteMatch<R> {
   readonly route: R;
   readonly parameters: { readonly [name: string]: string };
+  /** The other path patterns whose `deny` rules and constraints bind the route. See `Route.aliasOf`. */
+  readonly equivalentPatterns: readonly string[];
 }
 
 /** The result of a route lookup. `other-operations` means that the path exists but does not support the operation. */
@@ -18,25 +20,41 @@ export type RouteLookup<R> =
 interface CompiledRoute<R> {
   readonly route: R;
   readonly segments: readonly string[];
-  readonly takesRest: boolean;
+  readonly literalCount: number;
+  /** Position of the parameter that matches several segments, or -1. */
+  readonly restIndex: number;
+  readonly equivalentPatterns: readonly string[];
 }
 
-/** Matches request paths to routes. The route with the most literal segments wins, then the one declared first. */
+/**
+ * Matches request paths to routes. The path alone selects the matching patterns with the most literal segments, so an
+ * unsupported operation never reaches a broader pattern. Among those, the route declared first wins.
+ */
 export class RouteTable<R extends RoutePattern> {
   /** The routes, in the order of their declaration. */
   readonly routes: readonly R[];
   readonly #compiled: readonly CompiledRoute<R>[];
 
   constructor(routes: readonly R[]) {
-    const literalCount = (route: R): number => route.path.split('/').filter((s) => !s.startsWith(':')).length;
     this.routes = routes;
+    const aliases = Map.groupBy(routes, ({ path, aliasOf }) => aliasOf ?? path);
+    const withAliases = (path: string): readonly string[] => [
+      path,
+      ...(aliases.get(path) ?? []).map((one) => one.path),
+    ];
     this.#compiled = routes
-      .map((route) => ({
-        route,
-        segments: route.path === '' ? [] : route.path.split('/'),
-        takesRest: route.path.endsWith('*'),
-      }))
-      .sort((a, b) => literalCount(b.route) - literalCount(a.route));
+      .map((route) => {
+        const segments = route.path === '' ? [] : route.path.split('/');
+        const related = [route.aliasOf ?? route.path, ...(route.restrictedBy ?? [])].flatMap(withAliases);
+        return {
+          route,
+          segments,
+          literalCount: segments.filter((segment) => !segment.startsWith(':')).length,
+          restIndex: segments.findIndex((segment) => segment.endsWith('*')),
+          equivalentPatterns: [...new Set(related)].filter((path) => path !== route.path),
+        };
+      })
+      .sort((a, b) => b.literalCount - a.literalCount);
   }
 
   /**
@@ -46,27 +64,32 @@ export class RouteTable<R extends RoutePattern> {
    */
   find(operation: Operation, path: string): RouteLookup<R> {
     const segments = path === '' ? [] : path.replace(/\/$/, '').split('/');
-    let pathExists = false;
+    let matchedLiteralCount = -1;
     for (const compiled of this.#compiled) {
+      if (compiled.literalCount < matchedLiteralCount) break;
       const parameters = match(compiled, segments);
       if (parameters === undefined) continue;
-      if (compiled.route.operation === operation)
-        return { kind: 'found', match: { route: compiled.route, parameters } };
-      pathExists = true;
+      const { route, equivalentPatterns } = compiled;
+      if (route.operation === operation) return { kind: 'found', match: { route, parameters, equivalentPatterns } };
+      matchedLiteralCount = compiled.literalCount;
     }
-    return { kind: pathExists ? 'other-operations' : 'none' };
+    return { kind: matchedLiteralCount < 0 ? 'none' : 'other-operations' };
   }
 }
 
-function match(compiled: CompiledRoute<unknown>, segments: readonly string[]): { [name: string]: string } | undefined {
-  const { segments: pattern, takesRest } = compiled;
-  if (takesRest ? segments.length < pattern.length - 1 : segments.length !== pattern.length) return undefined;
+function match(
+  { segments: pattern, restIndex }: CompiledRoute<unknown>,
+  segments: readonly string[],
+): { [name: string]: string } | undefined {
+  const extra = segments.length - pattern.length;
+  // Only a final `:name*` may be empty.
+  if (restIndex < 0 ? extra !== 0 : extra < (restIndex === pattern.length - 1 ? -1 : 0)) return undefined;
   const parameters: { [name: string]: string } = {};
   for (let i = 0; i < pattern.length; i++) {
     const want = pattern[i] ?? '';
-    const rest = takesRest && i === pattern.length - 1;
-    const got = rest ? segments.slice(i).join('/') : (segments[i] ?? '');
-    if (want.startsWith(':')) parameters[rest ? want.slice(1, -1) : want.slice(1)] = got;
+    const got = segments[i > restIndex ? i + extra : i] ?? '';
+    if (i === restIndex) parameters[want.slice(1, -1)] = segments.slice(i, i + extra + 1).join('/');
+    else if (want.startsWith(':')) parameters[want.slice(1)] = got;
     else if (want !== got) return undefined;
   }
   return parameters;

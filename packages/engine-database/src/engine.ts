@@ -47,6 +47,7 @@ const issueRoute: Route<DatabaseFact> = route({
 const tryRoute: Route<DatabaseFact> = route({
   operation: 'write',
   path: 'try/:name/:role',
+  restrictedBy: ['creds/:role'],
   summary: 'Test a role: create, log in, renew and drop an account, reporting each step',
   fields: { name: nameField, role: nameField },
   handle: testDatabaseRole,

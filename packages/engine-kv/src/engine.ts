@@ -116,6 +116,7 @@ const versionRoutes: readonly Route<KvFact>[] = (
 const importRoute: Route<KvFact> = route({
   operation: 'write',
   path: 'import/:path*',
+  restrictedBy: ['data/:path*', 'metadata/:path*'],
   summary: 'Import versions of a secret from another server, preserving their numbers and timestamps',
   needsSudo: true,
   fields: importFields,
@@ -134,6 +135,7 @@ const metadataRoutes: readonly Route<KvFact>[] = [
   route({
     operation: 'list',
     path: 'detailed-metadata/:path*',
+    restrictedBy: ['metadata/:path*'],
     summary: 'List secrets and folders, including secret metadata',
     fields: listSecretsFields,
     handle: async (call, fields) => ({ reply: { data: await listWithMetadata(call, fields, listSecrets) } }),
@@ -148,6 +150,7 @@ const metadataRoutes: readonly Route<KvFact>[] = [
   route({
     operation: 'scan',
     path: 'detailed-metadata/:path*',
+    restrictedBy: ['metadata/:path*'],
     summary: 'List secrets recursively, including their metadata',
     fields: listSecretsFields,
     handle: async (call, fields) => ({ reply: { data: await listWithMetadata(call, fields, listSecretsRecursively) } }),

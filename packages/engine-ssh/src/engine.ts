@@ -1,5 +1,12 @@
 // Route table of the SSH secrets engine, which issues certificates and one-time passwords.
-import { defineEngine, type Engine, type Reply, type Route, createRouteFactory } from '@lockstep/contract/engine';
+import {
+  defineEngine,
+  type Engine,
+  type Reply,
+  type Route,
+  createRouteFactory,
+  withAliases,
+} from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { listField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
@@ -73,14 +80,15 @@ const issuers: readonly Route<SshFact>[] = [
     fields: listPageFields,
     handle: listIssuers,
   }),
-  ...(['issuers/import', 'issuers/import/:issuer_name'] as const).map((path) =>
+  ...withAliases(
     route({
       operation: 'write',
-      path,
+      path: 'issuers/import',
       summary: 'Generate or import an issuer',
       fields: addIssuerFields,
       handle: (call, request) => addIssuer(call, request, { isDefault: request.set_default }),
     }),
+    'issuers/import/:issuer_name',
   ),
   route({
     operation: 'read',

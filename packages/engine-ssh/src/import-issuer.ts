@@ -25,6 +25,7 @@ const fields = {
 /** Imports an issuer under its ID in the source Vault, because roles and URLs can refer to that ID. */
 export const importIssuerRoute: Route<SshFact> = createImportRoute({
   path: 'issuers/:issuer_id',
+  restrictedBy: ['issuers/import', 'issuer/:issuer_id'],
   summary: 'Import an issuer from the storage of another Vault, keeping its ID',
   fields,
   handle: importIssuer,

@@ -1,10 +1,21 @@
-import { type Call, type Decision, type EngineClass, type Route, createRouteFactory } from '@lockstep/contract/engine';
+import { aliasField, withCanonicalForm } from '@lockstep/contract/canonical';
+import { parseDuration } from '@lockstep/contract/duration';
+import { type Call, type EngineClass, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldValues, mapField, objectField, textField } from '@lockstep/contract/fields';
+import {
+  booleanField,
+  type FieldSpec,
+  type FieldValues,
+  mapField,
+  objectField,
+  textField,
+} from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { unsupportedField } from '@lockstep/contract/unsupported-field';
 import {
   disableMount,
   enableMount,
+  type EnableMountOptions,
   type UnmountWaiter,
   type MountableEngine,
   requireMount,
@@ -18,20 +29,15 @@ import { auditNonHmacKeysField } from './mount-audit-keys.ts';
 import { mountHeadersField } from './mount-config.ts';
 import { formatMount, formatMounts, formatMountTuning } from './mount-replies.ts';
 import { getMountClass, readMountTable } from './mount-table.ts';
-import { stripTuneSuffix } from './tune-path.ts';
 
 const route = createRouteFactory<SystemFact>();
 const path = textField({ description: 'Path of the mount', required: true });
-const writeFields = {
-  path,
-  type: textField({ description: 'Engine type, such as kv (unversioned), kv-v2 (versioned) or pki', default: '' }),
-  config: objectField({
-    description: 'Mount settings, such as default_lease_ttl, max_lease_ttl and listing_visibility',
-    default: {},
-  }),
-  options: mapField({ description: 'Engine options, such as version "2" for kv', default: {} }),
-  default_lease_ttl: textField({ description: 'Default lease TTL' }),
-  max_lease_ttl: textField({ description: 'Maximum lease TTL' }),
+const ttlField = (description: string): FieldSpec<string | undefined> =>
+  withCanonicalForm(textField({ description }), canonicalizeTtl);
+/** The settings that an enable request takes in `config`, and a tune request at the top level. */
+const settingFields = {
+  default_lease_ttl: ttlField('Default lease TTL'),
+  max_lease_ttl: ttlField('Maximum lease TTL'),
   listing_visibility: textField({ description: 'Set to unauth to list the mount for unauthenticated clients' }),
   token_type: textField({
     description: 'Token type for roles that specify none; service and batch override every role',
@@ -41,7 +47,30 @@ const writeFields = {
       'User lockout settings: lockout_threshold, lockout_duration, lockout_counter_reset_duration, lockout_disable',
   }),
   plugin_version: textField({ description: 'Not supported: engines are built in' }),
+  force_no_cache: booleanField({ description: 'Not supported: reads are never stale' }),
+  passthrough_request_headers: mountHeadersField,
+  allowed_response_headers: mountHeadersField,
+  audit_non_hmac_request_keys: auditNonHmacKeysField,
+  audit_non_hmac_response_keys: auditNonHmacKeysField,
+};
+const commonFields = {
+  path,
   description: textField({ description: 'Human-readable description of the mount', max: mountDescriptionLengthMax }),
+  options: mapField({ description: 'Engine options, such as version "2" for kv', default: {} }),
+};
+const tuneFields = { ...commonFields, ...settingFields };
+const typeField = (description: string): FieldSpec<string> =>
+  withCanonicalForm(textField({ description, default: '' }), (type) =>
+    /^(?:generic|kv-v1)$/.test(type) ? 'kv' : type,
+  );
+const enableFields = {
+  ...commonFields,
+  type: typeField('Engine type, such as kv (unversioned), kv-v2 (versioned) or pki'),
+  plugin_name: { ...aliasField('type', typeField('Engine type, if type is "plugin"')), takesEmpty: false },
+  config: {
+    ...objectField({ description: 'The settings of a tune request, such as max_lease_ttl', default: {} }),
+    memberFields: settingFields,
+  },
   local: booleanField({
     description: 'Stored but has no effect: mounts are never replicated to another cluster',
     default: false,
@@ -50,13 +79,8 @@ const writeFields = {
     description: 'Stored but has no effect: the barrier encrypts every value',
     default: false,
   }),
-  external_entropy_access: booleanField({ description: 'Not supported' }),
-  force_no_cache: booleanField({ description: 'Not supported: reads are never stale' }),
-  plugin_name: textField({ description: 'Engine type, if type is "plugin"', default: '' }),
-  passthrough_request_headers: mountHeadersField,
-  allowed_response_headers: mountHeadersField,
-  audit_non_hmac_request_keys: auditNonHmacKeysField,
-  audit_non_hmac_response_keys: auditNonHmacKeysField,
+  plugin_version: unsupportedField('engines are built in', ''),
+  external_entropy_access: unsupportedField('Lockstep has no external entropy source', false),
 };
 
 /** Creates the routes under `sys/mounts`, `sys/auth` and `sys/remount`. */
@@ -67,6 +91,7 @@ export function createMountRoutes(
   return [
     ...createClassRoutes('secret', available, waitForUnmount),
     ...createClassRoutes('auth', available, waitForUnmount),
+    ...createAuthAliasRoutes(),
     ...remountRoutes,
   ];
 }
@@ -91,22 +116,14 @@ function createClassRoutes(
         return { reply: { data: formatMounts(mounted.filter((mount) => getMountClass(mount) === engineClass)) } };
       },
     }),
-    route({
-      operation: 'read',
-      path: `${routePath}/:path*`,
-      summary: `Read an ${label}'s mount, or its effective settings if the path ends in /tune`,
-      needsSudo,
-      fields: { path },
-      handle: (call, fields) => ({ reply: { data: readMount(call, parseMountTarget(engineClass, fields.path)) } }),
-    }),
+    ...createSettingsRoutes(engineClass, { prefix: routePath, needsSudo }),
     route({
       operation: 'write',
       path: `${routePath}/:path*`,
-      summary: `Mount an ${label}, or update its settings if the path ends in /tune`,
+      summary: `Mount an ${label}`,
       needsSudo,
-      fields: writeFields,
-      handle: (call, fields) =>
-        writeMount(call, parseMountTarget(engineClass, fields.path), { fields, offered: available }),
+      fields: enableFields,
+      handle: (call, fields) => enableMount(call, toEnableOptions(engineClass, fields), available),
     }),
     route({
       operation: 'delete',
@@ -116,7 +133,7 @@ function createClassRoutes(
       onRepeat: 'supersede',
       fields: { path },
       handle: (call, fields) => {
-        const target = parseMountTarget(engineClass, fields.path);
+        const target = { class: engineClass, path: fields.path };
         rejectBuiltInMount(call, target, 'disabled');
         return disableMount(call, target, waitForUnmount);
       },
@@ -124,28 +141,76 @@ function createClassRoutes(
   ];
 }
 
+/** Creates the routes that read a mount, and that read and update its settings. */
+function createSettingsRoutes(
+  engineClass: EngineClass,
+  { prefix, needsSudo }: { readonly prefix: string; readonly needsSudo: boolean },
+): readonly Route<SystemFact>[] {
+  const label = engineClass === 'auth' ? 'auth method' : 'engine';
+  const read = (call: Call, fields: { readonly path: string }): MountRecord => {
+    const target = { class: engineClass, path: fields.path };
+    return findBuiltInMount(call, target) ?? requireMount(call, target);
+  };
+  return [
+    route({
+      operation: 'read',
+      path: `${prefix}/:path*`,
+      summary: `Read an ${label}'s mount`,
+      needsSudo,
+      fields: { path },
+      handle: (call, fields) => ({ reply: { data: formatMount(read(call, fields)) } }),
+    }),
+    route({
+      operation: 'read',
+      path: `${prefix}/:path*/tune`,
+      summary: `Read an ${label}'s effective settings`,
+      needsSudo,
+      fields: { path },
+      handle: (call, fields) => ({ reply: { data: formatMountTuning(read(call, fields)) } }),
+    }),
+    route({
+      operation: 'write',
+      path: `${prefix}/:path*/tune`,
+      summary: `Update an ${label}'s settings`,
+      needsSudo,
+      fields: tuneFields,
+      handle: (call, { path: mountPath, description, options, ...settings }) => {
+        const target = { class: engineClass, path: mountPath };
+        if (engineClass !== 'auth') rejectBuiltInMount(call, target, 'tuned');
+        return tuneMount(call, { ...target, description, options, config: omitUndefined(settings) });
+      },
+    }),
+  ];
+}
+
+/** As in Vault, `mounts/auth/` reads and tunes auth methods without `sudo`, but cannot enable or disable one. */
+function createAuthAliasRoutes(): readonly Route<SystemFact>[] {
+  return [
+    ...createSettingsRoutes('auth', { prefix: 'mounts/auth', needsSudo: false }).map((alias) => ({
+      ...alias,
+      aliasOf: alias.path.slice('mounts/'.length),
+    })),
+    ...(['write', 'delete'] as const).map((operation) =>
+      route({
+        operation,
+        path: 'mounts/auth/:path*',
+        summary: 'Refuse to enable or disable an auth method',
+        isPathHint: true,
+        fields: { path },
+        handle: (_call, fields) => {
+          const verb = operation === 'write' ? 'mount' : 'unmount';
+          throw new LockstepError('invalid-input', `cannot ${verb} "auth/${fields.path}/"`, {
+            hint: 'enable and disable auth methods at sys/auth',
+          });
+        },
+      }),
+    ),
+  ];
+}
+
 interface MountTarget {
   readonly class: EngineClass;
   readonly path: string;
-  /** The path ended in `/tune`. */
-  readonly isTune: boolean;
-}
-
-/** Parses the path of a mount request. Vault's clients also tune auth methods through `mounts/auth/<path>/tune`. */
-function parseMountTarget(engineClass: EngineClass, routePath: string): MountTarget {
-  const tuned = stripTuneSuffix(routePath);
-  const isAuth = engineClass === 'auth' || tuned?.startsWith('auth/') === true;
-  const path = tuned ?? routePath;
-  return {
-    class: isAuth ? 'auth' : 'secret',
-    path: engineClass !== 'auth' && isAuth ? path.slice('auth/'.length) : path,
-    isTune: tuned !== undefined,
-  };
-}
-
-function readMount(call: Call, target: MountTarget): JsonObject {
-  const mount = findBuiltInMount(call, target) ?? requireMount(call, target);
-  return target.isTune ? formatMountTuning(mount) : formatMount(mount);
 }
 
 function findBuiltInMount(call: Call, target: MountTarget): MountRecord | undefined {
@@ -159,42 +224,27 @@ function rejectBuiltInMount(call: Call, target: MountTarget, label: string): voi
     throw new LockstepError('failed-precondition', `${builtIn.path.slice(0, -1)} cannot be ${label}`);
 }
 
-function writeMount(
-  call: Call,
-  target: MountTarget,
-  {
-    fields,
-    offered: available,
-  }: { readonly fields: FieldValues<typeof writeFields>; readonly offered: readonly MountableEngine[] },
-): Decision<SystemFact> {
-  const {
-    path: _path,
-    type,
-    plugin_name,
-    options,
-    description,
-    local,
-    seal_wrap,
-    config: nested,
-    ...settings
-  } = fields;
-  const config = { ...nested, ...omitUndefined(settings) };
-  if (target.isTune) {
-    if (local || seal_wrap)
-      throw new LockstepError('invalid-input', 'local and seal_wrap can only be set when a mount is enabled');
-    if (target.class !== 'auth') rejectBuiltInMount(call, target, 'tuned');
-    return tuneMount(call, { ...target, description, config, options });
-  }
-  const engineType = type === 'plugin' ? plugin_name : type;
-  const mount = {
-    ...target,
-    config,
-    options,
-    description: description ?? '',
-    isLocal: local,
-    isSealWrapped: seal_wrap,
+function toEnableOptions(engineClass: EngineClass, fields: FieldValues<typeof enableFields>): EnableMountOptions {
+  const type = fields.type === 'plugin' ? fields.plugin_name : fields.type;
+  return {
+    class: engineClass,
+    path: fields.path,
+    type: type === 'generic' ? 'kv' : type,
+    config: fields.config,
+    options: fields.options,
+    description: fields.description ?? '',
+    isLocal: fields.local,
+    isSealWrapped: fields.seal_wrap,
   };
-  return enableMount(call, { ...mount, type: engineType === 'generic' ? 'kv' : engineType }, available);
+}
+
+/** Returns a TTL in seconds, or the text itself if it is not a duration. `system` selects the default, like 0. */
+function canonicalizeTtl(text: string): string {
+  try {
+    return text === 'system' ? '0' : String(parseDuration('ttl', text));
+  } catch {
+    return text;
+  }
 }
 
 function omitUndefined(values: { readonly [name: string]: JsonObject[string] | undefined }): JsonObject {

@@ -23,7 +23,7 @@ async function withMounts(...paths: readonly string[]): Promise<EngineHarness> {
 
 describe('validation', () => {
   it.each<[Operation, string, { readonly [name: string]: unknown }, string, string]>([
-    ['write', 'mounts/a', { ...kv, external_entropy_access: true }, 'invalid-input', 'is not supported for mounts'],
+    ['write', 'mounts/a', { ...kv, external_entropy_access: true }, 'invalid-input', 'must be false'],
     ['write', 'auth/token/tune', { audit_non_hmac_request_keys: 'id' }, 'invalid-input', 'holds a secret'],
     [
       'write',
@@ -32,7 +32,6 @@ describe('validation', () => {
       'invalid-input',
       'must not include "data"',
     ],
-    ['write', 'auth/token/tune', { seal_wrap: true }, 'invalid-input', 'can only be set when'],
     ['write', 'auth/token/tune', { allowed_response_headers: 'a'.repeat(65) }, 'invalid-input', 'at most 64'],
     [
       'write',
@@ -52,7 +51,7 @@ describe('validation', () => {
     ['write', 'mounts/a/../b', kv, 'invalid-input', 'mount path must not have dot segments'],
     ['write', 'mounts/a//b', kv, 'invalid-input', 'mount path may contain only'],
     ['write', 'mounts/Sys', kv, 'invalid-input', 'path is already in use at sys/'],
-    ['write', 'mounts/auth/token', kv, 'invalid-input', 'path is already in use at token/'],
+    ['write', 'mounts/auth/token', kv, 'invalid-input', 'cannot mount "auth/token/"'],
     ['write', 'mounts/root', kv, 'invalid-input', 'path is already in use at root/'],
     ['write', 'mounts/none/tune', { max_lease_ttl: '1h' }, 'invalid-input', 'No secret engine mount at none/'],
     ['write', 'mounts/sys/tune', { max_lease_ttl: '1h' }, 'failed-precondition', 'sys cannot be tuned'],
@@ -75,15 +74,21 @@ describe('validation', () => {
     ['write', 'remount', { from: 'a', to: 'auth/b' }, 'invalid-input', 'cannot remount to destination auth/b/'],
     ['write', 'remount', { from: 'auth/a', to: 'b' }, 'invalid-input', 'cannot remount auth mount to non-auth mount'],
     ['read', 'remount/status/none', {}, 'not-found', ''],
-    ['write', 'auth/a', { type: 'approle', token_type: 'x' }, 'invalid-input', 'token_type must be one of'],
+    ['write', 'auth/a', { type: 'approle', config: { token_type: 'x' } }, 'invalid-input', 'token_type must be one of'],
     [
       'write',
       'auth/a',
-      { type: 'approle', user_lockout_config: { lockout_threshold: 2 } },
+      { type: 'approle', config: { user_lockout_config: { lockout_threshold: 2 } } },
       'invalid-input',
       'tuning of user lockout configuration for auth type "approle" not allowed',
     ],
-    ['write', 'mounts/a', { ...kv, token_type: 'batch' }, 'invalid-input', "'token_type' can only be modified on auth"],
+    [
+      'write',
+      'mounts/a',
+      { ...kv, config: { token_type: 'batch' } },
+      'invalid-input',
+      "'token_type' can only be modified on auth",
+    ],
     ['read', 'internal/ui/mounts/none/x', {}, 'denied', 'preflight capability check returned 403'],
   ])('%s %s %j', async (operation, path, body, code, expectedMessage) => {
     const tried = system();
@@ -309,7 +314,7 @@ describe('before an upgrade to fact version 3 is finished', () => {
   it.each([
     ['mounts/a', { ...kv, local: true }],
     ['mounts/a', { ...kv, seal_wrap: true }],
-    ['mounts/a', { ...kv, allowed_response_headers: 'Link' }],
+    ['mounts/a', { ...kv, config: { allowed_response_headers: 'Link' } }],
     ['auth/token/tune', { max_lease_ttl: '1h' }],
   ])('rejects %s %j', async (path, body) => {
     await expect(older().request('write', path, body)).rejects.toThrow('needs a finished upgrade');

@@ -24,7 +24,9 @@ function moveMount(call: Call, request: { readonly from: string; readonly to: st
   const isAuth = from.startsWith('auth/');
   if (isAuth && !to.startsWith('auth/'))
     throw new LockstepError('invalid-input', `cannot remount auth mount to non-auth mount "${to}"`);
-  if (isBuiltIn(to) || (!isAuth && to.startsWith('auth/')) || to === 'auth/')
+  // No route could disable a mount whose path ends in `/tune`.
+  const isTunePath = to.endsWith('/tune/') && to !== 'auth/tune/';
+  if (isBuiltIn(to) || (!isAuth && to.startsWith('auth/')) || to === 'auth/' || isTunePath)
     throw new LockstepError('invalid-input', `cannot remount to destination ${to}`);
   if ([from, to].some((path) => call.cluster.hasChildNamespace(path.slice(0, path.indexOf('/')))))
     throw new LockstepError('invalid-input', 'a mount cannot be moved to or from another namespace', {

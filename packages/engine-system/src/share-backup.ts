@@ -15,6 +15,7 @@ export const keyShareBackupRoutes: readonly Route<SystemFact>[] = backupPaths.fl
   route({
     operation: 'read',
     path,
+    aliasOf: backupPaths[0],
     summary: 'Read the backup of the encrypted key shares',
     needsSudo: true,
     fields: {},
@@ -32,6 +33,7 @@ export const keyShareBackupRoutes: readonly Route<SystemFact>[] = backupPaths.fl
   route({
     operation: 'delete',
     path,
+    aliasOf: backupPaths[0],
     summary: 'Delete the backup of the encrypted key shares',
     needsSudo: true,
     fields: {},

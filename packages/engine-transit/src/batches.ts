@@ -18,23 +18,25 @@ import { batchItemsMax } from './limits.ts';
 type RawItem = { readonly [name: string]: unknown };
 export type Batch = readonly RawItem[];
 
-/** The `batch_input` field, which carries multiple inputs in one request. */
-export const batchInputField: FieldSpec<Batch | undefined> = {
-  type: 'list',
-  description: 'List of items with the fields of a single request; the corresponding top-level fields are ignored',
-  isRequired: false,
-  initial: undefined,
-  itemFields: {},
-  parse: (name, raw) => {
-    if (!Array.isArray(raw)) throw fieldError(name, 'must be a list of objects');
-    if (raw.length === 0) throw new LockstepError('invalid-input', 'missing batch input to process');
-    if (raw.length > batchItemsMax) throw fieldError(name, `must have at most ${batchItemsMax} items`);
-    return raw.map((item: unknown, at) => {
-      if (!isObject(item)) throw fieldError(`${name}[${at}]`, 'must be an object');
-      return item;
-    });
-  },
-};
+/** Declares the `batch_input` field, which carries multiple inputs with the fields `itemFields` in one request. */
+export function createBatchInputField(itemFields: Fields): FieldSpec<Batch | undefined> {
+  return {
+    type: 'list',
+    description: 'List of items with the fields of a single request; the corresponding top-level fields are ignored',
+    isRequired: false,
+    initial: undefined,
+    itemFields,
+    parse: (name, raw) => {
+      if (!Array.isArray(raw)) throw fieldError(name, 'must be a list of objects');
+      if (raw.length === 0) throw new LockstepError('invalid-input', 'missing batch input to process');
+      if (raw.length > batchItemsMax) throw fieldError(name, `must have at most ${batchItemsMax} items`);
+      return raw.map((item: unknown, at) => {
+        if (!isObject(item)) throw fieldError(`${name}[${at}]`, 'must be an object');
+        return item;
+      });
+    },
+  };
+}
 
 /** Common fields of batch requests that let the client choose the HTTP status for a partial failure. */
 export interface BatchRequest {
@@ -42,15 +44,15 @@ export interface BatchRequest {
   readonly batch_input: Batch | undefined;
   readonly partial_failure_response_code: number;
 }
-export const batchFields: FieldSpecs<BatchRequest> = {
+export const createBatchFields = (itemFields: Fields): FieldSpecs<BatchRequest> => ({
   name: keyNameField,
-  batch_input: batchInputField,
+  batch_input: createBatchInputField(itemFields),
   partial_failure_response_code: integerField({
     description: 'HTTP status to return if only some batch items fail; 0 selects 400',
     default: 0,
     max: 599,
   }),
-};
+});
 
 export const batchItemReferenceField: FieldSpec<string> = textField({
   description: "Client-supplied string that is echoed in the item's result",

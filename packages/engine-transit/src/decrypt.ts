@@ -3,7 +3,7 @@ import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors'
 import type { FieldSpecs } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { requireBase64 } from './base64.ts';
-import { batchFields, buildBatchReply, type BatchRequest, batchItemReferenceField, runBatch } from './batches.ts';
+import { createBatchFields, buildBatchReply, type BatchRequest, batchItemReferenceField, runBatch } from './batches.ts';
 import { aeadDecrypt } from './ciphers.ts';
 import { requireNoAssociatedData, requireEncryptionSupport, encryptPlaintext } from './encrypt.ts';
 import type { TransitFact } from './facts.generated.ts';
@@ -41,9 +41,13 @@ interface RewrapItem extends CiphertextItem {
 }
 
 export interface DecryptRequest extends CiphertextItem, BatchRequest {}
-export const decryptFields: FieldSpecs<DecryptRequest> = { ...ciphertextFields, ...batchFields };
+export const decryptFields: FieldSpecs<DecryptRequest> = {
+  ...ciphertextFields,
+  ...createBatchFields(ciphertextFields),
+};
 export interface RewrapRequest extends RewrapItem, BatchRequest {}
-export const rewrapFields: FieldSpecs<RewrapRequest> = { ...decryptFields, key_version: keyVersionField };
+const rewrapItemFields: FieldSpecs<RewrapItem> = { ...ciphertextFields, key_version: keyVersionField };
+export const rewrapFields: FieldSpecs<RewrapRequest> = { ...rewrapItemFields, ...createBatchFields(rewrapItemFields) };
 
 export async function decrypt(call: Call, request: DecryptRequest): Promise<Decision<TransitFact>> {
   const key = requireUsableKey(call, request.name);
@@ -67,7 +71,7 @@ export async function rewrap(call: Call, request: RewrapRequest): Promise<Decisi
   const processItem = async (item: RewrapItem): Promise<JsonObject> =>
     encryptPlaintext(call, key, { ...item, plaintext: await decryptItem(call, key, item) });
   if (request.batch_input === undefined) return { reply: { data: await processItem(request) } };
-  const fields = { ...ciphertextFields, key_version: keyVersionField, reference: batchItemReferenceField };
+  const fields = { ...rewrapItemFields, reference: batchItemReferenceField };
   const { results } = await runBatch({ signal: call.signal, items: request.batch_input, fields, processItem });
   return { reply: { data: { batch_results: results } } };
 }

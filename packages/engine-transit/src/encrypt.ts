@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpecs, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { requireBase64 } from './base64.ts';
-import { batchFields, buildBatchReply, type BatchRequest, batchItemReferenceField, runBatch } from './batches.ts';
+import { createBatchFields, buildBatchReply, type BatchRequest, batchItemReferenceField, runBatch } from './batches.ts';
 import { getNonceLength, aeadEncrypt } from './ciphers.ts';
 import { deriveConvergentNonce } from './convergent.ts';
 import { generateKeyWithCreationFacts, createDefaultKeySettings } from './create-key.ts';
@@ -48,7 +48,7 @@ export interface EncryptRequest extends PlaintextItem, BatchRequest {
 }
 export const encryptFields: FieldSpecs<EncryptRequest> = {
   ...plaintextFields,
-  ...batchFields,
+  ...createBatchFields(plaintextFields),
   type: textField({ description: 'Key type to create if the key does not exist', default: 'aes256-gcm96' }),
   convergent_encryption: booleanField({
     description: 'Enable convergent encryption if this request creates the key',

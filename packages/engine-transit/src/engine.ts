@@ -1,5 +1,12 @@
 // Route table of the transit engine, which encrypts, signs and authenticates data without exposing keys to clients.
-import { type Decision, defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
+import {
+  type Decision,
+  defineEngine,
+  type Engine,
+  type Route,
+  createRouteFactory,
+  withAliases,
+} from '@lockstep/contract/engine';
 import { booleanField, durationField, type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
 import { listPage, listPageFields } from '@lockstep/contract/list-page';
 import { applyTransitFact } from './apply.ts';
@@ -175,17 +182,25 @@ const importExportRoutes: readonly Route<TransitFact>[] = [
     fields: deriveKeyFields,
     handle: deriveKey,
   }),
-  ...(['export/:type/:name', 'export/:type/:name/:version'] as const).map((path) =>
-    route({ operation: 'read', path, summary: 'Export a key', fields: exportFields, handle: exportKey }),
-  ),
-  ...(['byok-export/:destination/:source', 'byok-export/:destination/:source/:version'] as const).map((path) =>
+  ...withAliases(
     route({
       operation: 'read',
-      path,
+      path: 'export/:type/:name',
+      summary: 'Export a key',
+      fields: exportFields,
+      handle: exportKey,
+    }),
+    'export/:type/:name/:version',
+  ),
+  ...withAliases(
+    route({
+      operation: 'read',
+      path: 'byok-export/:destination/:source',
       summary: 'Export a wrapped key for import into another cluster',
       fields: byokExportFields,
       handle: exportWrappedKey,
     }),
+    'byok-export/:destination/:source/:version',
   ),
   route({
     operation: 'read',
@@ -194,14 +209,15 @@ const importExportRoutes: readonly Route<TransitFact>[] = [
     fields: { name: keyNameField },
     handle: backupKey,
   }),
-  ...(['restore', 'restore/:name'] as const).map((path) =>
+  ...withAliases(
     route({
       operation: 'write',
-      path,
+      path: 'restore',
       summary: 'Restore a key from a backup',
       fields: restoreFields,
       handle: restoreKey,
     }),
+    'restore/:name',
   ),
   importStoredKeyRoute,
 ];
@@ -231,32 +247,44 @@ const cryptoRoutes: readonly Route<TransitFact>[] = [
     fields: dataKeyFields,
     handle: generateDataKey,
   }),
-  ...withAlgorithm('sign/:name', (path) =>
-    route({ operation: 'write', path, summary: 'Sign', fields: signFields, handle: sign }),
+  ...withAlgorithm(
+    route({ operation: 'write', path: 'sign/:name', summary: 'Sign', fields: signFields, handle: sign }),
   ),
-  ...withAlgorithm('verify/:name', (path) =>
-    route({ operation: 'write', path, summary: 'Verify a signature or an HMAC', fields: verifyFields, handle: verify }),
-  ),
-  ...withAlgorithm('hmac/:name', (path) =>
-    route({ operation: 'write', path, summary: 'Generate an HMAC', fields: hmacRequestFields, handle: generateHmac }),
-  ),
-  ...withAlgorithm('hash', (path) =>
-    route({ operation: 'write', path, summary: 'Hash', fields: hashFields, handle: hashInput }),
-  ),
-  ...['random', 'random/:urlbytes', 'random/:source/:urlbytes'].map((path) =>
+  ...withAlgorithm(
     route({
       operation: 'write',
-      path,
+      path: 'verify/:name',
+      summary: 'Verify a signature or an HMAC',
+      fields: verifyFields,
+      handle: verify,
+    }),
+  ),
+  ...withAlgorithm(
+    route({
+      operation: 'write',
+      path: 'hmac/:name',
+      summary: 'Generate an HMAC',
+      fields: hmacRequestFields,
+      handle: generateHmac,
+    }),
+  ),
+  ...withAlgorithm(route({ operation: 'write', path: 'hash', summary: 'Hash', fields: hashFields, handle: hashInput })),
+  ...withAliases(
+    route({
+      operation: 'write',
+      path: 'random',
       summary: 'Generate random bytes',
       fields: randomFields,
       handle: generateRandomBytes,
     }),
+    'random/:urlbytes',
+    'random/:source/:urlbytes',
   ),
 ];
 
-/** Builds a route twice: with and without the hash algorithm as the last path segment. */
-function withAlgorithm<R>(path: string, make: (path: string) => R): readonly R[] {
-  return [make(path), make(`${path}/:urlalgorithm`)];
+/** Adds an alias that takes the hash algorithm as the last path segment. */
+function withAlgorithm(base: Route<TransitFact>): readonly Route<TransitFact>[] {
+  return withAliases(base, `${base.path}/:urlalgorithm`);
 }
 
 export const transit: Engine = defineEngine<TransitFact>({

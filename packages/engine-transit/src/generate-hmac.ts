@@ -4,7 +4,7 @@ import { type FieldSpecs, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { aliasField } from '@lockstep/contract/canonical';
 import { requireBase64 } from './base64.ts';
-import { type Batch, batchInputField, batchItemReferenceField, runBatch } from './batches.ts';
+import { type Batch, batchItemReferenceField, createBatchInputField, runBatch } from './batches.ts';
 import type { TransitFact } from './facts.generated.ts';
 import { requireHashAlgorithm } from './hashes.ts';
 import { createBase64InputField, keyVersionField, keyNameField } from './input-fields.ts';
@@ -29,7 +29,7 @@ export const hmacRequestFields: FieldSpecs<HmacRequest> = {
   urlalgorithm: aliasField('algorithm', textField({ description: 'Hash algorithm, as a path parameter' })),
   key_version: keyVersionField,
   name: keyNameField,
-  batch_input: batchInputField,
+  batch_input: createBatchInputField(itemFields),
 };
 
 /** Computes an HMAC. Works with any key type, because every key version has an HMAC key. */

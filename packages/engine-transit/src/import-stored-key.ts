@@ -28,6 +28,7 @@ const fields = {
 
 export const importStoredKeyRoute: Route<TransitFact> = createImportRoute({
   path: 'keys/:name',
+  restrictedBy: ['keys/:name', 'restore/:name'],
   summary: 'Import a key or its new versions from the storage of another Vault',
   fields,
   handle: importStoredKey,

@@ -5,7 +5,7 @@ import { booleanField, type FieldSpecs, textField } from '@lockstep/contract/fie
 import type { JsonObject } from '@lockstep/contract/json';
 import { aliasField } from '@lockstep/contract/canonical';
 import { requireBase64 } from './base64.ts';
-import { type Batch, batchInputField, batchItemReferenceField, runBatch } from './batches.ts';
+import { type Batch, batchItemReferenceField, createBatchInputField, runBatch } from './batches.ts';
 import type { KeyVersion, TransitFact } from './facts.generated.ts';
 import { requireHashAlgorithm } from './hashes.ts';
 import { derivationContextField, createBase64InputField, keyVersionField, keyNameField } from './input-fields.ts';
@@ -64,7 +64,7 @@ export const signFields: FieldSpecs<SignRequest> = {
   ...itemFields,
   key_version: keyVersionField,
   name: keyNameField,
-  batch_input: batchInputField,
+  batch_input: createBatchInputField(itemFields),
 };
 
 /** Validated signature parameters, without the key and input. */

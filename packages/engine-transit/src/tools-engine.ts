@@ -1,4 +1,4 @@
-import { defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
+import { defineEngine, type Engine, createRouteFactory, withAliases } from '@lockstep/contract/engine';
 import { assert } from '@lockstep/contract/errors';
 import { generateRandomBytes, hashFields, hashInput, randomFields } from './tools.ts';
 
@@ -14,17 +14,20 @@ export const toolsEngine: Engine = defineEngine<never>({
   description: 'hashes and random bytes',
   facts: { encode: neverRecorded, decode: neverRecorded },
   routes: [
-    ...['tools/hash', 'tools/hash/:urlalgorithm'].map((path) =>
-      route({ operation: 'write', path, summary: 'Hash', fields: hashFields, handle: hashInput }),
+    ...withAliases(
+      route({ operation: 'write', path: 'tools/hash', summary: 'Hash', fields: hashFields, handle: hashInput }),
+      'tools/hash/:urlalgorithm',
     ),
-    ...['tools/random', 'tools/random/:urlbytes', 'tools/random/:source/:urlbytes'].map((path) =>
+    ...withAliases(
       route({
         operation: 'write',
-        path,
+        path: 'tools/random',
         summary: 'Generate random bytes',
         fields: randomFields,
         handle: generateRandomBytes,
       }),
+      'tools/random/:urlbytes',
+      'tools/random/:source/:urlbytes',
     ),
   ],
   apply: neverRecorded,

@@ -5,7 +5,7 @@ import type { FieldSpecs } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { extractPublicKey } from '@lockstep/x509/stored-key';
 import { decodeBase64Url, requireBase64 } from './base64.ts';
-import { type Batch, batchInputField, batchItemReferenceField, runBatch } from './batches.ts';
+import { type Batch, batchItemReferenceField, createBatchInputField, runBatch } from './batches.ts';
 import type { KeyVersion, TransitFact } from './facts.generated.ts';
 import { requireHashAlgorithm } from './hashes.ts';
 import { derivationContextField, createBase64InputField, keyNameField } from './input-fields.ts';
@@ -51,7 +51,7 @@ export const verifyFields: FieldSpecs<VerifyRequest> = {
   ...signatureSchemeFields,
   ...itemFields,
   name: keyNameField,
-  batch_input: batchInputField,
+  batch_input: createBatchInputField(itemFields),
 };
 
 /** Verifies signatures or HMACs. In a batch, the first item determines which kind all items must contain. */

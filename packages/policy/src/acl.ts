@@ -8,6 +8,7 @@ import { RuleMatcher, pickMoreSpecificRule } from './matcher.ts';
 import {
   canMatchUnderPrefix,
   denyPermissions,
+  matchesPath,
   mergePermissions,
   parsePathPattern,
   type Permissions,
@@ -49,6 +50,11 @@ export interface Acl {
   readonly rules: () => readonly Rule[];
   /** Returns the rule that applies to the path, whether it grants or denies access. */
   readonly findEffectiveRule: (path: string) => Rule | undefined;
+  /**
+   * Returns the rules for `path` that do not match `requestedPath`, which is another path to the same action. A rule that
+   * matches both is omitted, because it either decides the request already or is overridden on purpose.
+   */
+  readonly findRulesOfEquivalentPath: (path: string, requestedPath: string) => readonly Rule[];
   /** Returns this ACL with lower-case rule paths, for names that an engine looks up case-insensitively. */
   readonly inLowerCase: () => Acl;
   /** Returns this ACL with its templates expanded for an identity. Templated rules have no effect until then. */
@@ -76,6 +82,7 @@ const rootAcl: Acl = {
   capabilities: () => ['root'],
   rules: () => [],
   findEffectiveRule: () => undefined,
+  findRulesOfEquivalentPath: () => [],
   inLowerCase: () => rootAcl,
   forIdentity: () => rootAcl,
 };
@@ -101,6 +108,7 @@ function buildAclFromTables(tables: readonly RuleTable[], templates: readonly Te
     },
     rules: () => new RuleMatcher(tables.flatMap((table) => table.matcher.rules)).rules,
     findEffectiveRule: (path) => findEffectiveRule(tables, path, path.endsWith('/')),
+    findRulesOfEquivalentPath: (path, requestedPath) => findRulesOfEquivalentPath(tables, path, requestedPath),
     inLowerCase: () =>
       buildAclFromTables(
         tables.map((table) => table.inLowerCase),
@@ -190,6 +198,18 @@ function findEffectiveRule(tables: readonly RuleTable[], path: string, isList: b
     if (denial !== undefined) return denial;
   }
   return found;
+}
+
+function findRulesOfEquivalentPath(tables: readonly RuleTable[], path: string, requestedPath: string): readonly Rule[] {
+  // Unlike a request's own path, this path needs no grant, so a `deny` for another spelling counts even without one.
+  const spellings = path.endsWith('/') ? [path, stripTrailingSlash(path)] : [path];
+  const denials = spellings.map((one) => matchIgnoringCase(tables, one)).filter((rule) => rule?.isDeny === true);
+  const effective = findEffectiveRule(tables, path, path.endsWith('/'));
+  return (effective === undefined ? denials : [effective])
+    .filter((rule) => rule !== undefined)
+    .filter(
+      ({ pattern }) => !matchesPath(pattern, requestedPath) && !matchesPath(pattern, requestedPath.toLowerCase()),
+    );
 }
 
 function matchIgnoringCase(tables: readonly RuleTable[], path: string): Rule | undefined {

@@ -3,6 +3,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type Fields, type FieldSpec, isObject, isUnset } from '@lockstep/contract/fields';
 import type { Json } from '@lockstep/contract/json';
+import { isEmptyValue } from '@lockstep/contract/unsupported-field';
 import { chargeWorkBudget } from '@lockstep/contract/work-budget';
 import type { RuleConstraints, AclRequestInput } from './constraints.ts';
 import { matchesParameterValue, isScalar } from './match-value.ts';
@@ -10,6 +11,12 @@ import { matchesParameterValue, isScalar } from './match-value.ts';
 const activity = "checking the policy's parameter constraints";
 
 type Spec = FieldSpec<unknown>;
+type Parameters = AclRequestInput['parameters'];
+
+interface ParameterSet {
+  readonly specs: Fields;
+  readonly values: Parameters;
+}
 
 /** All values that a request supplies for one field, including values sent under an alias or in batch items. */
 interface SuppliedValues {
@@ -31,11 +38,15 @@ export function findViolationInNormalizedParameters(
   fields: Fields,
 ): string | undefined {
   const { allowed, denied, required } = constraints;
+  const sets = listParameterSets(given.parameters, fields);
   for (const name of required) {
-    const spec = findSpec(fields, name);
-    if (spec !== undefined && isUnset(spec, given.parameters[name])) return `the parameter "${name}" is required`;
+    const isMissing = sets.some(({ specs, values }) => {
+      const spec = findSpec(specs, name);
+      return spec !== undefined && isUnset(spec, values[name]);
+    });
+    if (isMissing) return `the parameter "${name}" is required`;
   }
-  const supplied = collectValues(given, fields);
+  const supplied = collectValues(sets, given, fields);
   for (const [name, listed] of denied) {
     const found = supplied.get(getPrimaryName(fields, name));
     if (found !== undefined && isDenied(found, listed)) return `the parameter "${name}" is denied`;
@@ -51,6 +62,24 @@ export function findViolationInNormalizedParameters(
   return undefined;
 }
 
+/** Returns the items of a batch, given the raw value and the spec of its field. */
+export function listBatchItems(raw: unknown, spec: Spec | undefined): readonly Parameters[] {
+  return spec?.itemFields !== undefined && Array.isArray(raw) ? raw.filter(isObject) : [];
+}
+
+/** Returns the request's own parameters, those of each batch item, and the members of each declared object. */
+function listParameterSets(parameters: Parameters, fields: Fields): readonly ParameterSet[] {
+  const nested = Object.entries(fields).flatMap(([name, spec]): readonly ParameterSet[] => {
+    const raw = parameters[name];
+    if (spec.memberFields === undefined)
+      return listBatchItems(raw, spec).map((values) => ({ specs: spec.itemFields ?? {}, values }));
+    // Go clients send every member, with a zero value for those that the user did not set.
+    const members = Object.entries(isObject(raw) ? raw : {}).filter(([, value]) => !isEmptyValue(value));
+    return [{ specs: spec.memberFields, values: Object.fromEntries(members) }];
+  });
+  return [...nested, { specs: fields, values: parameters }];
+}
+
 function findSpec(fields: Fields, name: string): Spec | undefined {
   return Object.hasOwn(fields, name) ? fields[name] : undefined;
 }
@@ -64,28 +93,23 @@ function getPrimaryName(fields: Fields, name: string): string {
  * data.
  */
 function collectValues(
-  { parameters, pathParameters = {} }: AclRequestInput,
+  sets: readonly ParameterSet[],
+  { pathParameters = {} }: AclRequestInput,
   fields: Fields,
 ): ReadonlyMap<string, SuppliedValues> {
   const supplied = new Map<string, SuppliedValues>();
   const isFreeForm = Object.values(fields).some(({ type }) => type === 'body');
-  const add = (specs: Fields, values: AclRequestInput['parameters'], isInPath = false): void => {
+  const add = (specs: Fields, values: Parameters, isInPath = false): void => {
     for (const [name, raw] of Object.entries(values)) {
-      const spec = findSpec(specs, name);
+      const spec = findSpec(specs, name) ?? findSpec(fields, name);
       if (isFreeForm && (spec === undefined || spec.type === 'body' || Object.hasOwn(pathParameters, name))) continue;
-      if (isInPath && spec?.aliasOf === undefined) continue;
+      if (spec?.aliasOf === undefined ? isInPath : isUnset(spec, raw)) continue;
       const entry: SuppliedValues = supplied.get(spec?.aliasOf ?? name) ?? { spec, values: [] };
       supplied.set(spec?.aliasOf ?? name, entry);
       entry.values.push({ name, raw, isInPath });
     }
   };
-  for (const [name, { itemFields }] of Object.entries(fields)) {
-    const items = parameters[name];
-    if (itemFields === undefined || !Array.isArray(items)) continue;
-    const specs = { ...fields, ...itemFields };
-    for (const item of items.filter(isObject)) add(specs, item);
-  }
-  add(fields, parameters);
+  for (const { specs, values } of sets) add(specs, values);
   add(fields, pathParameters, true);
   return supplied;
 }

@@ -2,7 +2,7 @@ import type { Capability } from '@lockstep/contract/engine';
 import { isListOperation } from '@lockstep/contract/operation';
 import type { Json } from '@lockstep/contract/json';
 import type { Fields } from '@lockstep/contract/fields';
-import { findViolationInNormalizedParameters } from './canonical-parameters.ts';
+import { findViolationInNormalizedParameters, listBatchItems } from './canonical-parameters.ts';
 import { matchesParameterValue } from './match-value.ts';
 
 /** Maps lower-case parameter names to values. An empty list matches any value, and the name `*` any parameter. */
@@ -41,10 +41,28 @@ export function findConstraintViolation(
   const violation = findWrappingViolation(constraints, given.wrapSeconds);
   if (violation !== undefined) return violation;
   if (isListOperation(capability) || capability === 'delete') return undefined;
-  const { allowed, denied, required } = constraints;
-  const missing = required.find((name) => !Object.hasOwn(given.parameters, name));
+  const { parameters, fields = {} } = given;
+  const [batchName = '', batch] = Object.entries(fields).find(([, spec]) => spec.itemFields !== undefined) ?? [];
+  // A request that consists of a batch is judged by its items, so that a rule for single requests fits it too.
+  const isOnlyBatch = batch?.isRequired === true && !constraints.denied.has(batchName);
+  const isInItems = (name: string): boolean => isOnlyBatch && Object.hasOwn(batch.itemFields ?? {}, name);
+  const missing = constraints.required.find((name) => !Object.hasOwn(parameters, name) && !isInItems(name));
   if (missing !== undefined) return `the parameter "${missing}" is required`;
-  for (const [name, value] of Object.entries(given.parameters)) {
+  const own = Object.entries(parameters).filter(([name]) => !isOnlyBatch || name !== batchName);
+  return (
+    findViolationInLiteralParameters(constraints, [
+      ...own,
+      ...listBatchItems(parameters[batchName], batch).flatMap(Object.entries),
+    ]) ??
+    (given.fields === undefined ? undefined : findViolationInNormalizedParameters(constraints, given, given.fields))
+  );
+}
+
+function findViolationInLiteralParameters(
+  { allowed, denied }: RuleConstraints,
+  parameters: readonly (readonly [name: string, value: unknown])[],
+): string | undefined {
+  for (const [name, value] of parameters) {
     const key = name.toLowerCase();
     const deniedValues = denied.has('*') ? [] : denied.get(key);
     if (deniedValues !== undefined && matchesDenied(value, deniedValues)) return `the parameter "${name}" is denied`;
@@ -54,7 +72,7 @@ export function findConstraintViolation(
     if (allowedValues !== undefined && !matchesAny(value, allowedValues))
       return `the value of the parameter "${name}" is not allowed`;
   }
-  return given.fields === undefined ? undefined : findViolationInNormalizedParameters(constraints, given, given.fields);
+  return undefined;
 }
 
 function findWrappingViolation(

@@ -117,6 +117,7 @@ const routes: readonly Route<PolicyFact>[] = [
     route({
       operation,
       path: 'policy',
+      aliasOf: 'policies/acl',
       summary: 'List the policies (legacy endpoint)',
       fields: {},
       handle: async (call) => {
@@ -125,10 +126,11 @@ const routes: readonly Route<PolicyFact>[] = [
       },
     }),
   ),
-  ...createPolicyRoutes('policy/:name*', 'rules'),
+  ...createPolicyRoutes('policy/:name*', 'rules').map((legacy) => ({ ...legacy, aliasOf: 'policies/acl/:name*' })),
   route({
     operation: 'list',
     path: 'policies/detailed/acl/:name*',
+    restrictedBy: ['policies/acl/:name*'],
     summary: 'List the policies with their texts, even those that the token may not read',
     fields: { name: prefix },
     handle: async (call, fields) => ({

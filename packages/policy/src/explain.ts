@@ -6,7 +6,12 @@ import type { TemplateIdentity } from '@lockstep/contract/identity-template';
 import { matchesPath, parsePathPattern, type Rule } from './rule.ts';
 import { capabilityNames } from './rule-body.ts';
 import { formatRuleAsHcl } from './rule-text.ts';
-import { getEffectiveCapabilities, listRequiredAclChecks, type AclRequestPath } from './policy-path.ts';
+import {
+  getEffectiveCapabilities,
+  listEquivalentPathRules,
+  listRequiredAclChecks,
+  type AclRequestPath,
+} from './policy-path.ts';
 
 export interface NamedPolicy {
   readonly name: string;
@@ -69,17 +74,23 @@ export function explainAccess(
 
 /**
  * Returns the rule that allows or denies a request. This is normally the rule for the path as sent. If only the
- * normalized path is denied, returns the rule for that path instead.
+ * normalized path is denied, or an equivalent path, returns the rule for that path instead.
  */
 function findDecidingRule(acl: Acl, required: RequiredAccess): Rule | undefined {
+  const others = listEquivalentPathRules(acl, required).map(({ rule }) => rule);
   const checks = listRequiredAclChecks(acl, required);
   const failed = checks.find(
     (check) =>
-      findMissingCapabilities(check.acl, { ...required, path: check.path, canonicalPath: undefined }).length > 0 ||
-      describeViolation(check.acl.findEffectiveRule(check.path), required) !== undefined,
+      findMissingCapabilities(check.acl, {
+        ...required,
+        path: check.path,
+        canonicalPath: undefined,
+        equivalentPaths: [],
+      }).length > 0 || describeViolation(check.acl.findEffectiveRule(check.path), required) !== undefined,
   );
   const check = failed ?? checks[0];
-  return check.acl.findEffectiveRule(check.path);
+  const refusing = others.find((rule) => rule.isDeny || describeViolation(rule, required) !== undefined);
+  return refusing ?? check.acl.findEffectiveRule(check.path);
 }
 
 function findMissingCapabilities(acl: Acl, { anyOf, needsSudo, ...target }: RequiredAccess): readonly Capability[] {
@@ -102,7 +113,7 @@ function describeViolation(
 }
 
 function describeDenial(
-  { path }: RequiredAccess,
+  { path, canonicalPath }: RequiredAccess,
   context: {
     readonly rule: Rule | undefined;
     readonly missing: readonly Capability[];
@@ -112,7 +123,10 @@ function describeDenial(
   const { rule, missing, matched } = context;
   if (rule === undefined) return `no rule matches "${path}"`;
   const names = [...new Set(matched.filter(({ decides }) => decides).map(({ policy }) => policy))].join(', ');
-  if (rule.isDeny) return `the rule for "${rule.pattern.text}" denies it (in ${names})`;
+  if (rule.isDeny) {
+    const alias = appliesTo(rule, { path, canonicalPath }) ? '' : ', because that path leads to the same action';
+    return `the rule for "${rule.pattern.text}" denies it (in ${names})${alias}`;
+  }
   const granted = [...rule.capabilities].join(', ') || 'nothing';
   return `the rule for "${rule.pattern.text}" (in ${names}) grants ${granted}, but not ${missing.join(' and ')}`;
 }
@@ -145,7 +159,9 @@ function listMatchedRules(
 /**
  * Reports whether a rule matches a path. A `deny` ignores case, and a list matches with or without its trailing slash.
  */
-function appliesTo(rule: Rule, { path, canonicalPath }: AclRequestPath): boolean {
+function appliesTo(rule: Rule, { path, canonicalPath, equivalentPaths = [] }: AclRequestPath): boolean {
+  if ((rule.isDeny || rule.constraints !== undefined) && equivalentPaths.some((other) => appliesTo(rule, other)))
+    return true;
   const spellings = path.endsWith('/') ? [path, path.slice(0, -1)] : [path];
   const lowerCase = rule.isDeny ? spellings.map((spelling) => spelling.toLowerCase()) : [];
   if (canonicalPath !== undefined) lowerCase.push(canonicalPath);

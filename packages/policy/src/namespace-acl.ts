@@ -40,6 +40,8 @@ export function combineNamespaceAcls(layers: readonly NamespaceAcl[], namespaceP
       const rules = findRules(path);
       return rules.find(({ isDeny }) => isDeny) ?? rules[0];
     },
+    findRulesOfEquivalentPath: (path, requestedPath) =>
+      prefixed.flatMap(({ acl, prefix }) => acl.findRulesOfEquivalentPath(prefix + path, prefix + requestedPath)),
     inLowerCase: () =>
       combineNamespaceAcls(
         layers.map((layer) => ({ ...layer, acl: layer.acl.inLowerCase() })),
@@ -67,6 +69,8 @@ export function keepDenyRules(acl: Acl): Acl {
       const rule = acl.findEffectiveRule(path);
       return rule?.isDeny === true ? rule : undefined;
     },
+    findRulesOfEquivalentPath: (path, requestedPath) =>
+      acl.findRulesOfEquivalentPath(path, requestedPath).filter(({ isDeny }) => isDeny),
     inLowerCase: () => keepDenyRules(acl.inLowerCase()),
     forIdentity: (identity) => keepDenyRules(acl.forIdentity(identity)),
   };

@@ -1,4 +1,7 @@
+import type { Capability } from '@lockstep/contract/engine';
 import type { Acl } from './acl.ts';
+import { type AclRequestInput, findConstraintViolation } from './constraints.ts';
+import type { Rule } from './rule.ts';
 
 /** A request's path as policies see it. The path of a list ends in a slash. */
 export interface AclRequestPath {
@@ -9,6 +12,23 @@ export interface AclRequestPath {
    * `role/web`). Otherwise undefined.
    */
   readonly canonicalPath?: string | undefined;
+  /** Other paths to the same action. Their `deny` rules and constraints bind the request, but they grant nothing. */
+  readonly equivalentPaths?: readonly EquivalentPath[];
+}
+
+/** The path at which an alias or the single form of a batch would receive the same request. */
+export interface EquivalentPath {
+  readonly path: string;
+  /** The request's body fields whose values are part of `path`. That form of the request would not send them. */
+  readonly movedFields?: readonly string[];
+}
+
+/** A rule for an equivalent path that refuses a request. */
+export interface EquivalentPathRefusal {
+  readonly path: string;
+  readonly rule: Rule;
+  /** The violated constraint, or undefined if the rule is a `deny`. */
+  readonly violation: string | undefined;
 }
 
 export interface AclPathCheck {
@@ -30,10 +50,50 @@ export function listRequiredAclChecks(
   return canonical.acl.findEffectiveRule(canonicalPath) === undefined ? [{ acl, path }] : [{ acl, path }, canonical];
 }
 
+/** Returns the rules that apply to a request's equivalent paths and not to its own path. */
+export function listEquivalentPathRules(
+  acl: Acl,
+  { path, canonicalPath, equivalentPaths = [] }: AclRequestPath,
+): readonly (EquivalentPath & { readonly rule: Rule })[] {
+  const folded = canonicalPath === undefined || equivalentPaths.length === 0 ? undefined : acl.inLowerCase();
+  return equivalentPaths.flatMap((other) =>
+    [
+      ...acl.findRulesOfEquivalentPath(other.path, path),
+      ...(folded?.findRulesOfEquivalentPath(other.path.toLowerCase(), canonicalPath ?? path) ?? []),
+    ].map((rule) => ({ ...other, rule })),
+  );
+}
+
 /**
- * Returns the capabilities granted on both the request path and its canonical form, or `['deny']` if there are none.
+ * Returns the first rule for an equivalent path that refuses a request, if any. A rule refuses if it is a `deny`, or if
+ * it grants one of `anyOf` under constraints that the request violates.
+ */
+export function findEquivalentPathRefusal(
+  acl: Acl,
+  target: AclRequestPath,
+  { anyOf, given }: { readonly anyOf: readonly Capability[]; readonly given: AclRequestInput },
+): EquivalentPathRefusal | undefined {
+  const checked = new Set<Rule>();
+  for (const { path, movedFields = [], rule } of listEquivalentPathRules(acl, target)) {
+    if (rule.isDeny) return { path, rule, violation: undefined };
+    const capability = anyOf.find((name) => rule.capabilities.has(name));
+    if (rule.constraints === undefined || capability === undefined || checked.has(rule)) continue;
+    checked.add(rule);
+    const parameters = Object.fromEntries(
+      Object.entries(given.parameters).filter(([name]) => !movedFields.includes(name)),
+    );
+    const violation = findConstraintViolation(rule.constraints, { capability, given: { ...given, parameters } });
+    if (violation !== undefined) return { path, rule, violation };
+  }
+  return undefined;
+}
+
+/**
+ * Returns the capabilities granted on both the request path and its canonical form. Returns `['deny']` if there are none,
+ * or if an equivalent path is denied.
  */
 export function getEffectiveCapabilities(acl: Acl, target: AclRequestPath): ReturnType<Acl['capabilities']> {
+  if (listEquivalentPathRules(acl, target).some(({ rule }) => rule.isDeny)) return ['deny'];
   const granted = listRequiredAclChecks(acl, target)
     .map((check) => check.acl.capabilities(check.path))
     .reduce((some, others) => some.filter((name) => others.includes(name)));

@@ -35,6 +35,7 @@ async function logIn(
   presented?: Pair,
   agent: Agent | false = false,
   mount = 'cert',
+  headers: { readonly [name: string]: string } = {},
 ): Promise<{ readonly status: number; readonly text: string }> {
   const url = new URL(`/v1/auth/${mount}/login`, node.http);
   return await new Promise((resolve, reject) => {
@@ -44,6 +45,7 @@ async function logIn(
         method: 'POST',
         ca: readFileSync(cluster.files.caFile),
         agent,
+        headers,
         ...(presented === undefined ? {} : { cert: presented.certificate, key: presented.private_key }),
       },
       (response) => {
@@ -109,3 +111,16 @@ test('a client that supplies its intermediate CA logs in repeatedly, on one conn
       expect({ maxVersion, keepAlive, statuses }).toEqual({ maxVersion, keepAlive, statuses: [200, 200] });
     }
 }, 60_000);
+
+test('an idempotency key replaces only a token of the same client certificate', async () => {
+  const logInOnce = async (client: Pair): Promise<string> =>
+    JSON.parse((await logIn(client, false, 'cert', { 'idempotency-key': 'same' })).text).auth.client_token;
+  const isValid = async (token: string): Promise<boolean> =>
+    (await cluster.call(node, 'POST', 'auth/token/lookup', { token })).status === 200;
+  const [one, other] = [await issue('pki-own', 'one.example.com'), await issue('pki-own', 'other.example.com')];
+  const first = await logInOnce(one);
+  await logInOnce(other);
+  expect(await isValid(first)).toBe(true);
+  await logInOnce(one);
+  expect(await isValid(first)).toBe(false);
+});

@@ -41,6 +41,7 @@ function readRoute(path: string, names: readonly SettingName[]): Route<AppRoleFa
   return route({
     operation: 'read',
     path: `role/:role_name/${path}`,
+    restrictedBy: ['role/:role_name'],
     summary: `Read a role's ${names[0]}`,
     fields: nameFields,
     handle: (call, fields) => readRoleSettings(call, fields, names),
@@ -52,6 +53,7 @@ function writeRoute(path: string, names: readonly SettingName[]): Route<AppRoleF
   return route({
     operation: 'write',
     path: `role/:role_name/${path}`,
+    restrictedBy: ['role/:role_name'],
     summary: `Update a role's ${names[0]}`,
     fields: { ...own, ...nameFields },
     handle: (call, fields: FieldValues<typeof nameFields>) => {
@@ -67,6 +69,7 @@ function deleteRoute(path: string, names: readonly [SettingName, ...SettingName[
   return route({
     operation: 'delete',
     path: `role/:role_name/${path}`,
+    restrictedBy: ['role/:role_name'],
     summary: `Reset a role's ${names[0]}`,
     fields: nameFields,
     handle: (call, fields) =>

@@ -45,7 +45,7 @@ const routes: readonly Route<AwsFact>[] = [
   route({ operation: 'read', path: 'config/sts/:account_id', summary: "Read an account's role", fields: accountFields, handle: readAccountRole }),
   route({ operation: 'delete', path: 'config/sts/:account_id', summary: "Delete an account's role", fields: accountFields, handle: deleteAccountRole }),
   route({ operation: 'list', path: 'role', summary: 'List roles', fields: paginationFields, handle: listUnder(rolePrefix) }),
-  route({ operation: 'list', path: 'roles', summary: 'List roles', fields: paginationFields, handle: listUnder(rolePrefix) }),
+  route({ operation: 'list', path: 'roles', aliasOf: 'role', summary: 'List roles', fields: paginationFields, handle: listUnder(rolePrefix) }),
   route({ operation: 'write', path: 'role/:role', summary: 'Create or update a role', fields: roleFields, exists: (call, { role }) => awsRoles.find(call.state, role) !== undefined, handle: writeRole }),
   route({ operation: 'read', path: 'role/:role', summary: 'Read a role', fields: nameFields, handle: (call, { role }) => ({ reply: { data: formatRole(awsRoles.require(call.state, role).role) } }) }),
   route({ operation: 'delete', path: 'role/:role', summary: 'Delete a role', fields: nameFields, handle: (call, { role }) => ({ facts: awsRoles.find(call.state, role) === undefined ? [] : [{ type: 'roleDeleted', name: role }], reply: {} }) }),

@@ -204,6 +204,7 @@ export const crlRoutes: readonly Route<CertFact>[] = [
   }),
   createImportRoute({
     path: 'crls/:name',
+    restrictedBy: ['crls/:name'],
     summary: 'Import the serial numbers of a CRL from another Vault',
     fields: {
       ...nameFields,

@@ -194,6 +194,7 @@ function buildAliasRoutes(basePath: string, isOfGroup: boolean): readonly Route<
       route({
         operation: 'write',
         path,
+        restrictedBy: [`${isOfGroup ? 'group' : 'entity'}-alias/id/:id`],
         summary: 'Create or update an alias',
         fields,
         handle: (call, input) => writeAlias(call, input, isOfGroup),
@@ -234,6 +235,6 @@ function buildAliasRoutes(basePath: string, isOfGroup: boolean): readonly Route<
 export const aliasRoutes: readonly Route<IdentityFact>[] = [
   ...buildAliasRoutes('entity-alias', false),
   // Legacy path of `entity-alias`, which some clients still use.
-  ...buildAliasRoutes('alias', false),
+  ...buildAliasRoutes('alias', false).map((legacy) => ({ ...legacy, aliasOf: `entity-${legacy.path}` })),
   ...buildAliasRoutes('group-alias', true),
 ];

@@ -96,6 +96,7 @@ export const entityRoutes: readonly Route<IdentityFact>[] = [
   route({
     operation: 'write',
     path: 'entity',
+    restrictedBy: ['entity/id/:id', 'entity/name/:name'],
     summary: 'Create or update an entity',
     fields: { id, name, ...settings },
     handle: writeEntity,
@@ -145,6 +146,7 @@ export const entityRoutes: readonly Route<IdentityFact>[] = [
   route({
     operation: 'write',
     path: 'entity/batch-delete',
+    restrictedBy: ['entity/id/:entity_ids'],
     summary: 'Delete multiple entities',
     fields: { entity_ids: listField({ description: 'IDs of the entities to delete', required: true }) },
     handle: (call, fields) => ({
@@ -157,6 +159,7 @@ export const entityRoutes: readonly Route<IdentityFact>[] = [
   route({
     operation: 'write',
     path: 'entity/merge',
+    restrictedBy: ['entity/id/:from_entity_ids', 'entity/id/:to_entity_id'],
     summary: 'Merge entities',
     fields: entityMergeFields,
     handle: mergeEntities,

@@ -170,11 +170,9 @@ const listRoutes: readonly Route<IdentityFact>[] = (['id', 'name'] as const).map
 
 export const groupRoutes: readonly Route<IdentityFact>[] = [
   ...[
-    { path: 'group', summary: 'Create or update a group' },
+    { path: 'group', summary: 'Create or update a group', restrictedBy: ['group/id/:id', 'group/name/:name'] },
     { path: 'group/id/:id', summary: 'Update a group by ID' },
-  ].map(({ path, summary }) =>
-    route({ operation: 'write', path, summary, fields: { id, name, ...settings }, handle: writeGroup }),
-  ),
+  ].map((names) => route({ operation: 'write', ...names, fields: { id, name, ...settings }, handle: writeGroup })),
   route({
     operation: 'write',
     path: 'group/name/:name',

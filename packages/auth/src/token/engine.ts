@@ -81,6 +81,7 @@ const lookupRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
     route({
       operation,
       path: 'lookup-self',
+      findSubject: () => ({ kind: 'token', value: '' }),
       summary: "Look up the caller's token",
       fields: {},
       handle: (call) => lookup(call, requireCallerToken(call, host), { presentedToken: revealCallerToken(call), host }),
@@ -93,6 +94,7 @@ const lookupRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
       summary: 'Look up a token',
       lockExemption: 'revocation',
       fields: { token },
+      findSubject: (fields) => ({ kind: 'token', value: fields.token }),
       handle: (call, fields) =>
         fields.token === ''
           ? lookup(call, requireCallerToken(call, host), { presentedToken: revealCallerToken(call), host })
@@ -129,6 +131,7 @@ const renewRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'renew-self',
+    findSubject: () => ({ kind: 'token', value: '' }),
     summary: "Renew the caller's token",
     fields: { increment },
     onRepeat: 'supersede',
@@ -148,6 +151,7 @@ const renewRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
     path: 'renew',
     summary: 'Renew a token',
     fields: { token, increment },
+    findSubject: (fields) => ({ kind: 'token', value: fields.token }),
     onRepeat: 'supersede',
     handle: (call, fields) =>
       renewToken(
@@ -183,6 +187,7 @@ const revokeRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'revoke-self',
+    findSubject: () => ({ kind: 'token', value: '' }),
     summary: "Revoke the caller's token and its descendants",
     allowedWhenDiskFull: true,
     fields: {},
@@ -195,6 +200,7 @@ const revokeRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
     lockExemption: 'revocation',
     allowedWhenDiskFull: true,
     fields: { token },
+    findSubject: (fields) => ({ kind: 'token', value: fields.token }),
     handle: (call, fields) => revokeToken(findAnyTokenByValue(call, fields.token, host), { orphansChildren: false }),
   }),
   route({
@@ -218,6 +224,7 @@ const revokeRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
     lockExemption: 'revocation',
     allowedWhenDiskFull: true,
     fields: { token },
+    findSubject: (fields) => ({ kind: 'token', value: fields.token }),
     needsSudo: true,
     handle: (call, fields) => {
       const found = findAnyTokenByValue(call, fields.token, host);

@@ -144,6 +144,7 @@ export function roleRoutes(host: TokenEngineHost): readonly Route<TokenFact>[] {
       path: 'roles/:role_name',
       summary: 'Create or update a token role',
       fields,
+      exists: (call, input) => readRole(call, input.role_name) !== undefined,
       handle: writeRole,
     }),
     route({

@@ -51,6 +51,7 @@ export const userpass: Engine = defineEngine<UserpassFact>({
     route({
       operation: 'write',
       path: 'users/:username/password',
+      restrictedBy: ['users/:username'],
       summary: "Update a user's password",
       fields: passwordFields,
       handle: updateUser,
@@ -58,6 +59,7 @@ export const userpass: Engine = defineEngine<UserpassFact>({
     route({
       operation: 'write',
       path: 'users/:username/policies',
+      restrictedBy: ['users/:username'],
       summary: "Update a user's policies",
       fields: policyFields,
       handle: updateUser,

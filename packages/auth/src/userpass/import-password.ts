@@ -8,6 +8,7 @@ import { digestHash, requireBcryptHash, users } from './users.ts';
 /** Updates a user's password if it changed in the source Vault since the last import, and did not change here. */
 export const importPasswordRoute: Route<UserpassFact> = createImportRoute({
   path: 'passwords/:username',
+  restrictedBy: ['users/:username', 'users/:username/password'],
   summary: "Import a user's password hash from the storage of another Vault",
   fields: {
     username: roleNameField,

@@ -53,9 +53,14 @@ export async function readMountForm(
   mountClass: MountClass,
   signal?: AbortSignal,
 ): Promise<FormSchema> {
-  const form = await readRouteForm(request, mountClass === 'auth' ? 'sys/auth/path' : 'sys/mounts/path', signal);
-  const omitted = ['config', 'options', 'plugin_name', ...(mountClass === 'auth' ? [] : authOnlyFields)];
-  return { ...form, fields: form.fields.filter(({ name }) => !omitted.includes(name)) };
+  const path = mountClass === 'auth' ? 'sys/auth/path' : 'sys/mounts/path';
+  const [enable, tune] = await Promise.all([
+    readRouteForm(request, path, signal),
+    readRouteForm(request, `${path}/tune`, signal),
+  ]);
+  const omitted = ['options', ...(mountClass === 'auth' ? [] : authOnlyFields)];
+  const type = enable.fields.filter(({ name }) => name === 'type');
+  return { ...tune, fields: [...type, ...tune.fields.filter(({ name }) => !omitted.includes(name))] };
 }
 
 /** Builds the body of an enable request from the values of a mount form. */

@@ -38,18 +38,21 @@ const takeOverFields = {
 export const importRoutes: readonly Route<DatabaseFact>[] = [
   createImportRoute({
     path: 'config/:name',
+    restrictedBy: ['config/:name'],
     summary: 'Import a connection or its secrets from another Vault, which keeps rotating the root password',
     fields: connectionImportFields,
     handle: importConnection,
   }),
   createImportRoute({
     path: 'static-roles/:name',
+    restrictedBy: ['static-roles/:name'],
     summary: 'Import a static role or its password from another Vault, which keeps rotating it',
     fields: staticRoleImportFields,
     handle: importStaticRole,
   }),
   createImportRoute({
     path: 'take-over',
+    restrictedBy: [],
     summary: 'Start rotating imported passwords, once the other Vault is stopped or has deleted them',
     fields: takeOverFields,
     handle: takeOver,

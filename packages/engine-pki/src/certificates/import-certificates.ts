@@ -27,6 +27,7 @@ const unknownIssuerId = '00000000-0000-0000-0000-000000000000';
 
 export const importCertificatesRoute: Route<PkiFact> = createImportRoute({
   path: 'certs',
+  restrictedBy: ['revoke'],
   summary: 'Import issued and revoked certificates from another Vault',
   fields: {
     certificates: objectListField({

@@ -45,6 +45,7 @@ type IssuerRequest = FieldValues<typeof issuerFields>;
 export const storedIssuerImportRoutes: readonly Route<PkiFact>[] = [
   createImportRoute({
     path: 'keys/:key_id',
+    restrictedBy: ['keys/import', 'key/:key_id'],
     summary: 'Import a key from the storage of another Vault, keeping its ID',
     fields: { ...keyImportFields, key_id: importedIdField },
     handle: async (call, request): Promise<ImportDecision<PkiFact>> => {
@@ -55,6 +56,7 @@ export const storedIssuerImportRoutes: readonly Route<PkiFact>[] = [
   }),
   createImportRoute({
     path: 'issuers/:issuer_id',
+    restrictedBy: ['config/ca', 'issuer/:issuer_id'],
     summary: 'Import an issuer from another Vault, keeping its ID',
     fields: issuerFields,
     handle: importIssuer,

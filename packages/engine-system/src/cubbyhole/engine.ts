@@ -6,7 +6,7 @@ import { type JsonObject, parseExactJson } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
 import { cubbyholeListKeysMax, cubbyholePathLengthMax } from '../limits.ts';
 import { type CubbyholeFact, cubbyholeFacts } from './facts.generated.ts';
-import { cubbyholePrefix } from './keys.ts';
+import { cubbyholePrefix, wrappedResponsePath } from './keys.ts';
 
 const route = createRouteFactory<CubbyholeFact>();
 const path = textField({ description: 'Path in the cubbyhole', default: '', max: cubbyholePathLengthMax });
@@ -47,6 +47,7 @@ export const cubbyhole: Engine = defineEngine<CubbyholeFact>({
       path: ':path*',
       summary: "Read a secret from the calling token's cubbyhole",
       fields: { path },
+      findSubject: (fields) => (fields.path === wrappedResponsePath ? { kind: 'public-wrapping-token' } : undefined),
       handle: (call, fields) => {
         const data = readValue(call, fields.path);
         return { reply: data === undefined ? {} : { data } };

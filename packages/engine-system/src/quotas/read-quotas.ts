@@ -28,24 +28,34 @@ export function readRateLimitExemptPaths(state: Pick<ReadableState, 'get'>): rea
   return stored === undefined ? defaultRateLimitExemptPaths : parseSettings(stored).exemptPaths;
 }
 
+/** The parts of a request that select its quota. The functions run only if needed. */
+export interface QuotaRequest {
+  readonly path: string;
+  /** Returns further paths whose quotas cover the request. */
+  readonly otherPaths?: () => readonly string[];
+  /** Returns the role of a login, or an empty string. */
+  readonly role: () => string;
+}
+
 /**
  * Returns the most specific quota of the given kind for a request, if any. A quota for a login role wins over other
- * quotas. Otherwise the longest path wins. The `role` callback runs only if needed.
+ * quotas. Otherwise the longest path wins.
  */
 export function findQuotaForRequest(
   state: Pick<ReadableState, 'get'>,
-  { kind, path, role }: Pick<Quota, 'kind' | 'path'> & { readonly role: () => string },
+  { kind, path, otherPaths, role }: Pick<Quota, 'kind'> & QuotaRequest,
 ): Quota | undefined {
+  const quotas = readQuotas(state);
+  if (quotas.length === 0) return undefined;
+  const paths = [path, ...(otherPaths?.() ?? [])];
   const matches = (candidate: Quota): boolean =>
     candidate.kind === kind &&
-    (candidate.path.endsWith('*')
-      ? path.startsWith(candidate.path.slice(0, -1))
-      : candidate.path === path || isUnderPrefix(path, candidate.path)) &&
+    paths.some((one) => coversPath(candidate.path, one)) &&
     // Compare role names case-insensitively, as logins do.
     (candidate.role === '' || candidate.role.toLowerCase() === role().toLowerCase());
   const specificity = (candidate: Quota): number =>
     candidate.path.length + (candidate.role === '' ? 0 : mountPathLengthMax);
-  return readQuotas(state)
+  return quotas
     .filter(matches)
     .reduce<Quota | undefined>(
       (best, candidate) => (best === undefined || specificity(candidate) > specificity(best) ? candidate : best),
@@ -53,7 +63,8 @@ export function findQuotaForRequest(
     );
 }
 
-/** Reports whether `path` is under a prefix such as `secret/`. The empty prefix matches every path. */
-function isUnderPrefix(path: string, prefix: string): boolean {
-  return prefix === '' || (prefix.endsWith('/') && `${path}/`.startsWith(prefix));
+/** Reports whether a quota's path, such as `secret/` or `secret/app*`, covers `path`. The empty path covers all. */
+function coversPath(quotaPath: string, path: string): boolean {
+  if (quotaPath.endsWith('*')) return path.startsWith(quotaPath.slice(0, -1));
+  return quotaPath === '' || quotaPath === path || (quotaPath.endsWith('/') && `${path}/`.startsWith(quotaPath));
 }

@@ -22,8 +22,8 @@ export function mayBeNamespacedNodeRequest({ operation, path, namespace }: ApiRe
 /** Resolves the namespace of such a request. Returns the request itself if it addresses no node-local route. */
 export async function resolveNodeRequestScope(node: NodeContext, request: ApiRequest): Promise<MaybeScopedRequest> {
   requireNodeCanServeReads(node);
-  const now = await node.host.confirmRead(getRequestDeadline(request, performance.now()));
-  const scoped = resolveRequestScope(node.host, request, now);
+  await node.host.confirmRead(getRequestDeadline(request, performance.now()));
+  const scoped = resolveRequestScope(node.host, request);
   return matchNodeRoute(scoped) === undefined ? request : scoped;
 }
 

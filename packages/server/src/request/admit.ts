@@ -2,13 +2,10 @@ import { isBatchToken } from '@lockstep/auth/token/batch-token';
 import { type Token, getTokenNamespace } from '@lockstep/auth/token/lookup';
 import type { Call, Caller, RequestNetworkOrigin, Capability, Engine, Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { parseFields } from '@lockstep/contract/fields';
 import { emptyIdentity } from '@lockstep/contract/identity-template';
 import { type TimeMs, rootNamespace } from '@lockstep/contract/ids';
-import type { RouteLookup } from '@lockstep/contract/route-table';
 import { validateUndeclaredFields } from '@lockstep/contract/vault-fields';
 import { ReadSet, ignoreUpdates } from '@lockstep/contract/read-set';
-import { mountsKey } from '@lockstep/engine-system/keys';
 import { listRequiredAclChecks, type AclRequestPath } from '@lockstep/policy/policy-path';
 import { childNameCountKey } from '@lockstep/engine-system/namespaces/keys';
 import { clusterMounts } from '@lockstep/storage/mounts';
@@ -19,11 +16,11 @@ import { type Principal, authenticateRequest } from './authenticate.ts';
 import { enforceNamespaceLocks } from './namespace-lock.ts';
 import type { Host } from './host.ts';
 import { requireAllowedByPolicy } from './require-allowed.ts';
-import { type ResolvedMount, resolveMount } from './resolve-mount.ts';
+import type { ResolvedMount } from './resolve-mount.ts';
+import type { Resolution } from './resolve-request.ts';
 import type { TransactionExpectation } from '../apply/transaction.ts';
 import { createInvalidWrappingTokenError } from './no-wrapping-token.ts';
-import { canonicalizeRequestTarget } from './canonicalize.ts';
-import { type Scope, type ScopedRequest, createRootOnlyError, getRoutingState } from './scope.ts';
+import { type Scope, type ScopedRequest, createRootOnlyError } from './scope.ts';
 
 /** A request that has passed authentication, authorization, routing and field validation. */
 export interface AdmittedRequest {
@@ -33,6 +30,8 @@ export interface AdmittedRequest {
   readonly mount: ResolvedMount;
   readonly engine: Engine;
   readonly route: Route<Uint8Array>;
+  /** The canonical path. See `CanonicalRequestTarget.storedPath`. */
+  readonly storedPath: string;
   readonly fields: { readonly [name: string]: unknown };
   readonly call: Call;
   readonly unknownFields: readonly string[];
@@ -42,17 +41,22 @@ export interface AdmittedRequest {
   readonly reads: ReadSet;
   /** Log index of the last snapshot restore at the time that the request was authorized, or 0 if there was none. */
   readonly restoredIndex: number;
-  /** The version of the mount table that routed the request. A lease or login depends on it, because it stores the path. */
-  readonly mountsVersion: number;
+  /** Precondition that the mount table is unchanged. Needed when issuing a lease, whose id contains the mount path. */
+  readonly mountsUnchanged: TransactionExpectation;
 }
 
 /**
- * Authenticates, authorizes, routes and validates a request. Errors are reported in the order token, policy, route,
+ * Authenticates, authorizes and validates a resolved request. Errors are reported in the order token, policy, route,
  * fields, so a caller learns nothing that its policies do not allow.
  */
-export function admitRequest(host: Host, request: ScopedRequest, now: TimeMs, deadline: number): AdmittedRequest {
+export function admitRequest(
+  host: Host,
+  request: ScopedRequest,
+  resolution: Resolution,
+  times: { readonly now: TimeMs; readonly deadline: number },
+): AdmittedRequest {
   const reads = new ReadSet();
-  return host.trackReads(reads, () => admit(host, request, { now, deadline, reads }));
+  return host.trackReads(reads, () => admit(host, request, resolution, { ...times, reads }));
 }
 
 interface Admission {
@@ -61,27 +65,29 @@ interface Admission {
   readonly reads: ReadSet;
 }
 
-function admit(host: Host, request: ScopedRequest, { now, deadline, reads }: Admission): AdmittedRequest {
-  // Capture this before reading any state, so that a concurrent restore invalidates the request.
-  const { restoredIndex } = host;
+function admit(
+  host: Host,
+  request: ScopedRequest,
+  resolution: Resolution,
+  { now, deadline, reads }: Admission,
+): AdmittedRequest {
   const { scope } = request;
   const authenticated = authenticateRequest(host, request, scope, now);
-  const mount = resolveMount(host, scope, request.operation, request.path);
-  const found = mount?.routes.find(request.operation, mount.relativePath);
-  const exemption = found?.kind === 'found' ? found.match.route.lockExemption : undefined;
+  const exemption = resolution.kind === 'route' ? resolution.route.lockExemption : undefined;
   const principal = enforceNamespaceLocks(host, scope, authenticated, exemption);
   const { token, acl } = principal ?? {};
-  requireRouteInScope(scope, mount, found);
-  const isPublic = found?.kind === 'found' && found.match.route.isPublic;
-  if (!isPublic && token === undefined) throw unauthenticatedError(request);
-  if (found?.kind !== 'found' || mount === undefined) {
+  if (resolution.kind !== 'route') {
+    if (acl === undefined) throw unauthenticatedError(request);
     const anyOf = request.operation === 'write' ? (['create', 'update'] as const) : [request.operation];
-    if (acl !== undefined) requireAllowedByPolicy(host, request, { acl, now, anyOf, needsSudo: false });
-    throw noRouteError(host, request, found?.kind);
+    requireAllowedByPolicy(host, request, { acl, now, anyOf, needsSudo: false });
+    throw noRouteError(host, request, resolution.kind);
   }
-  const { route } = found.match;
-  const target = canonicalizeRequestTarget(request, mount.view.path, found.match);
-  const parsed = tryParseFields(route, request, target.pathParameters);
+  const { mount, route, target, restoredIndex, mountsUnchanged } = resolution;
+  const { isPublic } = route;
+  // As in OpenBao, no token is needed to learn that a route is available only in the root namespace.
+  if (scope.id !== rootNamespace && !mount.isNamespaced && !route.isNamespaced) throw createRootOnlyError();
+  if (!isPublic && token === undefined) throw unauthenticatedError(request);
+  const parsed = resolution.parse();
   const caller = principal === undefined ? undefined : buildCaller(principal, scope, target);
   const call = host.createCall({
     mount,
@@ -104,7 +110,8 @@ function admit(host: Host, request: ScopedRequest, { now, deadline, reads }: Adm
     });
   requireMatchingRequest(request, mount, route);
   if (parsed.kind === 'refused') throw parsed.error;
-  dependOnMountTable(host, request, mount);
+  dependOnNamespaceNames(host, request, mount);
+  const mountExpects = mount.engine.dependsOnOptions === true ? [mountsUnchanged] : [];
   const engineKind = mount.view.path === 'sys/' ? 'sys' : mount.engine.kind;
   return {
     scope,
@@ -116,26 +123,16 @@ function admit(host: Host, request: ScopedRequest, { now, deadline, reads }: Adm
     fields: parsed.values,
     call,
     unknownFields: validateUndeclaredFields(engineKind, request, parsed.unknown),
-    expects: reads.take(principal?.expects ?? []),
+    expects: [...reads.take(principal?.expects ?? []), ...mountExpects],
     reads,
     restoredIndex,
-    mountsVersion: getRoutingState(host, scope.mounts).version(mountsKey),
+    mountsUnchanged,
+    storedPath: target.storedPath,
   };
 }
 
-/** Throws if a cluster-wide route is requested outside the root namespace. As in OpenBao, no token is needed to learn this. */
-function requireRouteInScope(
-  scope: Scope,
-  mount: ResolvedMount | undefined,
-  found: RouteLookup<Route<Uint8Array>> | undefined,
-): void {
-  if (scope.id === rootNamespace || mount?.isNamespaced !== false || found?.kind !== 'found') return;
-  if (!found.match.route.isNamespaced) throw createRootOnlyError();
-}
-
-/** Adds to the read set of a request that depends on the mount table, or that may change it. */
-function dependOnMountTable(host: Host, { scope, operation }: ScopedRequest, { view, engine }: ResolvedMount): void {
-  if (engine.dependsOnOptions === true) host.state(scope.mounts.system).version(mountsKey);
+/** Adds to the read set of a request that may change the mount table. */
+function dependOnNamespaceNames(host: Host, { scope, operation }: ScopedRequest, { view }: ResolvedMount): void {
   // A new mount must not overlap a namespace that is created concurrently.
   if (operation === 'write' && view.id === scope.mounts.system)
     host.state(clusterMounts.namespace).version(childNameCountKey(scope.id));
@@ -155,17 +152,12 @@ function requireExpectedMount({ expectedMount }: ApiRequest, { view, engine }: R
 }
 
 /**
- * Builds a routing error with Vault's wording, because clients detect missing features by "unsupported path". `lookup`
- * is undefined if no mount matches.
+ * Builds a routing error with Vault's wording, because clients detect missing features by "unsupported path".
  */
-function noRouteError(
-  host: Host,
-  { operation, path }: ApiRequest,
-  lookup: RouteLookup<unknown>['kind'] | undefined,
-): LockstepError {
-  if (lookup === undefined)
+function noRouteError(host: Host, { operation, path }: ApiRequest, lookup: Resolution['kind']): LockstepError {
+  if (lookup === 'no-mount')
     return new LockstepError('not-found', `no handler for route "${path}". route entry not found.`);
-  return lookup === 'other-operations' ||
+  return lookup === 'no-operation' ||
     findNodeRoute(host.features.nodeRoutes, { operation, path }).kind === 'other-operations'
     ? new LockstepError('unsupported-operation', `unsupported operation: ${operation} ${path}`)
     : new LockstepError('not-found', `unsupported path: ${path}`);
@@ -195,24 +187,6 @@ function buildOrigin({
       return clientAuthorities?.() ?? [];
     },
   };
-}
-
-type ParseResult =
-  | { readonly kind: 'ok'; readonly values: { readonly [name: string]: unknown }; readonly unknown: readonly string[] }
-  | { readonly kind: 'refused'; readonly error: LockstepError };
-
-// Returns validation errors instead of throwing them, because only authorized callers may see them.
-function tryParseFields(
-  route: Route<Uint8Array>,
-  { data, readExactData }: ApiRequest,
-  parameters: ApiRequest['data'],
-): ParseResult {
-  try {
-    return { kind: 'ok', ...parseFields(route.fields, data, parameters, readExactData) };
-  } catch (error) {
-    if (error instanceof LockstepError) return { kind: 'refused', error };
-    throw error;
-  }
 }
 
 /** Returns the capabilities that allow the request. The caller needs any one of them. */

@@ -1,7 +1,6 @@
 import { findRoleByRoleId } from '@lockstep/auth/approle/find-role';
 import { chargeNamespaceRates } from './namespace-quotas.ts';
 import { saltStorageKey } from '@lockstep/auth/approle/keys';
-import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { readDefaultRole } from '@lockstep/auth/jwt/config';
 import { rootPolicyName } from '@lockstep/policy/built-in';
 import { clusterMounts } from '@lockstep/storage/mounts';
@@ -9,19 +8,32 @@ import { rootNamespace } from '@lockstep/contract/ids';
 import type { ApiRequest } from './api-request.ts';
 import { findValidToken } from './authenticate.ts';
 import type { Host } from './host.ts';
-import { rootScope, type MaybeScopedRequest, type Scope } from './scope.ts';
+import type { Resolution, ResolvedRoute } from './resolve-request.ts';
+import { rootScope, type MaybeScopedRequest } from './scope.ts';
 
 /**
  * Counts a request against its rate limit quota. Throws `rate-limited` if the quota is exceeded.
  * @param nowMs - Current cluster time, from `confirmRead`. It is needed to validate the token. If omitted, the request
  * counts as unauthenticated, and a root token is not exempt on `sys/quotas/`.
+ * @param resolution - Omitted for a node-local route.
  */
-export function chargeRateLimitQuota(host: Host, request: MaybeScopedRequest, nowMs?: number): void {
+export function chargeRateLimitQuota(
+  host: Host,
+  request: MaybeScopedRequest,
+  nowMs?: number,
+  resolution?: Resolution,
+): void {
   const { scope = rootScope, remoteAddress } = request;
   if (scope.id === rootNamespace && isLockoutRecovery(host, request, nowMs)) return;
   const path = scope.path + request.path;
-  const role = (): string => getLoginRole(host, scope, request);
-  host.rateLimits.take(host.state(clusterMounts.system), { path, remoteAddress, role });
+  const resolved = resolution?.kind === 'route' ? resolution : undefined;
+  // A quota on a path also covers the path's other spellings, its aliases and its batch forms.
+  const otherPaths = (): readonly string[] =>
+    [resolved?.target.storedPath ?? [], (resolved?.target.equivalentPaths ?? []).map((other) => other.path)]
+      .flat()
+      .map((other) => scope.path + other);
+  const role = (): string => (resolved === undefined ? '' : getLoginRole(host, resolved));
+  host.rateLimits.take(host.state(clusterMounts.system), { path, otherPaths, remoteAddress, role });
   chargeNamespaceRates(host, request, scope, nowMs);
 }
 
@@ -35,18 +47,17 @@ function isLockoutRecovery(host: Host, { path, token }: ApiRequest, nowMs: numbe
 }
 
 /** Returns the role of a login request, or an empty string if there is none. */
-function getLoginRole(host: Host, scope: Scope, { path, data }: Pick<ApiRequest, 'path' | 'data'>): string {
-  const mount = findMountByPath(host.state(scope.mounts.system), path);
-  if (mount?.class !== 'auth' || path !== `${mount.view.path}login`) return '';
+function getLoginRole(host: Host, { mount: { view, engine }, route, parse }: ResolvedRoute): string {
+  if (engine.class !== 'auth' || route.path !== 'login') return '';
+  const parsed = parse();
   const text = (name: string): string => {
-    const value = data[name];
-    // Text fields also accept numbers and booleans.
-    return typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean' ? String(value) : '';
+    const value = parsed.kind === 'ok' ? parsed.values[name] : undefined;
+    return typeof value === 'string' ? value : '';
   };
-  if (mount.kind === 'cert') return text('name');
-  const state = host.state(mount.view.id);
-  if (mount.kind === 'jwt' || mount.kind === 'oidc') return text('role') || readDefaultRole(state);
-  if (mount.kind !== 'approle') return text('role');
+  if (engine.kind === 'cert') return text('name');
+  const state = host.state(view.id);
+  if (engine.kind === 'jwt' || engine.kind === 'oidc') return text('role') || readDefaultRole(state);
+  if (engine.kind !== 'approle') return text('role');
   const salt = state.get(saltStorageKey);
   return salt === undefined ? '' : (findRoleByRoleId(state, { salt, roleId: text('role_id') })?.role.name ?? '');
 }

@@ -20,6 +20,8 @@ export interface Denial {
   readonly needsSudo: boolean;
   /** The violated parameter constraint, if any. Parameter values are never included. */
   readonly broken: string;
+  /** The equivalent path whose rule refused the request, if any. Empty too if it is too long to encode. */
+  readonly equivalentPath: string;
   /** Id of the request's namespace, to which `path` is relative. Empty for root. */
   readonly namespace: string;
   /** Id of the token's namespace. Empty for root. */
@@ -38,6 +40,7 @@ const denialWire = message({
   broken: text(8),
   namespace: text(9),
   tokenNamespace: text(10),
+  equivalentPath: text(11),
 });
 
 /** Size limits for the fields encoded in the id of a denied request. The id must fit in a gRPC status message. */
@@ -61,6 +64,7 @@ export class DenialIdCodec {
       displayName: fits([denied.displayName], nameBytesMax) ? denied.displayName : '',
       policies: fits(denied.policies, policyBytesMax) ? denied.policies : [],
       path: fits([denied.path], denialPathBytesMax) ? denied.path : '',
+      equivalentPath: fits([denied.path, denied.equivalentPath], denialPathBytesMax) ? denied.equivalentPath : '',
       broken: fits([denied.broken], nameBytesMax * 2) ? denied.broken : 'a parameter is not allowed',
     };
     return this.#sealer.seal(denialWire.encode(bounded)).toString('base64url');

@@ -67,10 +67,16 @@ function explainGrants(
   { denial, scope }: { readonly denial: Denial; readonly scope: Scope },
   grants: readonly [Grant, ...Grant[]],
 ): JsonObject {
-  const { canonicalPath } = canonicalizePath(host, scope, denial.path);
+  const { canonicalPath, equivalentPaths = [] } = canonicalizePath(host, scope, denial.path);
+  // The request's body is not available, so a path that was built from it comes from the denial id.
+  const others = denial.equivalentPath === '' ? equivalentPaths : [{ path: denial.equivalentPath }, ...equivalentPaths];
   const explain = (grant: Grant): AccessExplanation & { readonly namespace: string } => {
     const prefix = scope.path.slice(grant.scope.path.length);
-    const target = { path: prefix + denial.path, canonicalPath: canonicalPath && prefix.toLowerCase() + canonicalPath };
+    const target = {
+      path: prefix + denial.path,
+      canonicalPath: canonicalPath && prefix.toLowerCase() + canonicalPath,
+      equivalentPaths: others.map(({ path }) => ({ path: prefix + path })),
+    };
     const policies = readPolicies(host.state(grant.scope.mounts.policy), grant.policies);
     const identity = grant.identity === undefined ? emptyIdentity : toTemplateIdentity(grant.identity);
     const required = { ...denial, ...target, given: undefined, brokenThen: denial.broken };

@@ -18,7 +18,6 @@ import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { clusterMounts, getSiblingMounts } from '@lockstep/storage/mounts';
 import { type NamespaceId, encodeNamespaceId, getMountNamespace, rootNamespace } from '@lockstep/contract/ids';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
-import { mountsKey } from '@lockstep/engine-system/keys';
 import type { FactRecord, TransactionExpectation } from '../apply/transaction.ts';
 import { createExternalCallsPausedError } from '../apply/external-calls.ts';
 import type { ApiRequest } from './api-request.ts';
@@ -80,9 +79,15 @@ function issueCredentials(host: Host, options: DecidedRequest): IssuedCredential
   const loggedIn =
     login === undefined
       ? noGrants
-      : buildLoginFacts(host, { request, call: admitted.call, grant: login, validation, isRetry });
-  const { system: mount } = admitted.scope.mounts;
-  const mountsUnchanged = { kind: 'unchanged', mount, key: mountsKey, version: admitted.mountsVersion } as const;
+      : buildLoginFacts(host, {
+          request,
+          path: admitted.storedPath,
+          call: admitted.call,
+          grant: login,
+          validation,
+          isRetry,
+        });
+  const { mountsUnchanged } = admitted;
   const replaced = replacePendingLogin(host, admitted.call, previous);
   return {
     ...loggedIn,
@@ -116,7 +121,7 @@ function buildLease(
   if (ttl.seconds === 0)
     throw new LockstepError('failed-precondition', 'the mount does not allow a lease TTL above zero');
   return {
-    id: `${request.path}/${generateAlphanumeric(call.random)}${getLeaseIdSuffix(mount.view.namespace)}`,
+    id: `${admitted.storedPath}/${generateAlphanumeric(call.random)}${getLeaseIdSuffix(mount.view.namespace)}`,
     mount: mount.view.id,
     tokenId: isBatchToken(token) && token.parentId !== '' ? token.parentId : token.id,
     issuedMs: call.now,

@@ -7,6 +7,7 @@ import type { RequestAuditWriter } from './request-auditor.ts';
 import type { ApiResponse, ApiRequest } from './api-request.ts';
 import type { RequestContext } from './finalize-response.ts';
 import type { NodeRouteDescription } from './node-route.ts';
+import type { Resolution } from './resolve-request.ts';
 import type { ScopedRequest } from './scope.ts';
 
 /** The routes and hooks that features add to the request pipeline. `node/register-features.ts` provides them. */
@@ -33,7 +34,7 @@ export interface HostFeatures {
      * Charges the rate limit quotas on the main thread, and replaces `forward`. Returns a response, without charging, if
      * the request cannot run in a worker.
      */
-    readonly accept: (request: ScopedRequest, now: TimeMs) => Promise<ApiResponse | undefined>;
+    readonly accept: (request: ScopedRequest, resolution: Resolution, now: TimeMs) => Promise<ApiResponse | undefined>;
     /** Throws if the request's route cannot run in a worker, because its mount was replaced during the request. */
     readonly requireSupported: (admitted: RequestContext['admitted']) => void;
   };

@@ -38,11 +38,14 @@ interface LoginEntity extends Pick<LoginFacts, 'facts'> {
 }
 
 /** Resolves the entity of a login, enforces MFA, and issues the token. */
-export function buildLoginFacts(host: Host, accepted: Omit<AcceptedLogin, 'origin' | 'identity'>): LoginFacts {
+export function buildLoginFacts(
+  host: Host,
+  accepted: Omit<AcceptedLogin, 'origin' | 'identity'> & { readonly path: string },
+): LoginFacts {
   const { request, call, grant, validation } = accepted;
   const origin =
     validation === undefined
-      ? { mount: call.mount, path: request.path, address: request.remoteAddress }
+      ? { mount: call.mount, path: accepted.path, address: request.remoteAddress }
       : findOrigin(host, getCallScope(call), validation);
   const entity =
     validation === undefined

@@ -2,7 +2,11 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
 import type { Quota } from '@lockstep/engine-system/facts.generated';
-import { findQuotaForRequest, readRateLimitExemptPaths } from '@lockstep/engine-system/quotas/read-quotas';
+import {
+  findQuotaForRequest,
+  type QuotaRequest,
+  readRateLimitExemptPaths,
+} from '@lockstep/engine-system/quotas/read-quotas';
 import { rateLimitAddressesMax } from '../limits.ts';
 import type { ApiRequest } from './api-request.ts';
 
@@ -33,9 +37,10 @@ export class RateLimiter {
   /** Counts a request against the matching configured quota. Throws `rate-limited` if it is exceeded. */
   take(
     system: Pick<ReadableState, 'get'>,
-    { path, remoteAddress, role }: Pick<ApiRequest, 'path' | 'remoteAddress'> & { readonly role: () => string },
+    { remoteAddress, ...request }: Pick<ApiRequest, 'remoteAddress'> & QuotaRequest,
   ): void {
-    const quota = findQuotaForRequest(system, { kind: 'rate-limit', path, role });
+    const { path } = request;
+    const quota = findQuotaForRequest(system, { kind: 'rate-limit', ...request });
     if (quota === undefined || readRateLimitExemptPaths(system).some((exempt) => path.startsWith(exempt))) return;
     this.count(quota, { path, remoteAddress });
   }

@@ -122,7 +122,7 @@ export class RequestAuditor {
   /** Returns an id with which an operator can look up why the request was denied. */
   createDenialId(
     request: MaybeScopedRequest,
-    refused: Pick<Denial, 'atMs' | 'path' | 'anyOf' | 'needsSudo' | 'broken'>,
+    refused: Pick<Denial, 'atMs' | 'path' | 'anyOf' | 'needsSudo' | 'broken' | 'equivalentPath'>,
   ): string {
     const caller = this.#callers.get(request);
     const { accessor = '', displayName = '', policies = [], namespace: tokenNamespace = '' } = caller ?? {};

@@ -39,11 +39,11 @@ import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
 import { encodeNamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { describeLoginFailure } from './login-failures.ts';
 import { type ScopedRequest, rootScope } from './scope.ts';
-import { resolveRequestScope } from './resolve-scope.ts';
+import { type Resolution, resolveRequest, resolveRoute } from './resolve-request.ts';
 
 /**
  * Handles a request that needs the replicated state. The steps are:
- * 1. Wait until the local state is up to date, and resolve the namespace.
+ * 1. Wait until the local state is up to date, and resolve the namespace, the route and its parameters.
  * 2. Check the token and its policies, and audit the request.
  * 3. Run the handler and commit its writes.
  * 4. Audit the response.
@@ -65,17 +65,19 @@ export async function handleRequest(host: Host, received: ApiRequest, trace?: Re
       const startMs = performance.now();
       const now = await host.confirmRead(deadline);
       trace?.endStep('confirm-read');
+      let resolution: Resolution;
       if (attempt === 1) {
-        request = resolveRequestScope(host, received, now);
+        ({ request, resolution } = resolveRequest(host, received, now));
         audited = host.audit.begin(request);
-      }
-      progress = { now, deadline };
-      const early = attempt === 1 ? await chargeAndForward(host, request, { now, deadline, audited }) : undefined;
+      } else resolution = resolveRoute(host, request);
+      progress = { now, deadline, isPublic: resolution.kind === 'route' && resolution.route.isPublic };
+      const early =
+        attempt === 1 ? await chargeAndForward(host, request, resolution, { now, deadline, audited }) : undefined;
       if (early !== undefined) return early;
-      admitted = admitRequest(host, request, now, deadline);
+      admitted = admitRequest(host, request, resolution, { now, deadline });
       host.features.worker?.requireSupported(admitted);
       trace?.admitted(admitted.mount);
-      progress = { now, deadline, token: admitted.token };
+      progress = { ...progress, token: admitted.token };
       if (attempt === 1)
         await audited.request(isUnauthenticated(admitted) ? { ...admitted, caller: undefined } : admitted);
       trace?.endStep('audit');
@@ -110,11 +112,12 @@ export async function handleRequest(host: Host, received: ApiRequest, trace?: Re
 function chargeAndForward(
   host: Host,
   request: ScopedRequest,
+  resolution: Resolution,
   context: Parameters<HostFeatures['forward']>[1],
 ): Promise<ApiResponse | undefined> | undefined {
   const { worker, forward } = host.features;
-  if (worker !== undefined) return worker.accept(request, context.now);
-  chargeRateLimitQuota(host, request, context.now);
+  if (worker !== undefined) return worker.accept(request, resolution, context.now);
+  chargeRateLimitQuota(host, request, context.now, resolution);
   return request.scope.id === rootNamespace ? forward(request, context) : undefined;
 }
 
@@ -300,14 +303,23 @@ function findIdempotencyRecord(
     salt: readSalt(host.state(clusterMounts.token)),
     idempotencyKey: request.idempotencyKey,
     tokenId: admitted.caller?.tokenId ?? '',
-    path: `${encodeNamespaceId(admitted.scope.id)}${request.operation} ${request.path}`,
+    path: `${encodeNamespaceId(admitted.scope.id)}${request.operation} ${admitted.storedPath}`,
     // A retry may repeat a used MFA passcode, so the passcode must be the same.
     body: [
       JSON.stringify(request.readExactData?.() ?? request.data),
       ...(request.headerValues?.(mfaHeader) ?? []),
+      ...listOtherInputs(request, admitted.route).map((bytes) => Buffer.from(bytes).toString('base64')),
     ].join('\n'),
   });
   return { key, ...readIdempotencyRecord(host.state(internalMountId), key, admitted.call.now) };
+}
+
+/** Returns a request's raw body, and the client certificate if the route may identify the client by it. */
+function listOtherInputs(
+  { rawBody, clientCertificate }: ApiRequest,
+  { isPublic }: AdmittedRequest['route'],
+): readonly Uint8Array[] {
+  return [rawBody, isPublic ? clientCertificate?.() : undefined].filter((bytes) => bytes !== undefined);
 }
 
 // Rebuilds the original reply for an idempotent retry. The handler must not run again, because the state has changed.

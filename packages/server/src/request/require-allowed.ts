@@ -5,7 +5,7 @@ import type { TimeMs } from '@lockstep/contract/ids';
 import { withWorkBudgetSync } from '@lockstep/contract/work-budget';
 import type { Acl } from '@lockstep/policy/acl';
 import { findConstraintViolation, type AclRequestInput } from '@lockstep/policy/constraints';
-import { listRequiredAclChecks } from '@lockstep/policy/policy-path';
+import { findEquivalentPathRefusal, listRequiredAclChecks } from '@lockstep/policy/policy-path';
 import type { ApiRequest } from './api-request.ts';
 import type { Host } from './host.ts';
 import { type CanonicalRequestTarget, getUnnormalizedRequestTarget } from './canonicalize.ts';
@@ -40,15 +40,21 @@ function checkPolicies(host: Host, request: ApiRequest, access: AccessCheck): vo
       !anyOf.some((capability) => check.acl.allows(check.path, capability, given)) ||
       (needsSudo && !check.acl.allowsSudo(check.path)),
   );
-  if (failed === undefined) return;
+  const deny = (broken = '', equivalentPath = ''): never => {
+    const id = host.audit.createDenialId(request, { atMs: now, path, anyOf, needsSudo, broken, equivalentPath });
+    throw new LockstepError('denied', 'permission denied', { hint: `to see why: lockstep policy explain ${id}` });
+  };
+  if (failed === undefined) {
+    const refusal = findEquivalentPathRefusal(acl, target, { anyOf, given });
+    return refusal === undefined ? undefined : deny(refusal.violation, refusal.path);
+  }
   const rule = failed.acl.findEffectiveRule(failed.path);
   const capability = anyOf.find((name) => rule?.capabilities.has(name));
   const broken =
     rule?.constraints === undefined || capability === undefined
       ? undefined
       : findConstraintViolation(rule.constraints, { capability, given });
-  const id = host.audit.createDenialId(request, { atMs: now, path, anyOf, needsSudo, broken: broken ?? '' });
-  throw new LockstepError('denied', 'permission denied', { hint: `to see why: lockstep policy explain ${id}` });
+  deny(broken);
 }
 
 function getPolicyInput({ data, wrapTtl }: ApiRequest, { canWrap = true }: AccessCheck): AclRequestInput {

@@ -5,8 +5,7 @@ import type { TimeMs } from '@lockstep/contract/ids';
 import { encodeTransaction, type TransactionExpectation } from '../apply/transaction.ts';
 import { findValidToken } from './authenticate.ts';
 import type { Host } from './host.ts';
-import { resolveMount } from './resolve-mount.ts';
-import { type MaybeScopedRequest, rootScope } from './scope.ts';
+import type { MaybeScopedRequest } from './scope.ts';
 
 /**
  * Records one use of a token with `num_uses`, in its own transaction.
@@ -34,6 +33,8 @@ export interface RequestProgressAtFailure {
   readonly deadline: number;
   /** The caller's token, if the request was admitted. */
   readonly token?: Token | undefined;
+  /** True if the route needs no token. */
+  readonly isPublic?: boolean;
 }
 
 /**
@@ -50,7 +51,7 @@ export async function consumeTokenUseOnFailure(
   if (request.token === undefined || host.chargedRequests.has(request) || !isClientError(error)) return error;
   try {
     const token = progress.token ?? findValidToken(host, request.token, progress.now);
-    if (token === undefined || token.numUses === 0 || isUseExempt(host, request)) return error;
+    if (token === undefined || token.numUses === 0 || isUseExempt(request, progress)) return error;
     if (token.boundCidrs.length === 0 || isAddressInCidrs(token.boundCidrs, request.remoteAddress))
       await consumeTokenUse(host, token, progress.deadline);
     return error;
@@ -72,9 +73,6 @@ function isClientError(error: unknown): boolean {
  * Returns true if the request does not count against a token's use limit. As in OpenBao, unauthenticated routes and the
  * CLI's mount lookup are exempt.
  */
-function isUseExempt(host: Host, { operation, path, scope = rootScope }: MaybeScopedRequest): boolean {
-  if (path.startsWith('sys/internal/ui/mounts/')) return true;
-  const mount = resolveMount(host, scope, operation, path);
-  const found = mount?.routes.find(operation, mount.relativePath);
-  return found?.kind === 'found' && found.match.route.isPublic;
+function isUseExempt({ path }: MaybeScopedRequest, { isPublic }: RequestProgressAtFailure): boolean {
+  return isPublic === true || path.startsWith('sys/internal/ui/mounts/');
 }

@@ -46,6 +46,7 @@ export function createMethodRoutes(host: MfaEngineHost): readonly Route<Identity
       route({
         operation: 'write',
         path,
+        restrictedBy: ['mfa/method/totp/:method_id'],
         summary: path.includes(':') ? 'Update a TOTP method' : 'Create a TOTP method, or update the one with this name',
         fields: methodFields,
         handle: (call, input) => writeMethod(call, host.readConfigs(call), input),
@@ -54,6 +55,7 @@ export function createMethodRoutes(host: MfaEngineHost): readonly Route<Identity
     route({
       operation: 'write',
       path: 'mfa/method/totp/import',
+      restrictedBy: ['mfa/method/totp/:method_id'],
       summary: 'Create or update a TOTP method with the ID that it has on another server',
       needsSudo: true,
       fields: methodFields,
@@ -90,6 +92,7 @@ function createReadRoutes(host: MfaEngineHost, path: string): readonly Route<Ide
     route({
       operation: 'read',
       path: `${path}/:method_id`,
+      aliasOf: 'mfa/method/totp/:method_id',
       summary: 'Read an MFA method',
       fields: idField,
       handle: (call, input) => {

@@ -1,4 +1,5 @@
 // START HERE: the routes under sys/cluster and their Vault-compatible equivalents.
+import { aliasField } from '@lockstep/contract/canonical';
 import { defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, integerField, textField } from '@lockstep/contract/fields';
@@ -113,6 +114,7 @@ function clusterRoutes(options: MemberRouteDependencies): readonly Route<SystemF
     route({
       operation: 'write',
       path: 'cluster/leave',
+      restrictedBy: ['cluster/remove'],
       summary: 'Transfer leadership if needed and remove this node from the cluster',
       needsSudo: true,
       fields: changeFields,
@@ -159,9 +161,10 @@ function vaultRoutes(options: MemberRouteDependencies): readonly Route<SystemFac
     route({
       operation: 'write',
       path: `storage/raft/${path}`,
+      aliasOf: `cluster/${path.replace('-peer', '')}`,
       summary,
       needsSudo: true,
-      fields: { server_id: serverId, ...changeFields },
+      fields: { server_id: aliasField('node', serverId), ...changeFields },
       handle: async (_call, { server_id, ...fields }) =>
         await changeNodeMembership(buildChangeDependencies(options), { kind, node: server_id, ...fields }),
     });

@@ -44,5 +44,11 @@ export function canonicalizeForwardedRequest(
   if (!isAuth) return { ...(targets[0] ?? literal), path: literal.path, fields };
   // Most of Vault's auth methods lowercase names. Match Go, which lowercases U+0130 to a plain "i".
   const canonicalPath = literal.path.replaceAll('\u0130', 'i').toLowerCase();
-  return { ...literal, canonicalPath, fields: { ...tokenSettingFields, ...legacyTokenFields, ...fields } };
+  const equivalentPaths = targets.flatMap((target) => target.equivalentPaths ?? []);
+  return {
+    ...literal,
+    canonicalPath,
+    equivalentPaths,
+    fields: { ...tokenSettingFields, ...legacyTokenFields, ...fields },
+  };
 }

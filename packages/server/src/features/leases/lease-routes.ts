@@ -7,6 +7,7 @@ import {
   type Route,
   createRouteFactory,
   allowInNamespaces,
+  withAliases,
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, integerField, textField } from '@lockstep/contract/fields';
@@ -64,12 +65,13 @@ function lookupRoutes(host: Host): readonly Route<LeaseFact>[] {
       summary: 'Look up a lease',
       lockExemption: 'revocation',
       fields: { lease_id: id },
+      findSubject: (fields) => ({ kind: 'lease', id: fields.lease_id }),
       handle: (call, fields) => ({ reply: { data: describeLease(host, call, fields.lease_id) } }),
     }),
-    ...(['leases/lookup', 'leases/lookup/:prefix*'] as const).map((path) =>
+    ...withAliases(
       route({
         operation: 'list',
-        path,
+        path: 'leases/lookup',
         summary: 'List the leases under a path prefix',
         lockExemption: 'revocation',
         needsSudo: true,
@@ -85,64 +87,75 @@ function lookupRoutes(host: Host): readonly Route<LeaseFact>[] {
         },
         handle: async (call, fields) => ({ reply: { data: { keys: await listLeases(host, call, fields) } } }),
       }),
+      'leases/lookup/:prefix*',
     ),
   ];
 }
 
 function renewalRoutes(host: Host): readonly Route<LeaseFact>[] {
-  return ['leases/renew', 'leases/renew/:url_lease_id*', 'renew', 'renew/:url_lease_id*'].map((path) =>
+  return withAliases(
     route({
       operation: 'write',
-      path,
+      path: 'leases/renew',
       summary: 'Renew a lease',
       fields: { lease_id: id, url_lease_id: urlId, increment },
+      findSubject: (fields) => ({ kind: 'lease', id: fields.url_lease_id || fields.lease_id }),
       handle: async (call, fields) => ({
         reply: await renewLease(host, { call, id: getLeaseId(fields), incrementSeconds: fields.increment }),
       }),
     }),
+    'leases/renew/:url_lease_id*',
+    'renew',
+    'renew/:url_lease_id*',
   );
 }
 
 function revocationRoutes(host: Host, onPrefixRevoked: PrefixRevocationHook): readonly Route<LeaseFact>[] {
-  const singleRoutes = ['leases/revoke', 'leases/revoke/:url_lease_id*', 'revoke', 'revoke/:url_lease_id*'].map(
-    (path) =>
-      route({
-        operation: 'write',
-        path,
-        summary: 'Revoke a lease',
-        lockExemption: 'revocation',
-        allowedWhenDiskFull: true,
-        fields: { lease_id: id, url_lease_id: urlId, sync },
-        handle: (_call, fields) => {
-          const id = getLeaseId(fields);
-          return asEffect((call) => revokeLease(host, { call, id, isSync: fields.sync }));
-        },
-      }),
-  );
-  const prefixRoutes = [
-    { path: 'leases/revoke-prefix/:prefix*', isForced: false },
-    { path: 'revoke-prefix/:prefix*', isForced: false },
-    { path: 'leases/revoke-force/:prefix*', isForced: true },
-    { path: 'revoke-force/:prefix*', isForced: true },
-  ].map(({ path, isForced }) =>
+  const singleRoutes = withAliases(
     route({
       operation: 'write',
-      path,
-      summary: isForced
-        ? 'Delete all leases under a prefix without revoking their credentials'
-        : 'Revoke all leases under a prefix',
+      path: 'leases/revoke',
+      summary: 'Revoke a lease',
       lockExemption: 'revocation',
-      needsSudo: true,
       allowedWhenDiskFull: true,
-      fields: { prefix, sync },
-      handle: (_call, fields) =>
-        asEffect(async (call) => {
-          const revocation = { call, prefix: fields.prefix, isForced, isSync: fields.sync };
-          const reply = await revokeLeasesByPrefix(host, revocation);
-          await onPrefixRevoked(revocation);
-          return reply;
-        }),
+      fields: { lease_id: id, url_lease_id: urlId, sync },
+      findSubject: (fields) => ({ kind: 'lease', id: fields.url_lease_id || fields.lease_id }),
+      handle: (_call, fields) => {
+        const id = getLeaseId(fields);
+        return asEffect((call) => revokeLease(host, { call, id, isSync: fields.sync }));
+      },
     }),
+    'leases/revoke/:url_lease_id*',
+    'revoke',
+    'revoke/:url_lease_id*',
+  );
+  const prefixRoutes = [
+    { path: 'revoke-prefix/:prefix*', isForced: false },
+    { path: 'revoke-force/:prefix*', isForced: true },
+  ].flatMap(({ path, isForced }) =>
+    withAliases(
+      route({
+        operation: 'write',
+        path: `leases/${path}`,
+        summary: isForced
+          ? 'Delete all leases under a prefix without revoking their credentials'
+          : 'Revoke all leases under a prefix',
+        lockExemption: 'revocation',
+        needsSudo: true,
+        allowedWhenDiskFull: true,
+        fields: { prefix, sync },
+        // The prefix may be a complete lease id.
+        findSubject: (fields) => ({ kind: 'lease', id: fields.prefix }),
+        handle: (_call, fields) =>
+          asEffect(async (call) => {
+            const revocation = { call, prefix: fields.prefix, isForced, isSync: fields.sync };
+            const reply = await revokeLeasesByPrefix(host, revocation);
+            await onPrefixRevoked(revocation);
+            return reply;
+          }),
+      }),
+      path,
+    ),
   );
   return [...singleRoutes, ...prefixRoutes];
 }

@@ -46,6 +46,7 @@ export function wrappingRoutes(host: Host): Engine {
       route({
         operation: 'write',
         path: 'wrapping/unwrap',
+        findSubject: () => ({ kind: 'wrapping-token' }),
         summary: 'Unwrap a response and revoke its wrapping token',
         fields: { token },
         handle: (call, fields) => unwrap(call, requireWrapping(host, call, fields.token)),

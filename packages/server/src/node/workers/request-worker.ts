@@ -12,6 +12,7 @@ import { authenticatesConnection } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
 import type { KeyringSource } from '../../request/keyring-sealer.ts';
 import { handleRequest } from '../../request/request.ts';
+import { resolveRoute } from '../../request/resolve-request.ts';
 import { resolveRequestScope } from '../../request/resolve-scope.ts';
 import { tooManyRequests } from '../../request/response-format.ts';
 import { beginTrace } from '../../telemetry/tracing/request-trace.ts';
@@ -133,7 +134,7 @@ export class RequestWorker {
       if (inFlight.reduce((sum, count) => sum + count, 0) > requestsInFlightMax)
         return await this.#reject({ ...request, refusal: tooManyRequests });
       const host = this.#findHost((candidate) =>
-        canRunInWorker(candidate, resolveRequestScope(candidate, request, this.#wallMs())),
+        canRunInWorker(candidate, request, resolveRoute(candidate, resolveRequestScope(candidate, request))),
       );
       const response = host === undefined ? needsMainThread : await this.#runPipeline(host, request);
       return response === needsMainThread ? await this.#relay.relay(request) : response;

@@ -73,10 +73,10 @@ function createWorkerFeatures(host: Host, main: MainThreadClient): HostFeatures 
     ],
     nodeRoutes,
     worker: {
-      accept: async (request, now) => {
+      accept: async (request, resolution, now) => {
         // Check again, because the state may have been out of date before the read was confirmed.
-        if (!canRunInWorker(host, request)) return needsMainThread;
-        const charges = host.rateLimits.collect(() => chargeRateLimitQuota(host, request, now));
+        if (!canRunInWorker(host, request, resolution)) return needsMainThread;
+        const charges = host.rateLimits.collect(() => chargeRateLimitQuota(host, request, now, resolution));
         if (charges.length > 0) await main.channel.call('chargeQuotas', charges);
         return undefined;
       },

@@ -2,8 +2,8 @@ import type { Engine, Route } from '@lockstep/contract/engine';
 import { readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { Host } from '../../request/host.ts';
-import { resolveMount } from '../../request/resolve-mount.ts';
-import type { ScopedRequest } from '../../request/scope.ts';
+import type { ApiRequest } from '../../request/api-request.ts';
+import type { Resolution } from '../../request/resolve-request.ts';
 
 /**
  * The engines whose authenticated routes use only the replicated state. An engine that calls `call.keep`, or that
@@ -21,11 +21,9 @@ const statelessEngineKinds: ReadonlySet<string> = new Set([
 ]);
 
 /** Returns whether a request may run in a worker. All other requests are relayed to the main thread. */
-export function canRunInWorker(host: Host, { operation, path, token, scope }: ScopedRequest): boolean {
-  if (token === undefined) return false;
-  const mount = resolveMount(host, scope, operation, path);
-  const found = mount?.routes.find(operation, mount.relativePath);
-  if (mount === undefined || found?.kind !== 'found' || !isWorkerRoute(mount.engine, found.match.route)) return false;
+export function canRunInWorker(host: Host, { token }: ApiRequest, resolution: Resolution): boolean {
+  if (token === undefined || resolution.kind !== 'route' || !isWorkerRoute(resolution.mount.engine, resolution.route))
+    return false;
   // During a migration, any path or token may belong to the source Vault.
   return readSourceVaultConfig(host.state(clusterMounts.forwarding)) === undefined;
 }

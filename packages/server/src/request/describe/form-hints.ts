@@ -41,8 +41,11 @@ const listEngineKinds = (engineClass: string): readonly string[] =>
     .map(({ kind }) => kind);
 
 const token = ['token_policies', 'token_ttl'];
-const mount = ['type', 'description', 'default_lease_ttl', 'max_lease_ttl'];
-const leaseTtls = { default_lease_ttl: { format: 'duration' }, max_lease_ttl: { format: 'duration' } };
+const tune: FormHints = {
+  update: 'merge',
+  common: ['description', 'default_lease_ttl', 'max_lease_ttl'],
+  properties: { default_lease_ttl: { format: 'duration' }, max_lease_ttl: { format: 'duration' } },
+};
 const ca = ['common_name', 'ttl', 'key_type'];
 const alias = ['name', 'mount_accessor', 'canonical_id'];
 const authMounts = listedAt('/sys/auth');
@@ -78,8 +81,10 @@ const jwtHints: { readonly [routePath: string]: FormHints } = {
 // biome-ignore format: a table, one row for each route
 const hintsByKind: { readonly [kind: string]: { readonly [routePath: string]: FormHints } } = {
   system: {
-    'mounts/:path*': { update: 'merge', common: mount, properties: { ...leaseTtls, type: { enum: ['kv-v2', 'kv', ...listEngineKinds('secret')] } } },
-    'auth/:path*': { update: 'merge', common: mount, properties: { ...leaseTtls, type: { enum: listEngineKinds('auth') } } },
+    'mounts/:path*': { common: ['type'], properties: { type: { enum: ['kv-v2', 'kv', ...listEngineKinds('secret')] } } },
+    'mounts/:path*/tune': tune,
+    'auth/:path*/tune': tune,
+    'auth/:path*': { common: ['type'], properties: { type: { enum: listEngineKinds('auth') } } },
   },
   namespace: {
     'namespaces/:name*': { properties: { custom_metadata: { additionalProperties: { type: 'string' } } } },
