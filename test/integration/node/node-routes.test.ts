@@ -97,6 +97,45 @@ test.each([
   expect(await session.status(method, path, body)).toBe(403);
 });
 
+describe.each([
+  ['read', 'generate-root/attempt', 'generate-root-token/attempt'],
+  ['read', 'rekey/init', 'rotate/root/init'],
+  ['read', 'rekey-recovery-key/init', 'rotate/recovery/init'],
+  ['read', 'rekey/init', 'rekey-recovery-key/init'],
+  ['write', 'rotate', 'rotate/keyring'],
+  ['write', 'rotate/config', 'rotate/keyring/config'],
+] as const)('%s sys/%s and its alias sys/%s', (operation, one, other) => {
+  test.each([
+    ['a deny', 'capabilities = ["deny"]'],
+    ['a parameter rule', `${all}\nrequired_parameters = ["missing"]`],
+  ])('are both bound by %s on either', async (_name, rule) => {
+    for (const [ruled, path] of [
+      [one, other],
+      [other, one],
+    ] as const) {
+      const session = await root.grant('tested', `path "sys/*" { ${all} }\npath "sys/${ruled}" { ${rule} }`);
+      expect(await call(session, { operation, path })).toBe(403);
+    }
+  });
+});
+
+test('a grant on a route does not allow its alias', async () => {
+  const session = await root.grant('tested', `path "sys/rekey/init" { ${all} }`);
+  expect(await session.status('GET', 'sys/rekey/init')).toBe(200);
+  expect(await session.status('GET', 'sys/rotate/root/init')).toBe(403);
+});
+
+test('a deny on sys/* does not cancel a more specific grant through an alias', async () => {
+  const session = await root.grant('tested', `path "sys/*" { capabilities = ["deny"] }\npath "sys/rekey/*" { ${all} }`);
+  expect(await session.status('GET', 'sys/rekey/init')).toBe(200);
+});
+
+test('sys/capabilities reports a deny on an alias', async () => {
+  const session = await root.grant('tested', `path "sys/*" { ${all} }\npath "sys/rotate" { capabilities = ["deny"] }`);
+  const body = await session.write('sys/capabilities-self', { paths: ['sys/rotate/keyring'] });
+  expect(getAt(body, 'data.capabilities')).toEqual(['deny']);
+});
+
 test('rejects a body that is not JSON instead of using the default fields', async () => {
   const headers = { 'Content-Type': 'application/ocsp-request' };
   const response = await node.call('POST', 'sys/rotate/config', { headers, body: { enabled: false } });
