@@ -142,8 +142,7 @@ interface OpenApiOperation {
 function findRouteSchema(rpc: Rpc): OpenApiSchema {
   const verbs = { write: 'post', patch: 'patch', delete: 'delete', read: 'get', list: 'get', scan: 'get' };
   const verb = verbs[rpc.route.operation];
-  // Strip `/tune` before the OpenAPI lookup, because one route serves a mount's path and its `/tune` path.
-  const target = `/${buildPath(rpc).replace(/\/tune$/, '')}`;
+  const target = `/${buildPath(rpc)}`;
   const path = Object.keys(openApi)
     .filter((one) => new RegExp(`^${one.replaceAll(/\{\w+\}/g, '[^/]+')}$`).test(target))
     .filter((one) => openApi[one]?.[verb] !== undefined)

@@ -18,8 +18,7 @@ afterAll(async () => await node?.close(), 60_000);
 
 /** Returns the fields of the most specific route for an operation, or undefined if it has no route. */
 function findDeclaredFields(routes: RequestFieldsByOperation, operation: string): readonly string[] | undefined {
-  // Look up a mount's `tune` path as the mount's own path, because one route serves both.
-  const segments = operation.replace('{path}/tune', '{path}').split('/');
+  const segments = operation.split('/');
   const [best] = [...routes.keys()]
     .filter((route) => {
       const pattern = route.split('/');
