@@ -85,3 +85,10 @@ it('bounds the unauthenticated requests of all addresses together', async () => 
   await flood((index) => node.call('GET', path, { token: '', localAddress: `127.0.1.${index + 1}` }));
   expect(await tenant.status('GET', 'kv/secret')).toBe(200);
 });
+
+it("lets an ancestor revoke the token of a client that uses up the tenant's rate", async () => {
+  const tenant = await createTenant();
+  await setQuota(tenant, { max_requests_per_second: 1 });
+  await flood(() => tenant.call('GET', 'kv/secret'));
+  expect((await root.call('POST', 'auth/token/revoke', { token: tenant.token })).status).toBe(204);
+});

@@ -76,12 +76,7 @@ function admit(
   const exemption = resolution.kind === 'route' ? resolution.route.lockExemption : undefined;
   const principal = enforceNamespaceLocks(host, scope, authenticated, exemption);
   const { token, acl } = principal ?? {};
-  if (resolution.kind !== 'route') {
-    if (acl === undefined) throw unauthenticatedError(request);
-    const anyOf = request.operation === 'write' ? (['create', 'update'] as const) : [request.operation];
-    requireAllowedByPolicy(host, request, { acl, now, anyOf, needsSudo: false });
-    throw noRouteError(host, request, resolution.kind);
-  }
+  if (resolution.kind !== 'route') return refuseUnroutedRequest(host, request, resolution.kind, { acl, now });
   const { mount, route, target, restoredIndex, mountsUnchanged } = resolution;
   const { isPublic } = route;
   // As in OpenBao, no token is needed to learn that a route is available only in the root namespace.
@@ -129,6 +124,19 @@ function admit(
     mountsUnchanged,
     storedPath: target.storedPath,
   };
+}
+
+/** Throws the error for a request that matches no route. Only a caller whose policies allow the path learns that. */
+function refuseUnroutedRequest(
+  host: Host,
+  request: ScopedRequest,
+  lookup: Resolution['kind'],
+  { acl, now }: { readonly acl: Principal['acl'] | undefined; readonly now: TimeMs },
+): never {
+  if (acl === undefined) throw unauthenticatedError(request);
+  const anyOf = request.operation === 'write' ? (['create', 'update'] as const) : [request.operation];
+  requireAllowedByPolicy(host, request, { acl, now, anyOf, needsSudo: false });
+  throw noRouteError(host, request, lookup);
 }
 
 /** Adds to the read set of a request that may change the mount table. */

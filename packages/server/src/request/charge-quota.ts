@@ -34,7 +34,7 @@ export function chargeRateLimitQuota(
       .map((other) => scope.path + other);
   const role = (): string => (resolved === undefined ? '' : getLoginRole(host, resolved));
   host.rateLimits.take(host.state(clusterMounts.system), { path, otherPaths, remoteAddress, role });
-  chargeNamespaceRates(host, request, scope, nowMs);
+  chargeNamespaceRates(host, request, scope, { nowMs, isRevocation: resolved?.route.lockExemption === 'revocation' });
 }
 
 /**

@@ -1,6 +1,6 @@
 import { getTokenNamespace } from '@lockstep/auth/token/lookup';
 import { LockstepError } from '@lockstep/contract/errors';
-import { rootNamespace } from '@lockstep/contract/ids';
+import { type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { describeExceededQuota, readUsage } from '@lockstep/engine-system/namespaces/usage';
 import { isAddressInCidrs } from '@lockstep/net/cidr';
@@ -11,26 +11,27 @@ import { unauthenticatedRateMultiplier } from '../limits.ts';
 import type { ApiRequest } from './api-request.ts';
 import { findValidToken, resolvePermissions } from './authenticate.ts';
 import type { Host } from './host.ts';
-import type { Scope } from './scope.ts';
+import { type Scope, isWithin, readScope } from './scope.ts';
 
 /** Takes the place of the address in a counter that all addresses share. */
 const allAddresses = 'all addresses';
 
 /**
  * Counts a request against the rate of its namespace and of each ancestor. Unauthenticated requests have counters of their
- * own, so that they cannot use up the rate of the namespace's clients.
+ * own, so that they cannot use up the rate of the namespace's clients. So do an ancestor's revocations, so that a client
+ * cannot prevent its own.
  *
- * @param nowMs - Current cluster time. If omitted, the request counts as unauthenticated.
+ * @param options - `nowMs` is the current cluster time. If it is undefined, the request counts as unauthenticated.
  * @throws {LockstepError} `rate-limited` if a rate is exceeded.
  */
 export function chargeNamespaceRates(
   host: Host,
   request: Pick<ApiRequest, 'path' | 'token' | 'remoteAddress'>,
   scope: Scope,
-  nowMs: number | undefined,
+  { nowMs, isRevocation }: { readonly nowMs: number | undefined; readonly isRevocation: boolean },
 ): void {
   const { path, remoteAddress } = request;
-  let isClient: boolean | undefined;
+  let client: { readonly home: NamespaceId | undefined } | undefined;
   // Start with the innermost namespace, so that the requests that it refuses do not use up the rate of its ancestors.
   for (const id of listEnclosingTenants(scope)) {
     const { path: namespacePath, quota } = readNamespace(host.state(clusterMounts.namespace), id) ?? {};
@@ -42,9 +43,11 @@ export function chargeNamespaceRates(
       const limit = { name, milliRate: perSecond * 1_000, intervalSeconds: 1, blockSeconds: 0, message };
       host.rateLimits.count(limit, { path, remoteAddress: address });
     };
-    isClient ??= nowMs !== undefined && isNamespaceClient(host, request, scope, nowMs);
-    if (isClient) count('authenticated requests', rate, allAddresses);
-    else {
+    client ??= { home: nowMs === undefined ? undefined : findClientNamespace(host, request, scope, nowMs) };
+    if (client.home !== undefined) {
+      const isEviction = isRevocation && client.home !== id && isWithin(readScope(host, id), client.home);
+      count(isEviction ? 'revocations by an ancestor' : 'authenticated requests', rate, allAddresses);
+    } else {
       // Count the address first, so that its excess does not use up the rate of other addresses.
       count('unauthenticated requests from this address', rate, remoteAddress);
       count('unauthenticated requests', rate * unauthenticatedRateMultiplier, allAddresses);
@@ -53,20 +56,21 @@ export function chargeNamespaceRates(
 }
 
 /**
- * Reports whether a request has a usable token of the namespace, or one of an ancestor with some access to it. A wrapping
- * token does not qualify, because anyone can obtain one from a public route.
+ * Returns the namespace of the request's token, if the token is usable and belongs to `scope`, or to an ancestor and has
+ * some access to `scope`. A wrapping token does not qualify, because anyone can obtain one from a public route.
  */
-function isNamespaceClient(
+function findClientNamespace(
   host: Host,
   request: Pick<ApiRequest, 'token' | 'remoteAddress'>,
   scope: Scope,
   nowMs: number,
-): boolean {
+): NamespaceId | undefined {
   const token = request.token === undefined ? undefined : findValidToken(host, request.token, nowMs);
-  if (token === undefined || token.policies.includes(responseWrappingPolicyName)) return false;
-  if (token.boundCidrs.length > 0 && !isAddressInCidrs(token.boundCidrs, request.remoteAddress)) return false;
+  if (token === undefined || token.policies.includes(responseWrappingPolicyName)) return undefined;
+  if (token.boundCidrs.length > 0 && !isAddressInCidrs(token.boundCidrs, request.remoteAddress)) return undefined;
   const acl = resolvePermissions(host, token, scope)?.acl;
-  return acl !== undefined && (getTokenNamespace(token) === scope.id || acl.grantsBelow(''));
+  const home = getTokenNamespace(token);
+  return acl !== undefined && (home === scope.id || acl.grantsBelow('')) ? home : undefined;
 }
 
 /** Returns the expectation that a request's transaction exceeds no quota of a namespace. */
@@ -92,6 +96,6 @@ export function requireRoomForWrapping(host: Pick<Host, 'state'>, scope: Scope):
 }
 
 /** Returns the namespace and its ancestors without root, innermost first. */
-function listEnclosingTenants({ id, ancestors }: Scope): readonly string[] {
+function listEnclosingTenants({ id, ancestors }: Scope): readonly NamespaceId[] {
   return id === rootNamespace ? [] : [id, ...ancestors.slice(1).toReversed()];
 }
