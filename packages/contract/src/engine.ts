@@ -142,6 +142,11 @@ export interface Decision<Fact> {
   readonly refusal?: LockstepError;
   /** The identity that a login authenticated. The server issues a token for it and returns the token to the client. */
   readonly login?: LoginGrant;
+  /**
+   * Facts that are recorded only when `login` is complete, such as the reset of a lockout counter. The `facts` of a login
+   * are its bookkeeping, such as the use of a secret ID, and are recorded even if a later step refuses the login.
+   */
+  readonly completionFacts?: readonly Fact[];
   /** Continues a login that awaits a second factor. Only `sys/mfa/validate` sets it, together with `login`. */
   readonly mfaValidation?: MfaValidation;
   /** Requests a lease. The server creates it and adds it to the reply. */
@@ -605,10 +610,11 @@ export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { rea
 }
 
 function encodeDecision<Fact>(decision: Decision<Fact>, codec: Codec<Fact>): Decision<Uint8Array> {
-  const { effect, facts = [], ...rest } = decision;
+  const { effect, facts = [], completionFacts, ...rest } = decision;
   return {
     ...rest,
     facts: facts.map((fact) => codec.encode(fact)),
+    ...(completionFacts === undefined ? {} : { completionFacts: completionFacts.map((fact) => codec.encode(fact)) }),
     ...(effect === undefined ? {} : { effect: async (call) => encodeDecision(await effect(call), codec) }),
   };
 }

@@ -236,8 +236,9 @@ class EngineRunner {
       return { kind: 'conflict' };
     this.#index += 1;
     const at = { index: LogIndex(this.#index), timeMs: TimeMs(this.nowMs), factVersion: newestFactVersion };
+    const facts = [...(decision.facts ?? []), ...(decision.completionFacts ?? [])];
     const results = this.state.transact(this.#index, (writable) =>
-      (decision.facts ?? []).map((fact): JsonObject | undefined => this.#engine.apply(writable, fact, at)),
+      facts.map((fact): JsonObject | undefined => this.#engine.apply(writable, fact, at)),
     );
     const { reply } = decision;
     return { kind: 'applied', reply: typeof reply === 'function' ? reply(results) : reply };

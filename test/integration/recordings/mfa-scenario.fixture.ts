@@ -27,7 +27,15 @@ export async function runMfaScenario({ send, record }: ScenarioContext): Promise
   }
   const origin = { entityId, mountId: 'mount', path: 'auth/people/login/mia', address: '127.0.0.1' };
   const token = { displayName: 'mia', metadata: [], terms: defaultTokenSettings, payload: Buffer.from('mia') };
-  const login = { ...origin, ...token, expiresMs: Date.UTC(2100, 0), isCompleted: false };
+  const deferred = {
+    aliasName: 'mia',
+    aliasMetadata: [{ key: 'team', value: 'web' }],
+    groups: ['staff'],
+    membershipsVersion: 3,
+    methodFacts: [Buffer.from('fact')],
+    methodReads: [{ key: 'role/mia', version: 2 }],
+  };
+  const login = { ...origin, ...token, deferred, expiresMs: Date.UTC(2100, 0), isCompleted: false };
   await record(rootNamespaceMounts.identity, [
     identityFacts.encode({ type: 'mfaCodeUsed', entityId, methodId, counter: 7 }),
     identityFacts.encode({ type: 'mfaCodeRejected', entityId, methodId, failureCount: 5, lockedUntilMs: 9 }),

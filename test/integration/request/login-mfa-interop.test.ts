@@ -82,8 +82,8 @@ test('an OIDC callback returns the requirement instead of a token', async () => 
   const { search } = await provider.browse(String(getAt(started, 'data.auth_url')));
   const login = await node.call('GET', `auth/oidc/oidc/callback${search}`, { token: '' });
   expect(getAt(login.body, 'auth.client_token')).toBe('');
-  const entity = await write('identity/lookup/entity', { alias_name: 'ann', alias_mount_accessor: accessor });
-  const enrollment = { method_id: methodId, entity_id: getAt(entity, 'data.id') };
+  const enrollment = { method_id: methodId, entity_id: getAt(await write('identity/entity', {}), 'data.id') };
+  await write('identity/entity-alias', { name: 'ann', mount_accessor: accessor, canonical_id: enrollment.entity_id });
   const url = String(getAt(await write('identity/mfa/method/totp/admin-generate', enrollment), 'data.url'));
   const { body } = await validate(login, { app: [computePasscode(url)] });
   expect(body['auth']).toMatchObject({ entity_id: enrollment.entity_id, metadata: { role: 'people' } });

@@ -271,11 +271,10 @@ describe('idempotency keys', () => {
     const send = (): Promise<AdminResponse> =>
       post('auth/approle/login', { role_id: 'once', secret_id: secretId }, key);
     const [lost, id] = [getRequestId(await send()), getRequestId(await send())];
-    const criteria = {
-      alias_name: 'once',
-      alias_mount_accessor: getAt((await node.call('GET', 'sys/auth')).body, 'data.approle/.accessor'),
-    };
-    const passcode = code(await enroll(String(getAt(await write('identity/lookup/entity', criteria), 'data.id'))));
+    const canonical_id = String(getAt(await write('identity/entity', {}), 'data.id'));
+    const mount_accessor = getAt((await node.call('GET', 'sys/auth')).body, 'data.approle/.accessor');
+    await write('identity/entity-alias', { name: 'once', mount_accessor, canonical_id });
+    const passcode = code(await enroll(canonical_id));
     expect(summarize(await validate(lost, passcode))).toMatch(/^400 invalid request ID/);
     const tokens = [getToken(await validate(id, passcode, key)), getToken(await validate(id, passcode, key))];
     expect(await Promise.all(tokens.map(async (token) => (await lookUp(token)).status))).toEqual([403, 200]);

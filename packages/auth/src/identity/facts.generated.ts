@@ -327,6 +327,37 @@ export const mfaCodeRejectedCodec: wire.MessageCodec<MfaCodeRejected> = wire.mes
   lockedUntilMs: wire.uint(4),
 });
 
+/** A key of an auth mount, and its version when a login read it. */
+export interface KeyRead {
+  readonly key: string;
+  readonly version: number;
+}
+export const keyReadCodec: wire.MessageCodec<KeyRead> = wire.message({
+  key: wire.text(1),
+  version: wire.uint(2),
+});
+
+/** The changes that a pending login makes when it is complete. */
+export interface DeferredChanges {
+  /** The alias and the group names that the auth method reported. */
+  readonly aliasName: string;
+  readonly aliasMetadata: readonly Pair[];
+  readonly groups: readonly string[];
+  /** Version of the entity's group memberships when the login started. */
+  readonly membershipsVersion: number;
+  /** Encoded facts of the auth method. They are dropped if one of `method_reads` has changed. */
+  readonly methodFacts: readonly Uint8Array[];
+  readonly methodReads: readonly KeyRead[];
+}
+export const deferredChangesCodec: wire.MessageCodec<DeferredChanges> = wire.message({
+  aliasName: wire.text(1),
+  aliasMetadata: wire.repeatedEmbed(2, pairCodec),
+  groups: wire.repeatedText(3),
+  membershipsVersion: wire.uint(4),
+  methodFacts: wire.repeatedBytes(5),
+  methodReads: wire.repeatedEmbed(6, keyReadCodec),
+});
+
 /** A login that its auth method has accepted and that awaits `sys/mfa/validate`. Used both in the log and in the state. */
 export interface PendingLogin {
   /** SHA-256 hash of the MFA request ID, in hexadecimal. */
@@ -344,6 +375,8 @@ export interface PendingLogin {
   readonly payload: Uint8Array;
   /** Whether the token was issued. The record then serves only retries with the same idempotency key. */
   readonly isCompleted: boolean;
+  /** Absent before fact version 6. */
+  readonly deferred: DeferredChanges | undefined;
 }
 export const pendingLoginCodec: wire.MessageCodec<PendingLogin> = wire.message({
   id: wire.text(1),
@@ -357,6 +390,7 @@ export const pendingLoginCodec: wire.MessageCodec<PendingLogin> = wire.message({
   terms: wire.embed(9, storedTokenTermsCodec),
   payload: wire.bytes(10),
   isCompleted: wire.bool(11),
+  deferred: wire.embed(12, deferredChangesCodec),
 });
 
 export type IdentityFact =

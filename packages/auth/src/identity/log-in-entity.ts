@@ -12,6 +12,8 @@ import { ignoreConflicts } from '@lockstep/contract/read-set';
 export interface ResolvedLoginEntity {
   /** ID of the user's entity. Empty if the auth method supplied no alias. */
   readonly entityId: string;
+  /** True if `facts` create the entity. */
+  readonly isNew: boolean;
   readonly facts: readonly IdentityFact[];
 }
 
@@ -29,7 +31,7 @@ export function resolveLoginEntity(options: {
   readonly random: Call['random'];
 }): ResolvedLoginEntity {
   const { state, mountAccessor, login, now, random } = options;
-  if (login.alias === undefined) return { entityId: '', facts: [] };
+  if (login.alias === undefined) return { entityId: '', isNew: false, facts: [] };
   const { name } = login.alias;
   const metadata = toMetadataPairs(login.alias.metadata);
   const aliases = ignoreConflicts(state, 'any login may update the metadata, and a new owner changes the entity too');
@@ -43,7 +45,7 @@ export function resolveLoginEntity(options: {
   else if (JSON.stringify(existing.metadata) !== JSON.stringify(metadata))
     facts.push({ type: 'aliasMetadataUpdated', id: existing.id, metadata, updatedMs: now });
   facts.push(...diffExternalGroupMemberships(state, { mountAccessor, groups: login.groups, entityId }));
-  return { entityId, facts };
+  return { entityId, isNew: existing === undefined, facts };
 }
 
 function buildNewEntityFacts(options: {

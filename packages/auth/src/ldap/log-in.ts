@@ -69,7 +69,7 @@ export async function logIn(
     };
   const { login, expects } = buildGrant(call, config, { name: username, person });
   return {
-    facts: hasFailedLogins(call.state, name) ? [{ type: 'failuresReset', name }] : [],
+    completionFacts: hasFailedLogins(call.state, name) ? [{ type: 'failuresReset', name }] : [],
     expects: [sameConfig, expectUnchanged(call.state, failedLoginsStorageKey(name)), ...expects],
     reply: {},
     login,

@@ -56,7 +56,7 @@ export async function logIn(
       reply: {},
     };
   return {
-    facts: [
+    completionFacts: [
       ...(hadFailed ? [{ type: 'failuresReset', name: found.role.name } as const] : []),
       ...(await rehashImportedPassword(call, found.role, fields.password)),
     ],

@@ -38,7 +38,7 @@ export function chargeIssuanceLimit(
     const kind = isTokenIssuanceGroup(limit.group) ? 'tokens' : 'leases of this mount';
     const refusal = new LockstepError(
       'rate-limited',
-      `the removal of expired ${kind} is behind, so new ones are limited to ${limit.allowance} a second; nothing was changed, try again shortly`,
+      `the removal of expired ${kind} is behind, so new ones are limited to ${limit.allowance} a second; nothing was issued, try again shortly`,
     );
     return { facts: [], expects: [], refusal };
   }

@@ -22,6 +22,7 @@ import type { FactRecord, TransactionExpectation } from '../apply/transaction.ts
 import { createExternalCallsPausedError } from '../apply/external-calls.ts';
 import type { ApiRequest } from './api-request.ts';
 import type { AdmittedRequest } from './admit.ts';
+import type { MethodCompletion } from './deferred-login.ts';
 import type { Host } from './host.ts';
 import type { Scope } from './scope.ts';
 import { buildLoginFacts, type LoginFacts } from './login.ts';
@@ -36,6 +37,7 @@ export interface IssuedCredentialFacts extends LoginFacts {
 
 const noGrants: IssuedCredentialFacts = {
   facts: [],
+  bookkeeping: [],
   expects: [],
   lease: undefined,
   login: undefined,
@@ -47,6 +49,8 @@ interface DecidedRequest {
   readonly request: ApiRequest;
   readonly admitted: AdmittedRequest;
   readonly decision: Decision<Uint8Array>;
+  /** The preconditions of the decision. */
+  readonly expects: readonly TransactionExpectation[];
   /** The apply results of the earlier request with the same idempotency key. */
   readonly previous: readonly (JsonObject | undefined)[];
 }
@@ -76,6 +80,8 @@ function issueCredentials(host: Host, options: DecidedRequest): IssuedCredential
   const quotaExpects = newLease === undefined ? [] : checkLeaseQuotas(host, options.admitted.mount.view);
   const { request, admitted, previous } = options;
   const isRetry = previous.some((result) => result?.['issuedTokenId'] !== undefined);
+  const replaced = replacePendingLogin(host, admitted.call, previous);
+  const completion = getMethodCompletion(options);
   const loggedIn =
     login === undefined
       ? noGrants
@@ -84,17 +90,25 @@ function issueCredentials(host: Host, options: DecidedRequest): IssuedCredential
           path: admitted.storedPath,
           call: admitted.call,
           grant: login,
+          completion,
           validation,
           isRetry,
         });
   const { mountsUnchanged } = admitted;
-  const replaced = replacePendingLogin(host, admitted.call, previous);
   return {
     ...loggedIn,
     facts: [...(newLease === undefined ? [] : buildLeaseFacts(host, newLease)), ...replaced.facts, ...loggedIn.facts],
     expects: [...replaced.expects, ...loggedIn.expects, mountsUnchanged, ...quotaExpects],
     lease: newLease,
   };
+}
+
+function getMethodCompletion({ admitted, decision, expects }: DecidedRequest): MethodCompletion {
+  const { completionFacts: methodFacts = [] } = decision;
+  const methodReads = (methodFacts.length === 0 ? [] : expects).flatMap((expect) =>
+    expect.kind === 'unchanged' && expect.mount === admitted.mount.view.id ? [expect] : [],
+  );
+  return { methodFacts, methodReads };
 }
 
 function toTokenFactRecord(host: Host, { fact }: { readonly fact: Uint8Array }): FactRecord {

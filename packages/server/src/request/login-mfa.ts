@@ -5,7 +5,8 @@ import { mfaConfigStorageKey, mfaSecretsStorageKey, pendingLoginStorageKey } fro
 import type { MfaEngineHost } from '@lockstep/auth/identity/mfa/mfa-host';
 import type { MfaConfigChain, NamespaceMfaConfig } from '@lockstep/auth/identity/mfa/namespaces';
 import { mfaHeader, parseMfaHeader } from '@lockstep/auth/identity/mfa/parse-passcodes';
-import { mfaRequiredWarning, suspendLogin } from '@lockstep/auth/identity/mfa/pending-login';
+import type { ResolvedLoginEntity } from '@lockstep/auth/identity/log-in-entity';
+import { derivePlaceholderEntityId, mfaRequiredWarning, suspendLogin } from '@lockstep/auth/identity/mfa/pending-login';
 import { readMfaConfig, readMfaSecrets, readPendingLogin } from '@lockstep/auth/identity/mfa/records';
 import type { Identity } from '@lockstep/auth/identity/read-identity';
 import type { LoginToken } from '@lockstep/auth/token/issue-login';
@@ -19,6 +20,7 @@ import { getMountClass, findMountById, readMountTable } from '@lockstep/engine-s
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import type { FactRecord, TransactionExpectation } from '../apply/transaction.ts';
 import type { ApiRequest } from './api-request.ts';
+import { deferLoginChanges, type MethodCompletion } from './deferred-login.ts';
 import type { Host } from './host.ts';
 import { getCallScope } from './scope.ts';
 
@@ -34,7 +36,9 @@ export interface AcceptedLogin {
   readonly request: ApiRequest;
   readonly call: Call;
   readonly grant: LoginGrant;
+  readonly completion: MethodCompletion;
   readonly origin: LoginOrigin;
+  readonly entity: ResolvedLoginEntity;
   /** The identity after this login has updated its group memberships. */
   readonly identity: Identity | undefined;
   readonly validation: MfaValidation | undefined;
@@ -42,7 +46,7 @@ export interface AcceptedLogin {
   readonly isRetry: boolean;
 }
 
-/** The outcome of the MFA check. Its facts must be committed in every case. */
+/** The outcome of the MFA check. Its facts are the pending login, or else the used and the wrong codes. */
 export type MfaOutcome = {
   readonly facts: readonly FactRecord[];
   readonly expects: readonly TransactionExpectation[];
@@ -87,10 +91,26 @@ export function checkLoginMfa(host: Host, login: AcceptedLogin): MfaOutcome {
     const outcome = checkPasscodes(host, login, { entityId, constraints, passcodes });
     return { ...outcome, expects: [...expects, ...outcome.expects] };
   }
-  const { mount, path, address } = origin;
-  const { fact, auth } = suspendLogin(call, login.grant, { entityId, mountId: mount.id, path, address }, constraints);
+  return { ...suspend(host, login, constraints), expects };
+}
+
+function suspend(
+  host: Host,
+  login: AcceptedLogin,
+  constraints: readonly MfaConstraint[],
+): Omit<Extract<MfaOutcome, { readonly kind: 'pending' }>, 'expects'> {
+  const { call, grant, entity } = login;
+  const { mount, path, address } = login.origin;
+  const entityId = entity.isNew ? derivePlaceholderEntityId(mount.accessor, grant.alias?.name ?? '') : entity.entityId;
+  const deferred = deferLoginChanges(call, host.state(getCallScope(call).mounts.identity), login);
+  const { fact, auth } = suspendLogin(
+    call,
+    grant,
+    { entityId, mountId: mount.id, path, address, deferred },
+    constraints,
+  );
   const response = { record: undefined, auth, warnings: [mfaRequiredWarning] };
-  return { kind: 'pending', facts: toFactRecords(call, [fact]), expects, response };
+  return { kind: 'pending', facts: toIdentityRecords(call, [fact]), response };
 }
 
 function checkPasscodes(
@@ -115,12 +135,9 @@ function checkPasscodes(
   });
   if (failure !== undefined) {
     const refusal = new LockstepError('denied', validation === undefined ? `permission denied: ${failure}` : failure);
-    return { kind: 'denied', facts: toFactRecords(call, facts), expects, refusal };
+    return { kind: 'denied', facts: toIdentityRecords(call, facts), expects, refusal };
   }
-  const completion: readonly IdentityFact[] =
-    validation === undefined ? [] : [{ type: 'pendingLoginCompleted', id: validation.pendingLoginId }];
-  const records = toFactRecords(call, [...facts, ...completion]);
-  return { kind: 'allowed', isEnforced: true, facts: records, expects, warnings: [] };
+  return { kind: 'allowed', isEnforced: true, facts: toIdentityRecords(call, facts), expects, warnings: [] };
 }
 
 /**
@@ -144,7 +161,7 @@ export function replacePendingLogin(
       'the login under this idempotency key was validated or has expired; use a new key',
     );
   return {
-    facts: toFactRecords(call, [{ type: 'pendingLoginRemoved', id }]),
+    facts: toIdentityRecords(call, [{ type: 'pendingLoginRemoved', id }]),
     expects: [expectUnchanged(host, mount, pendingLoginStorageKey(id))],
   };
 }
@@ -176,7 +193,8 @@ function expectUnchanged(host: Host, mount: MountId, key: string): TransactionEx
   return { kind: 'unchanged', mount, key, version: host.state(mount).version(key) };
 }
 
-function toFactRecords(call: Call, facts: readonly IdentityFact[]): readonly FactRecord[] {
+/** Returns the records of facts for the identity mount of the call's namespace. */
+export function toIdentityRecords(call: Call, facts: readonly IdentityFact[]): readonly FactRecord[] {
   const mount = getCallScope(call).mounts.identity;
   return facts.map((fact) => ({ mount, factVersion: call.factVersion, fact: identityFacts.encode(fact) }));
 }

@@ -136,7 +136,7 @@ interface Attempt {
 }
 
 async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
-  const { request, admitted, deadline, trace, noteLogin } = attempt;
+  const { request, admitted, deadline, trace } = attempt;
   const { route, call, reads } = admitted;
   const idempotency = findIdempotencyRecord(host, request, admitted);
   const previous = idempotency?.outcome;
@@ -144,29 +144,28 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   if (previous !== undefined && mayReplay) return { kind: 'completed', reply: replayReply(previous) };
   if (previous !== undefined) await requireLiveRetry(attempt);
   const replaceable = requireTokensReplaceableOnRetry(host, previous?.results ?? [], call.now);
-  const decide = async (): Promise<Decision<Uint8Array>> =>
-    await host.trackReadsAsync(reads, () =>
-      withWorkBudget(() =>
-        route.handle({ ...call, noteLogin, supersedes: previous?.results }, admitted.fields as never),
-      ),
-    );
-  const decision = await (isUnauthenticated(admitted)
-    ? host.unauthenticatedQueue.run({ address: request.remoteAddress, signal: request.signal }, decide)
-    : decide());
+  const decision = await runHandler(host, attempt, previous?.results);
   trace?.endStep('handle');
   if (idempotency !== undefined) requireRevocable(decision);
   // A write proposed after the deadline would have an unknown outcome, and no client would be waiting for it.
   if (performance.now() > deadline)
     throw new LockstepError('deadline-exceeded', 'the node was too busy to decide this in time; nothing was changed');
   const expects = [...admitted.expects, ...reads.takeForDecision(call.mount.id, decision)];
-  const grants = buildIssuedCredentialFacts(host, { request, admitted, decision, previous: previous?.results ?? [] });
-  const refusal = decision.refusal ?? grants.refusal;
+  const results = previous?.results ?? [];
+  const grants = buildIssuedCredentialFacts(host, { request, admitted, decision, expects, previous: results });
   const charged = chargeIssuanceLimit(host, admitted, { decision, grants });
-  if (charged.refusal !== undefined) return await refuseIssuance(host, attempt, { decision, expects }, charged.refusal);
+  const refuse = (error: LockstepError, bookkeeping: readonly FactRecord[]): Promise<Outcome> =>
+    refuseGrant(host, attempt, { decision, error, bookkeeping, expects: [...expects, ...grants.expects] });
+  // The issuance limit precedes the MFA check: its error does not depend on the passcode, and so spends none.
+  if (charged.refusal !== undefined) return await refuse(charged.refusal, []);
+  if (grants.refusal !== undefined) return await refuse(grants.refusal, grants.bookkeeping);
+  const { refusal } = decision;
   // Public routes don't count against a token's use limit.
   const use = host.buildTokenUse(route.isPublic ? undefined : admitted.token);
   const superseded =
-    route.onRepeat === 'replay' ? buildCredentialRevocationFacts(host, admitted.scope, previous?.results) : [];
+    route.onRepeat === 'replay' && refusal === undefined
+      ? buildCredentialRevocationFacts(host, admitted.scope, results)
+      : [];
   const hostChanges = {
     facts: [...superseded, ...grants.facts, ...use.facts, ...charged.facts],
     expects: [...expects, ...replaceable, ...grants.expects, ...use.expects, ...charged.expects],
@@ -183,6 +182,7 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
           decision,
         );
   trace?.endStep('record');
+  if (outcome.kind === 'over-quota') return await refuse(outcome.error, grants.bookkeeping);
   if (outcome.kind === 'retry') return outcome;
   if (use.facts.length > 0) host.chargedRequests.add(request);
   if (refusal !== undefined) throw refusal;
@@ -193,25 +193,52 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   return { kind: 'completed', reply: addCredentialsToReply(reply, grants), leased: grants.lease };
 }
 
+async function runHandler(
+  host: Host,
+  { request, admitted, noteLogin }: Attempt,
+  supersedes: IdempotentOutcome['results'] | undefined,
+): Promise<Decision<Uint8Array>> {
+  const { route, call, reads, fields } = admitted;
+  const decide = async (): Promise<Decision<Uint8Array>> =>
+    await host.trackReadsAsync(reads, () =>
+      withWorkBudget(() => route.handle({ ...call, noteLogin, supersedes }, fields as never)),
+    );
+  return await (isUnauthenticated(admitted)
+    ? host.unauthenticatedQueue.run({ address: request.remoteAddress, signal: request.signal }, decide)
+    : decide());
+}
+
+/** A decision that the server refuses after the handler has accepted it. */
+interface RefusedGrant {
+  readonly decision: Decision<Uint8Array>;
+  readonly error: LockstepError;
+  /** The server's part of a login's bookkeeping. */
+  readonly bookkeeping: readonly FactRecord[];
+  readonly expects: readonly TransactionExpectation[];
+}
+
 /**
- * Throws the error of an issuance limit. For a login, the error shows that the password is correct, so the auth
- * method's preconditions are checked in the log first. Otherwise concurrent guesses would bypass the lockout.
+ * Throws the refusal. A login first commits its bookkeeping, and any other request writes nothing. The error of a login
+ * shows that its password is correct, so its preconditions go through the log even without facts. Otherwise concurrent
+ * guesses would bypass the lockout.
  */
-async function refuseIssuance(
+async function refuseGrant(
   host: Host,
   { admitted, deadline }: Attempt,
-  {
-    decision,
-    expects,
-  }: { readonly decision: Decision<Uint8Array>; readonly expects: readonly TransactionExpectation[] },
-  refusal: LockstepError,
+  { decision, error, bookkeeping, expects }: RefusedGrant,
 ): Promise<Outcome> {
-  if (decision.login === undefined) throw refusal;
-  const { restoredIndex, route } = admitted;
-  const transaction = encodeTransaction({ expects, facts: [], idempotency: undefined, restoredIndex });
-  const { kind } = await host.record(transaction, deadline, { allowedWhenDiskFull: route.allowedWhenDiskFull });
-  if (kind === 'applied') throw refusal;
-  return { kind: 'retry' };
+  if (decision.login === undefined) throw error;
+  const { restoredIndex, route, call } = admitted;
+  // The client repeats such a login without its key, and needs its credential for that.
+  const spent = error.field === 'idempotency-key' ? [] : (decision.facts ?? []);
+  const facts = [
+    ...spent.map((fact) => ({ mount: call.mount.id, factVersion: call.factVersion, fact })),
+    ...bookkeeping,
+  ];
+  const transaction = encodeTransaction({ expects, facts, idempotency: undefined, restoredIndex });
+  const recorded = await host.record(transaction, deadline, { allowedWhenDiskFull: route.allowedWhenDiskFull });
+  if (toOutcome(recorded, decision).kind === 'retry') return { kind: 'retry' };
+  throw error;
 }
 
 /**
@@ -259,12 +286,16 @@ function requireRevocable(decision: Decision<Uint8Array>): void {
     );
 }
 
-function toOutcome(recorded: WriteOutcome, decision: Decision<Uint8Array>): Outcome {
+function toOutcome(
+  recorded: WriteOutcome,
+  decision: Decision<Uint8Array>,
+): Outcome | { readonly kind: 'over-quota'; readonly error: LockstepError } {
   switch (recorded.kind) {
     case 'applied':
       return { kind: 'completed', reply: resolveReply(decision, recorded.results) };
     case 'conflict':
-      if (recorded.expect.kind === 'quota-exceeded') throw new LockstepError('rate-limited', recorded.expect.message);
+      if (recorded.expect.kind === 'quota-exceeded')
+        return { kind: 'over-quota', error: new LockstepError('rate-limited', recorded.expect.message) };
       return { kind: 'retry' };
     case 'not-appended':
       return { kind: 'retry' };

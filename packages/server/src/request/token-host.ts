@@ -7,6 +7,7 @@ import { requestDeadlineMs } from '../limits.ts';
 import { renewLoginToken } from './renew-login.ts';
 import { ClientHeldValueEncryptor, type KeyringSource } from './keyring-sealer.ts';
 import { findOrCreateLoginEntity } from './login.ts';
+import { toIdentityRecords } from './login-mfa.ts';
 import { listIdentityPolicies, readIdentity } from './authenticate.ts';
 import { expectWithinQuotas } from './namespace-quotas.ts';
 import type { Host } from './host.ts';
@@ -26,12 +27,11 @@ export function createTokenEngineHost(host: Host, sealController: KeyringSource)
       const login = { alias: { name, metadata: {} }, groups: [] };
       // The entity has its own transaction, and so its own read set.
       const reads = new ReadSet();
-      const { entityId, facts } = host.trackReads(reads, () =>
-        findOrCreateLoginEntity(host, { call, mount: { view: call.mount } }, login),
-      );
+      const { entity } = host.trackReads(reads, () => findOrCreateLoginEntity(host, call, call.mount, login));
+      const facts = toIdentityRecords(call, entity.facts);
       const expects = reads.take(expectWithinQuotas(call.namespace));
       await host.recordFacts({ facts, expects }, performance.now() + requestDeadlineMs);
-      return entityId;
+      return entity.entityId;
     },
     renewLogin: (call, token, seconds) => renewLoginToken(host, { call, token, seconds }),
     sealToken: (record) => sealer.seal(record),

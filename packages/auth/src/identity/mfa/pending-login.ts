@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import type { AuthReply, Call, Decision, LoginGrant } from '@lockstep/contract/engine';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
 import { generateUuid } from '@lockstep/contract/uuid';
-import type { IdentityFact, PendingLogin } from '../facts.generated.ts';
+import type { IdentityFact, Pair, PendingLogin } from '../facts.generated.ts';
 import type { MfaConstraint } from './constraints.ts';
 import { pendingLoginPrefix } from './keys.ts';
 import { pendingLoginTtlMs } from './limits.ts';
@@ -15,7 +15,7 @@ export const mfaRequiredWarning =
 export function suspendLogin(
   { now, random }: Pick<Call, 'now' | 'random'>,
   login: LoginGrant,
-  origin: Pick<PendingLogin, 'entityId' | 'mountId' | 'path' | 'address'>,
+  origin: Pick<PendingLogin, 'entityId' | 'mountId' | 'path' | 'address' | 'deferred'>,
   constraints: readonly MfaConstraint[],
 ): { readonly fact: IdentityFact; readonly auth: AuthReply } {
   const requestId = generateUuid(random);
@@ -45,17 +45,29 @@ export function suspendLogin(
   };
 }
 
-/** Rebuilds a suspended login. Its first phase has already resolved the entity and checked the client's address. */
-export function resumeLogin({ displayName, metadata, terms, payload }: PendingLogin): LoginGrant {
+/** Rebuilds a suspended login. Its first phase has already checked the client's address. */
+export function resumeLogin({ displayName, metadata, terms, payload, deferred }: PendingLogin): LoginGrant {
   return {
-    alias: undefined,
-    groups: [],
+    alias: deferred && { name: deferred.aliasName, metadata: toRecord(deferred.aliasMetadata) },
+    groups: deferred?.groups ?? [],
     allowsAnyLoginAddress: true,
     displayName,
-    metadata: Object.fromEntries(metadata.map(({ key, value }) => [key, value])),
+    metadata: toRecord(metadata),
     terms: parseStoredTokenSettings(terms),
     payload,
   };
+}
+
+function toRecord(pairs: readonly Pair[]): { readonly [key: string]: string } {
+  return Object.fromEntries(pairs.map(({ key, value }) => [key, value]));
+}
+
+/**
+ * Returns the ID that takes the place of the entity's in the pending logins of a user who has no entity yet. It is the
+ * same for each login, so the limit on an entity's pending logins applies.
+ */
+export function derivePlaceholderEntityId(mountAccessor: string, aliasName: string): string {
+  return hash('sha256', JSON.stringify([mountAccessor, aliasName]));
 }
 
 /** Returns the ID under which a login is stored. The request ID proves the first factor, so only its hash is stored. */

@@ -1,0 +1,61 @@
+// A login that awaits MFA changes nothing but its bookkeeping. Its other changes are stored in the pending login, and
+// `sys/mfa/validate` commits them with the token.
+import type { DeferredChanges } from '@lockstep/auth/identity/facts.generated';
+import { groupMembershipsStorageKey } from '@lockstep/auth/identity/keys';
+import { type ResolvedLoginEntity, toMetadataPairs } from '@lockstep/auth/identity/log-in-entity';
+import type { Call, LoginGrant } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { ReadableState } from '@lockstep/contract/state';
+
+/** An auth method's `completionFacts`, and the keys of its mount that they depend on. */
+export type MethodCompletion = Pick<DeferredChanges, 'methodFacts' | 'methodReads'>;
+
+/**
+ * Returns the changes to store in a pending login. Before fact version 6 it can store none, and they are dropped.
+ *
+ * @param identities - The state of the identity mount.
+ * @throws {LockstepError} `failed-precondition` if that would drop a change of groups, which decides the token's access.
+ */
+export function deferLoginChanges(
+  { factVersion }: Pick<Call, 'factVersion'>,
+  identities: ReadableState,
+  login: { readonly grant: LoginGrant; readonly entity: ResolvedLoginEntity; readonly completion: MethodCompletion },
+): DeferredChanges | undefined {
+  const { grant, entity, completion } = login;
+  if (factVersion >= 6)
+    return {
+      aliasName: grant.alias?.name ?? '',
+      aliasMetadata: toMetadataPairs(grant.alias?.metadata ?? {}),
+      groups: grant.groups,
+      membershipsVersion: identities.version(groupMembershipsStorageKey(entity.entityId)),
+      ...completion,
+    };
+  if (changesGroups(entity))
+    throw new LockstepError(
+      'failed-precondition',
+      "this login changes the user's groups; send its passcode in the X-Vault-MFA header, or run `lockstep upgrade finish`",
+    );
+  return undefined;
+}
+
+/** Throws `failed-precondition` if a pending login would undo a change of groups that was made after it started. */
+export function requireCurrentGroups(
+  identities: ReadableState,
+  entity: ResolvedLoginEntity,
+  { membershipsVersion }: DeferredChanges,
+): void {
+  if (changesGroups(entity) && identities.version(groupMembershipsStorageKey(entity.entityId)) !== membershipsVersion)
+    throw new LockstepError('failed-precondition', "the user's groups have changed; log in again");
+}
+
+/** Returns the auth method's deferred facts, or none if they are out of date, as after a password change. */
+export function listCurrentMethodFacts(
+  methodState: ReadableState,
+  { methodFacts, methodReads }: MethodCompletion,
+): readonly Uint8Array[] {
+  return methodReads.every(({ key, version }) => methodState.version(key) === version) ? methodFacts : [];
+}
+
+function changesGroups({ facts, isNew }: ResolvedLoginEntity): boolean {
+  return !isNew && facts.some(({ type }) => type === 'membersChanged');
+}
