@@ -106,6 +106,34 @@ browserTest('logs in with OIDC in a popup window', async (page) => {
   await other.close();
 });
 
+browserTest('sends a password to the namespace of a link only after the user chooses it', async (page) => {
+  const write = async (path: string, body: { readonly [name: string]: unknown } = {}): Promise<void> =>
+    expect((await node.call('POST', path, { body })).status, path).toBeLessThan(300);
+  await write('sys/namespaces/shop');
+  await write('shop/sys/auth/staff', { type: 'userpass', config: { listing_visibility: 'unauth' } });
+  await write('shop/auth/staff/users/sam', { password: 'pw' });
+  const submitPassword = async (): Promise<readonly unknown[]> => {
+    await page.getByLabel('User name').fill('sam');
+    await page.getByLabel('Password').fill('pw');
+    const sent = page.waitForRequest((request) => request.method() === 'POST');
+    await page.getByLabel('Password').press('Enter');
+    return [(await sent).headers()['x-vault-namespace'], new URL((await sent).url()).pathname];
+  };
+  const parameters = 'namespace=shop&with=staff&method=ldap&mount=staff';
+  const listed = page.waitForResponse('**/sys/internal/ui/mounts');
+  await page.goto(`${node.files.http}/ui/?${parameters}#/home?${parameters}`);
+  await listed;
+  await page.getByRole('tab', { name: 'User name' }).click();
+  expect(await submitPassword()).toEqual([undefined, '/v1/auth/userpass/login/sam']);
+  await page.getByRole('alert').waitFor();
+
+  await page.getByRole('button', { name: 'Use this namespace' }).click();
+  await expect.poll(() => page.getByLabel('Mount path').inputValue(), { timeout: timeoutMs }).toBe('staff');
+  expect(await submitPassword()).toEqual(['shop', '/v1/auth/staff/login/sam']);
+  await page.getByRole('navigation', { name: 'Sections' }).waitFor();
+  await page.goto(`${node.files.http}/ui/`);
+});
+
 browserTest('enrolls a user in login MFA, and asks for the code at the next login', async (page) => {
   const write = async (path: string, body: { readonly [name: string]: unknown }): Promise<unknown> =>
     (await node.call('POST', path, { body })).body;

@@ -1,15 +1,15 @@
 import type { ComponentChildren, JSX } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import { callApi } from '../api/request.ts';
 import { type JsonObject, asObject, asString, isJsonObject } from '../api/fields.ts';
 import { isWithinNamespace, normalizeNamespace } from '../api/namespace-path.ts';
 import { loginWithOidc } from '../api/oidc.ts';
 import { lookUpOwnToken } from '../api/session.ts';
-import { toApiError } from '../api/use-query.ts';
+import { toApiError, useQuery } from '../api/use-query.ts';
 import { TextField } from '../components/forms.tsx';
 import { ClusterLogo } from '../components/cluster-logo.tsx';
 import { ErrorMessage } from '../components/notices.tsx';
-import { getSelectedNamespace, selectNamespace } from '../router.ts';
+import { getSelectedNamespace, selectNamespace, useSelectedNamespace } from '../router.ts';
 import { LoginCodeForm } from './login-code.tsx';
 
 type LoginMethod = 'token' | 'userpass' | 'oidc';
@@ -28,7 +28,8 @@ interface LoginProps {
 
 export function LoginPage({ clusterName, logoutReason, onLogin }: LoginProps): JSX.Element {
   const [mfaRequirement, setMfaRequirement] = useState<JsonObject>();
-  const [namespaceText, setNamespaceText] = useState(getSelectedNamespace);
+  // Start in the root namespace whatever the URL says. A link must not choose who receives the credentials.
+  const [namespaceText, setNamespaceText] = useState('');
   const namespace = normalizeNamespace(namespaceText);
 
   const handleAuth = async (auth: JsonObject): Promise<void> => {
@@ -51,19 +52,54 @@ export function LoginPage({ clusterName, logoutReason, onLogin }: LoginProps): J
       {logoutReason === '' ? null : <p role="status">{logoutReason}</p>}
       {mfaRequirement === undefined ? (
         <CredentialsForm namespace={namespace} onAuth={handleAuth}>
-          <TextField
-            name="namespace"
-            label="Namespace"
-            value={namespaceText}
-            hint="Leave empty for the root namespace"
-            isMono
-            onInput={setNamespaceText}
-          />
+          <NamespaceField text={namespaceText} onChange={setNamespaceText} />
         </CredentialsForm>
       ) : (
         <LoginCodeForm requirement={mfaRequirement} onSubmit={validate} onCancel={() => setMfaRequirement(undefined)} />
       )}
     </main>
+  );
+}
+
+/** The namespace to log in to. The namespace of the page's URL is only offered. */
+function NamespaceField({
+  text,
+  onChange,
+}: {
+  readonly text: string;
+  readonly onChange: (text: string) => void;
+}): JSX.Element {
+  const linked = useSelectedNamespace();
+  // Counts the clicks, so that each one replaces the typed text and moves the focus to it.
+  const [fillCount, setFillCount] = useState(0);
+  const fill = (): void => {
+    onChange(linked);
+    setFillCount(fillCount + 1);
+  };
+  return (
+    <>
+      <TextField
+        key={fillCount}
+        name="namespace"
+        label="Namespace"
+        value={text}
+        hint="Leave empty for the root namespace"
+        isMono
+        autoFocus={fillCount > 0}
+        onInput={onChange}
+      />
+      {linked === '' || linked === normalizeNamespace(text) ? null : (
+        <div class="notice">
+          <p>
+            This link opens the namespace <code>{linked}</code>. Log in there only if your account belongs to it: its
+            administrators can see your password.
+          </p>
+          <button type="button" class="quiet" onClick={fill}>
+            Use this namespace
+          </button>
+        </div>
+      )}
+    </>
   );
 }
 
@@ -80,7 +116,7 @@ function CredentialsForm({ namespace, onAuth, children }: CredentialsFormProps):
   const [method, setMethod] = useState<LoginMethod>('token');
   const [errorMessage, setErrorMessage] = useState('');
   const [isBusy, setBusy] = useState(false);
-  const mounts = usePublicAuthMounts();
+  const mounts = usePublicAuthMounts(namespace === getSelectedNamespace() ? namespace : '');
 
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
@@ -204,14 +240,8 @@ async function loginByPassword(namespace: string, field: (name: string) => strin
 }
 
 /** Fetches the auth mounts that `listing_visibility` exposes to unauthenticated users. */
-function usePublicAuthMounts(): JsonObject {
-  const [mounts, setMounts] = useState<JsonObject>({});
-  useEffect(() => {
-    callApi('sys/internal/ui/mounts', { namespace: getSelectedNamespace() }).then(
-      ({ data }) => setMounts(asObject(data['auth'])),
-      // Ignore the failure: the user can still enter the mount path.
-      () => undefined,
-    );
-  }, []);
-  return mounts;
+function usePublicAuthMounts(namespace: string): JsonObject {
+  const [listing] = useQuery(namespace, (signal) => callApi('sys/internal/ui/mounts', { namespace, signal }));
+  // Ignore a failure: the user can still enter the mount path.
+  return listing.kind === 'loaded' ? asObject(listing.value.data['auth']) : {};
 }
