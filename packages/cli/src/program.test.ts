@@ -583,6 +583,55 @@ describe('login with an auth method', () => {
     expect(existsSync(file())).toBe(false);
   });
 
+  /** Logs in with a role that allows one redirect path, and a provider that returns the browser to `returnPath`. */
+  function loginWithOidc(options: string, allowedPath: string, returnPath = allowedPath) {
+    let redirectUri = '';
+    respond = ({ path, data }) => {
+      if (!path.endsWith('auth_url')) return reply(undefined, { auth });
+      redirectUri = String(data['redirect_uri']);
+      return new URL(redirectUri).pathname === allowedPath
+        ? reply({ auth_url: 'https://provider.example/' })
+        : { status: 400, body: { errors: ['role "" could not be found, or does not allow that redirect_uri'] } };
+    };
+    const openUrl = async (): Promise<void> =>
+      void (await (await fetch(new URL(`${returnPath}?state=s&code=c&iss=i`, redirectUri))).text());
+    return lockstep(`login -method=oidc ${options} port=0`, { environment, openUrl });
+  }
+
+  test.each([
+    ['-path=people', '/oidc/callback'],
+    ['-namespace=root', '/oidc/callback'],
+    ['-path=people', '/auth/people/oidc/callback'],
+    ['-namespace=shop/dev', '/shop/dev/auth/oidc/oidc/callback'],
+  ])('oidc %s completes a login at %s', async (options, path) => {
+    const data = { code: 'c', iss: 'i' };
+    expect(await loginWithOidc(options, path)).toMatchObject({ code: 0, request: { data } });
+  });
+
+  test.each([
+    ['-namespace=shop', '/shop/auth/oidc/oidc/callback', '/oidc/callback'],
+    ['-namespace=shop', '/shop/auth/oidc/oidc/callback', '/bank/auth/oidc/oidc/callback'],
+    ['-namespace=shop', '/shop/auth/oidc/oidc/callback', '/shop/auth/people/oidc/callback'],
+    ['-path=people', '/auth/people/oidc/callback', '/oidc/callback'],
+    ['-path=people', '/oidc/callback', '/shop/auth/oidc/oidc/callback'],
+  ])('oidc %s at %s does not pass on a code that arrives at %s', async (options, path, returnPath) => {
+    const result = await loginWithOidc(options, path, returnPath);
+    expect(result).toMatchObject({ code: 1, err: expect.stringContaining('belongs to another auth method') });
+    expect(requests.filter(({ data }) => 'code' in data)).toEqual([]);
+  });
+
+  test("oidc does not use the root namespace's redirect URI in a tenant, and names the one to allow", async () => {
+    expect(await loginWithOidc('-namespace=shop', '/oidc/callback')).toMatchObject({
+      code: 2,
+      err: expect.stringMatching(/allow http:\/\/localhost:\d+\/shop\/auth\/oidc\/oidc\/callback/),
+    });
+  });
+
+  test('oidc in direct mode returns the browser to the namespace of the login', async () => {
+    await loginWithOidc('-namespace=shop callbackmode=direct', '/none');
+    expect(requests[0]?.data['redirect_uri']).toBe(`http://${node.address}/v1/shop/auth/oidc/oidc/callback`);
+  });
+
   test('oidc opens the browser and completes the login from the callback', async () => {
     const url = 'https://provider.example/auth?a=b';
     respond = ({ path }) => (path.endsWith('auth_url') ? reply({ auth_url: url }) : reply(undefined, { auth }));

@@ -9,6 +9,7 @@ import { type JwtConfig, type JwtFact, jwtLoginCodec, type JwtRole } from './fac
 import { decodeOidcFlow, type OidcFlow, isEqualConstantTime } from './flow-state.ts';
 import { buildLoginGrant, buildLoginFromClaims } from './grant.ts';
 import { confirmedOidcLoginStorageKey } from './keys.ts';
+import { discoverProvider } from './issuer.ts';
 import { oidcLoginTimeoutMs } from './limits.ts';
 import { createInvalidTokenError, requireAudience, validateTimeClaims, requireBoundSubject } from './validate-token.ts';
 import { jwtRoles } from './write-role.ts';
@@ -19,6 +20,7 @@ interface CallbackValues {
   readonly client_nonce: string;
   readonly error: string;
   readonly confirmation: string;
+  readonly iss: string;
 }
 
 /**
@@ -30,6 +32,9 @@ export async function handleCallback(call: Call, fields: CallbackValues): Promis
   const isDirect = flow.mode === 'direct';
   if (flow.mode === 'device' || (!isDirect && !flow.matchesClientNonce(fields.client_nonce)))
     throw createInvalidOAuthStateError();
+  // Do not send another provider's code to this one (RFC 9207, section 2.4). Vault's clients omit `iss`, so it is optional.
+  if (fields.iss !== '' && fields.iss !== (await discoverProvider(call, config)).issuer)
+    throw loginFailedError("the response is from another provider than the mount's");
   if (fields.error !== '') throw loginFailedError(`the provider refused: ${sanitizeErrorCode(fields.error)}`);
   if (fields.code === '') throw loginFailedError('no code came from the provider');
   // Require confirmation: otherwise an attacker could send the auth URL to a victim and poll for the victim's token.

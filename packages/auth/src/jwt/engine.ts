@@ -45,7 +45,10 @@ const callbackFields = {
   error: textField({ description: 'OAuth error code from the provider', default: '' }),
   error_description: textField({ description: 'Ignored, because it is unauthenticated', default: '' }),
   confirmation: textField({ description: 'Confirmation value from the login confirmation page', default: '' }),
-  iss: textField({ description: "Issuer identifier; ignored in favor of the ID token's iss claim", default: '' }),
+  iss: textField({
+    description: "Issuer of the response (RFC 9207); if given, it must be the mount's provider",
+    default: '',
+  }),
 };
 
 // biome-ignore format: a table, one row for each route

@@ -83,6 +83,7 @@ describe('OIDC login', () => {
     ['from another client', { client_nonce: 'theirs' }, 'expired or missing OAuth state'],
     ['without its state', { state: '' }, 'expired or missing OAuth state'],
     ['with an unknown code', { code: 'guess' }, 'the provider rejected the authorization code: invalid_grant'],
+    ['from another issuer', { iss: 'https://other.test' }, "the response is from another provider than the mount's"],
     ['without a code', { code: '' }, 'no code came from the provider'],
     ['with a provider error', { error: 'access_denied' }, 'the provider refused: access_denied'],
     ['with a malformed error code', { error: '<script>' }, 'the provider refused: unknown error'],

@@ -4,7 +4,7 @@ import { setTimeout as startTimer } from 'node:timers';
 import { setTimeout } from 'node:timers/promises';
 import type { JsonObject } from '@lockstep/client/client';
 import type { NodeResponse } from '../api.ts';
-import { CliError, createLocalError } from '../failure.ts';
+import { CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { type LoginInput, sendLoginRequest, getLoginField } from './login-input.ts';
 
 /** Time allowed for logging in at the provider. Matches the server's timeout. */
@@ -22,7 +22,7 @@ export async function loginWithOidc(input: LoginInput): Promise<NodeResponse> {
   if (mode === 'client') return await loginWithLocalCallback(input);
   if (mode !== 'direct' && mode !== 'device')
     throw createLocalError(`callbackmode must be client, direct or device, not "${mode}"`);
-  const directCallbackUrl = `${input.session.api.address.replace(/\/+$/, '')}/v1/auth/${input.mount}${callbackPath}`;
+  const directCallbackUrl = `${input.session.api.address.replace(/\/+$/, '')}/v1${buildMountCallbackPath(input)}`;
   const nonce = newNonce();
   const { state, poll_interval: interval } = await startAuthorization(input, {
     redirectUri: mode === 'direct' ? directCallbackUrl : '',
@@ -48,14 +48,56 @@ async function loginWithLocalCallback(input: LoginInput): Promise<NodeResponse> 
     const nonce = newNonce();
     const callbackHost = getLoginField(input, 'callbackhost') ?? 'localhost';
     const port = getPort(input, 'callbackport', listener.port);
-    await startAuthorization(input, { redirectUri: `http://${callbackHost}:${port}${callbackPath}`, nonce });
-    const returned = await listener.callback;
+    const path = await startLocalAuthorization(input, { origin: `http://${callbackHost}:${port}`, nonce });
+    const { pathname, searchParams } = await listener.callback;
+    // A hostile provider can send the browser on to another method's provider. The node would then give that provider's
+    // code to the hostile one (mix-up attack, RFC 9700, section 4.4).
+    if (pathname !== path)
+      throw createLocalError(
+        `the response belongs to another auth method: it arrived at ${pathname}, not at ${path}`,
+        "The login was cancelled. Tell the cluster's operator, because the provider may have tried to obtain another login.",
+      );
+    const returned = Object.fromEntries([...searchParams].filter(([name]) => forwardedParameters.includes(name)));
     return await session.api
       .withToken(undefined)
       .call('read', `auth/${mount}${callbackPath}`, { ...returned, client_nonce: nonce });
   } finally {
     listener.close();
   }
+}
+
+/** Returns the API path of the auth method's callback, which differs for each namespace and mount. */
+function buildMountCallbackPath({ session, mount }: LoginInput): string {
+  return `/${session.api.namespace}auth/${mount}${callbackPath}`.split('/').map(encodeURIComponent).join('/');
+}
+
+/**
+ * Starts a login that returns to the local listener, and returns the path of its redirect URI. Only the root namespace
+ * may use Vault's path, because a tenant chooses both its provider and the URIs that its roles allow.
+ */
+async function startLocalAuthorization(
+  input: LoginInput,
+  { origin, nonce }: { readonly origin: string; readonly nonce: string },
+): Promise<string> {
+  const paths = [...(input.session.api.namespace === '' ? [callbackPath] : []), buildMountCallbackPath(input)];
+  let message = '';
+  for (const path of paths) {
+    try {
+      await startAuthorization(input, { redirectUri: origin + path, nonce });
+      return path;
+    } catch (error) {
+      if (!(error instanceof CliError) || error.status !== 400) throw error;
+      // Keep the first error. If the role allows that URI, it has the real reason.
+      message ||= error.message;
+    }
+  }
+  const uris = paths.map((path) => origin + path).join(' or ');
+  throw new CliError(
+    remoteErrorExitCode,
+    message,
+    `The role's allowed_redirect_uris and the provider must allow ${uris}`,
+    400,
+  );
 }
 
 function newNonce(): string {
@@ -100,8 +142,8 @@ async function showAuthUrl(input: LoginInput, url: string, code: string | undefi
 
 interface Listener {
   readonly port: number;
-  /** Resolves with the query parameters of the provider's redirect. */
-  readonly callback: Promise<{ readonly [name: string]: string }>;
+  /** Resolves with the URL of the provider's redirect, whichever auth method it is for. */
+  readonly callback: Promise<URL>;
   readonly close: () => void;
 }
 
@@ -136,27 +178,25 @@ function timeoutFailure(): CliError {
   return createLocalError('timed out waiting for the OIDC provider');
 }
 
-function waitForCallback(server: Server): Promise<{ readonly [name: string]: string }> {
+function waitForCallback(server: Server): Promise<URL> {
   return new Promise((resolve, reject) => {
     const timer = startTimer(() => reject(timeoutFailure()), waitMsMax);
     server.once('close', () => clearTimeout(timer));
     server.on('request', (request, response) => {
-      const url = new URL(request.url ?? '/', 'http://localhost');
-      if (url.pathname !== callbackPath || !url.searchParams.has('state')) {
+      const url = URL.parse(request.url ?? '/', 'http://localhost');
+      if (url === null || !url.pathname.endsWith(callbackPath) || !url.searchParams.has('state')) {
         response.writeHead(404).end();
         return;
       }
       response.writeHead(200, { 'Content-Type': 'text/html; charset=utf-8', Connection: 'close' });
       // Resolve only after the page is sent, because the caller then closes the connection.
-      response.end(page, () =>
-        resolve(Object.fromEntries([...url.searchParams].filter(([name]) => forwardedParameters.includes(name)))),
-      );
+      response.end(page, () => resolve(url));
     });
   });
 }
 
 /** Callback parameters to pass to the node. Provider-specific parameters are dropped. */
-const forwardedParameters: readonly string[] = ['state', 'code', 'error', 'error_description'];
+const forwardedParameters: readonly string[] = ['state', 'code', 'iss', 'error', 'error_description'];
 
 const page = `<!doctype html><title>Lockstep</title>
 <p>See your terminal for the login result; you can close this window.</p>
