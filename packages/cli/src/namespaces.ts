@@ -13,6 +13,12 @@ export const namespaceQuotaFields: readonly string[] = [
   'max_storage_bytes',
 ];
 
+/** The value of each quota field that sets no limit. */
+export const unlimitedQuotas: JsonObject = Object.fromEntries(namespaceQuotaFields.map((name) => [name, 0]));
+
+/** The API path of the quotas that new namespaces get. */
+export const defaultQuotasPath = 'sys/quotas/namespace-defaults';
+
 /** The fields of `sys/config/namespace-access/<path>`. */
 export const namespaceAccessFields: readonly string[] = ['allowed_addresses', 'denied_addresses', 'plugins'];
 

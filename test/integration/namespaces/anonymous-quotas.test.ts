@@ -1,3 +1,6 @@
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { exportJwk, generateAccountKey, signJws } from '@lockstep/engine-pki/acme/acme-client.fixture';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { getAt } from '../../support/login-mfa.fixture.ts';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
@@ -92,3 +95,64 @@ it("lets an ancestor revoke the token of a client that uses up the tenant's rate
   await flood(() => tenant.call('GET', 'kv/secret'));
   expect((await root.call('POST', 'auth/token/revoke', { token: tenant.token })).status).toBe(204);
 });
+
+const readUsage = (tenant: Session, name: string): Promise<unknown> =>
+  tenant.read(`data.usage.${name}`, 'sys/quotas/usage');
+
+const secret = { value: 'x'.repeat(800) };
+
+/** Sets a storage quota that leaves room for one `secret`. */
+async function limitStorage(tenant: Session): Promise<number> {
+  const limit = Number(await readUsage(tenant, 'storage_bytes')) + 1_000;
+  await setQuota(tenant, { max_storage_bytes: limit });
+  return limit;
+}
+
+it("stores a tenant's secrets after failed LDAP logins with arbitrary names", async () => {
+  // Replies to a bind request with `invalidCredentials` (RFC 4511, section 4.2.2).
+  await using directory = createServer((socket) =>
+    socket
+      .on('error', () => undefined)
+      .once('data', (bind: Buffer) =>
+        socket.end(Buffer.from([0x30, 12, 2, 1, bind.readUInt8(4), 0x61, 7, 10, 1, 49, 4, 0, 4, 0])),
+      ),
+  ).listen(0, '127.0.0.1');
+  await once(directory, 'listening');
+  const address = `127.0.0.1:${(directory.address() as AddressInfo).port}`;
+  const tenant = await createTenant();
+  await root.write(`sys/config/namespace-access/${tenant.namespace}`, { allowed_addresses: address });
+  await tenant.write('sys/auth/ldap', { type: 'ldap' });
+  await tenant.write('auth/ldap/config', { url: `ldap://${address}`, userdn: 'dc=test' });
+  await limitStorage(tenant);
+  for (let index = 0; index < 10; index++) {
+    const { text } = await tenant.as('').call('POST', `auth/ldap/login/nobody-${index}`, { password: 'guess' });
+    expect(text).toContain('invalid username or password');
+  }
+  expect(await tenant.status('POST', 'kv/new', secret)).toBe(204);
+  expect(await readUsage(tenant, 'unauthenticated_storage_bytes')).toBeGreaterThan(200);
+});
+
+it("bounds ACME accounts apart from a tenant's other storage", async () => {
+  const tenant = await createTenant();
+  const mountUrl = `https://pki.test/v1/${tenant.namespace}pki`;
+  await tenant.write('sys/mounts/pki', { type: 'pki' });
+  await tenant.write('pki/root/generate/internal', { common_name: 'Root', key_type: 'ec' });
+  await tenant.write('pki/config/cluster', { path: mountUrl });
+  await tenant.write('pki/config/acme', { enabled: true });
+  const limit = await limitStorage(tenant);
+  const register = async (): Promise<number> => {
+    const { headers } = await fetch(`${node.files.http}/v1/${tenant.namespace}pki/acme/new-nonce`);
+    const key = generateAccountKey();
+    const [nonce, url] = [headers.get('replay-nonce'), `${mountUrl}/acme/new-account`];
+    const body = signJws({ alg: 'ES256', nonce, url, jwk: exportJwk(key) }, {}, key);
+    return await tenant.as('').status('POST', 'pki/acme/new-account', body);
+  };
+  const statuses: number[] = [];
+  while (statuses.length < 30 && !statuses.includes(429)) statuses.push(await register());
+  expect(new Set(statuses)).toEqual(new Set([201, 429]));
+  expect(await tenant.status('POST', 'kv/new', secret)).toBe(204);
+  expect(await tenant.status('POST', 'kv/second', secret)).toBe(429);
+  expect(await readUsage(tenant, 'unauthenticated_storage_bytes')).toBeLessThanOrEqual(limit);
+  await tenant.send('DELETE', 'sys/mounts/pki');
+  await expect.poll(() => readUsage(tenant, 'unauthenticated_storage_bytes'), { timeout: 20_000 }).toBeUndefined();
+}, 30_000);

@@ -17,9 +17,13 @@ export async function runNamespaceLimitsScenario(send: (request: RecordedRequest
   await write('limited/dev/kv/counted', { value: 'recorded' });
   await write('limited/dev/auth/token/roles/web');
   await write('limited/dev/auth/token/create', { policies: ['default'] });
+  await write('sys/quotas/namespace-defaults', { max_tokens: 100 });
+  await write('sys/namespaces/defaulted');
+  await send({ operation: 'delete', path: 'sys/quotas/namespace-defaults' });
 }
 
 export const namespaceLimitsVerificationRequests: readonly RecordedRequest[] = [
+  'sys/quotas/namespace/defaulted',
   'sys/quotas/namespace/limited',
   'sys/quotas/namespace/limited/dev',
   'sys/config/namespace-access/limited/dev',

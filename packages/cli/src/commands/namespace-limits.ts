@@ -4,11 +4,15 @@ import { type ApiClient, getObjectField } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { createLocalError } from '../failure.ts';
 import { parseKeyValues } from '../key-values.ts';
-import { namespaceAccessFields, namespaceQuotaFields, parseDescendantPath } from '../namespaces.ts';
+import { defaultQuotasPath, namespaceAccessFields, namespaceQuotaFields, parseDescendantPath } from '../namespaces.ts';
 import { formatJson, formatMultiColumnTable, formatValue, printResponse } from '../output.ts';
 
 interface LimitOptions {
   readonly reset?: boolean;
+}
+
+interface QuotaOptions extends LimitOptions {
+  readonly default?: boolean;
 }
 
 /** Builds the `lockstep namespace quota` command. */
@@ -17,30 +21,51 @@ export function buildNamespaceQuotaCommand(connect: SessionFactory): Command {
     'lockstep namespace quota shop max_leases=10000 max_mounts=20',
     'lockstep namespace quota shop',
     'lockstep namespace quota -namespace=shop',
+    'lockstep namespace quota -default max_tokens=2000',
   ])
     .argument('[path]', 'a namespace below the current one; omit it to show the current namespace')
     .argument('[key=value...]', `${namespaceQuotaFields.join(', ')}; 0 is unlimited`)
     .option('--reset', 'remove all quotas')
-    .action(async (path: string | undefined, pairs: readonly string[], { reset }: LimitOptions, self: Command) => {
+    .option('--default', 'show or set the quotas that new namespaces get; needs the root namespace')
+    .action(async (first: string | undefined, rest: readonly string[], options: QuotaOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
-      if (path?.includes('=') === true || (path === undefined && reset === true))
-        throw createLocalError('name a namespace below the current one: quotas are set from above');
-      const entry = path === undefined ? 'sys/quotas/usage' : `sys/quotas/namespace/${parseDescendantPath(path)}`;
+      const { path, pairs } = splitArguments(first, rest);
+      const isReset = options.reset === true;
+      const entry = getQuotaPath(path, { isDefault: options.default === true, isChange: isReset || pairs.length > 0 });
       const fields = await parseKeyValues(pairs, terminal.readStdin);
-      await changeLimits(api, entry, { fields, known: namespaceQuotaFields, isReset: reset === true });
+      await changeLimits(api, entry, { fields, known: namespaceQuotaFields, isReset });
       const { data = {} } = await api.call('read', entry);
       terminal.print(format === 'json' ? formatJson(data) : formatQuotas(data));
     });
 }
 
+function getQuotaPath(
+  path: string | undefined,
+  { isDefault, isChange }: { readonly isDefault: boolean; readonly isChange: boolean },
+): string {
+  if (isDefault && path !== undefined) throw createLocalError('--default takes no namespace');
+  if (isDefault) return defaultQuotasPath;
+  if (path !== undefined) return `sys/quotas/namespace/${parseDescendantPath(path)}`;
+  if (isChange) throw createLocalError('name a namespace below the current one: quotas are set from above');
+  return 'sys/quotas/usage';
+}
+
+/** Separates the optional path from the `key=value` arguments that follow it. */
+function splitArguments(
+  first: string | undefined,
+  rest: readonly string[],
+): { readonly path: string | undefined; readonly pairs: readonly string[] } {
+  return first?.includes('=') === true ? { path: undefined, pairs: [first, ...rest] } : { path: first, pairs: rest };
+}
+
 function formatQuotas(data: JsonObject): string {
-  const usage = getObjectField(data, 'usage') ?? {};
+  const usage = getObjectField(data, 'usage');
   const rows = namespaceQuotaFields.map((name) => [
     name,
     data[name] === 0 ? 'unlimited' : formatValue(data[name]),
-    formatValue(usage[name.slice('max_'.length)]),
+    ...(usage === undefined ? [] : [formatValue(usage[name.slice('max_'.length)])]),
   ]);
-  return formatMultiColumnTable(['Quota', 'Limit', 'Used'], rows);
+  return formatMultiColumnTable(['Quota', 'Limit', ...(usage === undefined ? [] : ['Used'])], rows);
 }
 
 /** Builds the `lockstep namespace access` command. */
@@ -55,9 +80,8 @@ export function buildNamespaceAccessCommand(connect: SessionFactory): Command {
     .option('--reset', 'inherit the settings again')
     .action(async (first: string | undefined, rest: readonly string[], { reset }: LimitOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const hasPath = first !== undefined && !first.includes('=');
-      const pairs = hasPath || first === undefined ? rest : [first, ...rest];
-      const path = `${api.namespace}${hasPath ? parseDescendantPath(first) : ''}`;
+      const { path: given, pairs } = splitArguments(first, rest);
+      const path = `${api.namespace}${given === undefined ? '' : parseDescendantPath(given)}`;
       const [root, entry] = [api.inNamespace('/'), `sys/config/namespace-access/${path}`.replace(/\/$/, '')];
       const fields = await parseKeyValues(pairs, terminal.readStdin);
       await changeLimits(root, entry, { fields, known: namespaceAccessFields, isReset: reset === true });

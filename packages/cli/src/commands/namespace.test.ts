@@ -192,3 +192,38 @@ namespaces: { trial: { quotas: { max_mounts: 1 }, mounts: { apps: { type: kv } }
     expect(await lockstep('plan', { file: text })).toMatchObject(failure(1, message));
   });
 });
+
+describe('default quotas', () => {
+  const file = `
+objects: { sys/quotas/namespace-defaults: { max_tokens: 50, max_mounts: 5 } }
+namespaces:
+  plain: {}
+  raised: { quotas: { max_mounts: 9 } }
+  exempt: { quotas: { max_tokens: 0, max_mounts: 0 } }
+`;
+
+  test('are set and reset with namespace quota -default', async () => {
+    expect(await succeed('namespace quota -default max_leases=3')).toMatch(/^max_leases +3$/m);
+    await succeed('namespace create limited');
+    expect(await readJson('namespace quota limited')).toMatchObject({ max_leases: 3 });
+    expect(await lockstep('namespace quota -default limited')).toMatchObject(failure(1, 'takes no namespace'));
+    expect(await readJson('namespace quota -default -reset')).toMatchObject({ max_leases: 0 });
+  });
+
+  test('fill the omitted quotas of a cluster file', async () => {
+    await succeed('namespace quota -default max_leases=3');
+    await succeed('apply', { file });
+    await succeed('drift', { file });
+    expect(await readJson('namespace quota plain')).toMatchObject({ max_tokens: 50, max_mounts: 5, max_leases: 0 });
+    expect(await readJson('namespace quota raised')).toMatchObject({ max_tokens: 50, max_mounts: 9 });
+    const exported = await succeed('export');
+    expect(parse(exported)).toMatchObject(parse(file));
+    await succeed('drift --prune', { file: exported });
+  });
+
+  test('do not reach a new namespace whose declared quotas omit them', async () => {
+    const other = 'namespaces: { declared: { quotas: { max_leases: 1 } } }';
+    await succeed('apply', { file: other });
+    await succeed('drift', { file: other });
+  });
+});

@@ -4,7 +4,7 @@ import { defaultPolicyName, defaultPolicyText } from '@lockstep/policy/built-in'
 import { stringify } from 'yaml';
 import { type ApiClient, isObject } from '../api.ts';
 import { CliError } from '../failure.ts';
-import { listNamespaces, namespaceQuotaFields } from '../namespaces.ts';
+import { listNamespaces, namespaceQuotaFields, defaultQuotasPath } from '../namespaces.ts';
 import { formatValue } from '../output.ts';
 import { pickChangedFields } from './compare.ts';
 import { getDefaultsForOmittedFields } from './defaults.ts';
@@ -23,7 +23,8 @@ const heading = `# The cluster's configuration, for \`lockstep apply\`.
 
 /** Returns the current configuration as a YAML cluster file. Applying it to the same cluster changes nothing. */
 export async function exportClusterFile(api: ApiClient, { isRecursive }: ExportOptions): Promise<string> {
-  const sections = await exportSections(api, { isRecursive, ancestorCas: new Map() });
+  const defaultQuotas = api.namespace === '' ? omitEmpty((await readIfExists(api, defaultQuotasPath)) ?? {}, [0]) : {};
+  const sections = await exportSections(api, { isRecursive, ancestorCas: new Map(), defaultQuotas });
   return heading + stringify(sections, { lineWidth: 0, aliasDuplicateObjects: false });
 }
 
@@ -37,9 +38,12 @@ type CaCertificates = ReadonlyMap<string, X509Certificate>;
 
 interface ExportContext extends ExportOptions {
   readonly ancestorCas: CaCertificates;
+  /** The limits that new namespaces get. */
+  readonly defaultQuotas: JsonObject;
 }
 
-async function exportSections(api: ApiClient, { isRecursive, ancestorCas }: ExportContext): Promise<JsonObject> {
+async function exportSections(api: ApiClient, context: ExportContext): Promise<JsonObject> {
+  const { ancestorCas, defaultQuotas } = context;
   const mounts = await listNonBuiltInMounts(api, 'sys/mounts');
   const ownCas = await readCas(
     api,
@@ -56,7 +60,9 @@ async function exportSections(api: ApiClient, { isRecursive, ancestorCas }: Expo
     pki: exportCas(ownCas, cas),
     objects: {
       ...(await exportObjects(api)),
-      ...(isRoot ? omitEmpty({ [accessFolder]: await exportAccess(api, accessFolder) }) : {}),
+      ...(isRoot
+        ? omitEmpty({ [accessFolder]: await exportAccess(api, accessFolder), [defaultQuotasPath]: defaultQuotas })
+        : {}),
     },
     identity: await exportIdentities(
       api,
@@ -68,7 +74,7 @@ async function exportSections(api: ApiClient, { isRecursive, ancestorCas }: Expo
     audit: mapMounts(isRoot ? await listNonBuiltInMounts(api, 'sys/audit') : {}, ({ type, description, options }) =>
       omitEmpty({ type, description, options: withoutCredentials(options) }),
     ),
-    namespaces: await exportNamespaces(api, { isRecursive, ancestorCas: inheritedCas }),
+    namespaces: await exportNamespaces(api, { ...context, ancestorCas: inheritedCas }),
   });
 }
 
@@ -80,9 +86,11 @@ async function exportNamespaces(api: ApiClient, context: ExportContext): Promise
     if (tainted === true) continue;
     const name = key.slice(0, -1);
     const limits = (await readIfExists(api, `sys/quotas/namespace/${name}`)) ?? {};
+    // Keep an unlimited quota that has a default, or applying the file would limit it.
+    const fields = namespaceQuotaFields.filter((field) => limits[field] !== 0 || field in context.defaultQuotas);
     const settings = omitEmpty({
       custom_metadata: metadata,
-      quotas: omitEmpty(Object.fromEntries(namespaceQuotaFields.map((field) => [field, limits[field]])), [0]),
+      quotas: omitEmpty(Object.fromEntries(fields.map((field) => [field, limits[field]]))),
       access: await exportAccess(api, `${accessFolder}/${api.namespace}${name}`),
     });
     const contents = context.isRecursive ? await exportSections(api.inNamespace(name), context) : {};

@@ -4,7 +4,7 @@ import type { JsonObject } from '@lockstep/client/client';
 import { isAlias, isMap, isScalar, type Node, type Pair } from 'yaml';
 import { isObject } from '../api.ts';
 import { type CliError, createLocalError } from '../failure.ts';
-import { namespaceAccessFields, namespaceQuotaFields } from '../namespaces.ts';
+import { defaultQuotasPath, namespaceAccessFields, namespaceQuotaFields, unlimitedQuotas } from '../namespaces.ts';
 import { formatValue } from '../output.ts';
 import { mfaEnforcementDefaults, mfaEnforcementFolder, mfaMethodDefaults, mfaMethodFolder } from './kinds/mfa.ts';
 import { type ParsedYamlFile, parseStrictYaml } from './strict-yaml.ts';
@@ -90,7 +90,18 @@ export function readClusterFileForPlan(
   const references = { environment, readText: (path: string) => readTextFile(resolve(dirname(file), path)) };
   // The `cluster` section lists nodes rather than resources. Only `lockstep server -f` reads it.
   const sections = contents.items.filter(({ key }) => String(key) !== 'cluster');
-  return parseSections({ ...yaml, references }, sections, sectionNames);
+  return fillOmittedQuotas(parseSections({ ...yaml, references }, sections, sectionNames));
+}
+
+/** Completes the file's default quotas, and uses them for the quotas that its top-level namespaces omit. */
+function fillOmittedQuotas(resources: readonly DeclaredResource[]): readonly DeclaredResource[] {
+  const defaults = resources.find(({ path, namespace }) => path === defaultQuotasPath && namespace === undefined);
+  if (defaults === undefined) return resources;
+  return resources.map((resource) =>
+    resource === defaults || (resource.kind === 'quotas' && resource.namespace === undefined)
+      ? { ...resource, data: { ...unlimitedQuotas, ...defaults.data, ...resource.data } }
+      : resource,
+  );
 }
 
 /** Parses the sections of one namespace. Its own resources precede its children, which may refer to them. */

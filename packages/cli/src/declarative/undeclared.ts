@@ -69,7 +69,7 @@ function getPrunableFolder({ kind, path }: DeclaredResource): readonly string[] 
   // Deleting an MFA method would invalidate the secrets of its users.
   if (path.startsWith('identity/mfa/method/')) return [];
   // Match by path, because the `objects` section can name these too.
-  if (/^sys\/(?:namespaces|quotas\/namespace|config\/namespace-access)(?:\/|$)/i.test(path)) return [];
+  if (/^sys\/(?:namespaces|quotas\/namespace(?:-defaults)?|config\/namespace-access)(?:\/|$)/i.test(path)) return [];
   if (kind === 'mount' || kind === 'audit') return [path.split('/').slice(0, 2).join('/')];
   return [path.slice(0, path.lastIndexOf('/'))];
 }

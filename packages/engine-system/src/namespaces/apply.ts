@@ -6,6 +6,7 @@ import {
   childNameCountKey,
   childNamespaceKey,
   childRecordCountKey,
+  defaultQuotaKey,
   namespaceCountKey,
   namespaceRecordKey,
   namespaceSweepPrefix,
@@ -20,6 +21,8 @@ import {
   namespaceDeletionCodec,
   namespaceAccessCodec,
   type NamespaceAccessSet,
+  type DefaultQuotaSet,
+  namespaceQuotaCodec,
 } from './facts.generated.ts';
 
 export function applyNamespaceFact(
@@ -29,6 +32,7 @@ export function applyNamespaceFact(
 ): undefined {
   if (fact.type === 'namespaceCreated') return createNamespace(state, fact);
   if (fact.type === 'namespaceAccessSet') return setAccess(state, fact);
+  if (fact.type === 'defaultQuotaSet') return setDefaultQuota(state, fact);
   const record = readNamespace(state, fact.id);
   if (record === undefined) return undefined;
   switch (fact.type) {
@@ -76,6 +80,11 @@ function createNamespace(state: WritableState, record: Namespace): undefined {
 function setAccess(state: WritableState, { id, access }: NamespaceAccessSet): undefined {
   if (access === undefined) state.delete(namespaceAccessKey(id));
   else state.put(namespaceAccessKey(id), namespaceAccessCodec.encode(access));
+}
+
+function setDefaultQuota(state: WritableState, { quota }: DefaultQuotaSet): undefined {
+  if (quota === undefined) state.delete(defaultQuotaKey);
+  else state.put(defaultQuotaKey, namespaceQuotaCodec.encode(quota));
 }
 
 function freeName(state: WritableState, record: Namespace): undefined {

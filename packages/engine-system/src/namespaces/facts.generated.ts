@@ -143,6 +143,14 @@ export const namespaceAccessSetCodec: wire.MessageCodec<NamespaceAccessSet> = wi
   access: wire.embed(2, namespaceAccessCodec),
 });
 
+/** Replaces the quota that new namespaces get, or removes it if `quota` is absent. */
+export interface DefaultQuotaSet {
+  readonly quota: NamespaceQuota | undefined;
+}
+export const defaultQuotaSetCodec: wire.MessageCodec<DefaultQuotaSet> = wire.message({
+  quota: wire.embed(1, namespaceQuotaCodec),
+});
+
 export type NamespaceFact =
   | ({ readonly type: 'namespaceCreated' } & Namespace)
   | ({ readonly type: 'namespaceMetadataSet' } & NamespaceMetadataSet)
@@ -160,7 +168,9 @@ export type NamespaceFact =
   /** Records that the namespace's mounts need no more cleanup. */
   | ({ readonly type: 'namespaceSwept' } & NamespaceReference)
   | ({ readonly type: 'namespaceQuotaSet' } & NamespaceQuotaSet)
-  | ({ readonly type: 'namespaceAccessSet' } & NamespaceAccessSet);
+  | ({ readonly type: 'namespaceAccessSet' } & NamespaceAccessSet)
+  /** Requires fact version 6. */
+  | ({ readonly type: 'defaultQuotaSet' } & DefaultQuotaSet);
 export const namespaceFacts: wire.Codec<NamespaceFact> = wire.createFactCodec({
   namespaceCreated: [1, namespaceCodec],
   namespaceMetadataSet: [2, namespaceMetadataSetCodec],
@@ -173,6 +183,7 @@ export const namespaceFacts: wire.Codec<NamespaceFact> = wire.createFactCodec({
   namespaceSwept: [9, namespaceReferenceCodec],
   namespaceQuotaSet: [20, namespaceQuotaSetCodec],
   namespaceAccessSet: [21, namespaceAccessSetCodec],
+  defaultQuotaSet: [22, defaultQuotaSetCodec],
 });
 
 /** The resources of a namespace together with its descendants. Stored only in the state. */
@@ -182,6 +193,8 @@ export interface NamespaceUsage {
   readonly mounts: number;
   readonly namespaces: number;
   readonly storageBytes: number;
+  /** The part of `storage_bytes` in records that unauthenticated clients can create. Counted from fact version 6. */
+  readonly unauthenticatedStorageBytes: number;
 }
 export const namespaceUsageCodec: wire.MessageCodec<NamespaceUsage> = wire.message({
   leases: wire.uint(1),
@@ -189,4 +202,5 @@ export const namespaceUsageCodec: wire.MessageCodec<NamespaceUsage> = wire.messa
   mounts: wire.uint(3),
   namespaces: wire.uint(4),
   storageBytes: wire.uint(5),
+  unauthenticatedStorageBytes: wire.uint(6),
 });

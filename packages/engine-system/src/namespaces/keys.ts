@@ -3,6 +3,9 @@
 /** Storage key of the counter of namespace records. It is absent in a cluster that has only the root namespace. */
 export const namespaceCountKey = 'count';
 
+/** Storage key of the quota that new namespaces get. It is absent if there is none. */
+export const defaultQuotaKey = 'default-quota';
+
 /** Storage key prefix of the markers of namespaces that have cleanup work. The sweeper visits no other namespace. */
 export const namespaceSweepPrefix = 'sweep/';
 

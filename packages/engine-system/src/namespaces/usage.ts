@@ -15,25 +15,41 @@ export type Resource = keyof typeof resourceNames;
 export type ResourceCounts = { readonly [R in Resource]: number };
 
 export const resources: readonly Resource[] = ['leases', 'tokens', 'mounts', 'namespaces', 'storageBytes'];
+export const usageCounters: readonly (keyof Usage)[] = [...resources, 'unauthenticatedStorageBytes'];
 
 const parseUsage = memoizeParser(namespaceUsageCodec.decode);
 
+/** Resource counts in which `storageBytes` excludes the records that unauthenticated clients can create. */
+export interface Usage extends ResourceCounts {
+  readonly unauthenticatedStorageBytes: number;
+}
+
 /** Returns the usage of a namespace and its descendants. For the root namespace, it counts only the descendants. */
-export function readUsage(state: Pick<ReadableState, 'get'>, id: string): NamespaceUsage {
-  const stored = state.get(namespaceUsageKey(id));
-  return stored === undefined ? namespaceUsageCodec.initial : parseUsage(stored);
+export function readUsage(state: Pick<ReadableState, 'get'>, id: string): Usage {
+  return splitStorage(readStoredUsage(state, id));
 }
 
 /**
  * Adds `delta` to the usage of one namespace. A record is deleted when all of its counts are 0, so a deleted namespace
  * leaves none behind.
  */
-export function addUsage(state: WritableState, id: string, delta: ResourceCounts): ResourceCounts {
-  const usage = { ...readUsage(state, id) };
-  for (const resource of resources) usage[resource] = Math.max(0, usage[resource] + delta[resource]);
-  if (resources.every((resource) => usage[resource] === 0)) state.delete(namespaceUsageKey(id));
+export function addUsage(state: WritableState, id: string, delta: Usage): Usage {
+  const usage = { ...readStoredUsage(state, id) };
+  // The stored size is the total. It therefore stays exact when a record from before fact version 6 is deleted.
+  const total = { ...delta, storageBytes: delta.storageBytes + delta.unauthenticatedStorageBytes };
+  for (const counter of usageCounters) usage[counter] = Math.max(0, usage[counter] + total[counter]);
+  if (usageCounters.every((counter) => usage[counter] === 0)) state.delete(namespaceUsageKey(id));
   else state.put(namespaceUsageKey(id), namespaceUsageCodec.encode(usage));
-  return usage;
+  return splitStorage(usage);
+}
+
+function readStoredUsage(state: Pick<ReadableState, 'get'>, id: string): NamespaceUsage {
+  const stored = state.get(namespaceUsageKey(id));
+  return stored === undefined ? namespaceUsageCodec.initial : parseUsage(stored);
+}
+
+function splitStorage(stored: NamespaceUsage): Usage {
+  return { ...stored, storageBytes: stored.storageBytes - stored.unauthenticatedStorageBytes };
 }
 
 /** Returns the message for a request that a namespace's quota refuses. */

@@ -2,18 +2,32 @@
 // every engine and need no facts of their own. Changing what is counted changes the state: it needs a new fact version.
 import { accessorPrefix, parseNamespaceOfTokenKey, rolePrefix } from '@lockstep/auth/token/keys';
 import { type NamespaceId, rootNamespace, splitMountId } from '@lockstep/contract/ids';
+import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import { mountsKey } from '@lockstep/engine-system/keys';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { namespaceCodec } from '@lockstep/engine-system/namespaces/facts.generated';
 import { namespaceRecordKey } from '@lockstep/engine-system/namespaces/keys';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
-import { addUsage, describeExceededQuota, type Resource, resources } from '@lockstep/engine-system/namespaces/usage';
+import {
+  addUsage,
+  describeExceededQuota,
+  resources,
+  type Usage,
+  usageCounters,
+} from '@lockstep/engine-system/namespaces/usage';
 import type { KeyChange, LogEntryWriteBuffer } from '@lockstep/storage/entry-writer';
 import { clusterMounts, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { TransactionExpectation } from './transaction.ts';
 
-type Delta = { [R in Resource]: number };
+type Delta = { -readonly [C in keyof Usage]: number };
+
+/**
+ * Matches the keys of the records that a client without credentials can create: failed logins, and ACME accounts, orders
+ * and nonces. They have a storage quota of their own, so that such a client cannot use up the namespace's.
+ */
+const unauthenticatedKeyPattern =
+  /^(?:failures|acme\/(?:account|thumbprint|used|order|orders-of|authorization|nonce))\//;
 
 /**
  * Adds the changes of the open transaction to the usage of each affected namespace and its ancestors.
@@ -29,18 +43,24 @@ export function updateNamespaceUsage(
   if (changes.length === 0) return undefined;
   const state = writer.mount(clusterMounts.namespace);
   const subtrees = new Map<string, Delta>();
-  for (const [id, delta] of sumByNamespace(changes))
+  const factVersion = readFactVersion(writer.mount(clusterMounts.system));
+  for (const [id, delta] of sumByNamespace(changes, factVersion))
     for (const enclosing of [...(readNamespace(state, id)?.ancestorIds ?? []), id])
-      for (const resource of resources) getDelta(subtrees, enclosing)[resource] += delta[resource];
+      for (const counter of usageCounters) getDelta(subtrees, enclosing)[counter] += delta[counter];
 
   const expect = expects.find((one) => one.kind === 'within-quotas');
   const enforced = resources.filter((one) => expect !== undefined && (one !== 'storageBytes' || expect.limitsStorage));
   for (const [id, delta] of subtrees) {
-    if (resources.every((resource) => delta[resource] === 0)) continue;
+    if (usageCounters.every((counter) => delta[counter] === 0)) continue;
     const usage = addUsage(state, id, delta);
     const { path = '', quota } = readNamespace(state, id) ?? {};
     if (quota === undefined) continue;
-    const exceeded = enforced.find((one) => delta[one] > 0 && quota[one] > 0 && usage[one] > quota[one]);
+    const exceeds = (counter: keyof Usage, limit: number): boolean =>
+      delta[counter] > 0 && limit > 0 && usage[counter] > limit;
+    const exceeded = enforced.find(
+      (one) =>
+        exceeds(one, quota[one]) || (one === 'storageBytes' && exceeds('unauthenticatedStorageBytes', quota[one])),
+    );
     if (exceeded !== undefined) return describeExceededQuota(path, quota, exceeded);
   }
   return undefined;
@@ -53,7 +73,7 @@ function isCounted(mount: string, key: string): boolean {
   return mount.includes('.');
 }
 
-function sumByNamespace(changes: readonly KeyChange[]): ReadonlyMap<string, Delta> {
+function sumByNamespace(changes: readonly KeyChange[], factVersion: number): ReadonlyMap<string, Delta> {
   const deltas = new Map<string, Delta>();
   for (const change of changes) {
     const { mount, key, before, after } = change;
@@ -70,7 +90,9 @@ function sumByNamespace(changes: readonly KeyChange[]): ReadonlyMap<string, Delt
     // Tokens do not count as storage, so that the clients of a full namespace can still log in.
     if (mount === clusterMounts.token && key.startsWith(accessorPrefix(owner))) delta.tokens += added;
     if (mount === clusterMounts.token && !key.startsWith(rolePrefix(owner))) continue;
-    delta.storageBytes += added * Buffer.byteLength(key) + (after?.length ?? 0) - (before?.length ?? 0);
+    const isUnauthenticated = factVersion >= 6 && unauthenticatedKeyPattern.test(key);
+    delta[isUnauthenticated ? 'unauthenticatedStorageBytes' : 'storageBytes'] +=
+      added * Buffer.byteLength(key) + (after?.length ?? 0) - (before?.length ?? 0);
     if (localId === rootNamespaceMounts.lease && key.startsWith(leasePrefix)) delta.leases += added;
     if (localId === rootNamespaceMounts.system && key === mountsKey)
       delta.mounts += countMounts(after) - countMounts(before);
@@ -83,7 +105,14 @@ function countMounts(table: Uint8Array | undefined): number {
 }
 
 function getDelta(deltas: Map<string, Delta>, id: string): Delta {
-  const delta = deltas.get(id) ?? { leases: 0, tokens: 0, mounts: 0, namespaces: 0, storageBytes: 0 };
+  const delta = deltas.get(id) ?? {
+    leases: 0,
+    tokens: 0,
+    mounts: 0,
+    namespaces: 0,
+    storageBytes: 0,
+    unauthenticatedStorageBytes: 0,
+  };
   deltas.set(id, delta);
   return delta;
 }

@@ -1,6 +1,6 @@
 import type { ApiClient } from '../../api.ts';
 import { CliError, remoteErrorExitCode } from '../../failure.ts';
-import { namespaceQuotaFields } from '../../namespaces.ts';
+import { unlimitedQuotas } from '../../namespaces.ts';
 import { readIfExists, type ResourceHandler } from './resource-handler.ts';
 
 /** Creates namespaces and replaces their custom metadata. */
@@ -17,8 +17,9 @@ export const namespaceHandler: ResourceHandler = {
 /** Manages the quotas of a child namespace. An omitted quota is unlimited. */
 export const namespaceQuotaHandler: ResourceHandler = {
   read: async (api, { path }) => await readIfExists(api, path),
-  addDefaults: (_, { data }) => ({ ...Object.fromEntries(namespaceQuotaFields.map((name) => [name, 0])), ...data }),
-  write: async (api, { path, data }) => void (await api.call('write', path, data)),
+  addDefaults: (_, { data }) => ({ ...unlimitedQuotas, ...data }),
+  // Send every field, because a new namespace starts with the cluster's default quotas.
+  write: async (api, { path, data }) => void (await api.call('write', path, { ...unlimitedQuotas, ...data })),
 };
 
 /** Manages the addresses and plugins that a child namespace may use. Only the root namespace has these settings. */

@@ -1,6 +1,12 @@
-import type { Call, Decision, Expectation } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Expectation, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { childNameCountKey, childNamespaceKey, namespaceCountKey } from '@lockstep/engine-system/namespaces/keys';
+import { buildInitialQuota } from '@lockstep/engine-system/namespaces/default-quota';
+import {
+  childNameCountKey,
+  childNamespaceKey,
+  defaultQuotaKey,
+  namespaceCountKey,
+} from '@lockstep/engine-system/namespaces/keys';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { findChildIgnoringCase } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
@@ -31,15 +37,17 @@ export function createNamespace(
 ): Decision<NamespaceFact> {
   requireFactVersion(call, 5, 'creating a namespace');
   const parent = call.namespace;
+  const ancestorIds = [...parent.ancestors, parent.id];
   const record: Namespace = {
     ...namespaceCodec.initial,
     id: generateAlphanumeric(call.random, namespaceIdLength),
     uuid: generateUuid(call.random),
     name,
     path: `${parent.path}${name}/`,
-    ancestorIds: [...parent.ancestors, parent.id],
+    ancestorIds,
     customMetadata,
     createdMs: call.now,
+    quota: buildInitialQuota(call.state, ancestorIds),
   };
   if (record.ancestorIds.length > namespaceDepthMax)
     throw new LockstepError('invalid-input', `namespaces can be nested at most ${namespaceDepthMax} levels deep`);
@@ -52,6 +60,7 @@ export function createNamespace(
   return {
     facts: [{ type: 'namespaceCreated', ...record }],
     expects: [
+      expectUnchanged(call.state, defaultQuotaKey),
       { kind: 'absent', key: childNamespaceKey(parent.id, name) },
       requireBelow(
         call,

@@ -8,17 +8,19 @@ import {
   type Route,
 } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { type FieldSpec, type FieldValues, integerField, listField, textField } from '@lockstep/contract/fields';
 import { rootNamespace } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
 import { resolveAccess } from '@lockstep/engine-system/namespaces/access';
+import { readDefaultQuota } from '@lockstep/engine-system/namespaces/default-quota';
 import {
   type NamespaceAccess,
   type NamespaceFact,
   type NamespaceQuota,
   namespaceQuotaCodec,
 } from '@lockstep/engine-system/namespaces/facts.generated';
-import { namespaceAccessKey, namespaceRecordKey } from '@lockstep/engine-system/namespaces/keys';
+import { defaultQuotaKey, namespaceAccessKey, namespaceRecordKey } from '@lockstep/engine-system/namespaces/keys';
 import { accessListLengthMax } from '@lockstep/engine-system/namespaces/limits';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { readUsage, resourceNames, resources } from '@lockstep/engine-system/namespaces/usage';
@@ -88,6 +90,42 @@ export function quotaRoutes(host: Pick<Host, 'state'>): readonly Route<Namespace
   ]);
 }
 
+const defaultQuotaPath = 'quotas/namespace-defaults';
+
+/** The root-only routes that set the quota of new namespaces. */
+export const defaultQuotaRoutes: readonly Route<NamespaceFact>[] = [
+  route({
+    operation: 'write',
+    path: defaultQuotaPath,
+    summary: 'Set the quota that new namespaces get',
+    fields: quotaFields,
+    handle: (call, fields) => setDefaultQuota(call, mergeQuota(readDefaultQuota(call.state), fields)),
+  }),
+  route({
+    operation: 'read',
+    path: defaultQuotaPath,
+    summary: 'Read the quota that new namespaces get',
+    fields: {},
+    handle: (call) => ({ reply: { data: formatLimits(readDefaultQuota(call.state)) } }),
+  }),
+  route({
+    operation: 'delete',
+    path: defaultQuotaPath,
+    summary: 'Give new namespaces no quota',
+    fields: {},
+    handle: (call) => setDefaultQuota(call, undefined),
+  }),
+];
+
+function setDefaultQuota(call: Call, quota: NamespaceQuota | undefined): Decision<NamespaceFact> {
+  requireFactVersion(call, 6, 'setting default quotas');
+  return {
+    facts: [{ type: 'defaultQuotaSet', quota }],
+    expects: [expectUnchanged(call.state, defaultQuotaKey)],
+    reply: {},
+  };
+}
+
 function readQuota({ state }: Call, id: string): NamespaceQuota {
   return readNamespace(state, id)?.quota ?? namespaceQuotaCodec.initial;
 }
@@ -107,11 +145,20 @@ function setQuota({ state }: Call, id: string, quota: NamespaceQuota | undefined
 }
 
 function formatQuota(call: Call, id: string): JsonObject {
-  const [quota, usage] = [readQuota(call, id), readUsage(call.state, id)];
+  const { unauthenticatedStorageBytes: bytes, ...usage } = readUsage(call.state, id);
+  return {
+    ...formatLimits(readQuota(call, id)),
+    usage: {
+      ...Object.fromEntries(resources.map((resource) => [resourceNames[resource], usage[resource]])),
+      ...(bytes === 0 ? {} : { unauthenticated_storage_bytes: bytes }),
+    },
+  };
+}
+
+function formatLimits(quota: NamespaceQuota): JsonObject {
   return {
     max_requests_per_second: quota.requestsPerSecond,
     ...Object.fromEntries(resources.map((resource) => [`max_${resourceNames[resource]}`, quota[resource]])),
-    usage: Object.fromEntries(resources.map((resource) => [resourceNames[resource], usage[resource]])),
   };
 }
 

@@ -25,7 +25,7 @@ import type { Host } from '../../request/host.ts';
 import { createNamespace } from './create-namespace.ts';
 import { describeDeletion, forceDeletion, startDeletion } from './deletion.ts';
 import { formatMetadata, formatNamespace, getMetadataLength, parseNamespaceMetadata } from './format-namespace.ts';
-import { accessRoutes, quotaRoutes } from './limit-routes.ts';
+import { accessRoutes, defaultQuotaRoutes, quotaRoutes } from './limit-routes.ts';
 import { lockRoutes, requireDeletionOverLock } from './lock-routes.ts';
 import { visibleNamespacesRoute } from './visible-namespaces.ts';
 
@@ -50,6 +50,7 @@ export function namespaceRoutes(host: Host): Engine {
         visibleNamespacesRoute(host),
       ]),
       ...quotaRoutes(host),
+      ...defaultQuotaRoutes,
       ...accessRoutes(host),
     ],
     apply: applyNamespaceFact,

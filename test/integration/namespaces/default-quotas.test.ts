@@ -1,0 +1,84 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { playRecording } from '../../support/play-recording.fixture.ts';
+import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { readRecording, recordingsFolder } from '../../support/recording.fixture.ts';
+import { Session } from './tenants.fixture.ts';
+
+const path = 'sys/quotas/namespace-defaults';
+let node: RealNode;
+let root: Session;
+beforeAll(async () => {
+  node = await openRealNode();
+  root = new Session(node, node.rootToken);
+});
+afterEach(() => root.call('DELETE', path));
+afterAll(() => node.close());
+
+const readQuota = (namespace: string): Promise<unknown> => root.read('data', `sys/quotas/namespace/${namespace}`);
+
+it('gives new namespaces the defaults, and leaves existing ones unchanged', async () => {
+  await root.write('sys/namespaces/old');
+  await root.write(path, { max_mounts: 1, max_tokens: 7 });
+  const tenant = await root.createTenant('new');
+  expect((await tenant.call('POST', 'sys/mounts/more', { type: 'kv' })).text).toContain('max_mounts (1)');
+  await root.write(path, { max_mounts: 2 });
+  for (const name of ['old', 'new']) await root.write(`sys/namespaces/${name}`);
+  await root.send('DELETE', path);
+  await root.write('sys/namespaces/later');
+  expect(await Promise.all(['old', 'new', 'later'].map(readQuota))).toMatchObject([
+    { max_mounts: 0, max_tokens: 0 },
+    { max_mounts: 1, max_tokens: 7, max_leases: 0 },
+    { max_mounts: 0, max_tokens: 0 },
+  ]);
+});
+
+it('gives a nested namespace only the defaults for which no ancestor has a limit', async () => {
+  const tenant = await root.createTenant('outer');
+  await tenant.write('sys/namespaces/middle');
+  await root.write('sys/quotas/namespace/outer', { max_tokens: 100 });
+  await root.write(path, { max_tokens: 7, max_requests_per_second: 500 });
+  await tenant.write('middle/sys/namespaces/inner');
+  expect(await readQuota('outer/middle/inner')).toMatchObject({ max_tokens: 0, max_requests_per_second: 500 });
+});
+
+it('lets no tenant read or change the defaults', async () => {
+  const tenant = await root.createTenant('tenant');
+  await root.write(path, { max_mounts: 3 });
+  for (const method of ['GET', 'POST', 'DELETE']) {
+    expect(await tenant.status(method, path)).toBe(400);
+    expect(await tenant.in('').status(method, path)).toBe(403);
+  }
+  expect(await root.read('data.max_mounts', path)).toBe(3);
+});
+
+it('keeps omitted and null fields, and rejects invalid ones', async () => {
+  await root.write(path, {});
+  await root.write(path, { max_mounts: 3, max_leases: 4 });
+  for (const body of [{}, { max_mounts: null }, { max_mounts: '' }, { max_leases: 0 }]) await root.write(path, body);
+  for (const max_tokens of [-1, 1.5, 'many', []])
+    expect(await root.status('POST', path, { max_mounts: 9, max_tokens })).toBe(400);
+  expect(await root.read('data', path)).toEqual({
+    max_requests_per_second: 0,
+    max_leases: 0,
+    max_tokens: 0,
+    max_mounts: 3,
+    max_namespaces: 0,
+    max_storage_bytes: 0,
+  });
+});
+
+it('refuses defaults before fact version 6', async () => {
+  await using opened = new AsyncDisposableStack();
+  const folder = join(recordingsFolder, 'v10');
+  const directory = mkdtempSync(join(tmpdir(), 'lockstep-default-quotas-'));
+  opened.defer(() => rmSync(directory, { recursive: true }));
+  const old = await playRecording(folder, { directory, from: 'the first entry' });
+  opened.defer(() => old.close());
+  const token = readRecording(folder).rootToken;
+  expect(old.host.factVersion).toBe(5);
+  for (const operation of ['write', 'delete'] as const)
+    await expect(old.send({ operation, path, token })).rejects.toThrow('lockstep upgrade finish');
+});
