@@ -203,13 +203,6 @@ describe('a refused login', () => {
         await write(`sys/${path}/tune`, { token_type: 'batch' });
       },
     ],
-    [
-      'is behind',
-      async () => {
-        await setTokenLimit(node.clock.wallMs() + 3_000);
-        onTestFinished(() => setTokenLimit(0));
-      },
-    ],
   ])('spends a use of its secret ID: %s', async (message, prepare) => {
     const role = await createAppRole();
     await prepare(role);
@@ -217,12 +210,20 @@ describe('a refused login', () => {
     expect(await role.readUses()).toBe(1);
   });
 
-  test("spends its secret ID and its passcode at a namespace's quota", async () => {
+  test('keeps its secret ID at the issuance limit, so that the client can retry', async () => {
+    const role = await createAppRole();
+    await setTokenLimit(node.clock.wallMs() + 3_000);
+    onTestFinished(() => setTokenLimit(0));
+    await expect(post(`${role.path}/login`, role.body)).rejects.toThrow('is behind');
+    expect(await role.readUses()).toBe(2);
+  });
+
+  test("keeps its secret ID but spends its passcode at a namespace's quota", async () => {
     await write('sys/namespaces/full');
     const { path, accessor, body, entityId, readUses } = await createAppRole('full/');
     await write('sys/quotas/namespace/full', { max_tokens: 1 });
     await expect(post(`${path}/login`, body)).rejects.toThrow('max_tokens');
-    expect(await readUses()).toBe(1);
+    expect(await readUses()).toBe(2);
 
     const validate = await enroll(entityId, 'full/');
     await enforceMfa(accessor, 'full/');

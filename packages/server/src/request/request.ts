@@ -229,8 +229,9 @@ async function refuseGrant(
 ): Promise<Outcome> {
   if (decision.login === undefined) throw error;
   const { restoredIndex, route, call } = admitted;
-  // The client repeats such a login without its key, and needs its credential for that.
-  const spent = error.field === 'idempotency-key' ? [] : (decision.facts ?? []);
+  // Clients repeat these logins by themselves, later or without the key, and need their credential for that.
+  const isRepeated = error.code === 'rate-limited' || error.field === 'idempotency-key';
+  const spent = isRepeated ? [] : (decision.facts ?? []);
   const facts = [
     ...spent.map((fact) => ({ mount: call.mount.id, factVersion: call.factVersion, fact })),
     ...bookkeeping,
