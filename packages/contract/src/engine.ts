@@ -42,33 +42,6 @@ export type Expectation =
   /** The counter at `key` (see counter.ts) is below `limit`. */
   | { readonly kind: 'below'; readonly key: string; readonly limit: number };
 
-/** A stored value, and a precondition that the value is still the same when the request's writes are applied. */
-export interface ValueWithExpectation {
-  readonly value: Uint8Array | undefined;
-  readonly unchanged: Expectation;
-}
-
-/**
- * Reads a stored value, and returns it with a precondition that it is still unchanged when the handler's writes are
- * applied.
- *
- * @example
- * const role = observe(call.state, `role/${name}`);
- * if (role.value === undefined) throw new LockstepError('not-found', 'role does not exist');
- * return { facts, expects: [role.unchanged], reply: {} };
- */
-export function observe(state: Pick<ReadableState, 'get' | 'version'>, key: string): ValueWithExpectation {
-  return { value: state.get(key), unchanged: { kind: 'unchanged', key, version: state.version(key) } };
-}
-
-/**
- * Returns a precondition that the value at `key` is unchanged at commit time, compared with when the handler first read
- * it. See `trackReadVersions`.
- */
-export function expectUnchanged(state: Pick<ReadableState, 'version'>, key: string): Expectation {
-  return { kind: 'unchanged', key, version: state.version(key) };
-}
-
 /** The response. Without `data`, `raw` or `auth` it is empty (HTTP 204). */
 export interface Reply {
   readonly data?: JsonObject;
@@ -115,7 +88,7 @@ export interface AuthReply {
   readonly mfaRequirement?: MfaRequirement;
 }
 
-/** A handler's result: the facts to record, their preconditions, and the reply to send once they are applied. */
+/** A handler's result: the facts to record, and the reply to send once they are applied. */
 export interface Decision<Fact> {
   readonly facts?: readonly Fact[];
   /**

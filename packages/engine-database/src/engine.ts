@@ -68,7 +68,7 @@ function findConnectionName(job: ScheduledJob, state: ReadableState): string | u
   if (job.kind === 'revoke') return leasedUserCodec.decode(job.payload).connection;
   const { key } = job;
   if (key.startsWith(staticRoleStoragePrefix))
-    return findStaticRole(state, key.slice(staticRoleStoragePrefix.length))?.role.connection;
+    return findStaticRole(state, key.slice(staticRoleStoragePrefix.length))?.connection;
   return getConnectionNameFromJobKey(key);
 }
 

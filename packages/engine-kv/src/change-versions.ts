@@ -1,9 +1,8 @@
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, integerField, listField } from '@lockstep/contract/fields';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
 import type { KvFact } from './facts.generated.ts';
-import { metadataKey } from './keys.ts';
 import { versionsPerRequestMax } from './limits.ts';
 import { isDeletedOrDestroyed, hasSecret, readMetadata } from './records.ts';
 import { requireSecretPath } from './secret-path.ts';
@@ -25,11 +24,7 @@ export function deleteLatestVersion(call: Call, request: { readonly path: string
   const metadata = readMetadata(call.state, path);
   const newest = metadata?.versions.find((one) => one.version === metadata.currentVersion);
   if (newest === undefined || isDeletedOrDestroyed(newest, call.now)) return { reply: {} };
-  return {
-    facts: [{ type: 'versionsDeleted', path, versions: [newest.version] }],
-    expects: [expectUnchanged(call.state, metadataKey(path))],
-    reply: {},
-  };
+  return { facts: [{ type: 'versionsDeleted', path, versions: [newest.version] }], reply: {} };
 }
 
 /** Soft-deletes, undeletes or destroys versions. Missing versions are ignored, as in Vault. */

@@ -1,4 +1,4 @@
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import {
   type FieldSpec,
@@ -10,7 +10,6 @@ import {
 } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ImportedVersion, KvFact } from './facts.generated.ts';
-import { metadataKey } from './keys.ts';
 import { retainedVersionsMax } from './limits.ts';
 import { readMetadata } from './records.ts';
 import { encodeSecret } from './secret-json.ts';
@@ -75,7 +74,6 @@ export function importVersions(call: Call, request: ImportRequest): Decision<KvF
         versions,
       },
     ],
-    expects: [expectUnchanged(call.state, metadataKey(path))],
     reply: {},
   };
 }

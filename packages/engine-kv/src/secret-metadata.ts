@@ -1,8 +1,7 @@
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { KvFact, MetadataPair } from './facts.generated.ts';
-import { metadataKey, settingsKey } from './keys.ts';
 import { customMetadataKeyBytesMax, customMetadataKeysMax, customMetadataValueBytesMax } from './limits.ts';
 import { hasSecret, readMetadata, readSecretSettings } from './records.ts';
 import { formatSecretMetadata, createNotFoundError } from './replies.ts';
@@ -31,10 +30,7 @@ export function writeSecretMetadata(_call: Call, request: MetadataRequest): Deci
   const path = requireSecretPath(request.path);
   const given = request.custom_metadata;
   const customMetadata = given === undefined ? undefined : checkCountAndSort(parseCustomMetadata(given));
-  return {
-    facts: [buildMetadataFact(path, request, customMetadata)],
-    reply: {},
-  };
+  return { facts: [buildMetadataFact(path, request, customMetadata)], reply: {} };
 }
 
 /** Like `writeSecretMetadata`, but requires an existing secret and merges custom metadata (null removes a key). */
@@ -50,7 +46,6 @@ export function patchSecretMetadata(call: Call, request: MetadataRequest): Decis
         given === undefined ? undefined : checkCountAndSort(mergeCustomMetadata(call, path, given)),
       ),
     ],
-    expects: [expectUnchanged(call.state, metadataKey(path)), expectUnchanged(call.state, settingsKey(path))],
     reply: {},
   };
 }

@@ -1,9 +1,8 @@
 import { formatGoDuration } from '@lockstep/contract/duration';
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldSpec, integerField } from '@lockstep/contract/fields';
 import type { KvFact } from './facts.generated.ts';
-import { configKey } from './keys.ts';
 import { retainedVersionsMax } from './limits.ts';
 import { readKvConfig } from './records.ts';
 
@@ -58,7 +57,6 @@ export function writeMountSettings(
         deleteVersionAfterSeconds: given.delete_version_after ?? before.deleteVersionAfterSeconds,
       },
     ],
-    expects: [expectUnchanged(call.state, configKey)],
     reply: {},
   };
 }

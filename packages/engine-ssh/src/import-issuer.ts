@@ -1,4 +1,4 @@
-import { type Call, expectUnchanged, type Route } from '@lockstep/contract/engine';
+import type { Call, Route } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import type { FieldValues } from '@lockstep/contract/fields';
 import {
@@ -9,7 +9,6 @@ import {
 } from '@lockstep/contract/import-route';
 import type { SshFact } from './facts.generated.ts';
 import { addIssuer, addIssuerFields, renameIssuer } from './issuers.ts';
-import { issuersStorageKey } from './keys.ts';
 import { readIssuers } from './records.ts';
 
 const { private_key, public_key, issuer_name, set_default } = addIssuerFields;
@@ -35,7 +34,6 @@ async function importIssuer(call: Call, request: FieldValues<typeof fields>): Pr
   const { issuer_id: id, issuer_name: name } = request;
   if (request.private_key === '') throw fieldError('private_key', 'is required');
   const { issuers, defaultId } = readIssuers(call.state);
-  const expects = [expectUnchanged(call.state, issuersStorageKey)];
   const before = issuers.find((issuer) => issuer.id === id);
   const takesDefault = request.set_default && defaultId !== id;
   if (before === undefined) {
@@ -46,12 +44,12 @@ async function importIssuer(call: Call, request: FieldValues<typeof fields>): Pr
     // A CA that was replaced here must not become the default again.
     const isDefault = takesDefault && (defaultId === '' || request.overwrite);
     const conflict = isDefault === takesDefault ? {} : { conflict: 'the default issuer differs here' };
-    return { facts: [{ ...added, isDefault }], expects, ...conflict };
+    return { facts: [{ ...added, isDefault }], ...conflict };
   }
   const facts: readonly SshFact[] = [
     ...(before.name === name ? [] : (renameIssuer(call, { issuer_ref: id, issuer_name: name }).facts ?? [])),
     ...(takesDefault ? [{ type: 'defaultIssuerSet', id } as const] : []),
   ];
   if (facts.length > 0 && !request.overwrite) return { conflict: 'its name or the default issuer differs here' };
-  return { facts, expects };
+  return { facts };
 }

@@ -1,6 +1,6 @@
 // Manages SSH issuers (CAs). `config/ca`, the path from the single-issuer API, refers to the default issuer.
 import type { KeyObject } from 'node:crypto';
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpecs, type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -9,7 +9,6 @@ import { generateKey } from '@lockstep/x509/generate-key';
 import { extractPublicKey, loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import { generateUuid } from '@lockstep/contract/uuid';
 import type { Issuer, SshFact } from './facts.generated.ts';
-import { issuersStorageKey } from './keys.ts';
 import {
   issuersPerMountMax,
   roleOrIssuerNameLengthMax,
@@ -58,7 +57,6 @@ export async function addIssuer(
   { isDefault, id = generateUuid(call.random) }: { readonly isDefault: boolean; readonly id?: string },
 ): Promise<Decision<SshFact>> {
   const before = readIssuers(call.state);
-  const expects = [expectUnchanged(call.state, issuersStorageKey)];
   if (before.issuers.length >= issuersPerMountMax)
     throw new LockstepError(
       'failed-precondition',
@@ -71,14 +69,12 @@ export async function addIssuer(
     const warnings = ['An issuer with the provided public key already exists, returning the existing issuer'];
     return {
       facts: isDefault ? [{ type: 'defaultIssuerSet', id: existing.id }] : [],
-      expects,
       reply: { data: formatIssuer(existing), warnings },
     };
   }
   const issuer: Issuer = { id, name: request.issuer_name, ...pair };
   return {
     facts: [{ type: 'issuerAdded', ...issuer, isDefault: isDefault || before.issuers.length === 0 }],
-    expects,
     reply: { data: formatIssuer(issuer) },
   };
 }
@@ -200,18 +196,13 @@ export function renameIssuer(
   if (name !== issuer.name) requireIssuerName(readIssuers(call.state), name);
   return {
     facts: [{ type: 'issuerRenamed', id: issuer.id, name }],
-    expects: [expectUnchanged(call.state, issuersStorageKey)],
     reply: { data: formatIssuer({ ...issuer, name }) },
   };
 }
 
 export function setDefaultIssuer(call: Call, request: { readonly default: string }): Decision<SshFact> {
   const { id } = requireIssuer(call, request.default);
-  return {
-    facts: [{ type: 'defaultIssuerSet', id }],
-    expects: [expectUnchanged(call.state, issuersStorageKey)],
-    reply: { data: { default: id } },
-  };
+  return { facts: [{ type: 'defaultIssuerSet', id }], reply: { data: { default: id } } };
 }
 
 /** Deletes an issuer. As in Vault, deleting an unknown issuer succeeds. */
@@ -232,7 +223,6 @@ export function removeAllIssuers(call: Call): Decision<SshFact> {
   if (issuers.length === 0) return { reply: {} };
   return {
     facts: [{ type: 'issuersRemoved', ids: issuers.map(({ id }) => id) }],
-    expects: [expectUnchanged(call.state, issuersStorageKey)],
     reply: { warnings: [`Deleted ${issuers.length} issuers, including default issuer if configured.`] },
   };
 }

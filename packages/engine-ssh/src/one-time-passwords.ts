@@ -72,8 +72,6 @@ export function verifyOtp(call: Call, request: { readonly otp: string }): Decisi
     throw new LockstepError('invalid-input', 'OTP not found');
   return {
     facts: [{ type: 'otpConsumed', hash: otpHash }],
-    // If two servers verify the same password concurrently, only one succeeds.
-    expects: [{ kind: 'unchanged', key: otpStorageKey(otpHash), version: call.state.version(otpStorageKey(otpHash)) }],
     reply: { data: { ip: record.ip, role_name: record.role, username: record.username } },
   };
 }

@@ -1,4 +1,4 @@
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import {
@@ -15,7 +15,6 @@ import type { Json, JsonObject } from '@lockstep/contract/json';
 import { commaSeparatedField } from '@lockstep/contract/canonical';
 import { parseCidrList } from './addresses.ts';
 import type { KeyLengths, NamedText, Role, SshFact } from './facts.generated.ts';
-import { zeroAddressRolesKey } from './keys.ts';
 import { commaSeparatedListLengthMax, roleOrIssuerNameLengthMax } from './limits.ts';
 import { splitCommaList } from './comma-list.ts';
 import { readZeroAddressRoles } from './records.ts';
@@ -156,7 +155,7 @@ export function deleteRole(call: Call, { role: name }: { readonly role: string }
   const chosen = readZeroAddressRoles(call.state) ?? [];
   const facts: SshFact[] = [{ type: 'roleDeleted', name }];
   if (chosen.includes(name)) facts.push({ type: 'zeroAddressRolesSet', roles: chosen.filter((one) => one !== name) });
-  return { facts, expects: [expectUnchanged(call.state, zeroAddressRolesKey)], reply: {} };
+  return { facts, reply: {} };
 }
 
 function buildRole(request: RoleRequest, algorithmSigner: string): Role {

@@ -1,11 +1,10 @@
-import { type Call, type Decision, type Route, createRouteFactory, expectUnchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { booleanField, durationField, integerField } from '@lockstep/contract/fields';
 import { formatGoDuration } from '@lockstep/contract/duration';
 import type { JsonObject } from '@lockstep/contract/json';
 import { readAutopilotSettings } from './cluster-state.ts';
 import type { AutopilotSettings, SystemFact } from './facts.generated.ts';
-import { autopilotConfigStorageKey } from './keys.ts';
 import {
   lastContactThresholdSecondsMin,
   deadServerThresholdSecondsMin,
@@ -75,12 +74,7 @@ function configure(call: Call, given: SettingsRequest): Decision<SystemFact> {
   };
   validateSettings(after);
   if (Object.values(given).every((value) => value === undefined)) return { reply: {} };
-  return {
-    facts: [{ type: 'autopilotConfigured', ...after }],
-    // Require unchanged settings at commit, so that concurrent updates to different fields do not overwrite each other.
-    expects: [expectUnchanged(call.state, autopilotConfigStorageKey)],
-    reply: {},
-  };
+  return { facts: [{ type: 'autopilotConfigured', ...after }], reply: {} };
 }
 
 function validateSettings(settings: AutopilotSettings): void {

@@ -1,4 +1,4 @@
-import { type Call, type Decision, type Engine, type EngineClass, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision, Engine, EngineClass } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -7,7 +7,7 @@ import { qualifyMountId, rootNamespace } from '@lockstep/contract/ids';
 import { readTokenMount, tokenMountRecord } from './built-in-mounts.ts';
 import { mountDefaults, type CompatibilityOnlyMountSettings } from './facts.ts';
 import { type MountRecord, type SystemFact, mountRecordCodec } from './facts.generated.ts';
-import { mountsKey, tokenSettingsKey } from './keys.ts';
+import { mountsKey } from './keys.ts';
 import { buildMountOptions, updateMountOptions } from './kv-version.ts';
 import { mountsMax, tenantMountTableBytesMax } from './limits.ts';
 import { updateAuditNonHmacKeys } from './mount-audit-keys.ts';
@@ -76,7 +76,7 @@ export function enableMount(
   };
   validateMountTtls(mount);
   validateSettingsForMountType(mount, config);
-  return { facts: [{ type: 'mountEnabled', ...mount }], expects: [expectUnchanged(call.state, mountsKey)], reply: {} };
+  return { facts: [{ type: 'mountEnabled', ...mount }], reply: {} };
 }
 
 function requireRoomInMountTable({ namespace, state }: Call): void {
@@ -133,11 +133,9 @@ export function disableMount(
   const path = resolveMountPath(target);
   const mount = byPath.get(path) ?? all.find((closing) => closing.path === path);
   if (mount === undefined) return { reply: {} };
-  const expects = [expectUnchanged(call.state, mountsKey)];
-  if (call.factVersion < 2) return { facts: [{ type: 'mountDisabled', id: mount.id }], expects, reply: {} };
+  if (call.factVersion < 2) return { facts: [{ type: 'mountDisabled', id: mount.id }], reply: {} };
   return {
     facts: mount.isClosing ? [] : [{ type: 'mountClosed', id: mount.id }],
-    expects,
     reply: {},
     effect: async (effectCall) => {
       await waitForUnmount(effectCall, mount);
@@ -178,7 +176,7 @@ export function tuneMount(call: Call, values: TuneMountOptions): Decision<System
   if (mountRecordCodec.encode({ ...mount, ...fact }).length > mountRecordCodec.encode(mount).length)
     requireRoomInMountTable(call);
   validateSettingsForMountType(mount, config);
-  return { facts: [fact], expects: [expectUnchanged(call.state, isToken ? tokenSettingsKey : mountsKey)], reply: {} };
+  return { facts: [fact], reply: {} };
 }
 
 /**

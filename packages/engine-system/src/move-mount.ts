@@ -1,10 +1,9 @@
-import { type Call, type Decision, type Route, createRouteFactory, expectUnchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { generateUuid } from '@lockstep/contract/uuid';
 import type { SystemFact } from './facts.generated.ts';
-import { mountsKey } from './keys.ts';
 import { requireUnusedMountPath, requireMountPath, trimTrailingSlashes } from './mount-path.ts';
 import { listBuiltInMounts } from './built-in-mounts.ts';
 import { readMountTable } from './mount-table.ts';
@@ -45,7 +44,6 @@ function moveMount(call: Call, request: { readonly from: string; readonly to: st
   const migration = generateUuid(call.random);
   return {
     facts: [{ type: 'mountMoved', id: mount.id, path: to, migration }],
-    expects: [expectUnchanged(call.state, mountsKey)],
     reply: {
       data: { migration_id: migration },
       warnings: [

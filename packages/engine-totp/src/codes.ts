@@ -1,11 +1,11 @@
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { formatGoDuration } from '@lockstep/contract/duration';
 import { LockstepError } from '@lockstep/contract/errors';
 import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
 import { lockoutMsMax } from '@lockstep/otp/limits';
 import { computeTotpCode, findTimeStep, getValidFromMs } from '@lockstep/otp/totp';
 import type { TotpFact, TotpKey } from './facts.generated.ts';
-import { failedAttemptsStorageKey, totpRecordStorageKey, usedCodesStorageKey } from './keys.ts';
+import { totpRecordStorageKey } from './keys.ts';
 import { failedAttemptsBeforeLockout, initialLockoutMs } from './limits.ts';
 import { readFailedAttempts, readTotpKey, readUsedTimeSteps } from './records.ts';
 
@@ -46,19 +46,12 @@ export function checkCode(call: Call, request: { readonly name: string; readonly
     );
   // Commit this attempt, even with a correct code, only if no other attempt has changed the failure count. Otherwise
   // concurrent guesses could bypass the lockout.
-  const expects = [failedAttemptsStorageKey, usedCodesStorageKey, totpRecordStorageKey].map((buildKey) =>
-    expectUnchanged(call.state, buildKey(name)),
-  );
   const counter = findTimeStep(key, code, call.now);
   if (counter === undefined)
-    return { facts: buildFailureFacts(call, name, count + 1), expects, reply: { data: { valid: false } } };
+    return { facts: buildFailureFacts(call, name, count + 1), reply: { data: { valid: false } } };
   if (readUsedTimeSteps(call.state, name).includes(counter) || wasValidBeforeRollback(call, name, key, counter))
     throw new LockstepError('invalid-input', 'code already used; wait until the next time period');
-  return {
-    facts: [{ type: 'codeUsed', name, counter }],
-    expects,
-    reply: { data: { valid: true } },
-  };
+  return { facts: [{ type: 'codeUsed', name, counter }], reply: { data: { valid: true } } };
 }
 
 function buildFailureFacts(call: Call, name: string, count: number): readonly TotpFact[] {

@@ -1,4 +1,4 @@
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import {
   booleanField,
@@ -19,7 +19,6 @@ import {
 } from '@lockstep/otp/limits';
 import { buildOtpauthUrl } from '@lockstep/otp/totp';
 import type { TotpFact, TotpKey } from './facts.generated.ts';
-import { usedCodesStorageKey } from './keys.ts';
 import { readTotpKey, readUsedTimeSteps } from './records.ts';
 
 export interface WriteTotpKeyRequest {
@@ -78,8 +77,7 @@ export function writeKey(call: Call, request: WriteTotpKeyRequest): Decision<Tot
   const key = { ...requireParameters(parameters, request.skew), secret: created ?? decodeSecret(parameters.key) };
   const fact: TotpFact = { type: 'keyWritten', name: request.name, ...key };
   if (created === undefined || !request.exported) {
-    const expects = [expectUnchanged(call.state, usedCodesStorageKey(request.name))];
-    return { facts: [fact, ...preserveUsedCodes(call, request.name, key)], expects, reply: {} };
+    return { facts: [fact, ...preserveUsedCodes(call, request.name, key)], reply: {} };
   }
   const url = buildOtpauthUrl(key);
   if (url.length > otpauthUrlLengthMax)

@@ -9,7 +9,6 @@ import type { TransitFact } from './facts.generated.ts';
 import { requireConsistentKeyPair } from './import-key.ts';
 import { createBase64InputField } from './input-fields.ts';
 import { requireKeyTypeEnabled } from './key-rules.ts';
-import { keySettingsStorageKey } from './keys.ts';
 import { keyNameLengthMax } from './limits.ts';
 import { readKeyVersions } from './read-key.ts';
 import { getOldestVersion, readKeySettings } from './records.ts';
@@ -17,7 +16,7 @@ import { requireKeyNotSoftDeleted, getKeyType } from './usable-key.ts';
 
 /** Returns a plaintext backup of all versions of a key and records the backup's time in the key's settings. */
 export async function backupKey(call: Call, { name }: { readonly name: string }): Promise<Decision<TransitFact>> {
-  const { settings, expects } = requireKey(call, name, `key "${name}" not found`);
+  const { settings } = requireKey(call, name, `key "${name}" not found`);
   requireKeyNotSoftDeleted(settings);
   if (!settings.isExportable) throw new LockstepError('invalid-input', 'exporting is disallowed on the policy');
   if (!settings.allowsBackup) throw new LockstepError('invalid-input', 'plaintext backup is disallowed on the policy');
@@ -26,7 +25,6 @@ export async function backupKey(call: Call, { name }: { readonly name: string })
   const versions = readKeyVersions({ ...call, state }, name, { ...settings, oldest: getOldestVersion(settings) });
   return {
     facts: [{ type: 'keyConfigured', name, ...updatedSettings }],
-    expects,
     reply: { data: { backup: await encodeBackup(call.signal, { name, settings: updatedSettings, versions }) } },
     isSecret: true,
   };
@@ -59,9 +57,5 @@ export async function restoreKey(call: Call, request: RestoreRequest): Promise<D
   // checked each time they sign.
   for (const latest of versions.slice(-1)) await requireConsistentKeyPair(call, getKeyType(settings), latest);
   const restored = { ...settings, restore: { atMs: call.now, version: settings.latestVersion } };
-  return {
-    facts: [{ type: 'keyCreated', name, ...restored, versions }],
-    expects: request.force ? [] : [{ kind: 'absent', key: keySettingsStorageKey(name) }],
-    reply: {},
-  };
+  return { facts: [{ type: 'keyCreated', name, ...restored, versions }], reply: {} };
 }

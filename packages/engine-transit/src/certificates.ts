@@ -1,5 +1,5 @@
 // Routes that create a CSR for a signing key and store the resulting certificate chain.
-import { type Call, type Decision, type Route, createRouteFactory, expectUnchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { bitString, type Der, encode, oid, sequence } from '@lockstep/x509/der';
@@ -11,7 +11,6 @@ import { encodeCsrInfo } from '@lockstep/x509/write-csr';
 import type { KeyVersion, TransitFact } from './facts.generated.ts';
 import { keyVersionField, keyNameField } from './input-fields.ts';
 import type { KeyType } from './key-types.ts';
-import { keySettingsStorageKey } from './keys.ts';
 import { certificateChainPemLengthMax } from './limits.ts';
 import { runCryptoOperation } from './run-work.ts';
 import { x509SignatureScheme } from './signature-job.ts';
@@ -117,7 +116,6 @@ function setCertificate(
     refuse('the first certificate is not for this version of the key');
   return {
     facts: [{ type: 'versionWritten', name, number, ...version, certificateChain: chain.map(({ raw }) => raw) }],
-    expects: [expectUnchanged(call.state, keySettingsStorageKey(name))],
     reply: { data: { certificate_chain, name, type: type.name } },
   };
 }

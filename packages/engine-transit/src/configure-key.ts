@@ -1,5 +1,5 @@
 // Handlers that configure, rotate, trim and delete transit keys.
-import { type Call, type Decision, type Expectation, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { KeySettings, NumberedVersion, TransitFact } from './facts.generated.ts';
 import { validateAutoRotatePeriod } from './key-rules.ts';
@@ -13,26 +13,20 @@ import { requireKeyNotSoftDeleted, getKeyType } from './usable-key.ts';
 interface FoundKey {
   readonly name: string;
   readonly settings: KeySettings;
-  readonly expects: readonly Expectation[];
 }
 
 export function requireKey(call: Call, name: string, notFoundMessage: string): FoundKey {
   const settings = readKeySettings(call.state, name);
   if (settings === undefined) throw new LockstepError('invalid-input', notFoundMessage);
-  return { name, settings, expects: [expectUnchanged(call.state, keySettingsStorageKey(name))] };
+  return { name, settings };
 }
 
 /** Stores the key's new settings and responds with the updated key metadata. */
-async function updateSettings(
-  call: Call,
-  { name, expects }: FoundKey,
-  settings: KeySettings,
-): Promise<Decision<TransitFact>> {
+async function updateSettings(call: Call, { name }: FoundKey, settings: KeySettings): Promise<Decision<TransitFact>> {
   const oldest = Math.max(getOldestVersion(settings), settings.minDecryptionVersion);
   const versions = readKeyVersions(call, name, { ...settings, oldest });
   return {
     facts: [{ type: 'keyConfigured', name, ...settings }],
-    expects,
     reply: { data: await formatKeyMetadata(call, { name, settings, versions, context: '' }) },
   };
 }
@@ -123,14 +117,10 @@ export async function softDeleteKey(call: Call, name: string, isSoftDeleted: boo
 }
 
 export function deleteKey(call: Call, { name }: { readonly name: string }): Decision<TransitFact> {
-  const { settings, expects } = requireKey(
-    call,
-    name,
-    `error deleting policy ${name}: could not delete key; not found`,
-  );
+  const { settings } = requireKey(call, name, `error deleting policy ${name}: could not delete key; not found`);
   if (!settings.allowsDeletion)
     throw new LockstepError('invalid-input', `error deleting policy ${name}: deletion is not allowed for this key`);
-  return { facts: [{ type: 'keyDeleted', name }], expects, reply: {} };
+  return { facts: [{ type: 'keyDeleted', name }], reply: {} };
 }
 
 /** Generates a new key version, which becomes the default for encryption and signing. */
@@ -145,7 +135,6 @@ export async function rotateKey(call: Call, { name }: { readonly name: string })
   const versions = [...readKeyVersions(call, name, { ...settings, oldest }), next];
   return {
     facts: [{ type: 'versionWritten', name, ...next }],
-    expects: key.expects,
     reply: { data: await formatKeyMetadata(call, { name, settings: after, versions, context: '' }) },
   };
 }

@@ -1,7 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { KeySettings, NumberedVersion, TransitFact } from './facts.generated.ts';
-import { keySettingsStorageKey } from './keys.ts';
 import { findKeyType, type KeyType } from './key-types.ts';
 import { rejectExternalKey, validateAutoRotatePeriod, requireKeyTypeEnabled } from './key-rules.ts';
 import { formatKeyMetadata, readKeyMetadata } from './read-key.ts';
@@ -104,7 +103,7 @@ interface CreatedKey {
   readonly key: UsableKey;
   readonly settings: KeySettings;
   readonly versions: readonly NumberedVersion[];
-  readonly decision: Pick<Decision<TransitFact>, 'facts' | 'expects'>;
+  readonly decision: Pick<Decision<TransitFact>, 'facts'>;
 }
 
 /** Generates a key's first version and the facts that store it. The current request can use the key immediately. */
@@ -123,7 +122,6 @@ export async function generateKeyWithCreationFacts(
     versions,
     decision: {
       facts: [{ type: 'keyCreated', name, ...settings, versions }],
-      expects: [{ kind: 'absent', key: keySettingsStorageKey(name) }],
     },
   };
 }

@@ -1,6 +1,6 @@
 // Key agreement: both parties derive the same symmetric key from their own private key and the other's public key.
 import { diffieHellman, type KeyObject } from 'node:crypto';
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpecs, textField } from '@lockstep/contract/fields';
 import { createDefaultKeySettings, requireKeyName, requireKeyType } from './create-key.ts';
@@ -8,7 +8,6 @@ import type { TransitFact } from './facts.generated.ts';
 import { buildImportedVersion, parsePrivateKeyMaterial, requirePublicKey } from './import-key.ts';
 import { keyVersionField, keyNameField } from './input-fields.ts';
 import { supportsKeyAgreement } from './key-types.ts';
-import { keySettingsStorageKey } from './keys.ts';
 import { readKeySettings } from './records.ts';
 import { deriveContextKey, loadPrivateKey, requireUsableKey, selectEncryptionVersion } from './usable-key.ts';
 
@@ -56,14 +55,7 @@ export function deriveKey(call: Call, request: DeriveKeyRequest): Decision<Trans
   const material = parsePrivateKeyMaterial(type, deriveContextKey(shared, Buffer.alloc(0), type.bytes));
   const settings = { ...createDefaultKeySettings({ type, isDerived: false, isConvergent: false }), isImported: true };
   const versions = [{ number: 1, ...buildImportedVersion(call, type, material, false) }];
-  return {
-    facts: [{ type: 'keyCreated', name, ...settings, versions }],
-    expects: [
-      { kind: 'absent', key: keySettingsStorageKey(name) },
-      expectUnchanged(call.state, keySettingsStorageKey(base.name)),
-    ],
-    reply: {},
-  };
+  return { facts: [{ type: 'keyCreated', name, ...settings, versions }], reply: {} };
 }
 
 function computeSharedSecret(keys: { readonly privateKey: KeyObject; readonly publicKey: KeyObject }): Buffer {

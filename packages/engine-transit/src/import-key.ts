@@ -16,7 +16,6 @@ import type { KeyVersion, TransitFact } from './facts.generated.ts';
 import { derivationContextField, createBase64InputField, keyNameField } from './input-fields.ts';
 import { isSlhDsa, type KeyType } from './key-types.ts';
 import { validateAutoRotatePeriod, requireKeyTypeEnabled } from './key-rules.ts';
-import { keySettingsStorageKey, wrappingKeyStorageKey } from './keys.ts';
 import { hmacKeyBytesMax, hmacKeyBytesMin } from './limits.ts';
 import { buildMlDsaMaterial, extractMlDsaSeed } from './ml-dsa.ts';
 import { readKeySettings, readKeyVersion, readWrappingKey } from './records.ts';
@@ -86,11 +85,7 @@ export async function getOrCreateWrappingKey(call: Call): Promise<Decision<Trans
     },
   };
   if (created === undefined) return { reply };
-  return {
-    facts: [{ type: 'wrappingKeyGenerated', pkcs8 }],
-    expects: [{ kind: 'absent', key: wrappingKeyStorageKey }],
-    reply,
-  };
+  return { facts: [{ type: 'wrappingKeyGenerated', pkcs8 }], reply };
 }
 
 export async function importKey(call: Call, request: ImportKeyRequest): Promise<Decision<TransitFact>> {
@@ -124,7 +119,6 @@ export async function importKey(call: Call, request: ImportKeyRequest): Promise<
         versions: [{ number: 1, ...buildImportedVersion(call, type, material, false) }],
       },
     ],
-    expects: [{ kind: 'absent', key: keySettingsStorageKey(name) }],
     reply: {},
   };
 }
@@ -163,7 +157,7 @@ export async function importKeyVersion(call: Call, request: ImportVersionRequest
   const completes = before !== undefined && before.secret.length === 0 && material.secret.length > 0;
   if (completes && Buffer.compare(before.publicKey, material.publicKey) === 0) {
     const version = { number: target, ...before, secret: material.secret };
-    return { facts: [{ type: 'versionWritten', name, ...version }], expects: key.expects, reply: {} };
+    return { facts: [{ type: 'versionWritten', name, ...version }], reply: {} };
   }
   if (request.version > 0)
     throw new LockstepError(
@@ -173,7 +167,7 @@ export async function importKeyVersion(call: Call, request: ImportVersionRequest
   checkKeyVersionLimit(settings);
   const version = buildImportedVersion(call, type, material, settings.isConvergent);
   const number = settings.latestVersion + 1;
-  return { facts: [{ type: 'versionWritten', name, number, ...version }], expects: key.expects, reply: {} };
+  return { facts: [{ type: 'versionWritten', name, number, ...version }], reply: {} };
 }
 
 async function importKeyMaterial(call: Call, type: KeyType, request: MaterialRequest): Promise<KeyMaterial> {

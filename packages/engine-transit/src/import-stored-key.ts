@@ -1,6 +1,6 @@
 // Imports a key from the storage of a source Vault. Unlike `restore`, a repeated import never loses a version.
 import { timingSafeEqual } from 'node:crypto';
-import { type Call, expectUnchanged, type Route } from '@lockstep/contract/engine';
+import type { Call, Route } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { type FieldValues, textField } from '@lockstep/contract/fields';
 import { createImportRoute, type ImportDecision, overwriteField, replaceField } from '@lockstep/contract/import-route';
@@ -9,7 +9,6 @@ import { requireKeyName } from './create-key.ts';
 import type { KeySettings, KeyVersion, TransitFact } from './facts.generated.ts';
 import { requireConsistentKeyPair } from './import-key.ts';
 import { requireKeyTypeEnabled } from './key-rules.ts';
-import { keySettingsStorageKey } from './keys.ts';
 import { base64InputLengthMax, keyNameLengthMax } from './limits.ts';
 import { getOldestVersion, readKeySettings, readKeyVersion } from './records.ts';
 import { getKeyType } from './usable-key.ts';
@@ -43,18 +42,17 @@ async function importStoredKey(call: Call, request: FieldValues<typeof fields>):
     throw fieldError('type', `does not match the stored key, which is read as ${type.name}`);
   requireKeyTypeEnabled(call, type);
   for (const latest of source.versions.slice(-1)) await requireConsistentKeyPair(call, type, latest);
-  const expects = [expectUnchanged(call.state, keySettingsStorageKey(name))];
   const before = readKeySettings(call.state, name);
   if (before !== undefined) {
     const isSameKey = hasSameMaterial(call, before, source);
     const isAhead = before.latestVersion > source.settings.latestVersion;
-    if (isSameKey && !isAhead) return { ...extendKey(before, source, request), expects };
+    if (isSameKey && !isAhead) return { ...extendKey(before, source, request) };
     if (!request.replace)
       return { conflict: isSameKey ? 'it has newer versions here' : 'it has other key material here' };
   }
   // If both servers rotated the key, they would generate different keys with the same version number.
   const settings = { ...source.settings, autoRotateSeconds: 0 };
-  return { facts: [{ type: 'keyCreated', name, ...settings, versions: source.versions }], expects };
+  return { facts: [{ type: 'keyCreated', name, ...settings, versions: source.versions }] };
 }
 
 /** Reports whether the keys have versions in common, and agree in all of them. */

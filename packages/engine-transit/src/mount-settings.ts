@@ -1,8 +1,7 @@
-import { type Route, createRouteFactory, expectUnchanged } from '@lockstep/contract/engine';
+import { type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { booleanField, integerField } from '@lockstep/contract/fields';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { TransitFact } from './facts.generated.ts';
-import { mountSettingsStorageKey } from './keys.ts';
 import { readMountSettings } from './records.ts';
 
 const route = createRouteFactory<TransitFact>();
@@ -24,7 +23,6 @@ export const settingsRoutes: readonly Route<TransitFact>[] = [
       const refusesUpsert = request.disable_upsert ?? readMountSettings(call.state).disableUpsert;
       return {
         facts: [{ type: 'mountConfigured', disableUpsert: refusesUpsert }],
-        expects: [expectUnchanged(call.state, mountSettingsStorageKey)],
         reply: { data: { disable_upsert: refusesUpsert } },
       };
     },

@@ -83,7 +83,7 @@ export const reintroducedBugPatches: readonly RevertedFix[] = [
     name: 'replaced-group-alias',
     scenario: 'external-groups',
     patches: [
-      patch('auth/src/identity/alias-routes.ts', 'resetGroups(call, former, alias)', '{ facts: [], expects: [] }'),
+      patch('auth/src/identity/alias-routes.ts', 'resetGroups(call, former, alias)', '[]'),
       patch('auth/src/identity/log-in-entity.ts', 'readGroup(state, ownerId)?.aliasId === id', 'true'),
     ],
   },

@@ -143,6 +143,7 @@ describe('64 concurrent clients see no contention', () => {
     Promise.all(Array.from({ length: 64 }, (_, index) => run(index)));
   let token: string;
   let publicKey: string;
+  let memberId: string;
 
   beforeAll(async () => {
     token = (await logIn(await createSecretId())).clientToken;
@@ -151,6 +152,7 @@ describe('64 concurrent clients see no contention', () => {
     await write('pki/roles/leased', { allow_any_name: true, key_type: 'ec', ttl: '1h', generate_lease: true });
     await write('sys/quotas/lease-count/all', { max_leases: 1_000 });
     await write('auth/token/roles/web', { allowed_entity_aliases: ['*'] });
+    memberId = getText(await write('identity/entity'), 'id');
     publicKey = getText(await write('ssh/config/ca', { key_type: 'ed25519' }), 'public_key');
     await write('ssh/roles/web', { key_type: 'ca', allow_user_certificates: true, allowed_users: '*' });
   });
@@ -166,6 +168,10 @@ describe('64 concurrent clients see no contention', () => {
     ['one policy', () => ['sys/policies/acl/shared', { policy }]],
     ['distinct policies', (index) => [`sys/policies/acl/p${index}`, { policy }]],
     ['distinct entities', (index) => ['identity/entity', { name: `e${index}` }]],
+    [
+      'groups with the same member',
+      (index) => ['identity/group', { name: `g${index}`, member_entity_ids: [memberId] }],
+    ],
     ['distinct namespaces', (index) => [`sys/namespaces/n${index}`, {}]],
     ['secret IDs', () => ['auth/approle/role/web/secret-id', {}]],
     ['tokens', () => ['auth/token/create', {}]],

@@ -1,4 +1,4 @@
-import { type Call, type Decision, observe } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { type AppRoleFact, type IssuedSecretId, issuedSecretIdCodec } from './facts.generated.ts';
 import { isSecretIdLive } from './find-secret-id.ts';
 import { rolePurgeTimerPrefix, secretIdPrefix } from './keys.ts';
@@ -11,10 +11,10 @@ export function destroySecretId({ uid, hash }: IssuedSecretId): Decision<AppRole
 /** Deletes an expired secret ID, or the next batch of a deleted role's secret IDs. */
 export async function purgeSecretIds(call: Call, dueKey: string): Promise<Decision<AppRoleFact>> {
   if (!dueKey.startsWith(rolePurgeTimerPrefix)) {
-    const { value, unchanged } = observe(call.state, dueKey);
+    const value = call.state.get(dueKey);
     return value === undefined || isSecretIdLive(call, value)
       ? { reply: {} }
-      : { ...destroySecretId(issuedSecretIdCodec.decode(value)), expects: [unchanged] };
+      : destroySecretId(issuedSecretIdCodec.decode(value));
   }
   const uid = dueKey.slice(rolePurgeTimerPrefix.length);
   const prefix = secretIdPrefix(uid);

@@ -11,13 +11,14 @@ import {
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { trimmedField } from '@lockstep/contract/canonical';
+import type { IssuedSecretId } from './facts.generated.ts';
 import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { applyAppRoleFact } from './apply.ts';
 import { destroySecretId, purgeSecretIds } from './destroy-secret-ids.ts';
 import { type AppRoleFact, appRoleFacts } from './facts.generated.ts';
 import { appRoles, requireRole } from './find-role.ts';
-import { findSecretIdByAccessor, findSecretId, type FoundSecretId, formatSecretId } from './find-secret-id.ts';
+import { findSecretIdByAccessor, findSecretId, formatSecretId } from './find-secret-id.ts';
 import { importSecretIdsRoute } from './import-secret-ids.ts';
 import { issueSecretId } from './issue-secret-id.ts';
 import { accessorPrefix } from './keys.ts';
@@ -55,7 +56,7 @@ const roles: readonly Route<AppRoleFact>[] = [
 const secretIds: readonly Route<AppRoleFact>[] = [
   route({ operation: 'write', path: 'role/:role_name/secret-id', summary: 'Generate a secret ID', fields: { ...secretIdFields, ...nameFields }, onRepeat: 'supersede', handle: issueSecretId }),
   route({ operation: 'write', path: 'role/:role_name/custom-secret-id', summary: 'Register a custom secret ID', fields: { ...secretIdFields, ...bySecretId }, onRepeat: 'supersede', handle: issueSecretId }),
-  route({ operation: 'list', path: 'role/:role_name/secret-id', summary: 'List secret ID accessors', lockExemption: 'revocation', fields: { ...paginationFields, ...nameFields }, handle: async (call, fields) => ({ reply: { data: { keys: await listNames(call, accessorPrefix(requireRole(call.state, fields.role_name).role.uid), fields) } } }) }),
+  route({ operation: 'list', path: 'role/:role_name/secret-id', summary: 'List secret ID accessors', lockExemption: 'revocation', fields: { ...paginationFields, ...nameFields }, handle: async (call, fields) => ({ reply: { data: { keys: await listNames(call, accessorPrefix(requireRole(call.state, fields.role_name).uid), fields) } } }) }),
   route({ operation: 'write', path: 'role/:role_name/secret-id/lookup', summary: 'Look up a secret ID', lockExemption: 'revocation', fields: bySecretId, handle: (call, fields) => lookUp(call, findBySecretId(call, fields)) }),
   route({ operation: 'write', path: 'role/:role_name/secret-id-accessor/lookup', summary: 'Look up a secret ID by accessor', lockExemption: 'revocation', fields: byAccessor, handle: (call, fields) => lookUp(call, requireByAccessor(call, fields)) }),
   ...(['write', 'delete'] as const).flatMap((operation) => [
@@ -78,13 +79,13 @@ const login: Route<AppRoleFact> = route({
 });
 
 function deleteRole(call: Call, name: string): Decision<AppRoleFact> {
-  const found = appRoles.find(call.state, name);
-  if (found === undefined) return { reply: {} };
-  return { facts: [{ type: 'roleDeleted', name }], expects: [found.unchanged], reply: {} };
+  const role = appRoles.find(call.state, name);
+  if (role === undefined) return { reply: {} };
+  return { facts: [{ type: 'roleDeleted', name }], reply: {} };
 }
 
-function findBySecretId(call: Call, fields: BySecretId): FoundSecretId | undefined {
-  const { role } = requireRole(call.state, fields.role_name);
+function findBySecretId(call: Call, fields: BySecretId): IssuedSecretId | undefined {
+  const role = requireRole(call.state, fields.role_name);
   if (fields.secret_id === '') throw new LockstepError('invalid-input', 'missing secret_id');
   return findSecretId(call, { role, secretId: fields.secret_id });
 }
@@ -93,8 +94,8 @@ function findBySecretId(call: Call, fields: BySecretId): FoundSecretId | undefin
  * Looks up a secret ID by accessor, or throws `not-found`. The error text matches Vault's, because clients depend on
  * it.
  */
-function requireByAccessor(call: Call, fields: ByAccessor): FoundSecretId {
-  const { role } = requireRole(call.state, fields.role_name);
+function requireByAccessor(call: Call, fields: ByAccessor): IssuedSecretId {
+  const role = requireRole(call.state, fields.role_name);
   if (fields.secret_id_accessor === '') throw new LockstepError('invalid-input', 'missing secret_id_accessor');
   const found = findSecretIdByAccessor(call, role, fields.secret_id_accessor);
   if (found === undefined)
@@ -105,12 +106,12 @@ function requireByAccessor(call: Call, fields: ByAccessor): FoundSecretId {
   return found;
 }
 
-function lookUp(call: Call, found: FoundSecretId | undefined): Decision<AppRoleFact> {
-  return { reply: found === undefined ? {} : { data: formatSecretId(call, found.issued) } };
+function lookUp(call: Call, found: IssuedSecretId | undefined): Decision<AppRoleFact> {
+  return { reply: found === undefined ? {} : { data: formatSecretId(call, found) } };
 }
 
-function destroy(found: FoundSecretId | undefined): Decision<AppRoleFact> {
-  return found === undefined ? { reply: {} } : destroySecretId(found.issued);
+function destroy(found: IssuedSecretId | undefined): Decision<AppRoleFact> {
+  return found === undefined ? { reply: {} } : destroySecretId(found);
 }
 
 const tidyDecision: Decision<AppRoleFact> = {

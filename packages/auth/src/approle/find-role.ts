@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
-import { type FoundRole, type RoleReader, createRoleReader } from '../roles/find-role.ts';
+import { type RoleReader, createRoleReader } from '../roles/find-role.ts';
 import { type AppRole, appRoleCodec } from './facts.generated.ts';
 import { hashAppRoleCredential } from './id-hash.ts';
 import { roleIdIndexKey } from './keys.ts';
@@ -10,7 +10,7 @@ export const appRoles: RoleReader<AppRole> = createRoleReader(appRoleCodec);
 export function findRoleByRoleId(
   state: ReadableState,
   { salt, roleId }: { readonly salt: Uint8Array; readonly roleId: string },
-): FoundRole<AppRole> | undefined {
+): AppRole | undefined {
   const key = state.get(roleIdIndexKey(hashAppRoleCredential(salt, { scope: 'role', id: roleId })));
   return key === undefined ? undefined : appRoles.findByKey(state, Buffer.from(key).toString('utf8'));
 }
@@ -19,8 +19,8 @@ export function findRoleByRoleId(
  * Returns the role with exactly this name, or throws `not-found`. The error text matches Vault's, because clients
  * depend on it.
  */
-export function requireRole(state: ReadableState, name: string): FoundRole<AppRole> {
-  const found = appRoles.find(state, name);
-  if (found === undefined) throw new LockstepError('not-found', `role "${name}" does not exist`);
-  return found;
+export function requireRole(state: ReadableState, name: string): AppRole {
+  const role = appRoles.find(state, name);
+  if (role === undefined) throw new LockstepError('not-found', `role "${name}" does not exist`);
+  return role;
 }

@@ -1,16 +1,10 @@
 import { readCounter } from '@lockstep/contract/counter';
-import { type Call, type Expectation, observe, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser } from '@lockstep/contract/state';
 import { type AppRole, type IssuedSecretId, issuedSecretIdCodec } from './facts.generated.ts';
 import { computeVaultSecretIdHmac, hashAppRoleCredential, hashImportedSecretId } from './id-hash.ts';
 import { accessorIndexKey, saltStorageKey, secretIdStorageKey, secretIdUseCountStorageKey } from './keys.ts';
-
-/** A valid secret ID, and a precondition that its stored record is unchanged when the request commits. */
-export interface FoundSecretId {
-  readonly issued: IssuedSecretId;
-  readonly unchanged: Expectation;
-}
 
 type SecretIdName = Pick<IssuedSecretId, 'uid' | 'hash'>;
 
@@ -37,7 +31,7 @@ function listPossibleHashes(call: Call, { role, secretId }: PresentedSecretId): 
 }
 
 /** Looks up a secret ID. Returns undefined if it is unknown or expired, even if it has not been purged yet. */
-export function findSecretId(call: Call, presented: PresentedSecretId): FoundSecretId | undefined {
+export function findSecretId(call: Call, presented: PresentedSecretId): IssuedSecretId | undefined {
   return listPossibleHashes(call, presented)
     .map((name) => findByHash(call, name))
     .find((found) => found !== undefined);
@@ -54,7 +48,7 @@ export function isSecretIdExpired(call: Call, presented: PresentedSecretId): boo
  * Finds the secret ID that an earlier attempt of this login used up. Attempts are matched by idempotency key. This lets
  * a client retry with a single-use secret ID after a lost response.
  */
-export function findSecretIdForRetriedLogin(call: Call, presented: PresentedSecretId): FoundSecretId | undefined {
+export function findSecretIdForRetriedLogin(call: Call, presented: PresentedSecretId): IssuedSecretId | undefined {
   const [spent] = (call.supersedes ?? []).flatMap((result) =>
     typeof result?.['spentSecretId'] === 'string' ? [Buffer.from(result['spentSecretId'], 'base64')] : [],
   );
@@ -62,17 +56,17 @@ export function findSecretIdForRetriedLogin(call: Call, presented: PresentedSecr
   const issued = decodeSecretId(spent);
   if (!listPossibleHashes(call, presented).some(({ uid, hash }) => uid === issued.uid && hash === issued.hash))
     return undefined;
-  return { issued, unchanged: expectUnchanged(call.state, secretIdStorageKey(issued)) };
+  return issued;
 }
 
-export function findSecretIdByAccessor(call: Call, { uid }: AppRole, accessor: string): FoundSecretId | undefined {
+export function findSecretIdByAccessor(call: Call, { uid }: AppRole, accessor: string): IssuedSecretId | undefined {
   const hash = call.state.get(accessorIndexKey(uid, accessor));
   return hash === undefined ? undefined : findByHash(call, { uid, hash: Buffer.from(hash).toString('utf8') });
 }
 
-function findByHash(call: Call, name: SecretIdName): FoundSecretId | undefined {
-  const { value, unchanged } = observe(call.state, secretIdStorageKey(name));
-  return isSecretIdLive(call, value) ? { issued: decodeSecretId(value), unchanged } : undefined;
+function findByHash(call: Call, name: SecretIdName): IssuedSecretId | undefined {
+  const value = call.state.get(secretIdStorageKey(name));
+  return isSecretIdLive(call, value) ? decodeSecretId(value) : undefined;
 }
 
 /** Reports whether the secret ID record exists and has not expired. */

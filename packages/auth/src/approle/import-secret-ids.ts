@@ -49,20 +49,20 @@ export const importSecretIdsRoute: Route<AppRoleFact> = createImportRoute({
 });
 
 function importSecretIds(call: Call, request: FieldValues<typeof fields>): ImportDecision<AppRoleFact> {
-  const { role, unchanged } = requireRole(call.state, request.role_name);
+  const role = requireRole(call.state, request.role_name);
   const live = request.credentials
     .map((item) => parseSecretId(call, role, item))
     .filter(({ expiresMs }) => expiresMs === 0 || expiresMs > call.now);
   const added: IssuedSecretId[] = [];
   let spentCount = 0;
   for (const secretId of live) {
-    const stored = findSecretIdByAccessor(call, role, secretId.accessor)?.issued;
+    const stored = findSecretIdByAccessor(call, role, secretId.accessor);
     if (call.state.get(importMarkerKey(secretId.accessor)) === undefined) added.push(secretId);
     else if (stored === undefined) spentCount += 1;
     else if (secretId.numUses > 0 && secretId.numUses < stored.numUses) added.push(secretId);
   }
   const hashes = request.removed_accessors
-    .map((accessor) => findSecretIdByAccessor(call, role, accessor)?.issued.hash ?? '')
+    .map((accessor) => findSecretIdByAccessor(call, role, accessor)?.hash ?? '')
     .filter((hash) => hash.startsWith(importedHashPrefix));
   const facts: AppRoleFact[] = [];
   if (added.length > 0 && role.importedHmacKey !== request.hmac_secret)
@@ -70,7 +70,7 @@ function importSecretIds(call: Call, request: FieldValues<typeof fields>): Impor
   if (hashes.length > 0) facts.push({ type: 'secretIdsDeleted', uid: role.uid, hashes, hasMore: false });
   for (const secretId of added) facts.push({ type: 'secretIdImported', secretId });
   const conflict = `${spentCount} secret IDs were used up or destroyed here, and are not imported again`;
-  return { facts, expects: [unchanged], ...(spentCount === 0 ? {} : { conflict }) };
+  return { facts, ...(spentCount === 0 ? {} : { conflict }) };
 }
 
 function parseSecretId(call: Call, { uid }: AppRole, item: FieldValues<typeof itemFields>): IssuedSecretId {

@@ -1,6 +1,6 @@
 import { requireCidr } from '@lockstep/contract/cidr';
 import { isSubnet } from '@lockstep/net/cidr';
-import { type Call, type Decision, type Expectation, observe } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { AppRole, AppRoleFact, IssuedSecretId } from './facts.generated.ts';
 import { requireRole } from './find-role.ts';
@@ -17,7 +17,7 @@ export function issueSecretId(
   call: Call,
   fields: SecretIdFieldValues & { readonly role_name: string; readonly secret_id?: string },
 ): Decision<AppRoleFact> {
-  const { role, unchanged } = requireRole(call.state, fields.role_name);
+  const role = requireRole(call.state, fields.role_name);
   if (!role.needsSecretId) throw new LockstepError('invalid-input', 'bind_secret_id is not set on the role');
   if (fields.secret_id === '') throw new LockstepError('invalid-input', 'missing secret_id');
   const salt = call.state.get(saltStorageKey);
@@ -49,14 +49,14 @@ export function issueSecretId(
     ),
     metadata: fields.metadata,
   };
-  const former = observe(call.state, secretIdStorageKey(issued));
+  const former = call.state.get(secretIdStorageKey(issued));
   const repeated = listSupersededHashes(call, role);
   if (findSecretId(call, { role, secretId }) !== undefined && !repeated.includes(issued.hash))
     throw new LockstepError('invalid-input', 'secret_id is already registered');
-  const replaced = former.value === undefined ? repeated : [...repeated, issued.hash];
+  for (const hash of repeated) requireUnused(call, { uid: role.uid, hash });
+  const replaced = former === undefined ? repeated : [...repeated, issued.hash];
   return {
     facts: [...buildDeletionFacts(role.uid, replaced), { type: 'secretIdIssued', ...issued }],
-    expects: [unchanged, former.unchanged, ...repeated.flatMap((hash) => requireUnused(call, { uid: role.uid, hash }))],
     reply: { data: formatIssuedSecretId(issued, secretId) },
   };
 }
@@ -107,17 +107,13 @@ function listSupersededHashes(call: Call, { uid }: AppRole): readonly string[] {
  * Throws if the secret ID was destroyed, has expired or was used. Retrying the request that issued a secret ID replaces
  * it with a new one, so without this check a client could regain a credential that is no longer valid.
  */
-function requireUnused(call: Call, name: Pick<IssuedSecretId, 'uid' | 'hash'>): readonly Expectation[] {
-  const [record, uses] = [
-    observe(call.state, secretIdStorageKey(name)),
-    observe(call.state, secretIdUseCountStorageKey(name)),
-  ];
-  if (!isSecretIdLive(call, record.value) || uses.value !== undefined)
+function requireUnused(call: Call, name: Pick<IssuedSecretId, 'uid' | 'hash'>): void {
+  const record = call.state.get(secretIdStorageKey(name));
+  if (!isSecretIdLive(call, record) || call.state.get(secretIdUseCountStorageKey(name)) !== undefined)
     throw new LockstepError(
       'failed-precondition',
       'the secret ID issued under this idempotency key was destroyed, has expired or was used; use a new key',
     );
-  return [record.unchanged, uses.unchanged];
 }
 
 function buildDeletionFacts(uid: string, hashes: readonly string[]): readonly AppRoleFact[] {

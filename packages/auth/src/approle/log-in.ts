@@ -10,7 +10,7 @@ import {
   type IssuedSecretId,
 } from './facts.generated.ts';
 import { appRoles, findRoleByRoleId } from './find-role.ts';
-import { findSecretId, findSecretIdForRetriedLogin, type FoundSecretId, isSecretIdExpired } from './find-secret-id.ts';
+import { findSecretId, findSecretIdForRetriedLogin, isSecretIdExpired } from './find-secret-id.ts';
 import { saltStorageKey } from './keys.ts';
 import { usedSecretIdRetryWindowMs } from './limits.ts';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
@@ -25,12 +25,12 @@ export function logIn(
 ): Decision<AppRoleFact> {
   if (fields.role_id === '') throw new LockstepError('invalid-input', 'missing role_id');
   const salt = call.state.get(saltStorageKey) ?? new Uint8Array(1);
-  const found = findRoleByRoleId(call.state, { salt, roleId: fields.role_id });
-  call.noteLogin({ role: found?.role.name });
-  const credentials = { role: found?.role, secretId: fields.secret_id };
+  const role = findRoleByRoleId(call.state, { salt, roleId: fields.role_id });
+  call.noteLogin({ role: role?.name });
+  const credentials = { role, secretId: fields.secret_id };
   const unspent = findSecretId(call, credentials);
   const presented = unspent ?? findSecretIdForRetriedLogin(call, credentials);
-  const needsSecretId = found?.role.needsSecretId ?? true;
+  const needsSecretId = role?.needsSecretId ?? true;
   if (needsSecretId && fields.secret_id === '') throw new LockstepError('invalid-input', 'missing secret_id');
   // Every failure performs the expiry check, even if it is not needed, so that the response time does not reveal why
   // the login failed.
@@ -38,13 +38,11 @@ export function logIn(
     invalidCredentialsError(
       isSecretIdExpired(call, credentials) && needsSecretId ? 'the secret ID has expired' : reason,
     );
-  if (found === undefined) throw refuse('the role ID is unknown');
+  if (role === undefined) throw refuse('the role ID is unknown');
   if (needsSecretId && presented === undefined)
     throw refuse('the secret ID is unknown: it is wrong, used up, destroyed, or expired and deleted');
 
-  const { role } = found;
-  const secretId = needsSecretId ? presented : undefined;
-  const issued = secretId?.issued;
+  const issued = needsSecretId ? presented : undefined;
   const isOutside = (cidrs: readonly string[]): boolean =>
     cidrs.length > 0 && !isAddressInCidrs(cidrs, call.from?.address ?? '');
   if (isOutside(role.secretIdBoundCidrs))
@@ -57,9 +55,6 @@ export function logIn(
       issued === undefined || issued.numUses === 0
         ? []
         : [...restoreForRetry(call, issued, unspent), buildUseFact(issued)],
-    // Commit only if the role and secret ID are unchanged. This stops two concurrent logins from both taking the secret
-    // ID's last use.
-    expects: secretId === undefined ? [found.unchanged] : [found.unchanged, secretId.unchanged],
     reply: {},
     login: buildGrant(role, {
       roleName: role.name,
@@ -89,7 +84,7 @@ function mayHaveLostUses(call: Call, { numUses, createdMs }: IssuedSecretId): bo
 function restoreForRetry(
   call: Call,
   issued: IssuedSecretId,
-  unspent: FoundSecretId | undefined,
+  unspent: IssuedSecretId | undefined,
 ): readonly AppRoleFact[] {
   // Limit the retry window. Otherwise a client could log in forever by repeating the same idempotency key.
   const expiresMs = Math.min(issued.expiresMs || Number.POSITIVE_INFINITY, call.now + usedSecretIdRetryWindowMs);
@@ -106,10 +101,10 @@ function buildUseFact({ uid, hash }: IssuedSecretId): AppRoleFact {
  */
 export async function renewLogin(call: Call, held: IssuedLeaseOrToken): Promise<Decision<AppRoleFact>> {
   const login = appRoleLoginCodec.decode(held.payload);
-  const found = appRoles.find(call.state, login.roleName);
-  if (found?.role.uid !== login.uid)
+  const role = appRoles.find(call.state, login.roleName);
+  if (role?.uid !== login.uid)
     throw new LockstepError('failed-precondition', `role "${login.roleName}" does not exist`);
-  return { expects: [found.unchanged], reply: {}, login: buildGrant(found.role, login) };
+  return { reply: {}, login: buildGrant(role, login) };
 }
 
 function buildGrant(role: AppRole, login: AppRoleLogin): LoginGrant {

@@ -10,7 +10,7 @@ interface RoleNameFields {
 }
 
 export function readRole(call: Call, { role_name }: RoleNameFields): Decision<AppRoleFact> {
-  return { reply: { data: formatRole(appRoles.require(call.state, role_name).role) } };
+  return { reply: { data: formatRole(appRoles.require(call.state, role_name)) } };
 }
 
 /** Reads selected fields of a role, for the per-field endpoints. */
@@ -19,7 +19,7 @@ export function readRoleSettings(
   { role_name }: RoleNameFields,
   names: readonly string[],
 ): Decision<AppRoleFact> {
-  const { role } = appRoles.require(call.state, role_name);
+  const role = appRoles.require(call.state, role_name);
   const all: JsonObject = {
     ...formatRole(role),
     role_id: role.roleId,

@@ -1,9 +1,8 @@
-import type { Call, Decision, Expectation } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { requireCidr } from '@lockstep/contract/cidr';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { updateTokenSettings, parseStoredTokenSettings, type TokenSettings } from '@lockstep/contract/token-terms';
 import { listLegacyFieldNamesInUse, resolveLegacyFields } from '../roles/legacy-token-fields.ts';
-import { roleStorageKey } from '../roles/role-name.ts';
 import type { AppRole, AppRoleFact } from './facts.generated.ts';
 import { appRoles, requireRole } from './find-role.ts';
 import { generateRandomId, hashAppRoleCredential } from './id-hash.ts';
@@ -17,8 +16,7 @@ export function writeRole(
   fields: AppRoleFieldValues & { readonly role_name: string },
 ): Decision<AppRoleFact> {
   const name = fields.role_name;
-  const found = appRoles.find(call.state, name);
-  const before = found?.role;
+  const before = appRoles.find(call.state, name);
   if (before !== undefined && (fields.local_secret_ids ?? before.hasLocalSecretIds) !== before.hasLocalSecretIds)
     throw fieldError('local_secret_ids', 'can only be modified during role creation');
 
@@ -43,15 +41,9 @@ export function writeRole(
   };
   if (!role.needsSecretId && role.secretIdBoundCidrs.length === 0 && terms.boundCidrs.length === 0)
     throw new LockstepError('invalid-input', 'at least one constraint should be enabled on the role');
-  return {
-    facts: [...salt.facts, { type: 'roleWritten', ...role }],
-    expects: [
-      found?.unchanged ?? { kind: 'absent', key: roleStorageKey(name) },
-      ...salt.expects,
-      ...requireUniqueRoleId(call, { roleIdHash, before }),
-    ],
-    reply: buildWarnings(call, terms),
-  };
+  if (before?.roleIdHash !== roleIdHash && call.state.get(roleIdIndexKey(roleIdHash)) !== undefined)
+    throw new LockstepError('invalid-input', 'role_id already in use');
+  return { facts: [...salt.facts, { type: 'roleWritten', ...role }], reply: buildWarnings(call, terms) };
 }
 
 /** Updates an existing role. Throws `not-found` if it does not exist. */
@@ -66,26 +58,11 @@ export function updateRole(
 function getOrCreateSalt(call: Call): {
   readonly value: Uint8Array;
   readonly facts: readonly AppRoleFact[];
-  readonly expects: readonly Expectation[];
 } {
   const known = call.state.get(saltStorageKey);
-  if (known !== undefined) return { value: known, facts: [], expects: [] };
+  if (known !== undefined) return { value: known, facts: [] };
   const salt = call.random(saltBytes);
-  return { value: salt, facts: [{ type: 'saltGenerated', salt }], expects: [{ kind: 'absent', key: saltStorageKey }] };
-}
-
-/**
- * Throws if another role in the mount has this role ID. Returns a precondition that the ID is still unused at commit
- * time.
- */
-function requireUniqueRoleId(
-  call: Call,
-  { roleIdHash, before }: { readonly roleIdHash: string; readonly before: AppRole | undefined },
-): readonly Expectation[] {
-  if (before?.roleIdHash === roleIdHash) return [];
-  const key = roleIdIndexKey(roleIdHash);
-  if (call.state.get(key) !== undefined) throw new LockstepError('invalid-input', 'role_id already in use');
-  return [{ kind: 'absent', key }];
+  return { value: salt, facts: [{ type: 'saltGenerated', salt }] };
 }
 
 function parseBoundCidrs(fields: AppRoleFieldValues): readonly string[] | undefined {

@@ -1,4 +1,4 @@
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpecs, textField } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
@@ -31,15 +31,11 @@ export function findAccountRole(state: ReadableState, accountId: string): AwsAcc
 }
 
 /** Replaces the role for an account, as in Vault. */
-export function writeAccountRole(call: Call, fields: AccountRoleRequest): Decision<AwsFact> {
+export function writeAccountRole(_call: Call, fields: AccountRoleRequest): Decision<AwsFact> {
   const { account_id: accountId, sts_role: roleArn, external_id: externalId } = fields;
   if (roleArn === '') throw new LockstepError('invalid-input', 'missing sts role', { field: 'sts_role' });
   if (!/^\d{12}$/.test(accountId)) throw fieldError('account_id', 'must have 12 digits');
-  return {
-    facts: [{ type: 'accountRoleWritten', accountId, roleArn, externalId }],
-    expects: [expectUnchanged(call.state, accountRoleKey(accountId))],
-    reply: {},
-  };
+  return { facts: [{ type: 'accountRoleWritten', accountId, roleArn, externalId }], reply: {} };
 }
 
 export function readAccountRole(call: Call, fields: AccountRequest): Decision<AwsFact> {

@@ -1,5 +1,5 @@
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpecs, integerField, listField, textField } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
@@ -65,11 +65,7 @@ export function writeClientConfig(call: Call, fields: ClientConfigRequest): Deci
   validateEndpoint('iam_endpoint', config.iamEndpoint);
   if (config.stsRegion !== '' && !isRegion(config.stsRegion))
     throw fieldError('sts_region', 'must be a region such as eu-central-1');
-  return {
-    facts: [{ type: 'clientConfigWritten', ...config }],
-    expects: [expectUnchanged(call.state, clientConfigKey)],
-    reply: {},
-  };
+  return { facts: [{ type: 'clientConfigWritten', ...config }], reply: {} };
 }
 
 function validateEndpoint(field: string, endpoint: string): void {

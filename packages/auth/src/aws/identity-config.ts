@@ -1,4 +1,4 @@
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { type FieldSpecs, listField, textField } from '@lockstep/contract/fields';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
@@ -62,11 +62,7 @@ export function writeIdentityConfig(call: Call, fields: IdentityConfigRequest): 
     ec2Alias: fields.ec2_alias ?? before.ec2Alias,
     ec2Metadata: parseMetadataKeys('ec2_metadata', fields.ec2_metadata ?? before.ec2Metadata, ec2Metadata),
   };
-  return {
-    facts: [{ type: 'identityConfigWritten', ...config }],
-    expects: [expectUnchanged(call.state, identityConfigKey)],
-    reply: {},
-  };
+  return { facts: [{ type: 'identityConfigWritten', ...config }], reply: {} };
 }
 
 function parseMetadataKeys(field: string, keys: readonly string[], available: readonly string[]): readonly string[] {

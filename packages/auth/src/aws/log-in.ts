@@ -1,10 +1,9 @@
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
-import { type Call, type Decision, expectUnchanged, type IssuedLeaseOrToken } from '@lockstep/contract/engine';
+import type { Call, Decision, IssuedLeaseOrToken } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, type FieldSpecs, isObject, textField } from '@lockstep/contract/fields';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
 import { limitLogins } from '../roles/limit-logins.ts';
-import type { FoundRole } from '../roles/find-role.ts';
 import { roleNameLengthMax } from '../roles/limits.ts';
 import { formatCanonicalArn, parsePrincipalArn } from './arn.ts';
 import { isCallerBound } from './bound-principals.ts';
@@ -12,7 +11,7 @@ import { type CallerIdentity, fetchCallerIdentity } from './caller-identity.ts';
 import { getClientConfig } from './client-config.ts';
 import { type AwsFact, awsLoginCodec, type AwsRole } from './facts.generated.ts';
 import { getIdentityConfig } from './identity-config.ts';
-import { accountRoleKey, clientConfigKey, identityConfigKey } from './keys.ts';
+import { accountRoleKey } from './keys.ts';
 import { loginLimits, signedRequestPartLengthMax } from './limits.ts';
 import { awsRoles } from './roles.ts';
 import { parseSignedRequest, type SignedRequestFields } from './signed-request.ts';
@@ -46,17 +45,17 @@ export const loginFields: FieldSpecs<LoginRequest> = {
 export async function logIn(call: Call, fields: LoginRequest): Promise<Decision<AwsFact>> {
   if ([fields.iam_http_request_method, fields.iam_request_url, fields.iam_request_headers].includes(''))
     throw new LockstepError('invalid-input', "didn't supply required authentication values");
-  call.noteLogin({ role: awsRoles.find(call.state, fields.role)?.role.name });
+  call.noteLogin({ role: awsRoles.find(call.state, fields.role)?.name });
   const request = parseSignedRequest(fields, getClientConfig(call.state));
   return await limitConcurrency(call, async () => {
     const caller = await fetchCallerIdentity(call, request);
     const name = fields.role || caller.name;
-    const found = awsRoles.find(call.state, name);
-    call.noteLogin({ role: found?.role.name, user: formatCanonicalArn(caller) });
-    if (found === undefined) throw new LockstepError('invalid-input', `entry for role ${name} not found`);
-    if (!(await isCallerBound(call, found.role, caller)))
+    const role = awsRoles.find(call.state, name);
+    call.noteLogin({ role: role?.name, user: formatCanonicalArn(caller) });
+    if (role === undefined) throw new LockstepError('invalid-input', `entry for role ${name} not found`);
+    if (!(await isCallerBound(call, role, caller)))
       throw new LockstepError('invalid-input', `IAM Principal "${caller.arn}" does not belong to the role "${name}"`);
-    return grantLogin(call, found, caller);
+    return grantLogin(call, role, caller);
   });
 }
 
@@ -66,19 +65,19 @@ export async function renewLogin(call: Call, held: IssuedLeaseOrToken): Promise<
   const principal = parsePrincipalArn(arn);
   assert(principal !== undefined, 'a login stores a valid ARN');
   const caller = { ...principal, uniqueId };
-  const found = awsRoles.find(call.state, roleName);
-  if (found === undefined)
+  const role = awsRoles.find(call.state, roleName);
+  if (role === undefined)
     throw new LockstepError('failed-precondition', `role "${roleName}" does not exist during renewal`);
-  if (!(await isCallerBound(call, found.role, caller)))
+  if (!(await isCallerBound(call, role, caller)))
     throw new LockstepError('denied', `role no longer bound to ARN "${formatCanonicalArn(caller)}"`);
-  return grantLogin(call, found, caller);
+  return grantLogin(call, role, caller);
 }
 
 function limitConcurrency<T>(call: Call, work: () => Promise<T>): Promise<T> {
   return limitLogins(call, loginLimits, 'AWS', work);
 }
 
-function grantLogin(call: Call, { role, unchanged }: FoundRole<AwsRole>, caller: CallerIdentity): Decision<AwsFact> {
+function grantLogin(call: Call, role: AwsRole, caller: CallerIdentity): Decision<AwsFact> {
   const { iamAlias, iamMetadata } = getIdentityConfig(call.state);
   const { arn, uniqueId } = caller;
   const canonicalArn = formatCanonicalArn(caller);
@@ -95,9 +94,9 @@ function grantLogin(call: Call, { role, unchanged }: FoundRole<AwsRole>, caller:
     client_user_id: uniqueId,
   };
   const metadata = Object.fromEntries(Object.entries(available).filter(([key]) => iamMetadata.includes(key)));
-  const configKeys = [clientConfigKey, identityConfigKey, accountRoleKey(caller.accountId)];
+  // A cached lookup of the principal may have skipped this read.
+  call.state.version(accountRoleKey(caller.accountId));
   return {
-    expects: [unchanged, ...configKeys.map((key) => expectUnchanged(call.state, key))],
     reply: {},
     login: {
       alias: { name: aliasNames[iamAlias] ?? role.roleId, metadata },

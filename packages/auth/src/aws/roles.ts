@@ -1,4 +1,4 @@
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -11,7 +11,7 @@ import {
   listLegacyFieldNamesInUse,
   resolveLegacyFields,
 } from '../roles/legacy-token-fields.ts';
-import { roleNameField, roleStorageKey } from '../roles/role-name.ts';
+import { roleNameField } from '../roles/role-name.ts';
 import { parsePrincipalArn } from './arn.ts';
 import { isWildcardArn } from './bound-principals.ts';
 import { type AwsFact, type AwsRole, awsRoleCodec } from './facts.generated.ts';
@@ -52,7 +52,7 @@ type RoleRequest = FieldValues<typeof roleFields>;
 
 /** Creates a role, or updates the supplied fields of an existing one. */
 export async function writeRole(call: Call, fields: RoleRequest): Promise<Decision<AwsFact>> {
-  const before = awsRoles.find(call.state, fields.role)?.role;
+  const before = awsRoles.find(call.state, fields.role);
   validateRequest(call, fields, before);
   const principalArns = fields.bound_iam_principal_arn ?? before?.principalArns ?? [];
   if (principalArns.length === 0)
@@ -70,11 +70,7 @@ export async function writeRole(call: Call, fields: RoleRequest): Promise<Decisi
   };
   const warnings = principalArns.flatMap((arn) => describeUnmatchableArn(arn, role) ?? []);
   const principalIds = role.resolvesUniqueIds ? await selectPrincipalIds(call, { fields, before }, principalArns) : [];
-  return {
-    facts: [{ type: 'roleWritten', ...role, principalIds }],
-    expects: [expectUnchanged(call.state, roleStorageKey(role.name))],
-    reply: warnings.length === 0 ? {} : { warnings },
-  };
+  return { facts: [{ type: 'roleWritten', ...role, principalIds }], reply: warnings.length === 0 ? {} : { warnings } };
 }
 
 function validateRequest(call: Call, fields: RoleRequest, before: AwsRole | undefined): void {

@@ -1,15 +1,9 @@
-import {
-  type Call,
-  type Decision,
-  type Expectation,
-  type Route,
-  createRouteFactory,
-  expectUnchanged,
-} from '@lockstep/contract/engine';
+import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { listField, textField } from '@lockstep/contract/fields';
 import { createImportRoute, type ImportDecision, overwriteField } from '@lockstep/contract/import-route';
 import { memoizeParser } from '@lockstep/contract/state';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { readCrl } from '@lockstep/x509/crl';
 import { canonicalizeDistinguishedName } from '@lockstep/x509/path/distinguished-name';
 import type { PathValidationCertificate } from '@lockstep/x509/path/path-certificate';
@@ -40,25 +34,18 @@ const indexCrl = memoizeParser((stored) => {
   return { issuerName: canonicalizeDistinguishedName(issuer), serials: new Set(entries.map(({ serial }) => serial)) };
 });
 
-/**
- * Loads the mount's CRLs. Returns a revocation check, and a precondition that the CRLs are unchanged at commit time.
- */
-export async function loadRevocationChecker(call: Call): Promise<{
-  readonly isRevoked: (certificate: PathValidationCertificate) => boolean;
-  readonly unchanged: Expectation;
-}> {
-  // Read the CRL version first, so that the login is re-evaluated if a CRL changes while the CRLs are loading.
-  const crlsUnchanged = expectUnchanged(call.state, crlChangeMarkerStorageKey);
+/** Loads the mount's CRLs, and returns a function that reports whether they list a certificate. */
+export async function loadRevocationChecker(call: Call): Promise<(certificate: PathValidationCertificate) => boolean> {
+  // Listings are not tracked. The marker makes the login run again if a CRL is added or changed.
+  call.state.version(crlChangeMarkerStorageKey);
   const keys = await call.state.keys({ prefix: crlPrefix, limit: crlsPerMountMax });
+  const crls = ignoreConflicts(call.state, 'the marker changes with each CRL');
   const lists = keys.flatMap((key) => {
-    const stored = call.state.get(key);
+    const stored = crls.get(key);
     return stored === undefined ? [] : [indexCrl(stored)];
   });
-  return {
-    isRevoked: ({ issuerName, serial }) =>
-      lists.some((list) => (list.issuerName ?? issuerName) === issuerName && list.serials.has(serial)),
-    unchanged: crlsUnchanged,
-  };
+  return ({ issuerName, serial }) =>
+    lists.some((list) => (list.issuerName ?? issuerName) === issuerName && list.serials.has(serial));
 }
 
 /** Returns the DER bytes of a CRL supplied as DER or as one PEM block. */
@@ -105,11 +92,7 @@ async function writeCrl(
   const bytes = fields.crl === '' ? await fetchCrl(call, url) : Buffer.from(fields.crl, 'latin1');
   const fact = buildCrlFact(call, { name, url, bytes });
   const warnings = fields.crl === '' ? await verifyCrl(call, fact.der) : [];
-  return {
-    facts: [fact],
-    expects: [expectUnchanged(call.state, crlStorageKey(name))],
-    reply: warnings.length === 0 ? {} : { warnings },
-  };
+  return { facts: [fact], reply: warnings.length === 0 ? {} : { warnings } };
 }
 
 async function requireRoomForCrl(call: Call, name: string): Promise<void> {
@@ -135,10 +118,7 @@ async function importCrl(
     if (!request.overwrite && (!isSubset || before.issuerName !== undefined))
       return { conflict: 'it has other serial numbers here' };
   }
-  return {
-    facts: [{ type: 'crlStored', ...storedCrlCodec.initial, name, importedSerials: [...serials] }],
-    expects: [expectUnchanged(call.state, crlStorageKey(name))],
-  };
+  return { facts: [{ type: 'crlStored', ...storedCrlCodec.initial, name, importedSerials: [...serials] }] };
 }
 
 function parseDecimalSerial(text: string): string {
@@ -152,10 +132,9 @@ export async function refreshCrl(call: Call, key: string): Promise<Decision<Cert
   const record = call.state.get(key);
   if (record === undefined) return { reply: {} };
   const { name, url, der } = storedCrlCodec.decode(record);
-  const expects = [expectUnchanged(call.state, key)];
   const fact = buildCrlFact(call, { name, url, bytes: await fetchCrl(call, url) });
   await verifyCrl(call, fact.der, der);
-  return { facts: [fact], expects, reply: {} };
+  return { facts: [fact], reply: {} };
 }
 
 function requireCrl(call: Call, name: string): StoredCrl {

@@ -40,7 +40,7 @@ export const cert: Engine = defineEngine<CertFact>({
       path: 'certs/:name',
       summary: 'Read a certificate role',
       fields: nameFields,
-      handle: (call, fields) => ({ reply: { data: formatCertRole(certRoles.require(call.state, fields.name).role) } }),
+      handle: (call, fields) => ({ reply: { data: formatCertRole(certRoles.require(call.state, fields.name)) } }),
     }),
     route({
       operation: 'delete',

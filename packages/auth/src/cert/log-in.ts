@@ -1,5 +1,5 @@
 import type { X509Certificate } from 'node:crypto';
-import type { Call, Decision, Expectation, IssuedLeaseOrToken, LoginGrant } from '@lockstep/contract/engine';
+import type { Call, Decision, IssuedLeaseOrToken, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob, requireGlobCostWithinLimit } from '@lockstep/contract/glob';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
@@ -11,7 +11,6 @@ import {
   parseCertificateForPathValidation,
 } from '@lockstep/x509/path/path-certificate';
 import { parseUntrustedCertificate } from '@lockstep/x509/untrusted-key';
-import type { FoundRole } from '../roles/find-role.ts';
 import { roleStorageKey, rolePrefix } from '../roles/role-name.ts';
 import { loadTrustAnchors, parseSupportedCertificates } from './anchors.ts';
 import { passesOcspCheck } from './check-ocsp.ts';
@@ -49,14 +48,13 @@ export async function logIn(call: Call, fields: { readonly name: string }): Prom
   let reason = fields.name === '' ? 'no role trusts the issuer of the certificate' : 'the role is unknown';
   for (const key of keys) {
     await yieldIfTimeSliceElapsed(pacer);
-    const found = certRoles.findByKey(call.state, key);
-    if (found === undefined) continue;
-    const verdict = await verifyAgainstRole(call, found, presented);
+    const role = certRoles.findByKey(call.state, key);
+    if (role === undefined) continue;
+    const verdict = await verifyAgainstRole(call, role, presented);
     const isTrusted = verdict.kind !== 'untrusted';
     if (!isTrusted && fields.name === '') continue;
-    call.noteLogin({ role: found.role.name, user: isTrusted ? presented.names.commonName : undefined });
-    if (verdict.kind === 'accepted')
-      return { expects: verdict.expects, reply: {}, login: buildGrant(call, found.role, presented) };
+    call.noteLogin({ role: role.name, user: isTrusted ? presented.names.commonName : undefined });
+    if (verdict.kind === 'accepted') return { reply: {}, login: buildGrant(call, role, presented) };
     ({ reason } = verdict);
   }
   throw new LoginFailedError(
@@ -84,17 +82,12 @@ function parsePresented(der: Uint8Array, issuers: readonly Uint8Array[], nowMs: 
   return { leaf, certificate, names: readCertificateNames(certificate, leaf.subject), intermediates, chains };
 }
 
-/**
- * The result of checking a certificate chain against a role. `expects` holds the preconditions that the role and the
- * CRLs are unchanged at commit.
- */
-type Verdict =
-  | { readonly kind: 'accepted'; readonly expects: readonly Expectation[] }
-  | { readonly kind: 'untrusted' | 'rejected'; readonly reason: string };
+/** The result of checking a certificate chain against a role. */
+type Verdict = { readonly kind: 'accepted' } | { readonly kind: 'untrusted' | 'rejected'; readonly reason: string };
 
 async function verifyAgainstRole(
   call: Call,
-  { role, unchanged }: FoundRole<TrustedCertificate>,
+  role: TrustedCertificate,
   { leaf, certificate, names, chains }: PresentedChain,
 ): Promise<Verdict> {
   const paths = (await loadTrustAnchors(call.state, roleStorageKey(role.name))).flatMap((anchor) =>
@@ -106,12 +99,12 @@ async function verifyAgainstRole(
   if (!hasAllowedNames(names, role)) return reject("the role does not allow the certificate's names");
   if (!hasRequiredExtensions(leaf, role.requiredExtensions))
     return reject("the certificate does not match the role's required_extensions");
-  const revoked = await loadRevocationChecker(call);
-  const path = paths.find((chain) => !chain.some(revoked.isRevoked));
+  const isRevoked = await loadRevocationChecker(call);
+  const path = paths.find((chain) => !chain.some(isRevoked));
   if (path === undefined) return reject('a CRL revokes the certificate or one of its issuers');
   if (!(await passesOcspCheck(call, role, certificate, path)))
     return reject('OCSP reports the certificate as revoked or unknown, or no responder gave a valid response');
-  return { kind: 'accepted', expects: [unchanged, revoked.unchanged] };
+  return { kind: 'accepted' };
 }
 
 function hasAllowedNames(names: CertificateNames, role: TrustedCertificate): boolean {
@@ -143,14 +136,14 @@ export async function renewLogin(call: Call, held: IssuedLeaseOrToken): Promise<
   const presented = readConfig(call).renewsWithoutCertificate ? original : requirePresentedChain(call);
   if (Buffer.compare(presented.leaf.publicKey.spki, original.leaf.publicKey.spki) !== 0)
     throw new LockstepError('denied', 'client identity during renewal not matching client identity used during login');
-  const found = certRoles.find(call.state, name);
-  const verdict = found === undefined ? undefined : await verifyAgainstRole(call, found, presented);
-  if (found === undefined || verdict?.kind !== 'accepted')
+  const role = certRoles.find(call.state, name);
+  const verdict = role === undefined ? undefined : await verifyAgainstRole(call, role, presented);
+  if (role === undefined || verdict?.kind !== 'accepted')
     throw new LockstepError(
       'failed-precondition',
       'the certificate that this token was given for is not trusted any more',
     );
-  return { expects: verdict.expects, reply: {}, login: buildGrant(call, found.role, presented) };
+  return { reply: {}, login: buildGrant(call, role, presented) };
 }
 
 function buildGrant(

@@ -1,5 +1,5 @@
 import type { X509Certificate } from 'node:crypto';
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import {
   booleanField,
@@ -20,7 +20,7 @@ import {
   formatTokenSettingsWithLegacyNames,
   resolveLegacyFields,
 } from '../roles/legacy-token-fields.ts';
-import { roleStorageKey, roleNameField } from '../roles/role-name.ts';
+import { roleNameField } from '../roles/role-name.ts';
 import { type CertFact, type TrustedCertificate, trustedCertificateCodec } from './facts.generated.ts';
 import { validateExtensionRules, validateOids } from './leaf-extensions.ts';
 import { certificateLengthMax, extensionsPerRoleMax, allowedNamesMax, ocspServersMax } from './limits.ts';
@@ -88,7 +88,7 @@ export const certRoleFields: typeof tokenSettingFields &
 
 /** Creates a certificate role, or updates the supplied fields of an existing one. */
 export function writeCertRole(call: Call, fields: FieldValues<typeof certRoleFields>): Decision<CertFact> {
-  const before = certRoles.find(call.state, fields.name)?.role;
+  const before = certRoles.find(call.state, fields.name);
   const certificate = fields.certificate ?? before?.certificate ?? '';
   if (certificate === '') throw new LockstepError('invalid-input', 'certificate is required');
   if (tryParseCertificates(certificate).length === 0) throw fieldError('certificate', 'must hold certificates in PEM');
@@ -112,11 +112,7 @@ export function writeCertRole(call: Call, fields: FieldValues<typeof certRoleFie
     ),
     ...resolveOcspOptions(fields, before),
   };
-  return {
-    facts: [{ type: 'certificateTrusted', ...stored }],
-    expects: [expectUnchanged(call.state, roleStorageKey(fields.name))],
-    reply: {},
-  };
+  return { facts: [{ type: 'certificateTrusted', ...stored }], reply: {} };
 }
 
 type OcspOptions = Pick<

@@ -2,6 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { readCrl } from '@lockstep/x509/crl';
 import { isSignedBy } from '@lockstep/x509/parse-certificate';
 import { canonicalizeDistinguishedName } from '@lockstep/x509/path/distinguished-name';
@@ -39,7 +40,8 @@ export async function verifyCrl(call: Call, der: Uint8Array, previousDer?: Uint8
 const invalidCrlError = (reason: string): LockstepError =>
   new LockstepError('invalid-input', `the downloaded CRL ${reason}`);
 
-async function* iterateAnchors(state: ReadableState): AsyncGenerator<PathValidationCertificate> {
+async function* iterateAnchors(tracked: ReadableState): AsyncGenerator<PathValidationCertificate> {
+  const state = ignoreConflicts(tracked, 'a mount may have any number of roles, and a CRL outlives their changes');
   for (let from: string | undefined = rolePrefix; from !== undefined; ) {
     const keys: readonly string[] = await state.keys({ prefix: rolePrefix, from, limit: rolesTriedPerLoginMax + 1 });
     for (const key of keys.slice(0, rolesTriedPerLoginMax)) yield* await loadTrustAnchors(state, key);

@@ -1,11 +1,4 @@
-import {
-  type Call,
-  type Decision,
-  type Expectation,
-  type Route,
-  createRouteFactory,
-  expectUnchanged,
-} from '@lockstep/contract/engine';
+import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { mapField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
@@ -13,14 +6,7 @@ import { aliasField } from '@lockstep/contract/canonical';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { parseIdentityMetadata } from './validate-fields.ts';
 import type { Alias, IdentityFact } from './facts.generated.ts';
-import {
-  aliasStorageKey,
-  aliasLookupKeys,
-  aliasPrefix,
-  groupStorageKey,
-  aliasNameIndexKey,
-  groupMembershipsStorageKey,
-} from './keys.ts';
+import { aliasPrefix, aliasNameIndexKey } from './keys.ts';
 import { nameLengthMax } from './limits.ts';
 import { listRecords } from './list-records.ts';
 import { diffExternalGroupMemberships } from './log-in-entity.ts';
@@ -85,25 +71,14 @@ function writeAlias(call: Call, input: AliasInput, isOfGroup: boolean): Decision
     updatedMs: call.now,
     isGroupAlias: isOfGroup,
   };
-  const reset = resetGroups(call, former, alias);
   return {
     facts: [
       ...(wantedId === undefined ? [buildOwnerFact(call, ownerId)] : []),
-      ...reset.facts,
+      ...resetGroups(call, former, alias),
       { type: 'aliasStored', ...alias },
-    ],
-    expects: [
-      expectUnchanged(call.state, aliasStorageKey(alias.id)),
-      ...aliasLookupKeys(alias).map((key) => expectUnchanged(call.state, key)),
-      ...reset.expects,
     ],
     reply: { data: { id: alias.id, canonical_id: ownerId } },
   };
-}
-
-interface MembershipChanges {
-  readonly facts: readonly IdentityFact[];
-  readonly expects: readonly Expectation[];
 }
 
 /**
@@ -111,7 +86,7 @@ interface MembershipChanges {
  * granted through the alias. If the change gives a group a different alias, they also delete the group's previous
  * alias.
  */
-function resetGroups(call: Call, before: Alias | undefined, after: Alias | undefined): MembershipChanges {
+function resetGroups(call: Call, before: Alias | undefined, after: Alias | undefined): readonly IdentityFact[] {
   if (before?.isGroupAlias === false) return leaveExternalGroups(call, before, after);
   const ids = [...new Set([before, after].flatMap((alias) => (alias?.isGroupAlias === true ? [alias.ownerId] : [])))];
   const hasSameName =
@@ -124,28 +99,22 @@ function resetGroups(call: Call, before: Alias | undefined, after: Alias | undef
     if (call.factVersion >= 4) facts.push({ type: 'groupStored', ...group, memberEpoch: group.memberEpoch + 1 });
     if (isTarget && !keepsAlias && group.aliasId !== '') facts.push({ type: 'aliasRemoved', id: group.aliasId });
   }
-  return { facts, expects: ids.map((id) => expectUnchanged(call.state, groupStorageKey(id))) };
+  return facts;
 }
 
 /**
  * Removes an entity from an auth mount's external groups when the entity loses its alias on that mount. Without an
  * alias, no later login would remove these memberships.
  */
-function leaveExternalGroups(call: Call, before: Alias, after: Alias | undefined): MembershipChanges {
+function leaveExternalGroups(call: Call, before: Alias, after: Alias | undefined): readonly IdentityFact[] {
   const { ownerId: entityId, mountAccessor } = before;
-  if (after?.ownerId === entityId && after.mountAccessor === mountAccessor) return { facts: [], expects: [] };
-  return {
-    facts: diffExternalGroupMemberships(call.state, { entityId, mountAccessor, groups: [] }),
-    expects: [aliasStorageKey(before.id), groupMembershipsStorageKey(entityId)].map((key) =>
-      expectUnchanged(call.state, key),
-    ),
-  };
+  if (after?.ownerId === entityId && after.mountAccessor === mountAccessor) return [];
+  return diffExternalGroupMemberships(call.state, { entityId, mountAccessor, groups: [] });
 }
 
 function deleteAlias(call: Call, alias: Alias | undefined): Decision<IdentityFact> {
   if (alias === undefined) return { reply: {} };
-  const { facts, expects } = resetGroups(call, alias, undefined);
-  return { facts: [...facts, { type: 'aliasRemoved', id: alias.id }], expects, reply: {} };
+  return { facts: [...resetGroups(call, alias, undefined), { type: 'aliasRemoved', id: alias.id }], reply: {} };
 }
 
 function buildEntityFact(call: Call, id: string): IdentityFact {

@@ -1,4 +1,4 @@
-import { type Call, type Decision, type Route, createRouteFactory, expectUnchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, listField, mapField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
@@ -6,7 +6,7 @@ import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { parseIdentityMetadata, parseIdentityPolicyNames } from './validate-fields.ts';
 import type { Entity, IdentityFact } from './facts.generated.ts';
-import { entityStorageKey, entityNameIndexKey, entityPrefix } from './keys.ts';
+import { entityNameIndexKey, entityPrefix } from './keys.ts';
 import { nameLengthMax } from './limits.ts';
 import { listRecords } from './list-records.ts';
 import { mergeEntities, entityMergeFields } from './merge-entities.ts';
@@ -51,10 +51,6 @@ function writeEntity(call: Call, input: EntityInput): Decision<IdentityFact> {
   };
   return {
     facts: [{ type: 'entityStored', ...entity }],
-    expects: [
-      expectUnchanged(call.state, entityStorageKey(entity.id)),
-      expectUnchanged(call.state, entityNameIndexKey(newName)),
-    ],
     reply: before === undefined ? { data: { id: entity.id, name: newName, aliases: null } } : {},
   };
 }

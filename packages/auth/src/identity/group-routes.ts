@@ -1,4 +1,4 @@
-import { type Call, type Decision, type Route, createRouteFactory, expectUnchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { listField, mapField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
@@ -6,9 +6,10 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { generateUuid } from '@lockstep/contract/uuid';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { parseIdentityMetadata, parseIdentityPolicyNames } from './validate-fields.ts';
 import type { Group, IdentityFact } from './facts.generated.ts';
-import { groupStorageKey, groupNameIndexKey, groupPrefix } from './keys.ts';
+import { groupNameIndexKey, groupPrefix } from './keys.ts';
 import { groupsPerMemberMax, memberChangesPerRequestMax, nameLengthMax } from './limits.ts';
 import { listRecords } from './list-records.ts';
 import { validateEnforcedMembers } from './mfa/ancestor-members.ts';
@@ -70,10 +71,6 @@ async function writeGroup(call: Call, input: GroupInput): Promise<Decision<Ident
   const members = await diffMembers(call, group, input);
   return {
     facts: [{ type: 'groupStored', ...group }, ...members],
-    expects: [
-      expectUnchanged(call.state, groupStorageKey(group.id)),
-      expectUnchanged(call.state, groupNameIndexKey(newName)),
-    ],
     reply: before === undefined ? { data: { id: group.id, name: newName } } : {},
   };
 }
@@ -83,11 +80,13 @@ async function diffMembers(call: Call, group: Group, input: GroupInput): Promise
   const { member_entity_ids: entities, member_group_ids: groups } = input;
   if (group.isExternal && (entities?.length ?? 0) > 0)
     throw new LockstepError('invalid-input', "member entities can't be set manually for external groups");
+  const state = ignoreConflicts(call.state, 'a group has thousands of members, which join other groups concurrently');
+  const scan = { ...call, state };
   for (const entity of entities ?? [])
-    if (getMemberKind(call, entity) !== 'entity')
+    if (getMemberKind(scan, entity) !== 'entity')
       throw new LockstepError('invalid-input', `invalid entity ID "${entity}"`);
   for (const member of groups ?? []) {
-    if (getMemberKind(call, member) !== 'group')
+    if (getMemberKind(scan, member) !== 'group')
       throw new LockstepError('invalid-input', `invalid group ID "${member}"`);
     if (group.isExternal && readGroup(call.state, member) === undefined)
       throw fieldError(
@@ -97,11 +96,11 @@ async function diffMembers(call: Call, group: Group, input: GroupInput): Promise
   }
   if (groups !== undefined) requireNoCycle(call, group.id, new Set(groups));
   if (entities === undefined && groups === undefined) return [];
-  const present = await listMemberIds(call, group);
+  const present = await listMemberIds(scan, group);
   // This also drops the members that an ancestor namespace has deleted.
   const wanted = new Set([
-    ...(entities ?? present.filter((member) => getMemberKind(call, member) === 'entity')),
-    ...(groups ?? present.filter((member) => getMemberKind(call, member) === 'group')),
+    ...(entities ?? present.filter((member) => getMemberKind(scan, member) === 'entity')),
+    ...(groups ?? present.filter((member) => getMemberKind(scan, member) === 'group')),
   ]);
   const before = new Set(present);
   const added = [...wanted].filter((member) => !before.has(member));
@@ -109,7 +108,7 @@ async function diffMembers(call: Call, group: Group, input: GroupInput): Promise
   if (added.length + removed.length > memberChangesPerRequestMax)
     throw fieldError('member_entity_ids', `changes more than ${memberChangesPerRequestMax} members at once`);
   await mapYielding(added, (member) => {
-    if (listDirectGroups(call.state, member).length >= groupsPerMemberMax)
+    if (listDirectGroups(state, member).length >= groupsPerMemberMax)
       throw fieldError('member_entity_ids', `has "${member}", which is in ${groupsPerMemberMax} groups already`);
   });
   await validateEnforcedMembers(call, group, added);

@@ -1,8 +1,8 @@
-import { type Call, type Decision, type Expectation, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpecs, listField, textField } from '@lockstep/contract/fields';
 import type { Alias, Entity, IdentityFact } from './facts.generated.ts';
-import { entityStorageKey, groupStorageKey, groupMembershipsStorageKey } from './keys.ts';
+import { groupMembershipsStorageKey } from './keys.ts';
 import { aliasesPerEntityMax } from './limits.ts';
 import { mfaSecretsStorageKey } from './mfa/keys.ts';
 import { readMfaSecrets } from './mfa/records.ts';
@@ -51,11 +51,8 @@ export function mergeEntities(call: Call, input: MergeInput): Decision<IdentityF
   );
   if (retained.length > aliasesPerEntityMax)
     throw new LockstepError('invalid-input', `an entity has at most ${aliasesPerEntityMax} aliases`);
-  const expects: readonly Expectation[] = all.flatMap((one) =>
-    [entityStorageKey, groupMembershipsStorageKey, mfaSecretsStorageKey].map((buildKey) =>
-      expectUnchanged(call.state, buildKey(one.id)),
-    ),
-  );
+  // Apply adds the groups and secrets to those of the target, which may be near a limit.
+  for (const buildKey of [groupMembershipsStorageKey, mfaSecretsStorageKey]) call.state.version(buildKey(target.id));
   const mergedIds = [...new Set([...target.mergedIds, ...merged.flatMap((one) => [one.id, ...one.mergedIds])])];
   const groups = new Set(merged.flatMap((one) => listDirectGroups(call.state, one.id).map(({ id }) => id)));
   return {
@@ -69,7 +66,6 @@ export function mergeEntities(call: Call, input: MergeInput): Decision<IdentityF
       ...moveMfaSecrets(call, merged, input),
       ...merged.map((one): IdentityFact => ({ type: 'entityRemoved', id: one.id })),
     ],
-    expects: [...expects, ...[...groups].map((id) => expectUnchanged(call.state, groupStorageKey(id)))],
     reply: {},
   };
 }

@@ -29,7 +29,7 @@ export async function buildOidcAuthUrl(call: Call, fields: AuthUrlValues): Promi
   const config = requireOidcConfig(call);
   const name = fields.role === '' ? config.defaultRole : fields.role;
   if (name === '') throw new LockstepError('invalid-input', 'missing role');
-  const role = jwtRoles.find(call.state, name)?.role;
+  const role = jwtRoles.find(call.state, name);
   const mode = role === undefined ? 'client' : getCallbackMode(role);
   if (fields.redirect_uri === '' && mode !== 'device') throw new LockstepError('invalid-input', 'missing redirect_uri');
   // Return the same error for an unknown role and a disallowed redirect URI, so that an unauthenticated client cannot
@@ -104,7 +104,7 @@ async function beginDeviceFlow(call: Call, context: FlowContext, fields: AuthUrl
 }
 
 export function requireOidcConfig(call: Call): JwtConfig {
-  const { config } = findConfig(call);
+  const config = findConfig(call);
   if (config === undefined || config.clientId === '')
     throw new LockstepError('failed-precondition', 'OIDC login is not configured for this mount');
   return config;

@@ -1,9 +1,8 @@
-import { type Call, type Decision, type Expectation, observe } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { renderConfirmationPage, loginSuccessPage } from './confirmation-page.ts';
 import { requireOidcConfig } from './auth-url.ts';
-import { findConfig } from './config.ts';
 import { sanitizeErrorCode, exchangeAuthorizationCode } from './exchange-code.ts';
 import { type JwtConfig, type JwtFact, jwtLoginCodec, type JwtRole } from './facts.generated.ts';
 import { decodeOidcFlow, type OidcFlow, isEqualConstantTime } from './flow-state.ts';
@@ -40,11 +39,11 @@ export async function handleCallback(call: Call, fields: CallbackValues): Promis
   // Require confirmation: otherwise an attacker could send the auth URL to a victim and poll for the victim's token.
   if (isDirect && !isEqualConstantTime(fields.confirmation, flow.confirmation))
     return renderConfirmationPage(flow, fields);
-  const { role, claims, facts, expects } = await fetchVerifiedClaims(call, config, { flow, code: fields.code });
+  const { role, claims, facts } = await fetchVerifiedClaims(call, config, { flow, code: fields.code });
   const login = buildLoginFromClaims(role, claims);
-  if (!isDirect) return { facts, expects, reply: {}, login: buildLoginGrant(role, login) };
+  if (!isDirect) return { facts, reply: {}, login: buildLoginGrant(role, login) };
   const confirmed = { id: flow.id, login: jwtLoginCodec.encode(login), expiresMs: call.now + oidcLoginTimeoutMs };
-  return { facts: [...facts, { type: 'loginConfirmed', ...confirmed }], expects, reply: loginSuccessPage };
+  return { facts: [...facts, { type: 'loginConfirmed', ...confirmed }], reply: loginSuccessPage };
 }
 
 /**
@@ -79,15 +78,13 @@ export async function fetchVerifiedClaims(
   readonly role: JwtRole;
   readonly claims: JsonObject;
   readonly facts: readonly JwtFact[];
-  readonly expects: readonly Expectation[];
 }> {
   const spent = spendOAuthState(call, authorization.flow);
-  const { unchanged } = findConfig(call);
-  const found = jwtRoles.find(call.state, authorization.flow.roleName);
-  if (found?.role.kind !== 'oidc') throw loginFailedError('role could not be found');
+  const role = jwtRoles.find(call.state, authorization.flow.roleName);
+  if (role?.kind !== 'oidc') throw loginFailedError('role could not be found');
   const claims = await exchangeAuthorizationCode(call, config, authorization);
-  validateIdTokenClaims(claims, { config, flow: authorization.flow, role: found.role, nowMs: call.now });
-  return { role: found.role, claims, facts: [spent.fact], expects: [found.unchanged, unchanged, spent.unchanged] };
+  validateIdTokenClaims(claims, { config, flow: authorization.flow, role, nowMs: call.now });
+  return { role, claims, facts: [spent] };
 }
 
 /**
@@ -96,14 +93,14 @@ export async function fetchVerifiedClaims(
  *
  * @throws {LockstepError} `invalid-input` if the state was used, or if a restore or recovery may have lost its mark.
  */
-function spendOAuthState(call: Call, flow: OidcFlow): { readonly fact: JwtFact; readonly unchanged: Expectation } {
+function spendOAuthState(call: Call, flow: OidcFlow): JwtFact {
   const id = `${flow.id}.used`;
-  const { value, unchanged } = observe(call.state, confirmedOidcLoginStorageKey(id));
+  const value = call.state.get(confirmedOidcLoginStorageKey(id));
   // An idempotent retry replaces the token of the request that used the state.
   const isUsed = value !== undefined && call.supersedes === undefined;
   if (isUsed || flow.startedMs < call.cluster.rollback().timeMs) throw createInvalidOAuthStateError();
   const expiresMs = flow.startedMs + oidcLoginTimeoutMs;
-  return { fact: { type: 'loginConfirmed', id, login: new Uint8Array(0), expiresMs }, unchanged };
+  return { type: 'loginConfirmed', id, login: new Uint8Array(0), expiresMs };
 }
 
 /** Validates ID token claims (OpenID Connect Core 1.0 §3.1.3.7). */

@@ -1,4 +1,4 @@
-import { type Call, type Decision, type Expectation, observe } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import {
   booleanField,
@@ -146,9 +146,9 @@ function requireConsistent(config: JwtConfig): void {
 
 const decodeConfig = memoizeParser((bytes) => jwtConfigCodec.decode(bytes));
 
-export function findConfig(call: Call): { readonly config: JwtConfig | undefined; readonly unchanged: Expectation } {
-  const { value, unchanged } = observe(call.state, configStorageKey);
-  return { config: value === undefined ? undefined : decodeConfig(value), unchanged };
+export function findConfig(call: Call): JwtConfig | undefined {
+  const value = call.state.get(configStorageKey);
+  return value === undefined ? undefined : decodeConfig(value);
 }
 
 /** Returns the mount's `default_role`, or an empty string if none is set. */
@@ -158,7 +158,7 @@ export function readDefaultRole(state: Pick<ReadableState, 'get'>): string {
 }
 
 export function readConfig(call: Call): Decision<JwtFact> {
-  const { config } = findConfig(call);
+  const config = findConfig(call);
   if (config === undefined) throw new LockstepError('not-found', '');
   return { reply: { data: formatConfig(config) } };
 }

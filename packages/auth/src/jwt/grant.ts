@@ -44,8 +44,8 @@ export function buildLoginGrant(role: JwtRole, login: JwtLogin): LoginGrant {
 /** Renews a token with the role's current settings. */
 export async function renewLogin(call: Call, held: IssuedLeaseOrToken): Promise<Decision<JwtFact>> {
   const login = jwtLoginCodec.decode(held.payload);
-  const found = jwtRoles.find(call.state, login.roleName);
-  if (found === undefined)
+  const role = jwtRoles.find(call.state, login.roleName);
+  if (role === undefined)
     throw new LockstepError('failed-precondition', `role "${login.roleName}" does not exist during renewal`);
-  return { expects: [found.unchanged], reply: {}, login: buildLoginGrant(found.role, login) };
+  return { reply: {}, login: buildLoginGrant(role, login) };
 }

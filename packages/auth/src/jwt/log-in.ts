@@ -15,23 +15,21 @@ export async function logIn(
   call: Call,
   fields: { readonly role: string; readonly jwt: string },
 ): Promise<Decision<JwtFact>> {
-  const { config, unchanged } = findConfig(call);
+  const config = findConfig(call);
   const name = fields.role === '' ? (config?.defaultRole ?? '') : fields.role;
   if (name === '') throw new LockstepError('invalid-input', 'missing role');
   if (fields.jwt === '') throw new LockstepError('invalid-input', 'missing token');
   if (config === undefined) throw new LockstepError('failed-precondition', 'could not load configuration');
-  const found = jwtRoles.find(call.state, name);
-  call.noteLogin({ role: found?.role.name });
+  const role = jwtRoles.find(call.state, name);
+  call.noteLogin({ role: role?.name });
   const { claims } = await verifyToken(call, config, fields.jwt);
   call.noteLogin({ user: typeof claims['sub'] === 'string' ? claims['sub'] : undefined });
-  validateTimeClaims(claims, found?.role ?? defaultLeeways, call.now);
-  if (found === undefined) throw new LockstepError('invalid-input', `role "${name}" could not be found`);
-  const { role } = found;
+  validateTimeClaims(claims, role ?? defaultLeeways, call.now);
+  if (role === undefined) throw new LockstepError('invalid-input', `role "${name}" could not be found`);
   if (role.kind !== 'jwt') throw new LockstepError('invalid-input', 'role with oidc role_type is not allowed');
   requireBoundSubject(claims, role.boundSubject);
   requireAudience(claims, role.boundAudiences);
   return {
-    expects: [found.unchanged, unchanged],
     reply: {},
     login: buildLoginGrant(role, buildLoginFromClaims(role, claims)),
   };

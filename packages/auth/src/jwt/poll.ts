@@ -1,4 +1,4 @@
-import { type Call, type Decision, observe } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
 import { fetchVerifiedClaims, requireOidcFlow, createInvalidOAuthStateError } from './callback.ts';
 import { createAuthorizationPendingError } from './exchange-code.ts';
@@ -15,19 +15,18 @@ export async function pollOidcLogin(
   const { config, flow } = requireOidcFlow(call, fields.state);
   if (flow.mode === 'client' || !flow.matchesClientNonce(fields.client_nonce)) throw createInvalidOAuthStateError();
   if (flow.mode === 'device') {
-    const { role, claims, facts, expects } = await fetchVerifiedClaims(call, config, { flow, code: '' });
-    return { facts, expects, reply: {}, login: buildLoginGrant(role, buildLoginFromClaims(role, claims)) };
+    const { role, claims, facts } = await fetchVerifiedClaims(call, config, { flow, code: '' });
+    return { facts, reply: {}, login: buildLoginGrant(role, buildLoginFromClaims(role, claims)) };
   }
-  const { value, unchanged } = observe(call.state, confirmedOidcLoginStorageKey(flow.id));
+  const value = call.state.get(confirmedOidcLoginStorageKey(flow.id));
   if (value === undefined) throw createAuthorizationPendingError();
   if (wasWrittenBeforeRollback(call, confirmedOidcLoginStorageKey(flow.id))) throw createInvalidOAuthStateError();
   const found = jwtRoles.find(call.state, flow.roleName);
   if (found === undefined) throw createInvalidOAuthStateError();
   return {
     facts: [{ type: 'confirmedLoginDeleted', id: flow.id }],
-    expects: [found.unchanged, unchanged],
     reply: {},
-    login: buildLoginGrant(found.role, jwtLoginCodec.decode(confirmedLoginCodec.decode(value).login)),
+    login: buildLoginGrant(found, jwtLoginCodec.decode(confirmedLoginCodec.decode(value).login)),
   };
 }
 

@@ -9,7 +9,6 @@ import {
   formatTokenSettingsWithLegacyNames,
   resolveLegacyFields,
 } from '../roles/legacy-token-fields.ts';
-import { roleStorageKey } from '../roles/role-name.ts';
 import { type ClaimMapping, type JwtFact, type JwtRole, jwtRoleCodec } from './facts.generated.ts';
 import { getCallbackMode } from './flow-state.ts';
 import { boundClaimsLengthMax, claimMappingsMax } from './limits.ts';
@@ -23,12 +22,12 @@ type RoleValues = FieldValues<typeof roleFields>;
 /** Creates a role, or updates the supplied fields of an existing one. */
 export function writeRole(call: Call, fields: RoleValues): Decision<JwtFact> {
   const found = jwtRoles.find(call.state, fields.name);
-  const before = found?.role ?? roleDefaults;
+  const before = found ?? roleDefaults;
   const leeway = (given: number | undefined, former: number | undefined): number | undefined =>
     given === undefined ? former : given === disabledLeewayValue ? undefined : given;
   const fillsInPolicies = fields.token_policies_template_claims ?? before.usesPolicyTemplates;
   const role: JwtRole = {
-    name: found?.role.name ?? fields.name,
+    name: found?.name ?? fields.name,
     kind: fields.role_type ?? before.kind,
     boundAudiences: fields.bound_audiences ?? before.boundAudiences,
     boundSubject: fields.bound_subject ?? before.boundSubject,
@@ -52,11 +51,7 @@ export function writeRole(call: Call, fields: RoleValues): Decision<JwtFact> {
     usesPolicyTemplates: fillsInPolicies,
   };
   validateConstraints(role);
-  return {
-    facts: [{ type: 'roleWritten', ...role }],
-    expects: [found?.unchanged ?? { kind: 'absent', key: roleStorageKey(role.name) }],
-    reply: {},
-  };
+  return { facts: [{ type: 'roleWritten', ...role }], reply: {} };
 }
 
 const roleDefaults: JwtRole = {

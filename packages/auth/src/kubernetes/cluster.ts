@@ -1,4 +1,4 @@
-import { type Call, type Decision, type Expectation, observe } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { requireNodeEnvironment } from '@lockstep/contract/node-environment';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, type FieldValues, listField, textField } from '@lockstep/contract/fields';
@@ -20,8 +20,6 @@ export interface KubernetesCluster {
   /** Bearer token for the API server. If undefined, the client's own token is used. */
   readonly reviewerToken: string | undefined;
   readonly config: KubernetesConfig;
-  /** Precondition that the mount's configuration is unchanged when the login commits. */
-  readonly unchanged: Expectation;
 }
 
 export const configFields: {
@@ -141,7 +139,7 @@ const defaultConfig: KubernetesConfig = { ...kubernetesConfigCodec.initial, igno
 
 /** Resolves the mount's cluster connection, taking any missing settings from this node's pod. */
 export async function resolveKubernetesCluster(call: Call): Promise<KubernetesCluster> {
-  const { value, unchanged } = observe(call.state, configStorageKey);
+  const value = call.state.get(configStorageKey);
   const config = value === undefined ? defaultConfig : decodeConfig(value);
   if (config.host === '') requireNodeEnvironment(call, 'configure kubernetes_host for this mount');
   const { url, ca, token } = await resolveApiServerConnection(call.environment, config);
@@ -150,5 +148,5 @@ export async function resolveKubernetesCluster(call: Call): Promise<KubernetesCl
       'failed-precondition',
       'could not load backend configuration: the mount has none, and this node is not running in a pod',
     );
-  return { url, ca, reviewerToken: token, config, unchanged };
+  return { url, ca, reviewerToken: token, config };
 }

@@ -31,17 +31,15 @@ export async function logIn(
 ): Promise<Decision<KubernetesFact>> {
   if (fields.role === '') throw new LockstepError('invalid-input', 'missing role');
   if (fields.jwt === '') throw new LockstepError('invalid-input', 'missing jwt');
-  const found = kubernetesRoles.find(call.state, fields.role);
-  call.noteLogin({ role: found?.role.name });
+  const role = kubernetesRoles.find(call.state, fields.role);
+  call.noteLogin({ role: role?.name });
   const cluster = await resolveKubernetesCluster(call);
   const account = await authenticateServiceAccount(call, cluster, fields.jwt);
   if ('reason' in account) throw new LoginFailedError('denied', 'permission denied', account.reason);
   call.noteLogin({ user: `${account.namespace}/${account.name}` });
-  if (found === undefined) throw new LockstepError('invalid-input', `invalid role name "${fields.role}"`);
-  const { role } = found;
+  if (role === undefined) throw new LockstepError('invalid-input', `invalid role name "${fields.role}"`);
   const details = await authorizeClient(call, role, { cluster, account, jwt: fields.jwt });
   return {
-    expects: [found.unchanged, cluster.unchanged],
     reply: {},
     login: buildGrant(role, details, {
       roleName: role.name,
@@ -101,13 +99,12 @@ function isListed(patterns: readonly string[], name: string): boolean {
  */
 export async function renewLogin(call: Call, held: IssuedLeaseOrToken): Promise<Decision<KubernetesFact>> {
   const login = kubernetesLoginCodec.decode(held.payload);
-  const found = kubernetesRoles.find(call.state, login.roleName);
-  if (found === undefined)
+  const role = kubernetesRoles.find(call.state, login.roleName);
+  if (role === undefined)
     throw new LockstepError('failed-precondition', `role "${login.roleName}" does not exist during renewal`);
-  requireListed(found.role, { name: login.accountName, namespace: login.namespace });
-  const details =
-    login.jwt === '' ? { secretName: '', annotations: {} } : await revalidateAccount(call, found.role, login);
-  return { expects: [found.unchanged], reply: {}, login: buildGrant(found.role, details, login) };
+  requireListed(role, { name: login.accountName, namespace: login.namespace });
+  const details = login.jwt === '' ? { secretName: '', annotations: {} } : await revalidateAccount(call, role, login);
+  return { reply: {}, login: buildGrant(role, details, login) };
 }
 
 /**

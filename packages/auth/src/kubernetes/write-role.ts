@@ -10,7 +10,7 @@ import {
   formatTokenSettingsWithLegacyNames,
   resolveLegacyFields,
 } from '../roles/legacy-token-fields.ts';
-import { roleStorageKey, roleNameField } from '../roles/role-name.ts';
+import { roleNameField } from '../roles/role-name.ts';
 import { type KubernetesFact, type KubernetesRole, kubernetesRoleCodec } from './facts.generated.ts';
 import { boundNamesPerRoleMax, labelSelectorLengthMax } from './limits.ts';
 import { parseLabelSelector } from './namespace-selector.ts';
@@ -52,8 +52,7 @@ export const roleFields: typeof tokenSettingFields &
 
 /** Creates a role, or updates the supplied fields of an existing one. */
 export function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Decision<KubernetesFact> {
-  const found = kubernetesRoles.find(call.state, fields.name);
-  const before = found?.role;
+  const before = kubernetesRoles.find(call.state, fields.name);
   const role: KubernetesRole = {
     name: before?.name ?? fields.name,
     accountNames: fields.bound_service_account_names ?? before?.accountNames ?? [],
@@ -65,11 +64,7 @@ export function writeRole(call: Call, fields: FieldValues<typeof roleFields>): D
     legacyFieldNames: listLegacyFieldNamesInUse(before?.legacyFieldNames ?? [], fields),
   };
   validateConstraints(role);
-  return {
-    facts: [{ type: 'roleWritten', ...role }],
-    expects: [found?.unchanged ?? { kind: 'absent', key: roleStorageKey(role.name) }],
-    reply: {},
-  };
+  return { facts: [{ type: 'roleWritten', ...role }], reply: {} };
 }
 
 function validateConstraints(role: KubernetesRole): void {

@@ -1,4 +1,4 @@
-import { type Call, type Decision, type Expectation, observe, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser } from '@lockstep/contract/state';
@@ -27,17 +27,14 @@ const defaultConfig: LdapConfig = {
 
 const decode = memoizeParser((bytes) => ldapConfigCodec.decode(bytes));
 
-export function findConfig(call: Pick<Call, 'state'>): {
-  readonly config: LdapConfig;
-  readonly unchanged: Expectation;
-} {
-  const stored = observe(call.state, configStorageKey);
-  return { config: stored.value === undefined ? defaultConfig : decode(stored.value), unchanged: stored.unchanged };
+export function findConfig(call: Pick<Call, 'state'>): LdapConfig {
+  const stored = call.state.get(configStorageKey);
+  return stored === undefined ? defaultConfig : decode(stored);
 }
 
 /** Updates the supplied configuration fields and keeps the rest. */
 export function writeConfig(call: Call, input: LdapConfigInput): Decision<LdapFact> {
-  const before = findConfig(call).config;
+  const before = findConfig(call);
   const pageSize = input.max_page_size ?? getConfiguredPageSize(before);
   const config: LdapConfig = {
     urls: input.url ?? before.urls,
@@ -71,7 +68,6 @@ export function writeConfig(call: Call, input: LdapConfigInput): Decision<LdapFa
   requireConsistent(config);
   return {
     facts: [{ type: 'configWritten', ...config }],
-    expects: [expectUnchanged(call.state, configStorageKey)],
     reply: usesPlaintextRemote(config)
       ? { warnings: ['passwords travel unencrypted: set starttls, or use ldaps://'] }
       : {},
@@ -110,7 +106,7 @@ function usesPlaintextRemote({ urls, startsTls }: LdapConfig): boolean {
 
 /** Returns the configuration, omitting the bind password and client key. */
 export function readConfig(call: Call): Decision<LdapFact> {
-  const { config } = findConfig(call);
+  const config = findConfig(call);
   const data: JsonObject = {
     anonymous_group_search: config.anonymousGroupSearch,
     binddn: config.bindDn,

@@ -1,5 +1,5 @@
 // Routes of the LDAP auth method (RFC 4511). User and group mappings are in policies.ts.
-import { defineEngine, type Engine, createRouteFactory, expectUnchanged } from '@lockstep/contract/engine';
+import { defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { failedLoginsPrefix } from '../lockout/failures.ts';
 import { applyLdapFact } from './apply.ts';
@@ -48,10 +48,12 @@ export const ldap: Engine = defineEngine<LdapFact>({
   apply: applyLdapFact,
   renew: renewLogin,
   /** Clears an expired failed-login counter. */
-  due: async (call, key) =>
-    await Promise.resolve({
+  due: (call, key) => {
+    // Keep the count if another login fails meanwhile.
+    call.state.version(key);
+    return Promise.resolve({
       facts: [{ type: 'failuresReset', name: key.slice(failedLoginsPrefix.length) }],
-      expects: [expectUnchanged(call.state, key)],
       reply: {},
-    }),
+    });
+  },
 });

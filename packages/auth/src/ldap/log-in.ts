@@ -1,17 +1,10 @@
-import {
-  type Call,
-  type Decision,
-  type IssuedLeaseOrToken,
-  type LoginGrant,
-  expectUnchanged,
-} from '@lockstep/contract/engine';
+import type { Call, Decision, IssuedLeaseOrToken, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
 import { embed, message, type MessageCodec, repeatedText, text } from '@lockstep/contract/wire';
 import {
   buildFailedLoginRecord,
   everyFailureCounts,
-  failedLoginsStorageKey,
   hasFailedLogins,
   isLockedOut,
   lockedOutReason,
@@ -25,7 +18,6 @@ import {
   type DirectoryUser,
   authenticateUser,
 } from './directory-user.ts';
-import { groupPrefix, userPrefix } from './keys.ts';
 import { findGroup, findUser, normalizeName } from './policies.ts';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
 
@@ -46,7 +38,7 @@ export async function logIn(
 ): Promise<Decision<LdapFact>> {
   // Reject an empty password. LDAP servers would treat it as an anonymous bind and report success.
   if (password === '') throw new LockstepError('invalid-input', 'missing password');
-  const { config, unchanged: sameConfig } = findConfig(call);
+  const config = findConfig(call);
   call.noteLogin({ user: findUser(call, username) === undefined ? undefined : username });
   // Check lockout for the supplied username first, then for the canonical name that LDAP returns. Several usernames may
   // match the same LDAP entry.
@@ -67,10 +59,9 @@ export async function logIn(
       ignoresConflicts: everyFailureCounts,
       ...refuse(person.reason),
     };
-  const { login, expects } = buildGrant(call, config, { name: username, person });
+  const login = buildGrant(call, config, { name: username, person });
   return {
     completionFacts: hasFailedLogins(call.state, name) ? [{ type: 'failuresReset', name }] : [],
-    expects: [sameConfig, expectUnchanged(call.state, failedLoginsStorageKey(name)), ...expects],
     reply: {},
     login,
   };
@@ -85,22 +76,22 @@ function refuse(reason: string): Decision<LdapFact> {
  * exists.
  */
 export async function renewLogin(call: Call, held: IssuedLeaseOrToken): Promise<Decision<LdapFact>> {
-  const { config, unchanged: sameConfig } = findConfig(call);
+  const config = findConfig(call);
   const before = ldapLogin.decode(held.payload);
   const person = canFindUserWithoutPassword(config)
     ? await withLdapConnection(call, config, (directory) => findDirectoryUser(directory, config, before.name))
     : before.person;
   if (person === undefined || person.alias !== before.person?.alias)
     throw new LockstepError('failed-precondition', 'the user no longer exists in the directory');
-  const { login, expects } = buildGrant(call, config, { name: before.name, person });
-  return { expects: [sameConfig, ...expects], reply: {}, login };
+  const login = buildGrant(call, config, { name: before.name, person });
+  return { reply: {}, login };
 }
 
 function buildGrant(
   call: Call,
   config: LdapConfig,
   { name, person }: { readonly name: string; readonly person: DirectoryUser },
-): { readonly login: LoginGrant; readonly expects: ReturnType<typeof expectUnchanged>[] } {
+): LoginGrant {
   const user = findUser(call, name);
   const groups = [...new Set([...person.groups, ...(user?.groups ?? [])])];
   const groupPolicies = groups.flatMap((group) => findGroup(call, group)?.policies ?? []);
@@ -108,20 +99,14 @@ function buildGrant(
   const username = normalizeName(call, name);
   const metadata = { username };
   return {
-    login: {
-      alias: { name: person.alias, metadata: { name: username, username } },
-      groups,
-      displayName: username,
-      metadata,
-      terms: {
-        ...terms,
-        policies: [...new Set([...terms.policies, ...(user?.policies ?? []), ...groupPolicies])].sort(),
-      },
-      payload: ldapLogin.encode({ name, person }),
+    alias: { name: person.alias, metadata: { name: username, username } },
+    groups,
+    displayName: username,
+    metadata,
+    terms: {
+      ...terms,
+      policies: [...new Set([...terms.policies, ...(user?.policies ?? []), ...groupPolicies])].sort(),
     },
-    expects: [
-      userPrefix + normalizeName(call, name),
-      ...groups.map((group) => groupPrefix + normalizeName(call, group)),
-    ].map((key) => expectUnchanged(call.state, key)),
+    payload: ldapLogin.encode({ name, person }),
   };
 }

@@ -1,4 +1,4 @@
-import { type Call, type Decision, type Route, createRouteFactory, expectUnchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, listField, textField } from '@lockstep/contract/fields';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
@@ -53,7 +53,7 @@ function requireCanonicalForm(spec: FieldSpec<string>): FieldSpec<string> {
 
 /** Lowercases a name for storage, unless the mount is case-sensitive. */
 export function normalizeName(call: Pick<Call, 'state'>, name: string): string {
-  return findConfig(call).config.isCaseSensitive ? name : name.toLowerCase();
+  return findConfig(call).isCaseSensitive ? name : name.toLowerCase();
 }
 
 export function findUser(call: Pick<Call, 'state'>, name: string): LdapUser | undefined {
@@ -84,11 +84,7 @@ function writeUser(
 ): Decision<LdapFact> {
   const name = normalizeName(call, input.name);
   const user: LdapUser = { name, policies: parseIdentityPolicyNames(input.policies), groups: input.groups };
-  return {
-    facts: [{ type: 'userWritten', ...user }],
-    expects: [findConfig(call).unchanged, expectUnchanged(call.state, userPrefix + name)],
-    reply: {},
-  };
+  return { facts: [{ type: 'userWritten', ...user }], reply: {} };
 }
 
 function writeGroup(
@@ -96,11 +92,7 @@ function writeGroup(
   input: { readonly name: string; readonly policies: readonly string[] },
 ): Decision<LdapFact> {
   const name = normalizeName(call, input.name);
-  return {
-    facts: [{ type: 'groupWritten', name, policies: parseIdentityPolicyNames(input.policies) }],
-    expects: [findConfig(call).unchanged, expectUnchanged(call.state, groupPrefix + name)],
-    reply: {},
-  };
+  return { facts: [{ type: 'groupWritten', name, policies: parseIdentityPolicyNames(input.policies) }], reply: {} };
 }
 
 function requireFound<T>(found: T | undefined): T {

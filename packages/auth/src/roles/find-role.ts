@@ -1,29 +1,22 @@
-import { type Expectation, observe } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import type { Codec } from '@lockstep/contract/wire';
 import { roleStorageKey } from './role-name.ts';
 
-/** A role, and a precondition that the role is unchanged when the request commits. */
-export interface FoundRole<R> {
-  readonly role: R;
-  readonly unchanged: Expectation;
-}
-
 export interface RoleReader<R> {
   /** Looks up a role by name, ignoring case. */
-  readonly find: (state: ReadableState, name: string) => FoundRole<R> | undefined;
-  readonly findByKey: (state: ReadableState, key: string) => FoundRole<R> | undefined;
+  readonly find: (state: ReadableState, name: string) => R | undefined;
+  readonly findByKey: (state: ReadableState, key: string) => R | undefined;
   /** Like `find`, but throws `not-found` with an empty message if the role does not exist, as Vault does. */
-  readonly require: (state: ReadableState, name: string) => FoundRole<R>;
+  readonly require: (state: ReadableState, name: string) => R;
 }
 
 /** Creates lookup functions for an auth method's roles, which are stored with `codec`. */
 export function createRoleReader<R extends object & { readonly name: string }>(codec: Codec<R>): RoleReader<R> {
   const decode = memoizeParser((bytes) => codec.decode(bytes));
   const findByKey: RoleReader<R>['findByKey'] = (state, key) => {
-    const { value, unchanged } = observe(state, key);
-    return value === undefined ? undefined : { role: decode(value), unchanged };
+    const value = state.get(key);
+    return value === undefined ? undefined : decode(value);
   };
   const find: RoleReader<R>['find'] = (state, name) => findByKey(state, roleStorageKey(name));
   return {

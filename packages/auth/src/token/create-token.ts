@@ -157,7 +157,6 @@ function createService(
       ...superseded.map((old): TokenFact => ({ type: 'tokenRevoked', id: old, orphansChildren: false })),
       { type: 'tokenIssued', ...issued },
     ],
-    expects: superseded.includes(id) ? [] : [{ kind: 'absent', key: tokenStorageKey(id) }],
     reply: {
       auth: buildAuthReply(issued, {
         token: token.revealText(),

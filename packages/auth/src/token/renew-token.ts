@@ -1,4 +1,4 @@
-import { type Call, type Decision, type MountView, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision, MountView } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseStoredTokenSettings, type TokenSettings } from '@lockstep/contract/token-terms';
 import { isBatchToken } from './batch-token.ts';
@@ -23,7 +23,7 @@ export async function renewToken(
 ): Promise<Decision<TokenFact>> {
   const { token } = renewal;
   if (isBatchToken(token)) throw new LockstepError('invalid-input', 'batch tokens cannot be renewed');
-  const record = expectUnchanged(call.state, tokenStorageKey(token.id));
+  call.state.version(tokenStorageKey(token.id));
   if (!token.isRenewable) throw new LockstepError('failed-precondition', 'lease not found or lease is not renewable');
   const { mount, bounds, warnings = [] } = await resolveRenewalBounds(call, token, services, renewal.incrementSeconds);
   // A role can lower the token's `explicit_max_ttl`, but cannot raise it.
@@ -42,7 +42,6 @@ export async function renewToken(
   };
   return {
     facts: [{ type: 'tokenRenewed', id: token.id, expiresMs: call.now + ttl.seconds * 1000, renewedMs: call.now }],
-    expects: [record],
     reply: {
       auth: withIdentityPolicies(
         buildAuthReply(token, replyOptions),

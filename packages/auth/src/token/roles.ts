@@ -1,4 +1,4 @@
-import { type Call, type Decision, type Route, createRouteFactory, expectUnchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import { type JsonObject, nullIfEmpty } from '@lockstep/contract/json';
@@ -88,11 +88,7 @@ function writeRole(call: Call, input: FieldValues<typeof fields>): Decision<Toke
     }),
   };
   validateRole(role);
-  return {
-    facts: [{ type: 'roleStored', ...role }],
-    expects: [expectUnchanged(call.state, tokenRoleStorageKey(call.namespace.id, role.name))],
-    reply: {},
-  };
+  return { facts: [{ type: 'roleStored', ...role }], reply: {} };
 }
 
 function validateRole({ pathSuffix, terms: stored, isOrphan, isRenewable }: TokenRole): void {

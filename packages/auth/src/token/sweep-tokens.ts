@@ -1,4 +1,4 @@
-import { type Expectation, expectUnchanged } from '@lockstep/contract/engine';
+import type { Expectation } from '@lockstep/contract/engine';
 import type { ReadableState } from '@lockstep/contract/state';
 import { tokenFacts } from './facts.generated.ts';
 import { expiryIndexPrefix, parseExpiryFromIndexKey, tokenStorageKey, tokenPrefix } from './keys.ts';
@@ -62,6 +62,6 @@ export async function findInvalidatedTokens(
 function buildRevocations(state: ReadableState, ids: readonly string[]): Pick<TokenSweepBatch, 'facts' | 'expects'> {
   return {
     facts: ids.map((id) => tokenFacts.encode({ type: 'tokenRevoked', id, orphansChildren: false })),
-    expects: ids.map((id) => expectUnchanged(state, tokenStorageKey(id))),
+    expects: ids.map(tokenStorageKey).map((key) => ({ kind: 'unchanged', key, version: state.version(key) })),
   };
 }

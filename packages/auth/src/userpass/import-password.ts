@@ -17,14 +17,11 @@ export const importPasswordRoute: Route<UserpassFact> = createImportRoute({
   },
   handle: (call, request): ImportDecision<UserpassFact> => {
     const passwordHash = requireBcryptHash(request.password_hash);
-    const { role: user, unchanged } = users.require(call.state, request.username);
+    const user = users.require(call.state, request.username);
     const importedHashDigest = digestHash(passwordHash);
     const discardsLocalPassword = request.replace && !user.hasImportedPassword;
     if (user.importedHashDigest === importedHashDigest && !discardsLocalPassword) return {};
     if (!user.hasImportedPassword && !request.replace) return { conflict: 'another password was set here' };
-    return {
-      facts: [{ type: 'userStored', ...user, passwordHash, importedHashDigest, hasImportedPassword: true }],
-      expects: [unchanged],
-    };
+    return { facts: [{ type: 'userStored', ...user, passwordHash, importedHashDigest, hasImportedPassword: true }] };
   },
 });

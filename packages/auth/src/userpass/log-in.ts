@@ -1,16 +1,9 @@
-import {
-  type Call,
-  type Decision,
-  type IssuedLeaseOrToken,
-  type LoginGrant,
-  expectUnchanged,
-} from '@lockstep/contract/engine';
+import type { Call, Decision, IssuedLeaseOrToken, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
 import {
   buildFailedLoginRecord,
   everyFailureCounts,
-  failedLoginsStorageKey,
   hasFailedLogins,
   isLockedOut,
   lockedOutReason,
@@ -32,37 +25,35 @@ export async function logIn(
   fields: { readonly username: string; readonly password: string },
 ): Promise<Decision<UserpassFact>> {
   if (fields.password === '') throw new LockstepError('invalid-input', 'missing password');
-  const found = users.find(call.state, fields.username);
-  call.noteLogin({ user: found?.role.name });
-  const failures = expectUnchanged(call.state, failedLoginsStorageKey(fields.username));
+  const user = users.find(call.state, fields.username);
+  call.noteLogin({ user: user?.name });
   const isLocked = isLockedOut(call, fields.username);
   const hadFailed = hasFailedLogins(call.state, fields.username);
-  const argument = { password: fields.password, hash: found?.role.passwordHash ?? dummyHash };
+  const argument = { password: fields.password, hash: user?.passwordHash ?? dummyHash };
   const isCorrect = await call.offload<boolean>({ module: passwordWorkerUrl, exportName: 'verifyPassword', argument });
   // Prevent user enumeration by timing. A wrong password commits a write, so commit a no-op write for an unknown or
   // locked user too.
-  if (found === undefined || isLocked)
+  if (user === undefined || isLocked)
     return {
       facts: [{ type: 'failuresReset', name: '' }],
       ignoresConflicts: everyFailureCounts,
-      refusal: invalidCredentialsError(found === undefined ? 'the user is unknown' : lockedOutReason),
+      refusal: invalidCredentialsError(user === undefined ? 'the user is unknown' : lockedOutReason),
       reply: {},
     };
   if (!isCorrect)
     return {
-      facts: [{ type: 'loginFailed', ...buildFailedLoginRecord(call, found.role.name) }],
+      facts: [{ type: 'loginFailed', ...buildFailedLoginRecord(call, user.name) }],
       ignoresConflicts: everyFailureCounts,
       refusal: invalidCredentialsError('the password is wrong'),
       reply: {},
     };
   return {
     completionFacts: [
-      ...(hadFailed ? [{ type: 'failuresReset', name: found.role.name } as const] : []),
-      ...(await rehashImportedPassword(call, found.role, fields.password)),
+      ...(hadFailed ? [{ type: 'failuresReset', name: user.name } as const] : []),
+      ...(await rehashImportedPassword(call, user, fields.password)),
     ],
-    expects: [found.unchanged, failures],
     reply: {},
-    login: buildGrant(found.role),
+    login: buildGrant(user),
   };
 }
 
@@ -80,9 +71,9 @@ function invalidCredentialsError(reason: string): LockstepError {
 /** Renews a token with the user's current settings. Fails if the user was deleted or recreated. */
 export async function renewLogin(call: Call, held: IssuedLeaseOrToken): Promise<Decision<UserpassFact>> {
   const [name = '', uid = ''] = Buffer.from(held.payload).toString().split('/');
-  const found = users.find(call.state, name);
-  if (found?.role.uid !== uid) throw new LockstepError('failed-precondition', 'the user does not exist any more');
-  return { expects: [found.unchanged], reply: {}, login: buildGrant(found.role) };
+  const user = users.find(call.state, name);
+  if (user?.uid !== uid) throw new LockstepError('failed-precondition', 'the user does not exist any more');
+  return { reply: {}, login: buildGrant(user) };
 }
 
 function buildGrant({ name, uid, terms }: User): LoginGrant {

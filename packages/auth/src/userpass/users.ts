@@ -1,5 +1,5 @@
 import { hash as computeDigest } from 'node:crypto';
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, type FieldValues, parseFields, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -12,7 +12,7 @@ import {
   formatTokenSettingsWithLegacyNames,
   resolveLegacyFields,
 } from '../roles/legacy-token-fields.ts';
-import { roleStorageKey, roleNameField } from '../roles/role-name.ts';
+import { roleNameField } from '../roles/role-name.ts';
 import { type User, userCodec, type UserpassFact } from './facts.generated.ts';
 import { bcryptCostMax, passwordBytesMax, saltBytes } from './limits.ts';
 
@@ -53,7 +53,7 @@ const emptyValues: Omit<UserInput, 'username'> = parseFields(userFields, { usern
 
 /** Creates a user, or updates the supplied fields of an existing one. */
 export async function writeUser(call: Call, fields: UserInput): Promise<Decision<UserpassFact>> {
-  const before = users.find(call.state, fields.username)?.role;
+  const before = users.find(call.state, fields.username);
   const hasPassword = fields.password !== '' || fields.password_hash !== '';
   if (before === undefined && !hasPassword) throw new LockstepError('invalid-input', 'missing password');
   const passwordHash = hasPassword ? await resolvePasswordHash(call, fields) : (before?.passwordHash ?? '');
@@ -67,11 +67,7 @@ export async function writeUser(call: Call, fields: UserInput): Promise<Decision
     terms: updateTokenSettings(parseStoredTokenSettings(before?.terms), resolveLegacyFields(fields)),
     legacyFieldNames: listLegacyFieldNamesInUse(before?.legacyFieldNames ?? [], fields),
   };
-  return {
-    facts: [{ type: 'userStored', ...stored }],
-    expects: [expectUnchanged(call.state, roleStorageKey(fields.username))],
-    reply: {},
-  };
+  return { facts: [{ type: 'userStored', ...stored }], reply: {} };
 }
 
 /** Updates the supplied fields of a user. Throws `invalid-input` if the user does not exist. */
@@ -117,7 +113,7 @@ export function requireBcryptHash(hash: string): string {
 }
 
 export function readUser(call: Call, name: string): { readonly reply: { readonly data: JsonObject } } {
-  const { role } = users.require(call.state, name);
+  const role = users.require(call.state, name);
   return {
     reply: { data: formatTokenSettingsWithLegacyNames(parseStoredTokenSettings(role.terms), role.legacyFieldNames) },
   };

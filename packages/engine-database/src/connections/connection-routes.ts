@@ -29,9 +29,8 @@ export const connectionRoutes: readonly Route<DatabaseFact>[] = [
 ];
 
 function readConnection(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
-  const found = findConnection(call.state, name);
-  if (found === undefined) throw new LockstepError('not-found', '');
-  const { connection } = found;
+  const connection = findConnection(call.state, name);
+  if (connection === undefined) throw new LockstepError('not-found', '');
   return {
     reply: {
       data: {

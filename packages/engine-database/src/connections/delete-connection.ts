@@ -1,4 +1,4 @@
-import { type Call, type Decision, observe } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import type { DatabaseFact } from '../facts.generated.ts';
 import { deletedConnectionStoragePrefix } from '../keys.ts';
 import { deletedConnectionExtraRetentionMs } from '../limits.ts';
@@ -14,7 +14,7 @@ export function deleteConnection(call: Call, { name }: { readonly name: string }
 
 /** Discards a deleted connection whose lease count never reached zero, for example after a forced revocation. */
 export function expireDeletedConnection(call: Call, name: string): Decision<DatabaseFact> {
-  const { value, unchanged } = observe(call.state, deletedConnectionStoragePrefix + name);
+  const value = call.state.get(deletedConnectionStoragePrefix + name);
   if (value === undefined) return { reply: {} };
-  return { facts: [{ type: 'connectionDeleted', name, retainUntilMs: 0 }], expects: [unchanged], reply: {} };
+  return { facts: [{ type: 'connectionDeleted', name, retainUntilMs: 0 }], reply: {} };
 }

@@ -1,4 +1,4 @@
-import { type Call, type Expectation, observe } from '@lockstep/contract/engine';
+import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
@@ -7,17 +7,9 @@ import { connectionStorageKey, deletedConnectionStoragePrefix } from '../keys.ts
 
 const parse = memoizeParser((bytes) => connectionCodec.decode(bytes));
 
-export interface ConnectionWithExpectation {
-  readonly connection: Connection;
-  readonly unchanged: Expectation;
-}
-
-export function findConnection(
-  state: Pick<ReadableState, 'get' | 'version'>,
-  name: string,
-): ConnectionWithExpectation | undefined {
-  const { value, unchanged } = observe(state, connectionStorageKey(name));
-  return value === undefined ? undefined : { connection: parse(value), unchanged };
+export function findConnection(state: Pick<ReadableState, 'get'>, name: string): Connection | undefined {
+  const value = state.get(connectionStorageKey(name));
+  return value === undefined ? undefined : parse(value);
 }
 
 /** Returns a deleted connection that is retained to revoke its remaining leases. */
@@ -27,10 +19,7 @@ export function findDeletedConnection(state: Pick<ReadableState, 'get'>, name: s
 }
 
 /** Returns the connection, or throws `failed-precondition` with Vault's message if it does not exist. */
-export function requireConnection(
-  state: Pick<ReadableState, 'get' | 'version'>,
-  name: string,
-): ConnectionWithExpectation {
+export function requireConnection(state: Pick<ReadableState, 'get'>, name: string): Connection {
   const found = findConnection(state, name);
   if (found !== undefined) return found;
   throw new LockstepError('failed-precondition', `failed to find entry for connection with name: "${name}"`);
@@ -40,9 +29,9 @@ export function requireConnection(
 export function requireConnectionForRole(
   call: Call,
   role: { readonly name: string; readonly connection: string },
-): ConnectionWithExpectation {
+): Connection {
   const found = requireConnection(call.state, role.connection);
-  if (!allowsRole(found.connection, role.name))
+  if (!allowsRole(found, role.name))
     throw new LockstepError(
       'failed-precondition',
       `"${role.name}" is not an allowed role: add it to allowed_roles of the connection "${role.connection}"`,

@@ -21,12 +21,11 @@ import { prefixErrorMessage, withTemporaryDatabase, withDatabase } from './open-
  * interrupted rotation resumes later.
  */
 export function rotateRootPassword(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
-  const { connection, unchanged } = requireConnection(call.state, name);
+  const connection = requireConnection(call.state, name);
   requireRotatedHere(connection);
   requireRotatableRootPassword(connection);
   const start = (): Decision<DatabaseFact> => ({
     facts: [{ type: 'rootPasswordGenerated', connection: name, password: generateRootPassword(call, connection) }],
-    expects: [unchanged],
     reply: {},
     effect: (during) => finishRootRotation(during, name),
   });
@@ -38,12 +37,12 @@ export function rotateRootPassword(call: Call, { name }: { readonly name: string
       if (isRejectedByDatabase(error) && (await canLogIn(during, connection))) return start();
       throw error;
     });
-  return { expects: [unchanged], reply: {}, effect: resume };
+  return { reply: {}, effect: resume };
 }
 
 /** Starts a scheduled root rotation, or resumes an unfinished one. */
 export function rotateRootPasswordIfDue(call: Call, name: string): Decision<DatabaseFact> {
-  const connection = findConnection(call.state, name)?.connection;
+  const connection = findConnection(call.state, name);
   if (connection === undefined || connection.isRotatedBySource) return { reply: {} };
   const { rotateAtMs, nextPassword } = connection;
   if (nextPassword !== undefined) return { reply: {}, effect: (during) => finishRootRotation(during, name) };
@@ -83,7 +82,7 @@ function hasEscapedLogin(connection: Connection): boolean {
 
 /** Sets the pending root password on the database and verifies it. Safe to repeat. */
 export async function finishRootRotation(call: Call, name: string): Promise<Decision<DatabaseFact>> {
-  const connection = findConnection(call.state, name)?.connection;
+  const connection = findConnection(call.state, name);
   const next = connection?.nextPassword;
   if (connection === undefined || next === undefined) return { reply: {} };
   try {
@@ -122,7 +121,7 @@ async function restoreNewerPassword(
 ): Promise<Decision<DatabaseFact>> {
   let password = written;
   for (let attempt = 0; attempt < overwrittenPasswordRestoreAttemptsMax; attempt++) {
-    const stored = findConnection(call.state, connection.name)?.connection;
+    const stored = findConnection(call.state, connection.name);
     const newest = stored?.details === connection.details ? (stored.nextPassword ?? stored.password) : undefined;
     const stale = { ...connection, password };
     if (newest === undefined || Buffer.compare(newest, password) === 0 || !(await canLogIn(call, stale))) break;

@@ -3,9 +3,10 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { requireDatabaseKind, getDefaultPluginVersion } from '../databases.ts';
 import type { Connection, DatabaseFact } from '../facts.generated.ts';
-import { connectionStorageKey, usernameHmacSecretStorageKey, leaseCountStorageKey } from '../keys.ts';
+import { usernameHmacSecretStorageKey, leaseCountStorageKey } from '../keys.ts';
 import { connectionDetailsLengthMax, usernameHmacKeyBytes, connectionUrlLengthMax } from '../limits.ts';
 import { checkUsernameTemplate } from '../credentials/username.ts';
 import { type connectionFields, commonConnectionFieldNames } from './connection-fields.ts';
@@ -30,8 +31,7 @@ export async function writeConnection(
   call: Call,
   fields: FieldValues<typeof connectionFields>,
 ): Promise<Decision<DatabaseFact>> {
-  const found = findConnection(call.state, fields.name);
-  const before = found?.connection;
+  const before = findConnection(call.state, fields.name);
   const pluginName = fields.plugin_name ?? before?.pluginName ?? '';
   if (pluginName === '') throw new LockstepError('invalid-input', 'empty plugin name');
   const versionBefore = before?.pluginName === pluginName ? before.pluginVersion : undefined;
@@ -75,7 +75,6 @@ export async function writeConnection(
   const hasMarkKey = call.state.get(usernameHmacSecretStorageKey) !== undefined;
   return {
     facts: [...(hasMarkKey ? [] : [generateMarkKeyFact(call)]), { type: 'connectionWritten', ...changed }],
-    expects: [found?.unchanged ?? { kind: 'absent', key: connectionStorageKey(fields.name) }],
     reply: buildWarnings(call, details, before ?? findDeletedConnection(call.state, fields.name)),
   };
 }
@@ -115,7 +114,8 @@ function buildWarnings(
     warnings.push(
       'Password found in connection_url, use a templated url to enable root rotation and prevent read access to password information.',
     );
-  if (before !== undefined && readCounter(call.state.get(leaseCountStorageKey(before.name))) > 0) {
+  const counts = ignoreConflicts(call.state, 'the number of leases affects only a warning');
+  if (before !== undefined && readCounter(counts.get(leaseCountStorageKey(before.name))) > 0) {
     const stored: JsonObject = JSON.parse(before.details);
     if (['connection_url', 'host', 'port'].some((name) => stored[name] !== details[name]))
       warnings.push(

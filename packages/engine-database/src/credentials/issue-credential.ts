@@ -2,7 +2,6 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import type { DatabaseFact } from '../facts.generated.ts';
-import { leasedUserStorageKey } from '../keys.ts';
 import { accountExpiryGracePeriodMs } from '../limits.ts';
 import { findRole, requireRoleForCredentialRequest } from '../roles/find-role.ts';
 import { generateUser } from './generate-user.ts';
@@ -12,12 +11,11 @@ export async function issueCredential(
   call: Call,
   { name }: { readonly name: string },
 ): Promise<Decision<DatabaseFact>> {
-  const { role, unchanged } = requireRoleForCredentialRequest(findRole(call.state, name), name);
-  const { connection, unchanged: connectionUnchanged } = requireConnectionForRole(call, role);
+  const role = requireRoleForCredentialRequest(findRole(call.state, name), name);
+  const connection = requireConnectionForRole(call, role);
   const { username, drawn: generated, payload, fact } = await generateUser(call, { role, connection });
   return {
     facts: [fact],
-    expects: [unchanged, connectionUnchanged, { kind: 'absent', key: leasedUserStorageKey(username) }],
     lease: { ttlSeconds: role.defaultTtlSeconds, maxTtlSeconds: role.maxTtlSeconds, isRenewable: true, payload },
     reply: {},
     effect: async (during) => {

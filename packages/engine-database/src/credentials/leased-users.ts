@@ -27,10 +27,10 @@ export async function renewLeasedUser(
     username: leasedUsername,
     role: roleName,
   } = leasedUserCodec.decode(lease.payload);
-  const role = findRole(call.state, roleName)?.role;
+  const role = findRole(call.state, roleName);
   if (role === undefined)
     throw new LockstepError('failed-precondition', `error during renew: could not find role with name "${roleName}"`);
-  const { connection } = requireConnectionForRole(call, { name: roleName, connection: connectionName });
+  const connection = requireConnectionForRole(call, { name: roleName, connection: connectionName });
   const { seconds } = calculateTtl(call.mount, {
     ttlSeconds: lease.incrementSeconds > 0 ? lease.incrementSeconds : role.defaultTtlSeconds,
     periodSeconds: 0,
@@ -55,9 +55,9 @@ export async function renewLeasedUser(
 export async function dropLeasedUser(call: Call, lease: IssuedLeaseOrToken): Promise<Decision<DatabaseFact>> {
   const leased = leasedUserCodec.decode(lease.payload);
   const { connection: name, username, hosts } = leased;
-  const role = findRole(call.state, leased.role)?.role;
+  const role = findRole(call.state, leased.role);
   const deleted = findDeletedConnection(call.state, name);
-  const connection = deleted ?? requireConnection(call.state, name).connection;
+  const connection = deleted ?? requireConnection(call.state, name);
   const isCurrent = role?.connection === name && deleted === undefined && allowsRole(connection, role.name);
   const { revocationStatements: statements } = isCurrent ? role : leased;
   await withDatabase(call, connection, (database) =>

@@ -26,7 +26,7 @@ export function sweepOrphanedAccounts(call: Call, name: string): Decision<Databa
 }
 
 async function findOrphans(call: Call, name: string): Promise<Decision<DatabaseFact>> {
-  const connection = findConnection(call.state, name)?.connection;
+  const connection = findConnection(call.state, name);
   const key = call.state.get(usernameHmacSecretStorageKey);
   if (connection === undefined || key === undefined) return { reply: {} };
   const usernames = await withDatabase(call, connection, async (database) => await database.listUsers?.(call.signal));

@@ -5,7 +5,6 @@ import type { Database } from '@lockstep/database-plugin/database';
 import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { openDatabase } from '../connections/open-databases.ts';
 import { type DatabaseFact, leasedUserCodec, type Role } from '../facts.generated.ts';
-import { leasedUserStorageKey } from '../keys.ts';
 import { accountExpiryGracePeriodMs, roleTestTtlSeconds } from '../limits.ts';
 import { findRole, requireRoleForCredentialRequest } from '../roles/find-role.ts';
 import { generateUser } from './generate-user.ts';
@@ -28,14 +27,13 @@ export async function testDatabaseRole(
   call: Call,
   { name, role: roleName }: { readonly name: string; readonly role: string },
 ): Promise<Decision<DatabaseFact>> {
-  const { role } = requireRoleForCredentialRequest(findRole(call.state, roleName), roleName);
+  const role = requireRoleForCredentialRequest(findRole(call.state, roleName), roleName);
   if (role.connection !== name)
     throw new LockstepError('invalid-input', `the role "${roleName}" uses the connection "${role.connection}"`);
-  const { connection, unchanged: connectionUnchanged } = requireConnectionForRole(call, role);
+  const connection = requireConnectionForRole(call, role);
   const { username, drawn: generated, payload, fact } = await generateUser(call, { role, connection });
   return {
     facts: [fact],
-    expects: [connectionUnchanged, { kind: 'absent', key: leasedUserStorageKey(username) }],
     lease: { ttlSeconds: roleTestTtlSeconds, maxTtlSeconds: roleTestTtlSeconds, isRenewable: false, payload },
     reply: {},
     effect: async (during) => {

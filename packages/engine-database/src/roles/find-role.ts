@@ -1,4 +1,3 @@
-import { type Expectation, observe } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { type Role, roleCodec, type StaticRole, staticRoleCodec } from '../facts.generated.ts';
@@ -7,39 +6,31 @@ import { roleStorageKey, staticRoleStorageKey } from '../keys.ts';
 const parseRole = memoizeParser((bytes) => roleCodec.decode(bytes));
 const parseStaticRole = memoizeParser((bytes) => staticRoleCodec.decode(bytes));
 
-type StateReader = Pick<ReadableState, 'get' | 'version'>;
+type StateReader = Pick<ReadableState, 'get'>;
 
-export interface RoleWithExpectation<R> {
-  readonly role: R;
-  readonly unchanged: Expectation;
+export function findRole(state: StateReader, name: string): Role | undefined {
+  const value = state.get(roleStorageKey(name));
+  return value === undefined ? undefined : parseRole(value);
 }
 
-export function findRole(state: StateReader, name: string): RoleWithExpectation<Role> | undefined {
-  const { value, unchanged } = observe(state, roleStorageKey(name));
-  return value === undefined ? undefined : { role: parseRole(value), unchanged };
-}
-
-export function findStaticRole(state: StateReader, name: string): RoleWithExpectation<StaticRole> | undefined {
-  const { value, unchanged } = observe(state, staticRoleStorageKey(name));
-  return value === undefined ? undefined : { role: parseStaticRole(value), unchanged };
+export function findStaticRole(state: StateReader, name: string): StaticRole | undefined {
+  const value = state.get(staticRoleStorageKey(name));
+  return value === undefined ? undefined : parseStaticRole(value);
 }
 
 /** Returns the role for a credential request, or throws `invalid-input` with Vault's message. */
-export function requireRoleForCredentialRequest<R>(
-  found: RoleWithExpectation<R> | undefined,
-  name: string,
-): RoleWithExpectation<R> {
+export function requireRoleForCredentialRequest<R>(found: R | undefined, name: string): R {
   if (found !== undefined) return found;
   throw new LockstepError('invalid-input', `unknown role: ${name}`);
 }
 
 /** Returns the role, or throws `not-found` with an empty message, as Vault does. */
-export function requireRoleOrThrowNotFound<R>(found: RoleWithExpectation<R> | undefined): RoleWithExpectation<R> {
+export function requireRoleOrThrowNotFound<R>(found: R | undefined): R {
   if (found !== undefined) return found;
   throw new LockstepError('not-found', '');
 }
 
 /** Throws `invalid-input` if the name is taken. A dynamic and a static role cannot share a name. */
-export function requireUniqueRoleName(existing: RoleWithExpectation<unknown> | undefined): void {
+export function requireUniqueRoleName(existing: object | undefined): void {
   if (existing !== undefined) throw new LockstepError('invalid-input', 'Role and Static Role names must be unique');
 }

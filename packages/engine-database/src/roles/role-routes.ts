@@ -4,7 +4,7 @@ import { durationField, type FieldSpec, type FieldValues, mapField, textField } 
 import { listPageFields } from '@lockstep/contract/list-page';
 import { parseCredentialConfig, formatCredentialConfig } from '../credentials/credential-config.ts';
 import type { DatabaseFact, Role } from '../facts.generated.ts';
-import { roleStorageKey, roleStoragePrefix } from '../keys.ts';
+import { roleStoragePrefix } from '../keys.ts';
 import { connectionOrRoleNameLengthMax } from '../limits.ts';
 import { listNamesUnderPrefix, nameField } from '../names.ts';
 import { createStatementsField } from '../statements/statement-fields.ts';
@@ -50,8 +50,7 @@ export const roleRoutes: readonly Route<DatabaseFact>[] = [
 
 function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Decision<DatabaseFact> {
   const { name } = fields;
-  const found = findRole(call.state, name);
-  const before = found?.role;
+  const before = findRole(call.state, name);
   requireUniqueRoleName(findStaticRole(call.state, name));
   const connection = fields.db_name ?? before?.connection ?? '';
   if (connection === '') throw new LockstepError('invalid-input', 'database name is required');
@@ -71,15 +70,11 @@ function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Decision
       ? before.credentialConfig
       : parseCredentialConfig(type, fields.credential_config ?? {}).settings,
   };
-  return {
-    facts: [{ type: 'roleWritten', ...role }],
-    expects: [found?.unchanged ?? { kind: 'absent', key: roleStorageKey(name) }],
-    reply: {},
-  };
+  return { facts: [{ type: 'roleWritten', ...role }], reply: {} };
 }
 
 function readRole(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
-  const { role } = requireRoleOrThrowNotFound(findRole(call.state, name));
+  const role = requireRoleOrThrowNotFound(findRole(call.state, name));
   return {
     reply: {
       data: {

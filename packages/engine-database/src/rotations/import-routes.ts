@@ -1,11 +1,12 @@
 // Imports connections and static roles with their passwords, without changing or connecting to the database.
 import { timingSafeEqual } from 'node:crypto';
-import { type Call, type Expectation, expectUnchanged, type Route } from '@lockstep/contract/engine';
+import type { Call, Route } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { type FieldValues, integerField, listField, parseFields, textField } from '@lockstep/contract/fields';
 import { createImportRoute, type ImportDecision, replaceField } from '@lockstep/contract/import-route';
 import { Secret } from '@lockstep/contract/secret';
 import { mapYielding } from '@lockstep/contract/work-budget';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { isSecretSetting } from '@lockstep/database-plugin/secret-settings';
 import { connectionFields } from '../connections/connection-fields.ts';
 import { findConnection } from '../connections/find-connection.ts';
@@ -13,7 +14,12 @@ import { findPasswordInUrl } from '../connections/password-in-url.ts';
 import { writeConnection } from '../connections/write-connection.ts';
 import { buildCredentialFromSecret } from '../credentials/generate-credential.ts';
 import { connectionCodec, type DatabaseFact } from '../facts.generated.ts';
-import { connectionStoragePrefix, staticRoleStorageKey, staticRoleStoragePrefix } from '../keys.ts';
+import {
+  connectionStorageKey,
+  connectionStoragePrefix,
+  staticRoleStorageKey,
+  staticRoleStoragePrefix,
+} from '../keys.ts';
 import { importedCredentialLengthMax, namesPerListResponseMax, takeOversPerRequestMax } from '../limits.ts';
 import { findStaticRole } from '../roles/find-role.ts';
 import { staticRoleFields, validateStaticRole } from '../static-roles/static-role-routes.ts';
@@ -71,7 +77,7 @@ async function importConnection(
   request: FieldValues<typeof connectionImportFields>,
 ): Promise<ImportDecision<DatabaseFact>> {
   const { name } = request;
-  const before = findConnection(call.state, name)?.connection;
+  const before = findConnection(call.state, name);
   const { replace: _, dry_run: __, ...details } = request.details;
   const secrets = Object.entries(details).filter(
     ([setting, value]) =>
@@ -83,14 +89,14 @@ async function importConnection(
     before === undefined
       ? { ...request, details }
       : parseFields(connectionFields, Object.fromEntries(secrets), { name }).values;
-  const { facts = [], expects = [] } = await writeConnection(call, { ...fields, verify_connection: false });
+  const { facts = [] } = await writeConnection(call, { ...fields, verify_connection: false });
   const written = facts.find((fact) => fact.type === 'connectionWritten');
   if (before !== undefined && written !== undefined) {
     const isSame = isSameSecret(connectionCodec.encode(before), connectionCodec.encode(written));
     if (isSame && before.isRotatedBySource) return {};
     if (!isSame && !before.isRotatedBySource && !request.replace) return { conflict: rotatedHereConflict };
   }
-  return { facts: facts.map((fact) => (fact === written ? { ...written, isRotatedBySource: true } : fact)), expects };
+  return { facts: facts.map((fact) => (fact === written ? { ...written, isRotatedBySource: true } : fact)) };
 }
 
 /** Creates a static role. For an existing role of the same account, updates only the credential. */
@@ -98,7 +104,7 @@ async function importStaticRole(
   call: Call,
   request: FieldValues<typeof staticRoleImportFields>,
 ): Promise<ImportDecision<DatabaseFact>> {
-  const before = findStaticRole(call.state, request.name)?.role;
+  const before = findStaticRole(call.state, request.name);
   const imported = await validateStaticRole(call, request, undefined);
   const secret = Buffer.from(request.password);
   // Rejects a malformed private key, which would make every read of the credential fail.
@@ -117,7 +123,6 @@ async function importStaticRole(
   const rotateAtMs = getNextRotationMs(role, sinceMs);
   return {
     facts: [{ type: 'staticRoleWritten', ...role, current, next: undefined, rotateAtMs, isRotatedBySource: true }],
-    expects: [expectUnchanged(call.state, staticRoleStorageKey(request.name))],
   };
 }
 
@@ -135,26 +140,26 @@ async function takeOver(
       ? (await call.state.keys({ prefix, limit: namesPerListResponseMax })).map((key) => key.slice(prefix.length))
       : names;
   const facts: DatabaseFact[] = [];
-  const expects: Expectation[] = [];
+  const scanned = ignoreConflicts(call.state, 'only the records that are rewritten must be unchanged');
   await mapYielding(await select(staticRoleStoragePrefix, request.static_roles), (name) => {
-    const found = findStaticRole(call.state, name);
+    const found = findStaticRole(scanned, name);
     if (found === undefined) throw fieldError('static_roles', `names "${name}", which does not exist`);
-    if (!found.role.isRotatedBySource) return;
-    const rotateAtMs = Math.max(found.role.rotateAtMs, call.now);
-    facts.push({ type: 'staticRoleWritten', ...found.role, rotateAtMs, isRotatedBySource: false });
-    expects.push(found.unchanged);
+    if (!found.isRotatedBySource) return;
+    call.state.version(staticRoleStorageKey(name));
+    const rotateAtMs = Math.max(found.rotateAtMs, call.now);
+    facts.push({ type: 'staticRoleWritten', ...found, rotateAtMs, isRotatedBySource: false });
   });
   await mapYielding(await select(connectionStoragePrefix, request.connections), (name) => {
-    const found = findConnection(call.state, name);
+    const found = findConnection(scanned, name);
     if (found === undefined) throw fieldError('connections', `names "${name}", which does not exist`);
-    if (!found.connection.isRotatedBySource) return;
-    facts.push({ type: 'connectionWritten', ...found.connection, isRotatedBySource: false });
-    expects.push(found.unchanged);
+    if (!found.isRotatedBySource) return;
+    call.state.version(connectionStorageKey(name));
+    facts.push({ type: 'connectionWritten', ...found, isRotatedBySource: false });
   });
   if (facts.length > takeOversPerRequestMax)
     throw fieldError(
       'static_roles',
       `and connections must name at most ${takeOversPerRequestMax} passwords per request`,
     );
-  return { facts, expects };
+  return { facts };
 }

@@ -4,7 +4,6 @@ import { readBooleanSetting } from '../connections/detail-fields.ts';
 import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { prefixErrorMessage, withDatabase } from '../connections/open-databases.ts';
 import type { DatabaseFact, StaticRole } from '../facts.generated.ts';
-import { staticRoleStorageKey } from '../keys.ts';
 import { getNextRotationMs } from '../rotations/rotation-plan.ts';
 import { finishStaticRoleRotation, generateNextCredential } from './rotate.ts';
 import { testLogin } from './login-check.ts';
@@ -15,8 +14,7 @@ export async function createStaticRoleForAccount(
   role: StaticRole,
   fields: { readonly skip_import_rotation: boolean | undefined; readonly password: string },
 ): Promise<Decision<DatabaseFact>> {
-  const { connection } = requireConnectionForRole(call, role);
-  const expects = [{ kind: 'absent', key: staticRoleStorageKey(role.name) }] as const;
+  const connection = requireConnectionForRole(call, role);
   const skipsRotation =
     fields.skip_import_rotation ??
     readBooleanSetting(JSON.parse(connection.details), 'skip_static_role_import_rotation');
@@ -28,7 +26,7 @@ export async function createStaticRoleForAccount(
     if (result === 'rejected') throw fieldError('password', `is not the current password of "${role.username}"`);
     const rotateAtMs = getNextRotationMs(role, call.now);
     const reply = result === 'accepted' ? {} : { warnings: ['the password could not be verified with a login'] };
-    return { facts: [{ type: 'staticRoleWritten', ...role, current, rotateAtMs }], expects, reply };
+    return { facts: [{ type: 'staticRoleWritten', ...role, current, rotateAtMs }], reply };
   }
   if (fields.password !== '') throw fieldError('password', 'requires skip_import_rotation=true');
   const next = await generateNextCredential(call, role);
@@ -39,7 +37,6 @@ export async function createStaticRoleForAccount(
   });
   return {
     facts: [{ type: 'staticRoleWritten', ...role, next }],
-    expects,
     reply: {},
     effect: (during) => finishFirstRotation(during, role.name),
   };

@@ -19,7 +19,7 @@ import { testLogin } from './login-check.ts';
  */
 export async function generateNextCredential(call: Call, role: Omit<StaticRole, 'next'>): Promise<StaticCredential> {
   requireRotatedHere(role);
-  const { connection } = requireConnectionForRole(call, role);
+  const connection = requireConnectionForRole(call, role);
   const { credentialType, credentialConfig: settings } = role;
   const kind = requireDatabaseKind(call, connection);
   const username = getNextUsername(role);
@@ -43,7 +43,7 @@ function getNextUsername({ username, secondUsername, current }: Omit<StaticRole,
 
 /** Starts a static role's scheduled rotation, or resumes an unfinished one. */
 export async function rotateStaticRoleIfDue(call: Call, name: string): Promise<Decision<DatabaseFact>> {
-  const role = findStaticRole(call.state, name)?.role;
+  const role = findStaticRole(call.state, name);
   if (role === undefined || role.isRotatedBySource) return { reply: {} };
   if (role.next === undefined && role.rotateAtMs > call.now) return { reply: {} };
   if (role.next !== undefined || isInRotationWindow(role, role.rotateAtMs, call.now))
@@ -57,11 +57,10 @@ async function rotateStaticRole(call: Call, name: string): Promise<Decision<Data
   const found = findStaticRole(call.state, name);
   if (found === undefined) return { reply: {} };
   const effect = (during: Call): Promise<Decision<DatabaseFact>> => finishStaticRoleRotation(during, name);
-  if (found.role.next !== undefined) return { reply: {}, effect };
-  const credential = await generateNextCredential(call, found.role);
+  if (found.next !== undefined) return { reply: {}, effect };
+  const credential = await generateNextCredential(call, found);
   return {
     facts: [{ type: 'staticCredentialGenerated', role: name, credential }],
-    expects: [found.unchanged],
     reply: {},
     effect,
   };
@@ -75,9 +74,8 @@ export async function rotateStaticRoleNow(
   call: Call,
   { name }: { readonly name: string },
 ): Promise<Decision<DatabaseFact>> {
-  const found = findStaticRole(call.state, name);
-  if (found === undefined) throw new LockstepError('invalid-input', 'no static role found for role name');
-  const { role, unchanged } = found;
+  const role = findStaticRole(call.state, name);
+  if (role === undefined) throw new LockstepError('invalid-input', 'no static role found for role name');
   const finish = (during: Call): Promise<Decision<DatabaseFact>> =>
     finishStaticRoleRotation(during, name).catch((error: unknown) => {
       throw prefixErrorMessage(
@@ -87,12 +85,13 @@ export async function rotateStaticRoleNow(
     });
   const { next } = role;
   if (next === undefined) return { ...(await rotateStaticRole(call, name)), effect: finish };
-  const { connection } = requireConnectionForRole(call, role);
+  const connection = requireConnectionForRole(call, role);
   const resume = async (during: Call): Promise<Decision<DatabaseFact>> => {
     try {
       return await finish(during);
     } catch (error) {
       if (!isRejectedByDatabase(error) || role.credentialType !== 'password') throw error;
+      if (findStaticRole(during.state, name)?.next?.rotation !== next.rotation) throw error;
       // Keep the pending password if it may be the only one that works.
       const login = await withDatabase(during, connection, (database) =>
         testLogin(database, role.current, during.signal),
@@ -100,7 +99,7 @@ export async function rotateStaticRoleNow(
       if (login !== 'accepted') throw error;
       const credential = { ...(await generateNextCredential(during, role)), rotation: next.rotation + 1 };
       const facts = [{ type: 'staticCredentialGenerated', role: name, credential }] as const;
-      return { facts, expects: [unchanged], reply: {}, effect: finish };
+      return { facts, reply: {}, effect: finish };
     }
   };
   return { reply: {}, effect: resume };
@@ -108,7 +107,7 @@ export async function rotateStaticRoleNow(
 
 /** Sets the pending credential on the database and verifies it. Safe to repeat. */
 export async function finishStaticRoleRotation(call: Call, name: string): Promise<Decision<DatabaseFact>> {
-  const role = findStaticRole(call.state, name)?.role;
+  const role = findStaticRole(call.state, name);
   const next = role?.next;
   if (role === undefined || next === undefined) return { reply: {} };
   const warnings = await setCredential(call, role, next);
@@ -135,7 +134,7 @@ export async function finishStaticRoleRotation(call: Call, name: string): Promis
 async function restoreNewerCredential(call: Call, name: string, written: StaticCredential): Promise<void> {
   let { rotation } = written;
   for (let attempt = 0; attempt < overwrittenPasswordRestoreAttemptsMax; attempt++) {
-    const role = findStaticRole(call.state, name)?.role;
+    const role = findStaticRole(call.state, name);
     const newest = [role?.next, role?.current].find((credential) => credential?.username === written.username);
     if (role === undefined || newest === undefined || newest.rotation === rotation) return;
     await setCredential(call, role, newest);

@@ -32,7 +32,7 @@ export async function selectWorkingStaticCredential(
 }
 
 async function findWorkingCredential(call: Call, role: StaticRole): Promise<StaticCredential | undefined> {
-  const connection = findConnection(call.state, role.connection)?.connection;
+  const connection = findConnection(call.state, role.connection);
   if (connection === undefined || role.credentialType !== 'password') return undefined;
   const signal = AbortSignal.timeout(staticRoleLoginTestTimeoutMs);
   return await withDatabase(call, connection, async (database) => {

@@ -17,7 +17,7 @@ import { testLogin } from './login-check.ts';
  * @throws {LockstepError} If the credential must not replace the current one yet.
  */
 export async function setCredential(call: Call, role: StaticRole, next: StaticCredential): Promise<readonly string[]> {
-  const { connection } = requireConnectionForRole(call, role);
+  const connection = requireConnectionForRole(call, role);
   const { credential } = buildCredentialFromSecret(role.credentialType, new Secret(Buffer.from(next.secret)));
   const change = { username: next.username, credential, statements: role.rotationStatements };
   return await withDatabase(call, connection, async (database) => {

@@ -5,6 +5,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { Secret } from '@lockstep/contract/secret';
 import { mapYielding } from '@lockstep/contract/work-budget';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { readStringSetting } from '../connections/detail-fields.ts';
 import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { parseCredentialConfig, formatCredentialConfig } from '../credentials/credential-config.ts';
@@ -81,20 +82,19 @@ async function writeStaticRole(
 ): Promise<Decision<DatabaseFact>> {
   const { name } = fields;
   const found = findStaticRole(call.state, name);
-  const role = await validateStaticRole(call, fields, found?.role);
+  const role = await validateStaticRole(call, fields, found);
   if (found === undefined)
     return await createStaticRoleForAccount(call, { ...role, next: undefined, rotateAtMs: 0 }, fields);
   if (fields.password !== '') throw fieldError('password', 'can be set only when the role is created');
   const { current } = role;
   // If the role moves to another connection, set its current credential there too, because that may be a different
   // server.
-  const isMoved = role.connection !== found.role.connection && current !== undefined;
+  const isMoved = role.connection !== found.connection && current !== undefined;
   if (isMoved) requireRotatedHere(role);
-  const next = found.role.next ?? (isMoved ? { ...current, rotation: current.rotation + 1 } : undefined);
+  const next = found.next ?? (isMoved ? { ...current, rotation: current.rotation + 1 } : undefined);
   const rotateAtMs = getNextRotationMs(role, current?.sinceMs ?? call.now);
   return {
     facts: [{ type: 'staticRoleWritten', ...role, next, rotateAtMs }],
-    expects: [found.unchanged],
     reply: {},
     ...(isMoved || current === undefined ? { effect: (during: Call) => finishStaticRoleRotation(during, name) } : {}),
   };
@@ -108,7 +108,7 @@ export async function validateStaticRole(
 ): Promise<Omit<StaticRole, 'next' | 'rotateAtMs'>> {
   requireUniqueRoleName(findRole(call.state, fields.name));
   const role = { ...parseStaticRoleFields(fields, before), current: before?.current };
-  const { connection } = requireConnectionForRole(call, role);
+  const connection = requireConnectionForRole(call, role);
   if ([role.username, role.secondUsername].includes(readStringSetting(JSON.parse(connection.details), 'username')))
     throw new LockstepError(
       'invalid-input',
@@ -123,8 +123,9 @@ export async function validateStaticRole(
 async function requireUnmanagedAccounts(call: Call, role: Omit<StaticRole, 'next' | 'rotateAtMs'>): Promise<void> {
   const usernames = [role.username, role.secondUsername].filter((username) => username !== '');
   const keys = await call.state.keys({ prefix: staticRoleStoragePrefix, limit: namesPerListResponseMax });
+  const others = ignoreConflicts(call.state, 'other roles rotate all the time and there may be thousands');
   await mapYielding(keys, (key) => {
-    const other = findStaticRole(call.state, key.slice(staticRoleStoragePrefix.length))?.role;
+    const other = findStaticRole(others, key.slice(staticRoleStoragePrefix.length));
     if (other?.connection !== role.connection || other.name === role.name) return;
     // Allow two roles to share an account if their credential types or custom rotation statements differ. They may
     // manage separate credentials, such as a Snowflake user's two keys.
@@ -180,7 +181,7 @@ function parseStaticRoleFields(
 }
 
 function readStaticRole(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
-  const { role } = requireRoleOrThrowNotFound(findStaticRole(call.state, name));
+  const role = requireRoleOrThrowNotFound(findStaticRole(call.state, name));
   return {
     reply: {
       data: {
@@ -210,7 +211,7 @@ function deleteStaticRole(call: Call, { name }: { readonly name: string }): Deci
 }
 
 async function readCredential(call: Call, { name }: { readonly name: string }): Promise<Decision<DatabaseFact>> {
-  const { role } = requireRoleForCredentialRequest(findStaticRole(call.state, name), name);
+  const role = requireRoleForCredentialRequest(findStaticRole(call.state, name), name);
   const { credential: current, ...warnings } = await selectWorkingStaticCredential(call, role);
   const isOverdue = role.isRotatedBySource && role.rotateAtMs <= call.now;
   return {

@@ -1,11 +1,10 @@
 // ACME account management (RFC 8555 §7.3).
-import { expectUnchanged } from '@lockstep/contract/engine';
 import { isObject } from '@lockstep/contract/fields';
 import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { decodeStoredId } from '../apply.ts';
 import { type AcmeResponse, type AcmeRequest, type StoredAcmeAccount, requireUsableAccount } from './acme-request.ts';
-import { generateAccountIdWithSubnetHash, noAcmeRecordEviction, reserveAccountCapacity } from './capacity.ts';
+import { generateAccountIdWithSubnetHash, reserveAccountCapacity } from './capacity.ts';
 import type { AcmeDirectory } from './directory.ts';
 import {
   type AcmeKey,
@@ -42,17 +41,12 @@ export async function createAccount(request: AcmeRequest): Promise<AcmeResponse>
   };
   const isAnonymous = account.binding === '';
   const id = isAnonymous ? generateAccountIdWithSubnetHash(call, directory.config) : generateUuid(call.random);
-  const eviction = isAnonymous ? await reserveAccountCapacity(call, id) : noAcmeRecordEviction;
+  const eviction = isAnonymous ? await reserveAccountCapacity(call, id) : [];
   return {
     status: 201,
     headers: { Location: accountUrl(directory, id) },
     body: formatAccount(directory, { id, account }),
-    facts: [...eviction.facts, { type: 'acmeAccountChanged', id, account }],
-    expects: [
-      ...eviction.expects,
-      { kind: 'absent', key: jwkThumbprintIndexKey(thumbprint) },
-      ...(isAnonymous ? [] : [expectUnchanged(call.state, eabStorageKey(account.binding))]),
-    ],
+    facts: [...eviction, { type: 'acmeAccountChanged', id, account }],
   };
 }
 
@@ -127,10 +121,7 @@ async function verifyExternalAccountBinding(
 }
 
 /** Reads an account, updates its contacts, or deactivates it permanently. */
-export function updateAccount(
-  { call, directory, payload }: AcmeRequest,
-  { id, account }: StoredAcmeAccount,
-): AcmeResponse {
+export function updateAccount({ directory, payload }: AcmeRequest, { id, account }: StoredAcmeAccount): AcmeResponse {
   const contacts = parseContacts(payload?.['contact']);
   const deactivates = payload?.['status'] === 'deactivated';
   if (contacts === undefined && !deactivates) return { body: formatAccount(directory, { id, account }) };
@@ -142,7 +133,6 @@ export function updateAccount(
   return {
     body: formatAccount(directory, { id, account: changed }),
     facts: [{ type: 'acmeAccountChanged', id, account: changed }],
-    expects: [expectUnchanged(call.state, accountStorageKey(id))],
   };
 }
 
@@ -180,9 +170,5 @@ export async function changeAccountKey(
   return {
     body: formatAccount(directory, { id, account: changed }),
     facts: [{ type: 'acmeAccountChanged', id, account: changed }],
-    expects: [
-      expectUnchanged(call.state, accountStorageKey(id)),
-      { kind: 'absent', key: jwkThumbprintIndexKey(thumbprint) },
-    ],
   };
 }

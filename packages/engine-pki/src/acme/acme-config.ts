@@ -1,5 +1,5 @@
 // Handlers for `config/acme` and for external account binding (EAB) keys.
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -96,11 +96,7 @@ export function writeAcmeConfig(call: Call, values: AcmeConfigParams): Decision<
     nonceKey: before.nonceKey.length === 0 ? call.random(32) : before.nonceKey,
   };
   checkConfig(call, config);
-  return {
-    facts: [{ type: 'acmeConfigured', config }],
-    expects: [expectUnchanged(call.state, acmeConfigKey)],
-    reply: { data: formatConfig(config) },
-  };
+  return { facts: [{ type: 'acmeConfigured', config }], reply: { data: formatConfig(config) } };
 }
 
 function checkConfig(call: Call, config: AcmeConfig): void {

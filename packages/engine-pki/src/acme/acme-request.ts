@@ -1,5 +1,5 @@
 // ACME request handling: resolves the directory, verifies the nonce and signature, and formats responses and errors.
-import type { Call, Decision, Expectation, Reply } from '@lockstep/contract/engine';
+import type { Call, Decision, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import { getAcmeConfig } from './acme-config.ts';
@@ -17,7 +17,7 @@ import {
 } from './jws.ts';
 import { accountStorageKey } from './keys.ts';
 import { jwsPartLengthMax } from './limits.ts';
-import { generateNonce, type SpentNonce, consumeNonce } from './nonces.ts';
+import { generateNonce, consumeNonce } from './nonces.ts';
 import { AcmeProblem, httpStatusByProblemKind, formatProblemType } from './problem.ts';
 import { type AcmeAccount, acmeAccountCodec, type PkiFact } from '../facts.generated.ts';
 
@@ -36,7 +36,6 @@ export interface AcmeResponse {
   readonly raw?: Reply['raw'];
   readonly headers?: { readonly [name: string]: string };
   readonly facts?: readonly (PkiFact | AcmeFact)[];
-  readonly expects?: readonly Expectation[];
 }
 
 /** A parsed ACME request. Handlers receive it after its signature has been verified. */
@@ -157,7 +156,7 @@ async function handleAcmeRequest(
     headers['Link'] = `<${directory.url}/directory>;rel="index"`;
     const spent =
       values.protected === undefined ? undefined : consumeNonce(call, config, headerNonce(values.protected));
-    return buildDecision(await handle(directory), { directory, spent, headers });
+    return buildDecision(await handle(directory), { spent, headers });
   } catch (cause) {
     const { kind, message } = toAcmeProblem(cause);
     const body = Buffer.from(JSON.stringify({ type: formatProblemType(kind), detail: message }));
@@ -181,18 +180,17 @@ function toAcmeProblem(cause: unknown): AcmeProblem {
 }
 
 interface ResponseContext {
-  readonly directory: AcmeDirectory;
-  readonly spent: SpentNonce | undefined;
+  /** The fact that marks the request's nonce as used. */
+  readonly spent: PkiFact | undefined;
   readonly headers: { readonly [name: string]: string };
 }
 
-function buildDecision(response: AcmeResponse, { directory, spent, headers }: ResponseContext): Decision<PkiFact> {
+function buildDecision(response: AcmeResponse, { spent, headers }: ResponseContext): Decision<PkiFact> {
   const facts = response.facts ?? [];
   const json = { contentType: 'application/json', body: Buffer.from(JSON.stringify(response.body ?? {})) };
   const changes = facts.length > 0 && spent !== undefined;
   return {
-    facts: changes ? [spent.fact, ...facts] : facts,
-    expects: [...directory.expects, ...(changes ? [spent.expect] : []), ...(response.expects ?? [])],
+    facts: changes ? [spent, ...facts] : facts,
     reply: {
       raw: response.raw ?? json,
       http: { status: response.status ?? 200, headers: { ...headers, ...response.headers } },

@@ -3,7 +3,7 @@
 // Per-account limits are not enough, because one client can create many accounts. Eviction therefore picks the client
 // network with the most records, and then that network's largest account.
 import { createHmac } from 'node:crypto';
-import { type Call, type Expectation, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call } from '@lockstep/contract/engine';
 import { parseIpAddress, unmapIpv4 } from '@lockstep/x509/general-names';
 import { generateUuid } from '@lockstep/contract/uuid';
 import type { AcmeFact } from './facts.ts';
@@ -11,13 +11,6 @@ import { accountStorageKey, accountOrdersPrefix, accountPrefix, accountLastUsedS
 import { ordersPerAccountMax, accountsPerMountMax, accountEvictionCandidatesMax, ordersPerMountMax } from './limits.ts';
 import { AcmeProblem } from './problem.ts';
 import { acmeAccountCodec, type AcmeConfig } from '../facts.generated.ts';
-
-/** Changes that evict a record. They are committed in the same transaction as the new order or account. */
-export interface AcmeRecordEviction {
-  readonly facts: readonly AcmeFact[];
-  readonly expects: readonly Expectation[];
-}
-export const noAcmeRecordEviction: AcmeRecordEviction = { facts: [], expects: [] };
 
 const networkTagLength = 8;
 const networkTag = (id: string): string => id.slice(0, networkTagLength);
@@ -36,29 +29,31 @@ export function generateAccountIdWithSubnetHash(call: Call, { nonceKey }: AcmeCo
  * Makes room for a new order, evicting another account's order if the mount is full. Throws `rateLimited` if this
  * account has reached its order limit or would itself be chosen for eviction.
  */
-export async function reserveOrderCapacity(call: Call, accountId: string): Promise<AcmeRecordEviction> {
+export async function reserveOrderCapacity(call: Call, accountId: string): Promise<readonly AcmeFact[]> {
   // Each entry is `<account id>/<order id>`.
   const entries = await listIds(call, accountOrdersPrefix, ordersPerMountMax);
   const getOwner = (entry: string): string => entry.slice(0, entry.indexOf('/'));
   if (entries.filter((entry) => entry.startsWith(`${accountId}/`)).length >= ordersPerAccountMax)
     throw new AcmeProblem('rateLimited', `there are ${ordersPerAccountMax} orders of this account already`);
-  if (entries.length < ordersPerMountMax) return noAcmeRecordEviction;
+  if (entries.length < ordersPerMountMax) return [];
   const network = findLargestGroup(rotateRandomly(call, entries), networkTag, networkTag(accountId));
   const [evicted] = rotateRandomly(call, findLargestGroup(network, getOwner, accountId));
   if (evicted === undefined || getOwner(evicted) === accountId)
     throw new AcmeProblem('rateLimited', `there are ${ordersPerMountMax} orders already`);
   const id = evicted.slice(evicted.indexOf('/') + 1);
-  return { facts: [{ type: 'acmeOrderDeleted', id }], expects: [expectUnchanged(call.state, orderKey(id))] };
+  // Two requests must not both make room by evicting the same order.
+  call.state.version(orderKey(id));
+  return [{ type: 'acmeOrderDeleted', id }];
 }
 
 /**
  * Makes room for a new anonymous ACME account. If the mount is full, evicts an anonymous account that never obtained a
  * certificate. Throws `rateLimited` if none is found.
  */
-export async function reserveAccountCapacity(call: Call, accountId: string): Promise<AcmeRecordEviction> {
+export async function reserveAccountCapacity(call: Call, accountId: string): Promise<readonly AcmeFact[]> {
   const { state } = call;
   const ids = await listIds(call, accountPrefix, accountsPerMountMax);
-  if (ids.length < accountsPerMountMax) return noAcmeRecordEviction;
+  if (ids.length < accountsPerMountMax) return [];
   const candidates = rotateRandomly(call, findLargestGroup(ids, networkTag, networkTag(accountId)));
   const evicted = candidates.slice(0, accountEvictionCandidatesMax).find((id) => {
     const stored = state.get(accountStorageKey(id));
@@ -69,13 +64,7 @@ export async function reserveAccountCapacity(call: Call, accountId: string): Pro
     );
   });
   if (evicted === undefined) throw new AcmeProblem('rateLimited', `there are ${accountsPerMountMax} accounts already`);
-  return {
-    facts: [{ type: 'acmeAccountsDeleted', ids: [evicted] }],
-    expects: [
-      expectUnchanged(state, accountStorageKey(evicted)),
-      { kind: 'absent', key: accountLastUsedStorageKey(evicted) },
-    ],
-  };
+  return [{ type: 'acmeAccountsDeleted', ids: [evicted] }];
 }
 
 async function listIds({ state }: Call, prefix: string, limit: number): Promise<readonly string[]> {

@@ -2,10 +2,10 @@
 // survives a node failure.
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { getAcmeConfig } from './acme-config.ts';
 import type { AcmeResponse, AcmeRequest, StoredAcmeAccount } from './acme-request.ts';
-import { accountStorageKey, authorizationStorageKey, authorizationPrefix } from './keys.ts';
+import { accountStorageKey, authorizationPrefix } from './keys.ts';
 import { challengeAttemptTimeoutMs, challengeRetryDelayMs, challengeAttemptsMax } from './limits.ts';
 import { requireAuthorization, findAuthorization, listChallengeTypes, formatChallenge } from './orders.ts';
 import { AcmeProblem } from './problem.ts';
@@ -37,14 +37,12 @@ export function acceptChallenge(
     headers,
     body: formatChallenge(directory, { id, kind }, accepted),
     facts: [{ type: 'acmeAuthorizationChanged', id, authorization: accepted, nextAttemptMs: call.now }],
-    expects: [expectUnchanged(call.state, authorizationStorageKey(id))],
   };
 }
 
 /** Makes one validation attempt. It is safe to repeat, because it changes nothing on the client's server. */
 export async function validateChallenge(call: Call, key: string): Promise<Decision<PkiFact>> {
   const id = key.slice(authorizationPrefix.length);
-  const expect = expectUnchanged(call.state, key);
   const before = findAuthorization(call.state, id);
   const stored = before === undefined ? undefined : call.state.get(accountStorageKey(before.accountId));
   if (before?.status !== 'pending' || stored === undefined) return { reply: {} };
@@ -61,11 +59,7 @@ export async function validateChallenge(call: Call, key: string): Promise<Decisi
     errorDetail: problem?.detail ?? '',
   };
   const tryAtMs = isFinal ? 0 : call.now + challengeRetryDelayMs * 2 ** before.attempts;
-  return {
-    facts: [{ type: 'acmeAuthorizationChanged', id, authorization: after, nextAttemptMs: tryAtMs }],
-    expects: [expect],
-    reply: {},
-  };
+  return { facts: [{ type: 'acmeAuthorizationChanged', id, authorization: after, nextAttemptMs: tryAtMs }], reply: {} };
 }
 
 const expired = { type: 'malformed', detail: 'the authorization has expired' };

@@ -1,5 +1,5 @@
 // A mount has a default ACME directory, and one for each issuer, each role and each pair of issuer and role.
-import { type Call, type Expectation, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoizeParser } from '@lockstep/contract/state';
 import { findIssuer } from '../issuers/load-issuer.ts';
@@ -8,7 +8,6 @@ import { type ResolvedRole, requireRole, buildParsedRole } from '../roles/role-p
 import { getClusterAddress } from '../settings/configure.ts';
 import { getAcmeConfig, allowListHasWildcard, allowsRole } from './acme-config.ts';
 import { type DirectoryPathParams, buildDirectoryPath } from './directory-path.ts';
-import { acmeConfigKey } from './keys.ts';
 import { acmeTtlSecondsMax } from './limits.ts';
 import { AcmeProblem } from './problem.ts';
 import { type AcmeConfig, type Role, roleCodec } from '../facts.generated.ts';
@@ -21,7 +20,6 @@ export interface AcmeDirectory {
   readonly issuerRef: string | undefined;
   /** Role that governs the certificates issued through this directory. */
   readonly role: ResolvedRole;
-  readonly expects: readonly Expectation[];
 }
 
 /** Resolves the requested ACME directory. Throws if it does not exist or is not allowed. */
@@ -40,7 +38,6 @@ export function resolveAcmeDirectory(call: Call, values: DirectoryPathParams): A
     url: `${address}/${path}`,
     issuerRef,
     role,
-    expects: [expectUnchanged(call.state, acmeConfigKey)],
   };
 }
 
@@ -61,7 +58,7 @@ function resolveRole(call: Call, config: AcmeConfig, request: string | undefined
   const named = request ?? (config.defaultPolicy.startsWith('role:') ? config.defaultPolicy.slice(5) : undefined);
   if (named === undefined) {
     if (config.defaultPolicy === 'forbid') return malformed('the default directory is not allowed for ACME');
-    return { name: '-', profile: getVerbatimProfile(), expect: expectUnchanged(call.state, acmeConfigKey) };
+    return { name: '-', profile: getVerbatimProfile() };
   }
   if (!allowsRole(config, named)) return malformed('role is not allowed for ACME');
   try {

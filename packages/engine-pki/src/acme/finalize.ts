@@ -1,5 +1,5 @@
 // Order finalization and certificate download (RFC 8555 §7.4).
-import { type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { unmapIpv4, formatIpAddress } from '@lockstep/x509/general-names';
 import { parseHostOrEmail } from '@lockstep/x509/hostnames';
@@ -13,7 +13,6 @@ import { commonNameLengthMax } from '../limits.ts';
 import { certificateCodec, type PkiFact } from '../facts.generated.ts';
 import type { AcmeResponse, AcmeRequest, StoredAcmeAccount } from './acme-request.ts';
 import { decodeBase64Url } from './jws.ts';
-import { authorizationStorageKey, orderKey } from './keys.ts';
 import { finalizedOrderRetentionMs } from './limits.ts';
 import { type OrderWithStatus, identifiersToNames, requireOrder, formatOrder } from './orders.ts';
 import { AcmeProblem } from './problem.ts';
@@ -45,11 +44,6 @@ export async function finalizeOrder(
     headers: { Location: `${directory.url}/order/${id}` },
     body: formatOrder(directory, { id, order: done, status: 'valid' }),
     facts: [...(decision.facts ?? []), { type: 'acmeOrderChanged', id, order: done }],
-    expects: [
-      ...(decision.expects ?? []),
-      expectUnchanged(call.state, orderKey(id)),
-      ...order.authorizationIds.map((each) => expectUnchanged(call.state, authorizationStorageKey(each))),
-    ],
   };
 }
 

@@ -2,7 +2,7 @@
 // for a write is stored until it expires. Nonces of read-only requests are not stored, so those requests can be
 // replayed.
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import type { Call, Expectation } from '@lockstep/contract/engine';
+import type { Call } from '@lockstep/contract/engine';
 import type { AcmeFact } from './facts.ts';
 import { usedNonceStorageKey } from './keys.ts';
 import { nonceLifetimeMs } from './limits.ts';
@@ -22,21 +22,15 @@ export function generateNonce(call: Pick<Call, 'now' | 'random'>, { nonceKey }: 
 const computeMac = (key: Uint8Array, head: Uint8Array): Buffer =>
   createHmac('sha256', key).update('acme nonce').update(head).digest().subarray(0, macBytes);
 
-/** The state change that marks a nonce as used, and the precondition that the nonce is still unused. */
-export interface SpentNonce {
-  readonly fact: AcmeFact;
-  readonly expect: Expectation;
-}
-
 /**
- * Returns the changes that mark a nonce as used. Throws `badNonce` if it is forged, expired or already used, so the
+ * Returns the fact that marks a nonce as used. Throws `badNonce` if it is forged, expired or already used, so the
  * client retries.
  */
 export function consumeNonce(
   call: Pick<Call, 'now' | 'state' | 'cluster'>,
   { nonceKey }: AcmeConfig,
   nonce: string,
-): SpentNonce {
+): AcmeFact {
   const bytes = Buffer.from(nonce, 'base64url');
   const head = bytes.subarray(0, 6 + randomBytes);
   const mac = bytes.subarray(6 + randomBytes);
@@ -47,5 +41,5 @@ export function consumeNonce(
   const isExpired = expiresMs < call.now || expiresMs - nonceLifetimeMs < call.cluster.rollback().timeMs;
   if (isExpired || call.state.get(key) !== undefined || bytes.toString('base64url') !== nonce)
     throw new AcmeProblem('badNonce', 'the nonce is invalid, expired or already used');
-  return { fact: { type: 'acmeNonceConsumed', nonce, hour }, expect: { kind: 'absent', key } };
+  return { type: 'acmeNonceConsumed', nonce, hour };
 }

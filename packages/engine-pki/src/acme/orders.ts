@@ -1,5 +1,5 @@
 // Orders and authorizations (RFC 8555 §7.4, §7.5).
-import { type Call, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
@@ -47,8 +47,7 @@ export async function createOrder(request: AcmeRequest, { id: accountId }: Store
     status: 201,
     headers: { Location: `${directory.url}/order/${id}` },
     body: formatOrder(directory, { id, order, status: 'pending' }),
-    facts: [...eviction.facts, ...authorizations.map((each) => each.fact), { type: 'acmeOrderChanged', id, order }],
-    expects: eviction.expects,
+    facts: [...eviction, ...authorizations.map((each) => each.fact), { type: 'acmeOrderChanged', id, order }],
   };
 }
 
@@ -187,14 +186,13 @@ export function updateAuthorization(
   account: StoredAcmeAccount,
   { auth_id: id }: AuthorizationPathParams,
 ): AcmeResponse {
-  const { call, directory, payload } = request;
+  const { directory, payload } = request;
   const authorization = requireAuthorization(request, account, id);
   if (payload?.['status'] !== 'deactivated') return { body: formatAuthorization(directory, id, authorization) };
   const changed = { ...authorization, status: 'deactivated' };
   return {
     body: formatAuthorization(directory, id, changed),
     facts: [{ type: 'acmeAuthorizationChanged', id, authorization: changed, nextAttemptMs: 0 }],
-    expects: [expectUnchanged(call.state, authorizationStorageKey(id))],
   };
 }
 

@@ -1,5 +1,5 @@
 // OpenBao-compatible roles defined as Common Expression Language (CEL) programs.
-import { type Call, type Decision, type Route, createRouteFactory, expectUnchanged } from '@lockstep/contract/engine';
+import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, isObject, objectField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -53,7 +53,7 @@ async function patchCelRole(call: Call, values: CelRoleValues): Promise<Decision
   const before = call.state.get(celRoleKey(values.name));
   if (before === undefined) throw new LockstepError('invalid-input', 'Unable to fetch cel role entry to patch');
   const decision = await saveCelRole(call, values.name, { ...celRoleCodec.decode(before), ...parseProgram(values) });
-  return { ...decision, expects: [expectUnchanged(call.state, celRoleKey(values.name))] };
+  return { ...decision };
 }
 
 async function saveCelRole(call: Call, roleName: string, role: CelRole): Promise<Decision<PkiFact>> {

@@ -2,7 +2,7 @@
 //
 // The usual checks still apply: maximum TTL, issuer expiry, names and keys. A CEL role can never issue a CA
 // certificate.
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { bodyField, type FieldSpec } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -91,7 +91,6 @@ function issueFromOutput(
   const found = {
     name: values.role,
     profile: buildParsedRole(role),
-    expect: expectUnchanged(call.state, celRoleKey(values.role)),
   };
   return decideLeafIssuance(call, found, { ...values, ...times }, { ...request, publicKey, key });
 }

@@ -1,5 +1,5 @@
 // Imports the certificates that a source Vault has issued or revoked.
-import { type Call, type Expectation, expectUnchanged, observe, type Route } from '@lockstep/contract/engine';
+import type { Call, Route } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { type FieldValues, integerField, objectListField, textField } from '@lockstep/contract/fields';
 import { createImportRoute, type ImportDecision } from '@lockstep/contract/import-route';
@@ -12,7 +12,7 @@ import { formatSerial } from '@lockstep/x509/serials';
 import { certificateCodec, type PkiFact } from '../facts.generated.ts';
 import { findParentIssuers, type IssuerEntry, loadIssuersAndKeys } from '../issuers/issuer-chains.ts';
 import { findIssuer } from '../issuers/load-issuer.ts';
-import { certificateStorageKey, revocationCountKey } from '../keys.ts';
+import { certificateStorageKey } from '../keys.ts';
 import { certificatesPerImportMax } from '../limits.ts';
 import { getRevocationCount, readRevocationPage } from '../revocation/revoked-entries.ts';
 
@@ -40,22 +40,20 @@ export const importCertificatesRoute: Route<PkiFact> = createImportRoute({
 });
 
 async function importCertificates(call: Call, items: readonly Item[]): Promise<ImportDecision<PkiFact>> {
-  const { issuers, unchanged } = await loadIssuersAndKeys(call.state);
+  const { issuers } = await loadIssuersAndKeys(call.state);
   const facts: PkiFact[] = [];
-  const expects: Expectation[] = [unchanged];
   const serials = new Set<string>();
   const lastRevokedMsByIssuer = new Map<string, number>();
   for (const { certificate, revocation_time } of await mapYielding(items, parseItem)) {
     const { serial, der } = certificate;
     if (serials.has(serial)) throw fieldError('certificates', `has the serial ${formatSerial(serial)} twice`);
     serials.add(serial);
-    const stored = observe(call.state, certificateStorageKey(serial));
-    const before = stored.value === undefined ? undefined : certificateCodec.decode(stored.value);
+    const stored = call.state.get(certificateStorageKey(serial));
+    const before = stored === undefined ? undefined : certificateCodec.decode(stored);
     if (before !== undefined && Buffer.compare(before.certificate, der) !== 0)
       throw fieldError('certificates', `has the serial ${formatSerial(serial)}, which another certificate has here`);
     const issuerId = before?.issuerId ?? (await findSignerId(call, certificate, issuers));
     const common = { serial, issuerId, notAfterSeconds: certificate.notAfterMs / 1000 };
-    expects.push(stored.unchanged);
     if (before === undefined)
       facts.push({ type: 'certificateIssued', ...common, certificate: der, role: '-', names: listNames(certificate) });
     // A revoked root is not listed in its own CRL.
@@ -67,10 +65,9 @@ async function importCertificates(call: Call, items: readonly Item[]): Promise<I
     lastRevokedMsByIssuer.set(issuerId, revokedAtMs);
     facts.push({ type: 'revocationImported', ...common, revokedAtMs });
   }
-  for (const id of lastRevokedMsByIssuer.keys()) expects.push(expectUnchanged(call.state, revocationCountKey(id)));
   // With `auto_rebuild`, the revocations would otherwise be missing from the CRL until its next rebuild.
   if (lastRevokedMsByIssuer.size > 0) facts.push({ type: 'crlRotated' });
-  return { facts, expects };
+  return { facts };
 }
 
 function parseItem({ certificate, revocation_time }: Item): {

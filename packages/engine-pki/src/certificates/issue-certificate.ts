@@ -1,4 +1,4 @@
-import type { Call, Decision, Expectation, IssuedLeaseOrToken, LeaseGrant } from '@lockstep/contract/engine';
+import type { Call, Decision, IssuedLeaseOrToken, LeaseGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob, requireGlobCostWithinLimit } from '@lockstep/contract/glob';
 import { formatIpAddress } from '@lockstep/x509/general-names';
@@ -146,7 +146,6 @@ export async function decideLeafIssuance(
       isStored: !role.no_store,
       isLeased: role.generate_lease && !role.no_store,
       names: listCommonNameAndSans(names),
-      expects: [found.expect],
     },
     values,
   );
@@ -166,7 +165,6 @@ export interface SignedLeaf {
   readonly isStored: boolean;
   readonly isLeased: boolean;
   readonly names: readonly string[];
-  readonly expects: readonly Expectation[];
 }
 
 export function buildIssuanceDecision(leaf: SignedLeaf, request: OutputFormatParams): Decision<PkiFact> {
@@ -177,12 +175,11 @@ export function buildIssuanceDecision(leaf: SignedLeaf, request: OutputFormatPar
     request,
   );
   const reply = warnings.length === 0 ? { data } : { data, warnings };
-  const expects = [...leaf.expects, ...signer.expects];
-  if (!leaf.isStored) return { isUntracked: true, expects, reply };
+  if (!leaf.isStored) return { isUntracked: true, reply };
   const notAfterSeconds = notAfterMs / 1000;
   return {
     facts: [{ type: 'certificateIssued', serial, issuerId: signer.id, notAfterSeconds, certificate, role, names }],
-    expects: [...expects, { kind: 'absent', key: certificateStorageKey(serial) }],
+    expects: [{ kind: 'absent', key: certificateStorageKey(serial) }],
     ...(leaf.isLeased ? { lease: buildLease(leaf) } : {}),
     reply,
   };

@@ -63,7 +63,7 @@ async function runBatch<S extends Fields>(
 ): Promise<Decision<PkiFact>> {
   const results: JsonObject[] = [];
   const facts: PkiFact[] = [];
-  const expects = new Map<string, Expectation>();
+  const expects: Expectation[] = [];
   let leavesNoTrace = false;
   await mapYielding(requests, async (item) => {
     try {
@@ -76,7 +76,7 @@ async function runBatch<S extends Fields>(
         );
       results.push(toBatchResult(decision));
       facts.push(...(decision.facts ?? []));
-      for (const expect of decision.expects ?? []) expects.set(`${expect.kind} ${expect.key}`, expect);
+      expects.push(...(decision.expects ?? []));
       leavesNoTrace ||= decision.isUntracked === true;
     } catch (error) {
       if (!(error instanceof LockstepError)) throw error;
@@ -87,8 +87,8 @@ async function runBatch<S extends Fields>(
   const warnings = failed === 0 ? {} : { warnings: [`${failed} of ${results.length} requests were refused`] };
   return {
     facts,
+    expects,
     isUntracked: leavesNoTrace,
-    expects: [...expects.values()],
     reply: { data: { results }, ...warnings },
   };
 }

@@ -127,7 +127,6 @@ export async function signVerbatim(
       isStored: !role.no_store,
       isLeased: role.generate_lease && !role.no_store,
       names: [...new Set(all.filter((name) => name !== ''))],
-      expects: found === undefined ? [] : [found.expect],
     },
     values,
   );

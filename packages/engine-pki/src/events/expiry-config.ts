@@ -1,9 +1,8 @@
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { durationField, type FieldSpecs, listField } from '@lockstep/contract/fields';
 import type { PkiFact } from '../facts.generated.ts';
-import { expiryScanStorageKey } from '../keys.ts';
 import { rolesPerExpiryEventFilterMax, resourceNameLengthMax } from '../limits.ts';
 import { readExpiryScanState } from './expiry-record.ts';
 
@@ -44,7 +43,6 @@ export function writeExpiryEventConfig(call: Call, values: Values): Decision<Pki
   const start = { fromSeconds: 0, untilSeconds: 0, cursor: '', issuersDueMs: 0, dueMs };
   return {
     facts: [{ type: 'expiryScanChanged', certificateNoticeSeconds, issuerNoticeSeconds, roles, ...start }],
-    expects: [expectUnchanged(call.state, expiryScanStorageKey)],
     reply: {},
   };
 }

@@ -1,13 +1,12 @@
 // Background scan that emits events for certificates that are about to expire. Each pass reads only the certificates
 // that entered the warning period since the previous pass.
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import type { EngineEvent } from '@lockstep/contract/engine-event';
 import type { ReadableState } from '@lockstep/contract/state';
 import { findIssuerById } from '../issuers/load-issuer.ts';
 import { formatIsoTime } from '../iso-time.ts';
 import {
   encodeSortableExpiry,
-  expiryScanStorageKey,
   certificatesByIssuerAndRolePrefix,
   certificateIndexPrefix,
   issuerPrefix,
@@ -29,7 +28,6 @@ import type { ExpiryScan, PkiFact } from '../facts.generated.ts';
  * repeats nor loses events.
  */
 export async function scanExpiringCertificates({ state, now }: Call): Promise<Decision<PkiFact>> {
-  const expects = [expectUnchanged(state, expiryScanStorageKey)];
   const before = readExpiryScanState(state);
   if (before.dueMs === 0) return { reply: {} };
   const scan = getCurrentPass(before, Math.floor(now / 1000));
@@ -41,7 +39,6 @@ export async function scanExpiringCertificates({ state, now }: Call): Promise<De
   return {
     facts: [{ type: 'expiryScanChanged', ...scan, cursor, issuersDueMs, dueMs }],
     events: [...issuers, ...serials.flatMap((serial) => buildExpiryEvents(state, serial))],
-    expects,
     reply: {},
   };
 }

@@ -1,5 +1,5 @@
 // Builds the subject and extensions of a CA certificate.
-import type { Call, Expectation, Reply } from '@lockstep/contract/engine';
+import type { Call, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ReadableState } from '@lockstep/contract/state';
@@ -68,19 +68,14 @@ export function buildCaExtensions(
 }
 const noFlags = { server_flag: false, client_flag: false, code_signing_flag: false, email_protection_flag: false };
 
-/**
- * Rejects an invalid or duplicate issuer name. Returns a precondition that the name is still unused when the write is
- * applied.
- */
-export function reserveIssuerName(state: ReadableState, name: string): readonly Expectation[] {
-  if (name === '') return [];
+/** Rejects an invalid or duplicate issuer name. */
+export function requireUnusedIssuerName(state: ReadableState, name: string): void {
+  if (name === '') return;
   checkResourceName('issuer_name', name);
   if (name === 'default')
     throw new LockstepError('invalid-input', 'issuer_name must not be "default", which is reserved');
-  const key = issuerNameIndexKey(name);
-  if (state.get(key) !== undefined)
+  if (state.get(issuerNameIndexKey(name)) !== undefined)
     throw new LockstepError('invalid-input', `issuer name already in use: issuer_name "${name}" is in use`);
-  return [{ kind: 'absent', key }];
 }
 
 /** Builds a reply, omitting `warnings` if there are none. */

@@ -1,5 +1,5 @@
 // Generates or looks up the key for a new CA.
-import { type Call, type Expectation, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
 import { generateKey, type KeyPair, resolveKeySpec } from '@lockstep/x509/generate-key';
@@ -27,13 +27,12 @@ export interface ResolvedCaKey {
   readonly exportedKey: KeyPair | undefined;
   /** Facts that store a new key; empty for an existing key. */
   readonly facts: readonly PkiFact[];
-  readonly expects: readonly Expectation[];
 }
 
 export async function resolveCaKey(call: Call, values: CaKeyParams): Promise<ResolvedCaKey> {
   if (values.exported === 'kms')
     throw new LockstepError('invalid-input', 'keys in a KMS are not supported: use internal, exported or existing');
-  if (values.exported === 'existing') return useExistingKey(call.state, await requireCaKey(call.state, values.key_ref));
+  if (values.exported === 'existing') return useExistingKey(await requireCaKey(call.state, values.key_ref));
   return await createCaKey(call, values);
 }
 
@@ -52,13 +51,12 @@ export async function createCaKey(call: Call, values: Omit<CaKeyParams, 'key_ref
     publicKey: pair.publicKey,
     exportedKey: values.exported === 'exported' ? pair : undefined,
     facts: [{ type: 'keyAdded', keyId: id, key: record }, ...(isFirst ? [defaultKeyFact(id)] : [])],
-    expects: [],
   };
 }
 
 const defaultKeyFact = (keyId: string): PkiFact => ({ type: 'defaultKeySet', keyId });
 
-function useExistingKey(state: ReadableState, { id, record }: StoredCaKey): ResolvedCaKey {
+function useExistingKey({ id, record }: StoredCaKey): ResolvedCaKey {
   return {
     id,
     name: record.name,
@@ -66,7 +64,6 @@ function useExistingKey(state: ReadableState, { id, record }: StoredCaKey): Reso
     publicKey: derivePublicKey(record.pkcs8, 'key'),
     exportedKey: undefined,
     facts: [],
-    expects: [expectUnchanged(state, caKeyStorageKey(id))],
   };
 }
 

@@ -41,7 +41,6 @@ export async function generateIntermediate(call: Call, values: GenerateIntermedi
   return {
     isSecret: privateKey !== undefined,
     facts: key.facts,
-    expects: [...(key.facts.length === 0 ? [] : [existing.unchanged]), ...key.expects],
     reply: buildReplyWithWarnings(
       {
         csr: values.format === 'pem_bundle' && privateKey !== undefined ? `${privateKey}\n${csr}` : csr,

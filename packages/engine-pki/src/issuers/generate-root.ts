@@ -17,7 +17,7 @@ import {
   type CaNames,
   buildCaExtensions,
   buildCaSubjectAndSans,
-  reserveIssuerName,
+  requireUnusedIssuerName,
   buildReplyWithWarnings,
   getAiaWarnings,
 } from './ca-certificate.ts';
@@ -30,7 +30,7 @@ import { type ResolvedCaKey, resolveCaKey, formatPrivateKey } from './ca-key.ts'
  */
 export async function generateRoot(call: Call, values: GenerateRootParams): Promise<Decision<PkiFact>> {
   checkSignatureBits(values);
-  const nameExpects = reserveIssuerName(call.state, values.issuer_name);
+  requireUnusedIssuerName(call.state, values.issuer_name);
   const caNames = buildCaSubjectAndSans(values);
   if (isEmptyName(caNames.subject))
     throw new LockstepError(
@@ -57,7 +57,6 @@ export async function generateRoot(call: Call, values: GenerateRootParams): Prom
       ...buildSetDefaultIssuerFacts(call, issuerId),
       { type: 'certificateIssued', serial, issuerId, notAfterSeconds, certificate, role: '-', names },
     ],
-    expects: [existing.unchanged, ...nameExpects, ...key.expects],
     reply: buildReplyWithWarnings(
       {
         ...formatCertificate(certificate, key, values),

@@ -115,7 +115,6 @@ async function importBlocks(call: Call, blocks: readonly PemBlock[]): Promise<De
   ];
   return {
     facts,
-    expects: [before.unchanged],
     reply: buildReplyWithWarnings(
       {
         imported_issuers: listOrNull(added.map(({ id }) => id)),
@@ -234,7 +233,6 @@ export async function importKey(call: Call, values: KeyImportParams, newId?: str
         return { type: 'issuerUpdated', issuerId, issuer: { ...issuer.record, keyId: id } };
       }),
     ],
-    expects: [before.unchanged],
     reply: { data },
   };
 }

@@ -1,6 +1,6 @@
 // Imports keys and issuers under their IDs in a source Vault. Roles refer to issuer IDs, and so do the CRL and AIA URLs
 // in certificates that are already issued.
-import { type Call, expectUnchanged, type Route } from '@lockstep/contract/engine';
+import type { Call, Route } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { type FieldValues, integerField, textField } from '@lockstep/contract/fields';
 import {
@@ -13,9 +13,9 @@ import { certificatePemLengthMax } from '@lockstep/x509/limits';
 import { parsePemBlocks } from '@lockstep/x509/pem';
 import { decodeCrlConfig } from '../apply.ts';
 import { type Issuer, issuerCodec, type PkiFact } from '../facts.generated.ts';
-import { caKeyStorageKey, crlConfigKey, issuerStorageKey } from '../keys.ts';
+import { caKeyStorageKey, crlConfigKey } from '../keys.ts';
 import { caChainLengthMax, importedCrlNumberMax, issuersPerMountMax } from '../limits.ts';
-import { reserveIssuerName } from './ca-certificate.ts';
+import { requireUnusedIssuerName } from './ca-certificate.ts';
 import { createIssuerRecord } from './generate-root.ts';
 import { importKey, isSameKey, keyImportFields, parseCaCertificates } from './import-bundle.ts';
 import {
@@ -50,8 +50,8 @@ export const storedIssuerImportRoutes: readonly Route<PkiFact>[] = [
     fields: { ...keyImportFields, key_id: importedIdField },
     handle: async (call, request): Promise<ImportDecision<PkiFact>> => {
       if (call.state.get(caKeyStorageKey(request.key_id)) !== undefined) return {};
-      const { facts = [], expects = [] } = await importKey(call, request, request.key_id);
-      return facts.length === 0 ? { conflict: otherIdConflict } : { facts, expects };
+      const { facts = [] } = await importKey(call, request, request.key_id);
+      return facts.length === 0 ? { conflict: otherIdConflict } : { facts };
     },
   }),
   createImportRoute({
@@ -84,13 +84,9 @@ async function importIssuer(call: Call, request: IssuerRequest): Promise<ImportD
   const wanted = keepRevoked({ ...base, ...mergeIssuerSettings(request) });
   const record = before === undefined || request.overwrite ? wanted : keepRevoked(before);
   checkSignatureAlgorithm(call, record);
+  if (record.name !== before?.name) requireUnusedIssuerName(call.state, record.name);
   return {
     facts: [...(await buildIssuerFacts(all, { id, before, record })), ...advanceCrlNumber(call, request.crl_number)],
-    expects: [
-      all.unchanged,
-      expectUnchanged(call.state, issuerStorageKey(id)),
-      ...(record.name === before?.name ? [] : reserveIssuerName(call.state, record.name)),
-    ],
     ...(isSameIssuer(record, wanted) ? {} : { conflict: 'it has other settings here' }),
   };
 }

@@ -1,5 +1,4 @@
 // Loads all issuers and keys of a mount, and builds the issuers' CA chains.
-import { type Expectation, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { chargeWorkBudget, filterYielding, mapYielding } from '@lockstep/contract/work-budget';
@@ -25,8 +24,6 @@ export interface CaKeyEntry {
 export interface IssuersAndKeys {
   readonly issuers: readonly IssuerEntry[];
   readonly keys: readonly CaKeyEntry[];
-  /** Write precondition that no issuer or CA key has been added or deleted since these lists were loaded. */
-  readonly unchanged: Expectation;
 }
 
 const parseKey = memoizeParser((bytes): Omit<CaKeyEntry, 'id'> => {
@@ -35,7 +32,8 @@ const parseKey = memoizeParser((bytes): Omit<CaKeyEntry, 'id'> => {
 });
 
 export async function loadIssuersAndKeys(state: ReadableState): Promise<IssuersAndKeys> {
-  const expect = expectUnchanged(state, caChangeCounterStorageKey);
+  // Listings are not tracked. The counter makes the request run again if an issuer or key is added.
+  state.version(caChangeCounterStorageKey);
   const issuerKeys = await state.keys({ prefix: issuerPrefix, limit: issuersPerMountMax });
   const keyKeys = await state.keys({ prefix: caKeyPrefix, limit: issuersPerMountMax });
   const issuers = await mapYielding(issuerKeys, (key) => {
@@ -48,7 +46,7 @@ export async function loadIssuersAndKeys(state: ReadableState): Promise<IssuersA
     const bytes = state.get(caKeyStorageKey(id));
     return bytes === undefined ? [] : [{ id, ...parseKey(bytes) }];
   });
-  return { issuers: issuers.flat(), keys: keys.flat(), unchanged: expect };
+  return { issuers: issuers.flat(), keys: keys.flat() };
 }
 
 export function checkIssuerAndKeyLimit(max: number, { issuers, keys }: Pick<IssuersAndKeys, 'issuers' | 'keys'>): void {

@@ -1,5 +1,4 @@
 // Looks up issuers and their keys. Parsed values are cached until the stored record changes.
-import { type Expectation, expectUnchanged } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { encode } from '@lockstep/x509/der';
@@ -45,11 +44,9 @@ export interface ParsedIssuer {
   readonly urlExtensions: Buffer | undefined;
 }
 
-/** An issuer, with write preconditions that fail if the issuer changes concurrently. */
 export interface ResolvedIssuer {
   readonly id: string;
   readonly issuer: ParsedIssuer;
-  readonly expects: readonly Expectation[];
 }
 
 const encodeUrlExtensions = (urls: StoredUrls): Buffer => Buffer.concat(buildUrlExtensions(urls).map(encode));
@@ -90,7 +87,6 @@ export function findIssuer(state: ReadableState, ref: string): ResolvedIssuer | 
   return {
     id,
     issuer: parseIssuer(bytes),
-    expects: [expectUnchanged(state, issuerStorageKey(id)), ...(isId ? [] : [expectUnchanged(state, indexKey)])],
   };
 }
 

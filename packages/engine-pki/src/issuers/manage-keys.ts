@@ -1,13 +1,12 @@
 // Handlers that list, generate, rename and delete CA keys. A private key is returned only when it is generated as
 // `exported`.
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import { type PageRequest, slicePage } from '@lockstep/contract/list-page';
 import { derivePublicKey } from '@lockstep/x509/import-key';
 import { computeKeyIdentifier } from '@lockstep/x509/public-key';
 import type { PkiFact } from '../facts.generated.ts';
-import { caKeyStorageKey } from '../keys.ts';
 import { issuersPerMountMax, resourceNameLengthMax } from '../limits.ts';
 import { loadIssuersAndKeys, checkIssuerAndKeyLimit } from './issuer-chains.ts';
 import { type CaKeyParams, caKeyFields } from './ca-fields.ts';
@@ -55,11 +54,7 @@ export async function renameKey(
   const data = { key_id: id, key_name, key_type: record.type };
   if (record.name === key_name) return { reply: { data } };
   await checkKeyName(call.state, key_name);
-  return {
-    facts: [{ type: 'keyRenamed', keyId: id, name: key_name }],
-    expects: [expectUnchanged(call.state, caKeyStorageKey(id))],
-    reply: { data },
-  };
+  return { facts: [{ type: 'keyRenamed', keyId: id, name: key_name }], reply: { data } };
 }
 
 /** Deletes a key. Throws if an issuer still uses it. */
@@ -71,7 +66,7 @@ export async function deleteKey(call: Call, { key_ref }: KeyPathParams): Promise
   const dependentIssuer = before.issuers.find(({ issuer }) => issuer.record.keyId === id);
   if (dependentIssuer !== undefined)
     throw new LockstepError('invalid-input', `Failed to Delete Key.  Key in Use by Issuer: ${dependentIssuer.id}`);
-  return { facts: [{ type: 'keyDeleted', keyId: id }], expects: [before.unchanged], reply: {} };
+  return { facts: [{ type: 'keyDeleted', keyId: id }], reply: {} };
 }
 
 type GenerateKeyValues = Omit<CaKeyParams, 'key_ref'>;
@@ -95,7 +90,6 @@ export async function generateCaKey(call: Call, values: GenerateKeyValues): Prom
   return {
     isSecret: key.exportedKey !== undefined,
     facts: key.facts,
-    expects: [before.unchanged],
     reply: { data: { key_id: key.id, key_name: key.name, key_type: key.publicKey.type, ...exportedFields } },
   };
 }

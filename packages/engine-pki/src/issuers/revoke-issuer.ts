@@ -1,8 +1,7 @@
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { isSelfIssued, type ParsedCertificate } from '@lockstep/x509/parse-certificate';
 import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import { buildReplyWithWarnings } from './ca-certificate.ts';
-import { issuerStorageKey } from '../keys.ts';
 import type { Issuer, PkiFact } from '../facts.generated.ts';
 import { loadIssuersAndKeys, findParentIssuers } from './issuer-chains.ts';
 import { findIssuer, parseIssuerRecord } from './load-issuer.ts';
@@ -13,8 +12,7 @@ export async function revokeIssuer(call: Call, { issuer_ref }: Required<IssuerPa
   const { id, issuer } = requireIssuerOrThrowNotFound(call, issuer_ref);
   const { record, certificate } = issuer;
   if (record.revokedAtMs !== undefined) return { reply: { data: formatIssuer({ id, issuer }) } };
-  const expect = expectUnchanged(call.state, issuerStorageKey(id));
-  const { issuers, unchanged: expectAll } = await loadIssuersAndKeys(call.state);
+  const { issuers } = await loadIssuersAndKeys(call.state);
   const parent = isSelfIssued(certificate) ? undefined : (await findParentIssuers({ id, issuer }, issuers))[0];
   const revoked: Issuer = { ...record, mayIssue: false, revokedAtMs: call.now };
   const isDefault = findIssuer(call.state, 'default')?.id === id;
@@ -23,7 +21,6 @@ export async function revokeIssuer(call: Call, { issuer_ref }: Required<IssuerPa
       { type: 'issuerUpdated', issuerId: id, issuer: revoked },
       ...(parent === undefined ? [] : [buildRevocationFact(parent.id, issuer.certificate)]),
     ],
-    expects: [expect, expectAll],
     reply: buildReplyWithWarnings(formatIssuer({ id, issuer: parseIssuerRecord(revoked) }), [
       ...(isSelfIssued(certificate) ? [selfSignedWarning] : parent === undefined ? [noParentWarning] : []),
       ...(isDefault ? [stillDefaultWarning] : []),

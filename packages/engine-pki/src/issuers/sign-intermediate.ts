@@ -73,7 +73,7 @@ export async function signIntermediate(
 ): Promise<Decision<PkiFact>> {
   checkSignatureBits(values);
   const found = requireSigningIssuer(call.state, values.issuer_ref ?? 'default');
-  const { id, issuer, expects } = found;
+  const { id, issuer } = found;
   const csr = verifyCsr(values.csr);
   const caNames = values.use_csr_values
     ? getCsrNames(csr, values)
@@ -107,7 +107,7 @@ export async function signIntermediate(
   const names = [...new Set([...(commonName === undefined ? [] : [commonName]), ...alternatives.dns])];
   return {
     facts: [{ type: 'certificateIssued', serial, issuerId: id, notAfterSeconds, certificate, role: '-', names }],
-    expects: [...expects, { kind: 'absent', key: certificateStorageKey(serial) }],
+    expects: [{ kind: 'absent', key: certificateStorageKey(serial) }],
     reply: buildReplyWithWarnings(
       {
         ...formatCertificate(certificate, found, values),

@@ -38,7 +38,7 @@ export async function signSelfIssued(
   values: SignSelfIssuedParams & IssuerPathParams,
 ): Promise<Decision<PkiFact>> {
   const found = requireSigningIssuer(call.state, values.issuer_ref ?? 'default');
-  const { id, issuer, expects } = found;
+  const { id, issuer } = found;
   const original = parseSelfIssued(values.certificate);
   if (values.require_matching_certificate_algorithms && original.publicKey.type !== issuer.certificate.publicKey.type)
     throw new LockstepError(
@@ -79,7 +79,7 @@ export async function signSelfIssued(
         names: original.names,
       },
     ],
-    expects: [...expects, { kind: 'absent', key: certificateStorageKey(serial) }],
+    expects: [{ kind: 'absent', key: certificateStorageKey(serial) }],
     reply: { data: { certificate: encodePem('CERTIFICATE', certificate), issuing_ca: issuer.pem } },
   };
 }

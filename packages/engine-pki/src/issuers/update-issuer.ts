@@ -1,14 +1,13 @@
-import { type Call, type Decision, type Expectation, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, listField, textField } from '@lockstep/contract/fields';
 import { findSignatureAlgorithmByName } from '@lockstep/x509/sign-der';
 import type { IssuerPathParams } from '../certificates/issue-fields.ts';
-import { issuerStorageKey } from '../keys.ts';
 import { caChainLengthMax } from '../limits.ts';
 import { type Issuer, issuerCodec, type PkiFact, storedUrlsCodec } from '../facts.generated.ts';
 import { mergeUrls, urlTemplatingField, type IssuerUrlParams, urlFields } from '../settings/urls.ts';
 import { loadIssuersAndKeys, buildIssuerChain } from './issuer-chains.ts';
-import { reserveIssuerName } from './ca-certificate.ts';
+import { requireUnusedIssuerName } from './ca-certificate.ts';
 import { findIssuer, parseIssuerRecord, getIssuerSigningKey } from './load-issuer.ts';
 import { requireIssuerOrThrowNotFound, formatIssuer } from './read-issuers.ts';
 
@@ -67,9 +66,8 @@ async function decideIssuerUpdate(
   before: Settings,
 ): Promise<Decision<PkiFact>> {
   const { id, issuer } = requireIssuerOrThrowNotFound(call, values.issuer_ref);
-  const expects: Expectation[] = [expectUnchanged(call.state, issuerStorageKey(id))];
   const name = values.issuer_name ?? before.name;
-  if (name !== issuer.record.name) expects.push(...reserveIssuerName(call.state, name));
+  if (name !== issuer.record.name) requireUnusedIssuerName(call.state, name);
   const manual_chain = resolveChainIds(call, id, values.manual_chain);
   const updated: Issuer = { ...issuer.record, ...mergeIssuerSettings({ ...values, manual_chain }, before) };
   checkSignatureAlgorithm(call, updated);
@@ -80,7 +78,6 @@ async function decideIssuerUpdate(
   const record = { ...updated, chain };
   return {
     facts: [{ type: 'issuerUpdated', issuerId: id, issuer: record }],
-    expects: [...expects, existing.unchanged],
     reply: { data: formatIssuer({ id, issuer: parseIssuerRecord(record) }) },
   };
 }

@@ -148,7 +148,7 @@ export async function signRevocationList(
 
 async function signCrl(
   call: Call,
-  { issuer, expects }: ResolvedIssuer,
+  { issuer }: ResolvedIssuer,
   values: CrlValues,
   entries: Uint8Array,
 ): Promise<Decision<PkiFact>> {
@@ -176,7 +176,6 @@ async function signCrl(
     getCrlAndOcspSignatureAlgorithm(issuer, key),
   );
   return {
-    expects,
     reply: { data: { crl: values.format === 'der' ? crl.toString('base64') : encodePem('X509 CRL', crl) } },
   };
 }

@@ -1,5 +1,4 @@
 // Prepares a role for issuance by parsing its name rules and pre-encoding its subject attributes and extensions.
-import { type Expectation, expectUnchanged } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { type Der, encode } from '@lockstep/x509/der';
@@ -54,12 +53,11 @@ const decodeProfile = memoizeParser((bytes): ParsedRole => buildParsedRole(roleC
 export interface ResolvedRole {
   readonly name: string;
   readonly profile: ParsedRole;
-  readonly expect: Expectation;
 }
 
 /** Loads a role. Throws Vault's `unknown role` error if it does not exist. */
 export function requireRole(state: ReadableState, name: string): ResolvedRole {
   const bytes = state.get(roleKey(name));
   if (bytes === undefined) throw new LockstepError('invalid-input', `unknown role: ${name}`, { field: 'role' });
-  return { name, profile: decodeProfile(bytes), expect: expectUnchanged(state, roleKey(name)) };
+  return { name, profile: decodeProfile(bytes) };
 }

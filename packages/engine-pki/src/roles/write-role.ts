@@ -1,4 +1,4 @@
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { resolveKeySpec } from '@lockstep/x509/generate-key';
@@ -34,7 +34,7 @@ export function patchRole(call: Call, values: RolePatch): Decision<PkiFact> {
   const before = call.state.get(roleKey(values.name));
   if (before === undefined) throw new LockstepError('not-found', '');
   const role = { ...roleCodec.decode(before), ...pickProvidedFields(values) };
-  return { ...saveRole(call, values.name, role), expects: [expectUnchanged(call.state, roleKey(values.name))] };
+  return { ...saveRole(call, values.name, role) };
 }
 
 const roleFieldNames = Object.keys(roleFields);

@@ -1,18 +1,12 @@
 // Mount configuration: default issuer and key, certificate URLs, and the mount's external address.
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { decodeStoredId } from '../apply.ts';
 import { getDefaultKeyId, requireCaKey } from '../issuers/ca-key.ts';
 import { getMountUrls, requireIssuer } from '../issuers/load-issuer.ts';
-import {
-  caKeyStorageKey,
-  clusterConfigKey,
-  defaultIssuerStorageKey,
-  defaultFollowsLatestIssuerStorageKey,
-  urlsConfigKey,
-} from '../keys.ts';
+import { clusterConfigKey, defaultIssuerStorageKey, defaultFollowsLatestIssuerStorageKey } from '../keys.ts';
 import { resourceNameLengthMax, uriLengthMax } from '../limits.ts';
 import { type ClusterAddress, clusterAddressCodec, type PkiFact, type StoredUrls } from '../facts.generated.ts';
 import { mergeUrls, urlTemplatingField, type IssuerUrlParams, urlFields } from './urls.ts';
@@ -59,7 +53,7 @@ export function replaceRoot(call: Call, values: ReplaceRootParams): Decision<Pki
 }
 
 function setDefaultIssuer(call: Call, ref: string, follows: boolean | undefined): Decision<PkiFact> {
-  const { id, issuer, expects } = requireIssuer(call.state, ref);
+  const { id, issuer } = requireIssuer(call.state, ref);
   const data = formatIssuersConfig(call, id);
   const warning = `the issuer ${id} has no key in this mount: nothing can be issued by default`;
   return {
@@ -67,7 +61,6 @@ function setDefaultIssuer(call: Call, ref: string, follows: boolean | undefined)
       { type: 'defaultIssuerSet', issuerId: id },
       ...(follows === undefined ? [] : [{ type: 'issuersConfigured', followsLatest: follows } as const]),
     ],
-    expects,
     reply: {
       data: follows === undefined ? data : { ...data, default_follows_latest_issuer: follows },
       ...(issuer.record.keyId === '' ? { warnings: [warning] } : {}),
@@ -88,11 +81,7 @@ export function readKeysConfig(call: Call): Decision<PkiFact> {
 
 export async function writeKeysConfig(call: Call, values: KeysConfig): Promise<Decision<PkiFact>> {
   const { id } = await requireCaKey(call.state, values.default);
-  return {
-    facts: [{ type: 'defaultKeySet', keyId: id }],
-    expects: [expectUnchanged(call.state, caKeyStorageKey(id))],
-    reply: { data: { default: id } },
-  };
+  return { facts: [{ type: 'defaultKeySet', keyId: id }], reply: { data: { default: id } } };
 }
 
 export interface UrlsConfig extends IssuerUrlParams {
@@ -110,11 +99,7 @@ export function readUrlsConfig(call: Call): Decision<PkiFact> {
 /** Updates the URL lists present in the request. The change affects only new certificates. */
 export function writeUrlsConfig(call: Call, values: UrlsConfig): Decision<PkiFact> {
   const urls = mergeUrls(getMountUrls(call.state), values, values.enable_templating);
-  return {
-    facts: [{ type: 'urlsConfigured', urls }],
-    expects: [expectUnchanged(call.state, urlsConfigKey)],
-    reply: { data: formatUrls(urls) },
-  };
+  return { facts: [{ type: 'urlsConfigured', urls }], reply: { data: formatUrls(urls) } };
 }
 
 function formatUrls(urls: StoredUrls): JsonObject {
@@ -159,11 +144,7 @@ export function writeClusterConfig(call: Call, values: ClusterConfig): Decision<
     path: parseClusterUrl('path', values.path) ?? before.path,
     aiaPath: parseClusterUrl('aia_path', values.aia_path) ?? before.aiaPath,
   };
-  return {
-    facts: [{ type: 'clusterConfigured', address }],
-    expects: [expectUnchanged(call.state, clusterConfigKey)],
-    reply: { data: formatClusterConfig(address) },
-  };
+  return { facts: [{ type: 'clusterConfigured', address }], reply: { data: formatClusterConfig(address) } };
 }
 
 function parseClusterUrl(field: string, url: string | undefined): string | undefined {

@@ -1,5 +1,5 @@
 // Handlers for `config/crl`, which configures CRLs and OCSP.
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldSpec } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -60,7 +60,6 @@ export function writeCrlConfig(call: Call, values: CrlConfigParams): Decision<Pk
   checkSettings(expirySeconds, settings);
   return {
     facts: [{ type: 'crlConfigured', expirySeconds, settings }],
-    expects: [expectUnchanged(call.state, crlConfigKey)],
     reply: { data: formatCrlConfig({ ...before, expirySeconds, settings }) },
   };
 }

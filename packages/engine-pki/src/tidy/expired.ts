@@ -1,5 +1,5 @@
 // Finds the expired records that tidy may delete: those whose retention period (`safety_buffer`) has also passed.
-import type { Call, Expectation } from '@lockstep/contract/engine';
+import type { Call } from '@lockstep/contract/engine';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { decodeCrlConfig } from '../apply.ts';
 import { loadIssuersAndKeys, buildIssuerChangeFacts } from '../issuers/issuer-chains.ts';
@@ -85,19 +85,18 @@ function computeCutoffs(call: Call, work: TidyOptions): { readonly expired: numb
 export async function deleteExpiredIssuers(
   call: Call,
   work: TidyOptions,
-): Promise<{ readonly facts: readonly PkiFact[]; readonly expects: readonly Expectation[]; readonly count: number }> {
-  const { issuers, unchanged } = await loadIssuersAndKeys(call.state);
+): Promise<{ readonly facts: readonly PkiFact[]; readonly count: number }> {
+  const { issuers } = await loadIssuersAndKeys(call.state);
   const defaultId = findIssuer(call.state, 'default')?.id;
   const cutoffMs = call.now - work.issuerSafetySeconds * 1000;
   const expired = issuers.filter(({ id, issuer }) => id !== defaultId && issuer.certificate.notAfterMs < cutoffMs);
-  if (expired.length === 0) return { facts: [], expects: [], count: 0 };
+  if (expired.length === 0) return { facts: [], count: 0 };
   const rest = issuers.filter((issuer) => !expired.includes(issuer));
   return {
     facts: [
       ...expired.map(({ id }): PkiFact => ({ type: 'issuerDeleted', issuerId: id })),
       ...(await buildIssuerChangeFacts(rest, [])),
     ],
-    expects: [unchanged],
     count: expired.length,
   };
 }

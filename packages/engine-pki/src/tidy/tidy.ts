@@ -1,6 +1,6 @@
 // Tidy deletes expired records on the leader, one page at a time. Its progress is replicated, so a new leader resumes
 // it.
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldSpec } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -41,7 +41,6 @@ export function startTidy(call: Call, values: TidyParams): Decision<PkiFact> {
     return { reply: acceptedReply('Tidy operation already in progress.') };
   return {
     facts: [{ type: 'tidyAdvanced', run: createRun(work, call.now), serials: [] }],
-    expects: [expectUnchanged(call.state, tidyStatusKey)],
     reply: acceptedReply('Tidy operation successfully started. Read tidy-status for its progress.'),
   };
 }
@@ -67,12 +66,11 @@ function getAutoTidySettings(state: ReadableState): AutoTidy {
 
 /** Runs one step of the current tidy operation, or starts a scheduled one. */
 export async function runTidyStep(call: Call): Promise<Decision<PkiFact>> {
-  const expects = [expectUnchanged(call.state, tidyStatusKey)];
   const run = getLastRun(call.state);
   if (run?.state !== 'running' || run.options === undefined) {
     const { isEnabled, options: work } = getAutoTidySettings(call.state);
     if (!isEnabled || work === undefined) return { reply: {} };
-    return { facts: [{ type: 'tidyAdvanced', run: createRun(work, call.now), serials: [] }], expects, reply: {} };
+    return { facts: [{ type: 'tidyAdvanced', run: createRun(work, call.now), serials: [] }], reply: {} };
   }
   const page = await scanExpiredRecords(call, run.next, run.options);
   const isLast = page.next === undefined;
@@ -94,7 +92,6 @@ export async function runTidyStep(call: Call): Promise<Decision<PkiFact>> {
       ...(page.accounts.length === 0 ? [] : [{ type: 'acmeAccountsDeleted', ids: page.accounts } as const]),
       { type: 'tidyAdvanced', run: after, serials },
     ],
-    expects: [...expects, ...(issuers?.expects ?? [])],
     reply: {},
   };
 }
@@ -104,11 +101,7 @@ export function cancelTidy(call: Call): Decision<PkiFact> {
   if (run?.state !== 'running')
     return { reply: { warnings: ['Tidy operation cannot be cancelled as none is currently running.'] } };
   const cancelled: TidyRun = { ...run, state: 'cancelled', finishedMs: call.now };
-  return {
-    facts: [{ type: 'tidyAdvanced', run: cancelled, serials: [] }],
-    expects: [expectUnchanged(call.state, tidyStatusKey)],
-    reply: { data: formatStatus(cancelled) },
-  };
+  return { facts: [{ type: 'tidyAdvanced', run: cancelled, serials: [] }], reply: { data: formatStatus(cancelled) } };
 }
 
 export function readTidyStatus(call: Call): Decision<PkiFact> {
@@ -173,11 +166,7 @@ export function writeAutoTidy(call: Call, values: AutoTidyParams): Decision<PkiF
       'invalid-input',
       `Auto-tidy enabled but no tidy operations were requested. ${missingTidyOperationHint}`,
     );
-  return {
-    facts: [{ type: 'autoTidyConfigured', settings }],
-    expects: [expectUnchanged(call.state, autoTidyKey)],
-    reply: { data: formatAutoTidy(settings) },
-  };
+  return { facts: [{ type: 'autoTidyConfigured', settings }], reply: { data: formatAutoTidy(settings) } };
 }
 
 function formatAutoTidy({ isEnabled, intervalSeconds, options: work }: AutoTidy): JsonObject {

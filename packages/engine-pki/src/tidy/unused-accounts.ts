@@ -25,10 +25,11 @@ export async function findUnusedAcmeAccounts(
     const unusedSinceMs =
       used === undefined ? acmeAccountCodec.decode(stored).createdMs : readCounter(used) + acmeTtlSecondsMax * 1000;
     const isOld = unusedSinceMs + acmeSafetySeconds * 1000 < now;
-    if (isOld && (await state.keys({ prefix: ordersByAccountPrefix(id), limit: 1 })).length === 0) accounts.push(id);
+    if (!isOld) continue;
+    // An account that gets a certificate before the commit is kept.
+    state.version(accountLastUsedStorageKey(id));
+    if ((await state.keys({ prefix: ordersByAccountPrefix(id), limit: 1 })).length === 0) accounts.push(id);
   }
-  // An account that gets a certificate before the commit is kept.
-  for (const id of accounts) state.version(accountLastUsedStorageKey(id));
   const last = keys.at(-1);
   return { accounts, next: last !== undefined && keys.length === pageSize ? `${last}0` : undefined };
 }

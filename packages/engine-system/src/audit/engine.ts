@@ -1,12 +1,5 @@
 // Audit routes that need only replicated state. The server implements the routes that use a node's devices.
-import {
-  type Call,
-  defineEngine,
-  type Engine,
-  type Route,
-  createRouteFactory,
-  expectUnchanged,
-} from '@lockstep/contract/engine';
+import { type Call, defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -14,7 +7,7 @@ import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { auditedHeadersMax, nodesPerAuditHeadsResponseMax } from '../limits.ts';
 import { applyAuditFact } from './apply.ts';
 import { type AuditFact, auditFacts } from './facts.generated.ts';
-import { auditedHeadersKey, auditChainHeadsPrefix, readAuditedHeaders, readAuditChainHeads } from './records.ts';
+import { auditChainHeadsPrefix, readAuditedHeaders, readAuditChainHeads } from './records.ts';
 
 const route = createRouteFactory<AuditFact>();
 const header = caseInsensitiveField(
@@ -95,11 +88,7 @@ function createHeaderRoutes(): readonly Route<AuditFact>[] {
         if (!/^[\w!#$%&'*+.^`|~-]+$/.test(name)) throw fieldError('header', 'must be a valid header name');
         if (readAuditedHeaders(call.state).filter((other) => other.name !== name).length >= auditedHeadersMax)
           throw new LockstepError('invalid-input', `at most ${auditedHeadersMax} headers can be audited`);
-        return {
-          facts: [{ type: 'auditedHeaderSet', name, isHashed: fields.hmac || isCredential(name) }],
-          expects: [expectUnchanged(call.state, auditedHeadersKey)],
-          reply: {},
-        };
+        return { facts: [{ type: 'auditedHeaderSet', name, isHashed: fields.hmac || isCredential(name) }], reply: {} };
       },
     }),
     route({

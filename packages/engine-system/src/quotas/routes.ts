@@ -1,9 +1,8 @@
-import { type Call, type Route, createRouteFactory, expectUnchanged } from '@lockstep/contract/engine';
+import { type Call, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Quota, SystemFact } from '../facts.generated.ts';
-import { quotasKey } from '../keys.ts';
 import { mountPathLengthMax, quotasMax } from '../limits.ts';
 import { getMountClass, findMountRecordByPath, readMountTable } from '../mount-table.ts';
 import { quotaConfigRoutes } from './config-routes.ts';
@@ -126,10 +125,7 @@ function requireRoleSupport({ state }: Call, given: string): void {
     throw new LockstepError('invalid-input', `Mount path "${given}" does not support use with role-based quotas`);
 }
 
-function store(
-  call: Call,
-  quota: Quota,
-): { facts: readonly SystemFact[]; expects: ReturnType<typeof expectUnchanged>[]; reply: object } {
+function store(call: Call, quota: Quota): { facts: readonly SystemFact[]; reply: object } {
   const others = readQuotas(call.state).filter((one) => one.kind !== quota.kind || one.name !== quota.name);
   if (others.length >= quotasMax)
     throw new LockstepError('invalid-input', `a cluster can have at most ${quotasMax} quotas`);
@@ -141,7 +137,7 @@ function store(
       'invalid-input',
       `quota rule with similar properties exists under the name "${duplicate.name}"`,
     );
-  return { facts: [{ type: 'quotaStored', ...quota }], expects: [expectUnchanged(call.state, quotasKey)], reply: {} };
+  return { facts: [{ type: 'quotaStored', ...quota }], reply: {} };
 }
 
 function createQuotaRoutes(kind: 'rate-limit' | 'lease-count'): readonly Route<SystemFact>[] {

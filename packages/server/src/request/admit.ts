@@ -84,17 +84,7 @@ function admit(
   if (!isPublic && token === undefined) throw unauthenticatedError(request);
   const parsed = resolution.parse();
   const caller = principal === undefined ? undefined : buildCaller(principal, scope, target);
-  const call = host.createCall({
-    mount,
-    caller,
-    presentedToken: token === undefined ? undefined : request.token,
-    now,
-    from: buildOrigin(request),
-    signal: request.signal,
-    deadline,
-    body: request.rawBody,
-    unauthenticatedAddress: caller === undefined ? request.remoteAddress : undefined,
-  });
+  const call = createRequestCall(host, request, { mount, caller, now, deadline });
   if (!isPublic && acl !== undefined)
     requireAllowedByPolicy(host, request, {
       acl,
@@ -124,6 +114,24 @@ function admit(
     mountsUnchanged,
     storedPath: target.storedPath,
   };
+}
+
+function createRequestCall(
+  host: Host,
+  request: ApiRequest,
+  { mount, caller, now, deadline }: Pick<AdmittedRequest, 'mount' | 'caller'> & Omit<Admission, 'reads'>,
+): Call {
+  return host.createCall({
+    mount,
+    caller,
+    presentedToken: caller === undefined ? undefined : request.token,
+    now,
+    from: buildOrigin(request),
+    signal: request.signal,
+    deadline,
+    body: request.rawBody,
+    unauthenticatedAddress: caller === undefined ? request.remoteAddress : undefined,
+  });
 }
 
 /** Throws the error for a request that matches no route. Only a caller whose policies allow the path learns that. */

@@ -59,5 +59,5 @@ function getLoginRole(host: Host, { mount: { view, engine }, route, parse }: Res
   if (engine.kind === 'jwt' || engine.kind === 'oidc') return text('role') || readDefaultRole(state);
   if (engine.kind !== 'approle') return text('role');
   const salt = state.get(saltStorageKey);
-  return salt === undefined ? '' : (findRoleByRoleId(state, { salt, roleId: text('role_id') })?.role.name ?? '');
+  return salt === undefined ? '' : (findRoleByRoleId(state, { salt, roleId: text('role_id') })?.name ?? '');
 }

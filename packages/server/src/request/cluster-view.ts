@@ -1,4 +1,5 @@
 import type { ClusterView } from '@lockstep/contract/cluster-view';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { tokenMountRecord } from '@lockstep/engine-system/built-in-mounts';
 import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
 import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
@@ -32,7 +33,12 @@ export function createClusterView(
     hasChildNamespace: (name) =>
       findChildIgnoringCase(host.state(clusterMounts.namespace), scope.id, name) !== undefined,
     findAncestorIdentity: (id) => {
-      const stores = scope.ancestors.map((ancestor) => host.state(getNamespaceMounts(ancestor).identity));
+      const stores = scope.ancestors.map((ancestor) =>
+        ignoreConflicts(
+          host.state(getNamespaceMounts(ancestor).identity),
+          'a member that is deleted later gains nothing',
+        ),
+      );
       if (stores.some((state) => readEntity(state, id) !== undefined)) return 'entity';
       return stores.some((state) => readGroup(state, id) !== undefined) ? 'group' : undefined;
     },

@@ -97,8 +97,8 @@ function issueCredentials(host: Host, options: DecidedRequest): IssuedCredential
   const { mountsUnchanged } = admitted;
   return {
     ...loggedIn,
-    facts: [...(newLease === undefined ? [] : buildLeaseFacts(host, newLease)), ...replaced.facts, ...loggedIn.facts],
-    expects: [...replaced.expects, ...loggedIn.expects, mountsUnchanged, ...quotaExpects],
+    facts: [...(newLease === undefined ? [] : buildLeaseFacts(host, newLease)), ...replaced, ...loggedIn.facts],
+    expects: [...loggedIn.expects, mountsUnchanged, ...quotaExpects],
     lease: newLease,
   };
 }

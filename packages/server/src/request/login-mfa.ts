@@ -1,7 +1,6 @@
 import { type IdentityFact, identityFacts } from '@lockstep/auth/identity/facts.generated';
 import { checkMfaPasscodes } from '@lockstep/auth/identity/mfa/check-passcodes';
 import { listMfaConstraints, type MfaConstraint } from '@lockstep/auth/identity/mfa/constraints';
-import { mfaConfigStorageKey, mfaSecretsStorageKey, pendingLoginStorageKey } from '@lockstep/auth/identity/mfa/keys';
 import type { MfaEngineHost } from '@lockstep/auth/identity/mfa/mfa-host';
 import type { MfaConfigChain, NamespaceMfaConfig } from '@lockstep/auth/identity/mfa/namespaces';
 import { mfaHeader, parseMfaHeader } from '@lockstep/auth/identity/mfa/parse-passcodes';
@@ -12,13 +11,13 @@ import type { Identity } from '@lockstep/auth/identity/read-identity';
 import type { LoginToken } from '@lockstep/auth/token/issue-login';
 import type { Call, LoginGrant, MountView } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { MountId, NamespaceId } from '@lockstep/contract/ids';
+import type { NamespaceId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
 import type { MfaPasscodes, MfaValidation } from '@lockstep/contract/login-mfa';
 import { getMountClass, findMountById, readMountTable } from '@lockstep/engine-system/mount-table';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
-import type { FactRecord, TransactionExpectation } from '../apply/transaction.ts';
+import type { FactRecord } from '../apply/transaction.ts';
 import type { ApiRequest } from './api-request.ts';
 import { deferLoginChanges, type MethodCompletion } from './deferred-login.ts';
 import type { Host } from './host.ts';
@@ -49,7 +48,6 @@ export interface AcceptedLogin {
 /** The outcome of the MFA check. Its facts are the pending login, or else the used and the wrong codes. */
 export type MfaOutcome = {
   readonly facts: readonly FactRecord[];
-  readonly expects: readonly TransactionExpectation[];
 } & (
   | { readonly kind: 'allowed'; readonly isEnforced: boolean; readonly warnings: readonly string[] }
   | { readonly kind: 'pending'; readonly response: LoginToken }
@@ -71,34 +69,21 @@ export function checkLoginMfa(host: Host, login: AcceptedLogin): MfaOutcome {
   const mountAccessor = origin.mount.accessor;
   const mountType = findMountById(host.state(mounts.system), origin.mount.id)?.kind ?? '';
   const constraints = listMfaConstraints(configs, { mountAccessor, mountType, identity });
-  const selectsByGroup = configs.some(({ enforcements }) => enforcements.some(({ groupIds }) => groupIds.length > 0));
-  const expects = [
-    ...[...call.namespace.ancestors, call.namespace.id].map((id) =>
-      expectUnchanged(host, getNamespaceMounts(id).identity, mfaConfigStorageKey),
-    ),
-    ...(selectsByGroup ? (identity?.keys ?? []) : []).map((key) => expectUnchanged(host, mounts.identity, key)),
-  ];
   if (constraints.length === 0) {
     if (validation !== undefined)
       throw new LockstepError('failed-precondition', 'the login enforcements have changed; log in again');
     const warnings = passcodes === undefined ? [] : ['Found MFA header but failed to find MFA Enforcement Config'];
-    return { kind: 'allowed', isEnforced: false, facts: [], expects, warnings };
+    return { kind: 'allowed', isEnforced: false, facts: [], warnings };
   }
   if (identity === undefined)
     throw new LoginFailedError('denied', 'permission denied', 'MFA is required, but the login has no entity');
   const entityId = identity.entity.id;
-  if (passcodes !== undefined) {
-    const outcome = checkPasscodes(host, login, { entityId, constraints, passcodes });
-    return { ...outcome, expects: [...expects, ...outcome.expects] };
-  }
-  return { ...suspend(host, login, constraints), expects };
+  return passcodes === undefined
+    ? suspend(host, login, constraints)
+    : checkPasscodes(host, login, { entityId, constraints, passcodes });
 }
 
-function suspend(
-  host: Host,
-  login: AcceptedLogin,
-  constraints: readonly MfaConstraint[],
-): Omit<Extract<MfaOutcome, { readonly kind: 'pending' }>, 'expects'> {
+function suspend(host: Host, login: AcceptedLogin, constraints: readonly MfaConstraint[]): MfaOutcome {
   const { call, grant, entity } = login;
   const { mount, path, address } = login.origin;
   const entityId = entity.isNew ? derivePlaceholderEntityId(mount.accessor, grant.alias?.name ?? '') : entity.entityId;
@@ -124,7 +109,6 @@ function checkPasscodes(
 ): MfaOutcome {
   const mount = getCallScope(call).mounts.identity;
   const secrets = readMfaSecrets(host.state(mount), entityId);
-  const expects = [expectUnchanged(host, mount, mfaSecretsStorageKey(entityId))];
   const rollbackMs = host.rollback.timeMs;
   const { facts, failure } = checkMfaPasscodes(constraints, {
     passcodes,
@@ -135,13 +119,13 @@ function checkPasscodes(
   });
   if (failure !== undefined) {
     const refusal = new LockstepError('denied', validation === undefined ? `permission denied: ${failure}` : failure);
-    return { kind: 'denied', facts: toIdentityRecords(call, facts), expects, refusal };
+    return { kind: 'denied', facts: toIdentityRecords(call, facts), refusal };
   }
-  return { kind: 'allowed', isEnforced: true, facts: toIdentityRecords(call, facts), expects, warnings: [] };
+  return { kind: 'allowed', isEnforced: true, facts: toIdentityRecords(call, facts), warnings: [] };
 }
 
 /**
- * Returns the changes with which an idempotent retry replaces the pending login of the earlier request.
+ * Returns the facts with which an idempotent retry replaces the pending login of the earlier request.
  *
  * @param results - The earlier request's apply results.
  * @throws {LockstepError} `failed-precondition` if that login is no longer pending. A retry gets back the use of a
@@ -151,19 +135,16 @@ export function replacePendingLogin(
   host: Host,
   call: Call,
   results: readonly (JsonObject | undefined)[],
-): Pick<MfaOutcome, 'facts' | 'expects'> {
+): readonly FactRecord[] {
   const id = results.map((result) => result?.['pendingLoginId']).find((value) => typeof value === 'string');
-  if (id === undefined) return { facts: [], expects: [] };
+  if (id === undefined) return [];
   const mount = getCallScope(call).mounts.identity;
   if (readPendingLogin(host.state(mount), id)?.isCompleted !== false)
     throw new LockstepError(
       'failed-precondition',
       'the login under this idempotency key was validated or has expired; use a new key',
     );
-  return {
-    facts: toIdentityRecords(call, [{ type: 'pendingLoginRemoved', id }]),
-    expects: [expectUnchanged(host, mount, pendingLoginStorageKey(id))],
-  };
+  return toIdentityRecords(call, [{ type: 'pendingLoginRemoved', id }]);
 }
 
 /** Creates the node services that the routes of `identity/mfa/` depend on. */
@@ -187,10 +168,6 @@ function readMfaConfigs(host: Host, { namespace }: Call): MfaConfigChain {
   const segments = namespace.path.split(/(?<=\/)/);
   const ancestors = namespace.ancestors.map((id, depth) => read(id, segments.slice(0, depth).join('')));
   return [read(namespace.id, namespace.path), ...ancestors.reverse()];
-}
-
-function expectUnchanged(host: Host, mount: MountId, key: string): TransactionExpectation {
-  return { kind: 'unchanged', mount, key, version: host.state(mount).version(key) };
 }
 
 /** Returns the records of facts for the identity mount of the call's namespace. */

@@ -72,11 +72,18 @@ function decideLogin(host: Host, accepted: LoginRequest): LoginFacts {
   const token = issueLoginToken({ tokens, host: host.tokens, ...origin, login: grant, entityId, now, random });
   rejectIdempotentBatchLogin(request, token);
   const mfa = checkLoginMfa(host, { ...accepted, ...changes });
-  const { facts, expects } = mfa;
+  const { facts } = mfa;
   if (mfa.kind === 'denied')
-    return { facts: [], bookkeeping: facts, expects, login: undefined, refusal: mfa.refusal, hasCheckedPasscode: true };
+    return {
+      facts: [],
+      bookkeeping: facts,
+      expects: [],
+      login: undefined,
+      refusal: mfa.refusal,
+      hasCheckedPasscode: true,
+    };
   if (mfa.kind === 'pending')
-    return { facts, bookkeeping: [], expects, login: mfa.response, refusal: undefined, hasCheckedPasscode: false };
+    return { facts, bookkeeping: [], expects: [], login: mfa.response, refusal: undefined, hasCheckedPasscode: false };
   const completed: readonly IdentityFact[] =
     validation === undefined ? [] : [{ type: 'pendingLoginCompleted', id: validation.pendingLoginId }];
   const auth = withIdentityPolicies(token.auth, listIdentityPolicies(identity));
@@ -90,7 +97,7 @@ function decideLogin(host: Host, accepted: LoginRequest): LoginFacts {
       ...stored.map(({ fact }) => ({ mount, factVersion, fact })),
     ],
     bookkeeping: facts,
-    expects: [...stored.map(({ expect }) => ({ ...expect, mount })), ...expects],
+    expects: stored.map(({ expect }) => ({ ...expect, mount })),
     login: { ...token, auth, warnings: [...token.warnings, ...mfa.warnings] },
     refusal: undefined,
     hasCheckedPasscode: mfa.isEnforced,

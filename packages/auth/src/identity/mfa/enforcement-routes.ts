@@ -1,4 +1,4 @@
-import { type Call, createRouteFactory, type Decision, expectUnchanged, type Route } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -6,7 +6,6 @@ import { generateUuid } from '@lockstep/contract/uuid';
 import type { IdentityFact, MfaEnforcement } from '../facts.generated.ts';
 import { readEntity, readGroup } from '../read-identity.ts';
 import { rejectAncestorMembers } from './ancestor-members.ts';
-import { mfaConfigStorageKey } from './keys.ts';
 import { mfaEnforcementsMax, mfaMethodsMax, mfaNameLengthMax, mfaTargetsMax } from './limits.ts';
 import type { MfaEngineHost } from './mfa-host.ts';
 import { findMfaMethod, type NamespaceMfaConfig } from './namespaces.ts';
@@ -110,11 +109,7 @@ async function writeEnforcement(
     call,
     enforcement.groupIds.filter((id) => !listedBefore.has(id)),
   );
-  return {
-    facts: [{ type: 'mfaEnforcementStored', ...enforcement }],
-    expects: [expectUnchanged(call.state, mfaConfigStorageKey)],
-    reply: {},
-  };
+  return { facts: [{ type: 'mfaEnforcementStored', ...enforcement }], reply: {} };
 }
 
 /** Rejects a target that does not exist, because a misspelled one would silently leave logins without MFA. */

@@ -1,4 +1,4 @@
-import { type Call, createRouteFactory, type Decision, expectUnchanged, type Route } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { durationField, type FieldValues, integerField, textField } from '@lockstep/contract/fields';
@@ -6,7 +6,6 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { barcodePixelsMax, totpNameLengthMax, totpSecretBytesMax } from '@lockstep/otp/limits';
 import type { IdentityFact, MfaMethod } from '../facts.generated.ts';
-import { mfaConfigStorageKey } from './keys.ts';
 import { defaultMfaAttemptsMax, mfaMethodsMax, mfaNameLengthMax } from './limits.ts';
 import type { MfaEngineHost } from './mfa-host.ts';
 import { findMfaMethod, listMfaMethods, type MfaConfigChain, type NamespacedMfaMethod } from './namespaces.ts';
@@ -70,7 +69,7 @@ export function createMethodRoutes(host: MfaEngineHost): readonly Route<Identity
       path: 'mfa/method/totp/:method_id',
       summary: 'Delete a TOTP method that no enforcement uses',
       fields: idField,
-      handle: (call, input) => deleteMethod(call, host.readConfigs(call), input.method_id),
+      handle: (call, input) => deleteMethod(host.readConfigs(call), input.method_id),
     }),
     ...['duo', 'okta', 'pingid'].flatMap(createUnsupportedTypeRoutes),
   ];
@@ -152,13 +151,10 @@ function storeMethod(call: Call, configs: MfaConfigChain, method: MfaMethod): Om
     throw fieldError('method_name', `"${method.name}" is the name of another MFA method`);
   if (others.length >= mfaMethodsMax)
     throw new LockstepError('invalid-input', `a namespace has at most ${mfaMethodsMax} MFA methods`);
-  return {
-    facts: [{ type: 'mfaMethodStored', ...method }],
-    expects: [expectUnchanged(call.state, mfaConfigStorageKey)],
-  };
+  return { facts: [{ type: 'mfaMethodStored', ...method }] };
 }
 
-function deleteMethod(call: Call, configs: MfaConfigChain, id: string): Decision<IdentityFact> {
+function deleteMethod(configs: MfaConfigChain, id: string): Decision<IdentityFact> {
   const [{ methods, enforcements }] = configs;
   if (!methods.some((method) => method.id === id)) {
     requireNotInherited(configs, id);
@@ -170,11 +166,7 @@ function deleteMethod(call: Call, configs: MfaConfigChain, id: string): Decision
       'failed-precondition',
       `MFA method "${id}" is still used by login enforcement "${user.name}"; change or delete the enforcement first`,
     );
-  return {
-    facts: [{ type: 'mfaMethodRemoved', id }],
-    expects: [expectUnchanged(call.state, mfaConfigStorageKey)],
-    reply: {},
-  };
+  return { facts: [{ type: 'mfaMethodRemoved', id }], reply: {} };
 }
 
 function requireNotInherited([, ...ancestors]: MfaConfigChain, id: string): void {

@@ -1,11 +1,4 @@
-import {
-  type Call,
-  createRouteFactory,
-  type Decision,
-  type Expectation,
-  expectUnchanged,
-  type Route,
-} from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldValues, integerField, textField } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
@@ -14,9 +7,7 @@ import { decodeBase32 } from '@lockstep/otp/base32';
 import { totpSecretBytesMax } from '@lockstep/otp/limits';
 import { buildOtpauthUrl, type TotpParameters } from '@lockstep/otp/totp';
 import type { IdentityFact, MfaMethod, MfaSecret } from '../facts.generated.ts';
-import { entityStorageKey } from '../keys.ts';
 import { readEntity } from '../read-identity.ts';
-import { mfaSecretsStorageKey } from './keys.ts';
 import { mfaNameLengthMax } from './limits.ts';
 import type { MfaEngineHost } from './mfa-host.ts';
 import { findMfaMethod, listMfaMethods } from './namespaces.ts';
@@ -48,7 +39,6 @@ interface Enrollment {
   readonly secret: MfaSecret | undefined;
   /** Removes the entity's secrets for deleted methods. Deleting a method does not scan the entities. */
   readonly cleanup: readonly IdentityFact[];
-  readonly expects: readonly Expectation[];
 }
 
 export function createSecretRoutes(host: MfaEngineHost): readonly Route<IdentityFact>[] {
@@ -111,9 +101,6 @@ function readEnrollment(host: MfaEngineHost, call: Call, input: FieldValues<type
     cleanup: secrets
       .filter((secret) => !methodIds.has(secret.methodId))
       .map((secret) => ({ type: 'mfaSecretRemoved', entityId, methodId: secret.methodId })),
-    expects: [entityStorageKey(entityId), mfaSecretsStorageKey(entityId)].map((key) =>
-      expectUnchanged(call.state, key),
-    ),
   };
 }
 
@@ -160,12 +147,12 @@ function importSecret(
 }
 
 function storeSecret(call: Call, enrollment: Enrollment, totp: TotpParameters): Omit<Decision<IdentityFact>, 'reply'> {
-  const { entityId, method, secret: before, cleanup, expects } = enrollment;
+  const { entityId, method, secret: before, cleanup } = enrollment;
   const { algorithm, digits, periodSeconds, skew } = totp;
   const key = new Secret(Buffer.from(totp.secret));
   // A repeated import must not make used codes valid again, or end a lockout.
   const isRepeat = before !== undefined && before.key.equals(key) && before.periodSeconds === periodSeconds;
   const history = isRepeat ? before : { createdMs: call.now, usedCounters: [], failureCount: 0, lockedUntilMs: 0 };
   const secret = { ...history, entityId, methodId: method.id, key, algorithm, digits, periodSeconds, skew };
-  return { facts: [...cleanup, { type: 'mfaSecretStored', ...secret }], expects };
+  return { facts: [...cleanup, { type: 'mfaSecretStored', ...secret }] };
 }

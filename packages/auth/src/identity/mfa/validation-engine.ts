@@ -1,11 +1,4 @@
-import {
-  type Call,
-  createRouteFactory,
-  type Decision,
-  defineEngine,
-  type Engine,
-  expectUnchanged,
-} from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, defineEngine, type Engine } from '@lockstep/contract/engine';
 import { type FieldValues, objectField, textField } from '@lockstep/contract/fields';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
 import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
@@ -52,7 +45,6 @@ function continueLogin(call: Call, input: FieldValues<typeof fields>): Decision<
   if (wasWrittenBeforeRollback(call, key)) throw invalidRequestId('predates a restore or recovery');
   const { entityId, mountId, path, address } = pending;
   return {
-    expects: [expectUnchanged(call.state, key)],
     login: resumeLogin(pending),
     mfaValidation: { pendingLoginId: id, entityId, mountId, path, address, passcodes },
     reply: {},

@@ -2,7 +2,7 @@ import { type Call, type Decision, type Route, createRouteFactory } from '@locks
 import { LockstepError } from '@lockstep/contract/errors';
 import { durationField, type FieldSpec, listField, textField } from '@lockstep/contract/fields';
 import { roleNameField } from '../../roles/role-name.ts';
-import { oidcKeyPrefix } from '../keys.ts';
+import { oidcKeyPrefix, oidcSigningKeyStorageKey } from '../keys.ts';
 import { clientIdsPerSigningKeyMax, oidcKeysOrRolesMax } from '../limits.ts';
 import type { IdentityFact, OidcKey } from '../facts.generated.ts';
 import { listRolesUsingKey } from './role-routes.ts';
@@ -28,7 +28,7 @@ interface KeyInput {
 
 async function writeKey(call: Call, input: KeyInput): Promise<Decision<IdentityFact>> {
   const found = findSigningKey(call, input.name);
-  const before = found.key ?? { ...signingKeyDefaults, name: input.name };
+  const before = found ?? { ...signingKeyDefaults, name: input.name };
   const updated: OidcKey = {
     ...before,
     algorithm: input.algorithm ?? before.algorithm,
@@ -50,7 +50,7 @@ async function writeKey(call: Call, input: KeyInput): Promise<Decision<IdentityF
     updated.algorithm === before.algorithm
       ? await ensureCurrentAndNextKeyVersions(call, { ...updated, nextRotationMs: getNextRotationMs(call, updated) })
       : await rotateKey(call, updated, { verificationSeconds: updated.verificationSeconds, all: true });
-  return { facts: [{ type: 'oidcKeyStored', ...key }], expects: [found.unchanged], reply: {} };
+  return { facts: [{ type: 'oidcKeyStored', ...key }], reply: {} };
 }
 
 /** Returns the key's next rotation time: the scheduled time or one rotation period from now, whichever is earlier. */
@@ -62,19 +62,19 @@ async function rotate(
   call: Call,
   input: { readonly name: string; readonly verification_ttl: number | undefined },
 ): Promise<Decision<IdentityFact>> {
-  const { key, unchanged } = findSigningKey(call, input.name);
+  const key = findSigningKey(call, input.name);
   if (key === undefined) throw new LockstepError('invalid-input', `no named key found at "${input.name}"`);
   const verificationSeconds = input.verification_ttl ?? key.verificationSeconds;
   if (verificationSeconds > 10 * key.rotationSeconds)
     throw new LockstepError('invalid-input', 'verification_ttl cannot be longer than 10x rotation_period');
   const next = await rotateKey(call, key, { verificationSeconds, all: false });
-  return { facts: [{ type: 'oidcKeyStored', ...next }], expects: [unchanged], reply: {} };
+  return { facts: [{ type: 'oidcKeyStored', ...next }], reply: {} };
 }
 
 async function removeKey(call: Call, input: { readonly name: string }): Promise<Decision<IdentityFact>> {
   if (input.name === defaultKeyName)
     throw new LockstepError('invalid-input', `deletion of key "${defaultKeyName}" not allowed`);
-  const { unchanged } = findSigningKey(call, input.name);
+  call.state.version(oidcSigningKeyStorageKey(input.name));
   const roles = await listRolesUsingKey(call, input.name);
   if (roles.length > 0) {
     const names = roles.map((role) => role.name).join(', ');
@@ -83,7 +83,7 @@ async function removeKey(call: Call, input: { readonly name: string }): Promise<
       `unable to delete key "${input.name}" because it is currently referenced by these roles: ${names}`,
     );
   }
-  return { facts: [{ type: 'oidcKeyDeleted', name: input.name }], expects: [unchanged], reply: {} };
+  return { facts: [{ type: 'oidcKeyDeleted', name: input.name }], reply: {} };
 }
 
 export const signingKeyRoutes: readonly Route<IdentityFact>[] = [
@@ -103,7 +103,7 @@ export const signingKeyRoutes: readonly Route<IdentityFact>[] = [
         description: 'How long a public key remains valid after rotation; defaults to 24h',
       }),
     },
-    exists: (call, input) => findSigningKey(call, input.name).key !== undefined,
+    exists: (call, input) => findSigningKey(call, input.name) !== undefined,
     handle: writeKey,
   }),
   route({
@@ -112,7 +112,7 @@ export const signingKeyRoutes: readonly Route<IdentityFact>[] = [
     summary: "Read a signing key's settings",
     fields: { name },
     handle: (call, input) => {
-      const { key } = findSigningKey(call, input.name);
+      const key = findSigningKey(call, input.name);
       if (key === undefined) throw new LockstepError('not-found', '');
       return {
         reply: {

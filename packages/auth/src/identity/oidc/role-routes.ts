@@ -1,11 +1,4 @@
-import {
-  type Call,
-  type Decision,
-  type Expectation,
-  observe,
-  type Route,
-  createRouteFactory,
-} from '@lockstep/contract/engine';
+import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { durationField, textField } from '@lockstep/contract/fields';
 import { memoizeParser } from '@lockstep/contract/state';
@@ -20,17 +13,14 @@ const route = createRouteFactory<IdentityFact>();
 const decode = memoizeParser((bytes) => oidcRoleCodec.decode(bytes));
 const daySeconds = 86_400;
 
-export function findRole(
-  call: Pick<Call, 'state'>,
-  name: string,
-): { readonly role: OidcRole | undefined; readonly unchanged: Expectation } {
-  const { value, unchanged } = observe(call.state, oidcRoleStorageKey(name));
-  return { role: value === undefined ? undefined : decode(value), unchanged };
+export function findRole(call: Pick<Call, 'state'>, name: string): OidcRole | undefined {
+  const value = call.state.get(oidcRoleStorageKey(name));
+  return value === undefined ? undefined : decode(value);
 }
 
 export async function listRolesUsingKey(call: Call, key: string): Promise<readonly OidcRole[]> {
   const names = await call.state.keys({ prefix: oidcRolePrefix, limit: oidcKeysOrRolesMax });
-  const roles = names.map((stateKey) => findRole(call, stateKey.slice(oidcRolePrefix.length)).role);
+  const roles = names.map((stateKey) => findRole(call, stateKey.slice(oidcRolePrefix.length)));
   return roles.filter((role) => role !== undefined && role.key === key).filter((role) => role !== undefined);
 }
 
@@ -43,7 +33,7 @@ interface RoleInput {
 }
 
 async function writeRole(call: Call, input: RoleInput): Promise<Decision<IdentityFact>> {
-  const { role: before, unchanged } = findRole(call, input.name);
+  const before = findRole(call, input.name);
   const role: OidcRole = {
     name: input.name,
     key: input.key ?? before?.key ?? '',
@@ -52,7 +42,7 @@ async function writeRole(call: Call, input: RoleInput): Promise<Decision<Identit
     ttlSeconds: input.ttl ?? before?.ttlSeconds ?? daySeconds,
   };
   if (role.key === '') throw new LockstepError('invalid-input', 'the key parameter is required');
-  const { key, unchanged: sameKey } = findSigningKey(call, role.key);
+  const key = findSigningKey(call, role.key);
   if (key === undefined) throw new LockstepError('invalid-input', `cannot find key "${role.key}"`);
   if (role.ttlSeconds > key.verificationSeconds)
     throw new LockstepError(
@@ -62,7 +52,7 @@ async function writeRole(call: Call, input: RoleInput): Promise<Decision<Identit
   const facts: IdentityFact[] = [{ type: 'oidcRoleStored', ...role }];
   if (key.versions.length === 0)
     facts.push({ type: 'oidcKeyStored', ...(await ensureCurrentAndNextKeyVersions(call, key)) });
-  return { facts, expects: [unchanged, sameKey], reply: {} };
+  return { facts, reply: {} };
 }
 
 export const roleRoutes: readonly Route<IdentityFact>[] = [
@@ -79,7 +69,7 @@ export const roleRoutes: readonly Route<IdentityFact>[] = [
       }),
       ttl: durationField({ description: 'Token lifetime; defaults to 24h' }),
     },
-    exists: (call, input) => findRole(call, input.name).role !== undefined,
+    exists: (call, input) => findRole(call, input.name) !== undefined,
     handle: writeRole,
   }),
   route({
@@ -88,7 +78,7 @@ export const roleRoutes: readonly Route<IdentityFact>[] = [
     summary: 'Read an identity token role',
     fields: { name: roleNameField },
     handle: (call, input) => {
-      const { role } = findRole(call, input.name);
+      const role = findRole(call, input.name);
       if (role === undefined) throw new LockstepError('not-found', '');
       const { clientId, key, template, ttlSeconds } = role;
       return { reply: { data: { client_id: clientId, key, template, ttl: ttlSeconds } } };

@@ -1,4 +1,4 @@
-import { type Call, type Decision, type Expectation, observe } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoizeParser } from '@lockstep/contract/state';
 import { generateUuid } from '@lockstep/contract/uuid';
@@ -25,12 +25,9 @@ export const signingKeyDefaults: OidcKey = { ...builtInKey, allowedClientIds: []
 
 const decode = memoizeParser((bytes) => oidcKeyCodec.decode(bytes));
 
-export function findSigningKey(
-  call: Pick<Call, 'state'>,
-  name: string,
-): { readonly key: OidcKey | undefined; readonly unchanged: Expectation } {
-  const { value, unchanged } = observe(call.state, oidcSigningKeyStorageKey(name));
-  return { key: value === undefined ? (name === defaultKeyName ? builtInKey : undefined) : decode(value), unchanged };
+export function findSigningKey(call: Pick<Call, 'state'>, name: string): OidcKey | undefined {
+  const value = call.state.get(oidcSigningKeyStorageKey(name));
+  return value === undefined ? (name === defaultKeyName ? builtInKey : undefined) : decode(value);
 }
 
 /** Generates key pairs as needed, so that the signing key has both a current version and a next version. */
@@ -86,10 +83,10 @@ export async function rotateKey(
 
 /** Rotates a key whose `rotation_period` has elapsed. */
 export async function rotateKeyIfDue(call: Call, stateKey: string): Promise<Decision<IdentityFact>> {
-  const { key, unchanged } = findSigningKey(call, stateKey.slice(oidcKeyPrefix.length));
+  const key = findSigningKey(call, stateKey.slice(oidcKeyPrefix.length));
   if (key === undefined || key.nextRotationMs > call.now) return { reply: {} };
   const next = await rotateKey(call, key, { verificationSeconds: key.verificationSeconds, all: false });
-  return { facts: [{ type: 'oidcKeyStored', ...next }], expects: [unchanged], reply: {} };
+  return { facts: [{ type: 'oidcKeyStored', ...next }], reply: {} };
 }
 
 /** Returns all key versions that are currently valid for verification. */
@@ -98,7 +95,7 @@ export async function listPublishedKeyVersions(
 ): Promise<readonly (OidcKeyVersion & { readonly algorithm: string })[]> {
   const names = await call.state.keys({ prefix: oidcKeyPrefix, limit: oidcKeysOrRolesMax });
   return names.flatMap((stateKey) => {
-    const { key } = findSigningKey(call, stateKey.slice(oidcKeyPrefix.length));
+    const key = findSigningKey(call, stateKey.slice(oidcKeyPrefix.length));
     const versions =
       key?.versions.filter((version) => isActiveKeyVersion(version) || version.expiresMs > call.now) ?? [];
     return versions.map((version) => ({ ...version, algorithm: key?.algorithm ?? '' }));

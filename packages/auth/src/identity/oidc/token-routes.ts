@@ -1,12 +1,4 @@
-import {
-  type Call,
-  type Decision,
-  type Expectation,
-  observe,
-  type Reply,
-  type Route,
-  createRouteFactory,
-} from '@lockstep/contract/engine';
+import { type Call, type Decision, type Reply, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -25,14 +17,14 @@ import { findSigningKey, isActiveKeyVersion, listPublishedKeyVersions } from './
 
 const route = createRouteFactory<IdentityFact>();
 
-function readConfig(call: Pick<Call, 'state'>): { readonly config: OidcConfig; readonly unchanged: Expectation } {
-  const { value, unchanged } = observe(call.state, oidcConfigStorageKey);
-  return { config: value === undefined ? oidcConfigCodec.initial : oidcConfigCodec.decode(value), unchanged };
+function readConfig(call: Pick<Call, 'state'>): OidcConfig {
+  const value = call.state.get(oidcConfigStorageKey);
+  return value === undefined ? oidcConfigCodec.initial : oidcConfigCodec.decode(value);
 }
 
 /** Returns the `iss` claim, which is also the base URL of the discovery documents. */
 function getIssuerUrl(call: Call): string {
-  const { issuer, defaultIssuer } = readConfig(call).config;
+  const { issuer, defaultIssuer } = readConfig(call);
   return `${issuer || defaultIssuer || call.cluster.address()}/v1/${call.namespace.path}${call.mount.path}oidc`;
 }
 
@@ -41,20 +33,19 @@ function getIssuerUrl(call: Call): string {
  * address, so storing it keeps it from changing when nodes join or leave.
  */
 function pinDefaultIssuer(call: Call, decision: Decision<IdentityFact>): Decision<IdentityFact> {
-  const { config, unchanged } = readConfig(call);
+  const config = readConfig(call);
   if (config.issuer !== '' || config.defaultIssuer !== '' || call.factVersion < 4) return decision;
   return {
     ...decision,
     facts: [{ type: 'oidcConfigStored', issuer: '', defaultIssuer: call.cluster.address() }],
-    expects: [...(decision.expects ?? []), unchanged],
   };
 }
 
 /** Signs an identity token for the caller's entity, with the role's claims and TTL. */
 async function signToken(call: Call, input: { readonly name: string }): Promise<Decision<IdentityFact>> {
-  const { role, unchanged } = findRole(call, input.name);
+  const role = findRole(call, input.name);
   if (role === undefined) throw new LockstepError('invalid-input', `role "${input.name}" not found`);
-  const { key, unchanged: sameKey } = findSigningKey(call, role.key);
+  const key = findSigningKey(call, role.key);
   const signing = key?.versions.find(isActiveKeyVersion);
   if (key === undefined || signing === undefined)
     throw new LockstepError('invalid-input', `key "${role.key}" not found`);
@@ -84,7 +75,6 @@ async function signToken(call: Call, input: { readonly name: string }): Promise<
     .setProtectedHeader({ alg: key.algorithm, kid: signing.id })
     .sign(loadStoredPrivateKey(signing.pkcs8));
   return pinDefaultIssuer(call, {
-    expects: [unchanged, sameKey],
     reply: { data: { client_id: role.clientId, token, ttl: role.ttlSeconds } },
   });
 }
@@ -188,7 +178,7 @@ export const tokenRoutes: readonly Route<IdentityFact>[] = [
     path: 'oidc/config',
     summary: 'Read the identity token issuer',
     fields: {},
-    handle: (call) => ({ reply: { data: { issuer: readConfig(call).config.issuer } } }),
+    handle: (call) => ({ reply: { data: { issuer: readConfig(call).issuer } } }),
   }),
   route({
     operation: 'write',
@@ -207,10 +197,9 @@ export const tokenRoutes: readonly Route<IdentityFact>[] = [
           'invalid-input',
           'invalid issuer, which must include only a scheme, host, and optional port (e.g. https://example.com:8200)',
         );
-      const { config, unchanged } = readConfig(call);
+      const config = readConfig(call);
       const warnings = ['Tokens signed with the previous issuer will no longer verify.'];
       return {
-        expects: [unchanged],
         facts: [{ type: 'oidcConfigStored', ...config, issuer: issuer.replace(/\/$/, '') }],
         reply: issuer === '' ? {} : { warnings },
       };

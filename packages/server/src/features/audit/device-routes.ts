@@ -1,17 +1,10 @@
 // The Vault-compatible `sys/audit` routes, covering cluster-wide devices and those in this node's configuration.
-import {
-  type Call,
-  defineEngine,
-  type Engine,
-  type Route,
-  createRouteFactory,
-  expectUnchanged,
-} from '@lockstep/contract/engine';
+import { type Call, defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, mapField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { type AuditFact, auditFacts, type DeviceRecord } from '@lockstep/engine-system/audit/facts.generated';
-import { auditDevicesKey, readAuditDevices } from '@lockstep/engine-system/audit/records';
+import { readAuditDevices } from '@lockstep/engine-system/audit/records';
 import { mountDescriptionLengthMax, auditDevicesMax } from '@lockstep/engine-system/limits';
 import { caBundleLengthMax } from '@lockstep/x509/untrusted-key';
 import type { AuditDeviceConfig } from './audit-config.ts';
@@ -118,11 +111,7 @@ function enableRoute(params: AuditRouteOptions): Route<AuditFact> {
       const pairs = Object.entries(options).map(([key, value]) => ({ key, value }));
       const record: DeviceRecord = { name, kind, description, options: pairs, isLocal };
       await params.devices.try(record, buildTestLineFields(params.newId()));
-      return {
-        facts: [{ type: 'deviceEnabled', ...record }],
-        expects: [expectUnchanged(call.state, auditDevicesKey)],
-        reply: {},
-      };
+      return { facts: [{ type: 'deviceEnabled', ...record }], reply: {} };
     },
   });
 }

@@ -1,6 +1,5 @@
 import { NamespaceId } from '@lockstep/contract/ids';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { expectUnchanged } from '@lockstep/contract/engine';
 import { namespaceSweepPrefix } from '@lockstep/engine-system/namespaces/keys';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { type ConditionalBatch, buildMountCleanupBatches, hasMountCleanupWork } from './sweep-mounts.ts';
@@ -39,7 +38,8 @@ async function sweepNamespace(host: Host, id: NamespaceId, sweep: NamespaceSweep
   if (record === undefined) return 0;
   const scope = getRecordScope(record);
   if (record.deletion?.isPurging === true) return await sweep.record([await buildPurgeBatch(host, scope)]);
-  const markerUnchanged = { ...expectUnchanged(host.state(mount), namespaceSweepPrefix + id), mount };
+  const key = namespaceSweepPrefix + id;
+  const markerUnchanged = { kind: 'unchanged', mount, key, version: host.state(mount).version(key) } as const;
   const keys = await sweep.record(await buildMountCleanupBatches(host, scope, sweep));
   if (record.deletion !== undefined)
     return keys + (await sweep.record([await buildClosingBatch(host, scope, record.deletion)]));

@@ -1,5 +1,4 @@
-import type { Call, Decision, Expectation } from '@lockstep/contract/engine';
-import { expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { Secret } from '@lockstep/contract/secret';
@@ -10,7 +9,7 @@ import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
 import { findMemberById } from '@lockstep/core/raft/roster';
 import { listMemberIds } from '@lockstep/core/raft/membership';
 import { readClusterCa } from '@lockstep/engine-system/cluster-state';
-import { clusterCaStorageKey, inviteStorageKey, invitePrefix } from '@lockstep/engine-system/keys';
+import { inviteStorageKey, invitePrefix } from '@lockstep/engine-system/keys';
 import {
   type ClusterCa,
   type StoredInvite,
@@ -83,7 +82,7 @@ export async function readInvitesAndCheckLimit(call: Call): Promise<readonly Sto
 }
 
 /**
- * Builds the facts that store an invitation, and their preconditions. The first invitation also stores the cluster CA.
+ * Builds the facts that store an invitation. The first invitation also stores the cluster CA.
  * Also returns the hash of the CA's public key.
  */
 export async function buildInviteFacts(
@@ -93,7 +92,9 @@ export async function buildInviteFacts(
     invitation,
     invites,
   }: { readonly invitation: Omit<StoredInvite, 'use'>; readonly invites: readonly StoredInvite[] },
-): Promise<{ readonly facts: readonly SystemFact[]; readonly expects: readonly Expectation[]; readonly pin: string }> {
+): Promise<{ readonly facts: readonly SystemFact[]; readonly pin: string }> {
+  // `readInvites` ignores conflicts, but this invitation must not overwrite a concurrent use of the same one.
+  call.state.version(inviteStorageKey(invitation.id));
   const storedCa = readClusterCa(call.state);
   const ca = storedCa ?? (await deps.loadOrGenerateCa(call));
   return {
@@ -101,11 +102,6 @@ export async function buildInviteFacts(
       ...(storedCa === undefined ? [{ type: 'clusterCaCreated' as const, ...ca }] : []),
       ...buildPruneFacts(selectInvitesToPrune(invites, call.now)),
       { type: 'inviteCreated', ...invitation },
-    ],
-    // These preconditions stop two concurrent invitations from each creating a cluster CA.
-    expects: [
-      expectUnchanged(call.state, clusterCaStorageKey),
-      expectUnchanged(call.state, inviteStorageKey(invitation.id)),
     ],
     pin: computeKeyPin(ca.certificate),
   };

@@ -1,4 +1,4 @@
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -8,7 +8,6 @@ import { listMemberIds } from '@lockstep/core/raft/membership';
 import { findMemberById } from '@lockstep/core/raft/roster';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import type { SystemFact } from '@lockstep/engine-system/facts.generated';
-import { factVersionStorageKey } from '@lockstep/engine-system/keys';
 
 /** Progress of a rolling upgrade: the active fact version and each member's build. */
 export interface UpgradeStatus {
@@ -76,9 +75,5 @@ export function finishUpgrade(call: Call, status: NodeStatus, isDryRun: boolean)
     throw new LockstepError('failed-precondition', `the upgrade to version ${next} can't be finished yet: ${blocker}`);
   const reply = { data: buildUpgradeReply({ ...upgrade, activeVersion: next }) };
   if (next === activeVersion) return { reply };
-  return {
-    facts: [{ type: 'factVersionRaised', version: next }],
-    expects: [expectUnchanged(call.state, factVersionStorageKey)],
-    reply,
-  };
+  return { facts: [{ type: 'factVersionRaised', version: next }], reply };
 }

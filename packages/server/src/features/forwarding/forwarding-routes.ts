@@ -5,7 +5,6 @@ import {
   type Engine,
   type Route,
   createRouteFactory,
-  expectUnchanged,
 } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
@@ -17,11 +16,8 @@ import {
   forwardingFacts,
   type OldVault,
 } from '@lockstep/engine-system/forwarding/facts.generated';
-import { writeJournalStorageKey } from '@lockstep/engine-system/forwarding/journal';
 import {
-  forwardedMountsKey,
   parseResumeMountWritesJobKey,
-  sourceVaultStorageKey,
   readForwardedMounts,
   readSourceVaultConfig,
 } from '@lockstep/engine-system/forwarding/records';
@@ -124,11 +120,7 @@ function configureRoute(host: Pick<Host, 'areExternalCallsAllowed'>): Route<Forw
         isTrusted: fields.honour_tokens,
       };
       await requireVault(vault, call.signal);
-      return {
-        facts: [{ type: 'oldVaultConfigured', ...vault }, ...startUsageRecords(call)],
-        expects: [expectUnchanged(call.state, sourceVaultStorageKey)],
-        reply: {},
-      };
+      return { facts: [{ type: 'oldVaultConfigured', ...vault }, ...startUsageRecords(call)], reply: {} };
     },
   });
 }
@@ -162,7 +154,6 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
           throw new LockstepError('invalid-input', `at most ${forwardedMountsMax} mounts are forwarded`);
         return {
           facts: [{ type: 'mountForwarded', path: mount, isHeld: fields.hold, heldUntilMs }],
-          expects: [forwardedMountsKey, sourceVaultStorageKey].map((key) => expectUnchanged(call.state, key)),
           reply: fields.hold ? { data: { held_until: new Date(heldUntilMs).toISOString() } } : {},
         };
       },
@@ -183,14 +174,7 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
         const mount = parseMountPath(fields.path);
         if (fields.held_until !== undefined) requireHeld(state, mount, fields.held_until);
         if (fields.cursor !== undefined) requireNoForwardedWritesSince(state, mount, fields.cursor);
-        return {
-          facts: [{ type: 'mountMoved', path: mount }],
-          expects: [
-            expectUnchanged(state, forwardedMountsKey),
-            ...(fields.cursor === undefined ? [] : [expectUnchanged(state, writeJournalStorageKey(mount))]),
-          ],
-          reply: {},
-        };
+        return { facts: [{ type: 'mountMoved', path: mount }], reply: {} };
       },
     }),
   ];
@@ -225,11 +209,7 @@ async function expireHold({ state, now }: Call, dueKey: string): Promise<Decisio
   const mount = readForwardedMounts(state).find((item) => item.path === path);
   const isExpired = mount?.isHeld === true && mount.heldUntilMs !== 0 && mount.heldUntilMs <= now;
   if (!isExpired) return { reply: {} };
-  return {
-    facts: [{ type: 'mountForwarded', path: mount.path, isHeld: false, heldUntilMs: 0 }],
-    expects: [expectUnchanged(state, forwardedMountsKey)],
-    reply: {},
-  };
+  return { facts: [{ type: 'mountForwarded', path: mount.path, isHeld: false, heldUntilMs: 0 }], reply: {} };
 }
 
 function formatConfig(vault: OldVault, mounts: ReturnType<typeof readForwardedMounts>): JsonObject {

@@ -1,10 +1,11 @@
-import { type Route, createRouteFactory, expectUnchanged } from '@lockstep/contract/engine';
+import { type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { textField } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
+import { ignoreUpdates } from '@lockstep/contract/read-set';
 import { readWriteJournalHeader, listPathsWrittenAfter } from '@lockstep/engine-system/forwarding/journal';
-import { forwardedMountsKey, isMountForwarded } from '@lockstep/engine-system/forwarding/records';
+import { isMountForwarded } from '@lockstep/engine-system/forwarding/records';
 import {
   type ForwardingFact,
   forwardingFacts,
@@ -62,7 +63,6 @@ export function migrationJournalRoutes(): readonly Route<ForwardingFact>[] {
         const id = call.random(8).toString('hex');
         return {
           facts: [{ type: 'journalStarted', mount, id }],
-          expects: [expectUnchanged(call.state, forwardedMountsKey)],
           reply: { data: { cursor: formatCursor({ id, count: 0 }) } },
         };
       },
@@ -82,7 +82,11 @@ export function migrationJournalRoutes(): readonly Route<ForwardingFact>[] {
       handle: ({ state }, fields) => {
         const mount = `${fields.path}/`;
         return {
-          facts: readWriteJournalHeader(state, mount) === undefined ? [] : [{ type: 'journalEnded', mount }],
+          facts:
+            readWriteJournalHeader(ignoreUpdates(state, 'each forwarded write updates the journal'), mount) ===
+            undefined
+              ? []
+              : [{ type: 'journalEnded', mount }],
           reply: {},
         };
       },

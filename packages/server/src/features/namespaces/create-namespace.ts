@@ -1,12 +1,7 @@
-import { type Call, type Decision, type Expectation, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision, Expectation } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { buildInitialQuota } from '@lockstep/engine-system/namespaces/default-quota';
-import {
-  childNameCountKey,
-  childNamespaceKey,
-  defaultQuotaKey,
-  namespaceCountKey,
-} from '@lockstep/engine-system/namespaces/keys';
+import { childNameCountKey, namespaceCountKey } from '@lockstep/engine-system/namespaces/keys';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { findChildIgnoringCase } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
@@ -60,8 +55,6 @@ export function createNamespace(
   return {
     facts: [{ type: 'namespaceCreated', ...record }],
     expects: [
-      expectUnchanged(call.state, defaultQuotaKey),
-      { kind: 'absent', key: childNamespaceKey(parent.id, name) },
       requireBelow(
         call,
         childNameCountKey(parent.id),

@@ -1,10 +1,11 @@
 // The requests that start, force and observe a deletion. The sweeper does the work: see cleanup/delete-namespace.ts.
 
 import { countLeases, listLeaseIds } from '@lockstep/engine-system/leases/read-leases';
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import { LockstepError } from '@lockstep/contract/errors';
-import { childNameCountKey, namespaceRecordKey } from '@lockstep/engine-system/namespaces/keys';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
+import { childNameCountKey } from '@lockstep/engine-system/namespaces/keys';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { Namespace, NamespaceFact } from '@lockstep/engine-system/namespaces/facts.generated';
 import type { Host } from '../../request/host.ts';
@@ -20,11 +21,7 @@ export function startDeletion(call: Call, { id, deletion }: Namespace): Decision
     throw new LockstepError('failed-precondition', 'unable to delete namespace containing child namespaces', {
       hint: 'delete its children first',
     });
-  return {
-    facts: [{ type: 'namespaceClosed', id }],
-    expects: [expectUnchanged(call.state, namespaceRecordKey(id)), { kind: 'absent', key: childNameCountKey(id) }],
-    reply,
-  };
+  return { facts: [{ type: 'namespaceClosed', id }], reply };
 }
 
 /** Lets a deletion drop its remaining leases. The reply lists them, because their credentials may still work. */
@@ -36,7 +33,7 @@ export async function forceDeletion(host: Host, call: Call, record: Namespace): 
       'failed-precondition',
       `delete namespace "${record.path}" without force first, so that its leases are revoked`,
     );
-  const leases = host.state(getRecordScope(record).mounts.lease);
+  const leases = ignoreConflicts(host.state(getRecordScope(record).mounts.lease), 'they appear only in the reply');
   const count = countLeases(leases);
   const ids = await listLeaseIds(leases, { prefix: '', limit: leasesPerListOrRevokeBatchMax });
   return {

@@ -1,16 +1,8 @@
 // The routes that limit namespaces. See docs/operations/namespace-limits.md.
-import {
-  allowInNamespaces,
-  type Call,
-  createRouteFactory,
-  type Decision,
-  expectUnchanged,
-  type Route,
-} from '@lockstep/contract/engine';
+import { allowInNamespaces, type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { type FieldSpec, type FieldValues, integerField, listField, textField } from '@lockstep/contract/fields';
-import { rootNamespace } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
 import { resolveAccess } from '@lockstep/engine-system/namespaces/access';
 import { readDefaultQuota } from '@lockstep/engine-system/namespaces/default-quota';
@@ -20,7 +12,7 @@ import {
   type NamespaceQuota,
   namespaceQuotaCodec,
 } from '@lockstep/engine-system/namespaces/facts.generated';
-import { defaultQuotaKey, namespaceAccessKey, namespaceRecordKey } from '@lockstep/engine-system/namespaces/keys';
+import { namespaceAccessKey } from '@lockstep/engine-system/namespaces/keys';
 import { accessListLengthMax } from '@lockstep/engine-system/namespaces/limits';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { readUsage, resourceNames, resources } from '@lockstep/engine-system/namespaces/usage';
@@ -63,7 +55,7 @@ export function quotaRoutes(host: Pick<Host, 'state'>): readonly Route<Namespace
       fields: { ...target, ...quotaFields },
       handle: (call, fields) => {
         const { id } = requireDescendant(call, fields.path);
-        return setQuota(call, id, mergeQuota(readQuota(call, id), fields));
+        return setQuota(id, mergeQuota(readQuota(call, id), fields));
       },
     }),
     route({
@@ -78,7 +70,7 @@ export function quotaRoutes(host: Pick<Host, 'state'>): readonly Route<Namespace
       path,
       summary: 'Remove the quota of a namespace',
       fields: target,
-      handle: (call, fields) => setQuota(call, requireDescendant(call, fields.path).id, undefined),
+      handle: (call, fields) => setQuota(requireDescendant(call, fields.path).id, undefined),
     }),
     route({
       operation: 'read',
@@ -121,7 +113,6 @@ function setDefaultQuota(call: Call, quota: NamespaceQuota | undefined): Decisio
   requireFactVersion(call, 6, 'setting default quotas');
   return {
     facts: [{ type: 'defaultQuotaSet', quota }],
-    expects: [expectUnchanged(call.state, defaultQuotaKey)],
     reply: {},
   };
 }
@@ -136,12 +127,8 @@ function mergeQuota(before: NamespaceQuota, fields: FieldValues<typeof quotaFiel
   return quota;
 }
 
-function setQuota({ state }: Call, id: string, quota: NamespaceQuota | undefined): Decision<NamespaceFact> {
-  return {
-    facts: [{ type: 'namespaceQuotaSet', id, quota }],
-    expects: [expectUnchanged(state, namespaceRecordKey(id))],
-    reply: {},
-  };
+function setQuota(id: string, quota: NamespaceQuota | undefined): Decision<NamespaceFact> {
+  return { facts: [{ type: 'namespaceQuotaSet', id, quota }], reply: {} };
 }
 
 function formatQuota(call: Call, id: string): JsonObject {
@@ -220,18 +207,10 @@ function requireRules(field: string, rules: readonly string[]): readonly string[
   throw fieldError(field, `has "${invalid}", which is not an address such as 10.0.0.0/8 or 10.0.0.5:5432`);
 }
 
-function setAccess(call: Call, { id, ancestors }: Scope, access: NamespaceAccess | undefined): Decision<NamespaceFact> {
+function setAccess(call: Call, { id }: Scope, access: NamespaceAccess | undefined): Decision<NamespaceFact> {
   if (call.factVersion < 5)
     throw new LockstepError('failed-precondition', 'namespaces need a finished upgrade; run `lockstep upgrade finish`');
-  const keys = [
-    ...[...ancestors, id].map(namespaceAccessKey),
-    ...(id === rootNamespace ? [] : [namespaceRecordKey(id)]),
-  ];
-  return {
-    facts: [{ type: 'namespaceAccessSet', id, access }],
-    expects: keys.map((key) => expectUnchanged(call.state, key)),
-    reply: {},
-  };
+  return { facts: [{ type: 'namespaceAccessSet', id, access }], reply: {} };
 }
 
 /** Returns the namespace at a path that is relative to the request's namespace. It may be locked or being deleted. */

@@ -1,16 +1,8 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { NamespaceId, rootNamespace } from '@lockstep/contract/ids';
-import {
-  type Call,
-  type Capability,
-  type Decision,
-  type Route,
-  createRouteFactory,
-  expectUnchanged,
-} from '@lockstep/contract/engine';
+import { type Call, type Capability, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError, fieldError } from '@lockstep/contract/errors';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
-import { namespaceRecordKey } from '@lockstep/engine-system/namespaces/keys';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { textField } from '@lockstep/contract/fields';
 import type { Namespace, NamespaceFact, NamespaceLock } from '@lockstep/engine-system/namespaces/facts.generated';
@@ -67,7 +59,6 @@ function lock(host: Host, call: Call, targetPath: string): Decision<NamespaceFac
   const key = generateAlphanumeric(call.random);
   return {
     facts: [{ type: 'namespaceLockSet', id: record.id, lock: { keyHash: hashKey(key), lockedBy } }],
-    expects: [expectUnchanged(call.state, namespaceRecordKey(record.id))],
     reply: { data: { unlock_key: key } },
     isSecret: true,
   };
@@ -90,7 +81,6 @@ function unlock(host: Host, call: Call, targetPath: string, key: string): Decisi
     throw new LockstepError('invalid-input', 'incorrect unlock key', { field: 'unlock_key' });
   return {
     facts: [{ type: 'namespaceLockSet', id: record.id, lock: undefined }],
-    expects: [expectUnchanged(call.state, namespaceRecordKey(record.id))],
     reply: key === '' ? { warnings: ['Namespace unlocked using sudo capabilities'] } : {},
   };
 }

@@ -6,7 +6,6 @@ import {
   allowInNamespaces,
   createRouteFactory,
   defineEngine,
-  expectUnchanged,
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { applyNamespaceFact } from '@lockstep/engine-system/namespaces/apply';
@@ -18,7 +17,6 @@ import {
 } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { listedNamespaceMetadataLengthMax, namespacesPerListMax } from '@lockstep/engine-system/namespaces/limits';
-import { namespaceRecordKey } from '@lockstep/engine-system/namespaces/keys';
 import { requireNamespaceName } from '@lockstep/engine-system/namespaces/namespace-name';
 import { type Namespace, type NamespaceFact, namespaceFacts } from '@lockstep/engine-system/namespaces/facts.generated';
 import type { Host } from '../../request/host.ts';
@@ -103,7 +101,7 @@ function writeRoutes(host: Host): readonly Route<NamespaceFact>[] {
         const metadata = parseNamespaceMetadata(fields.custom_metadata);
         return existing === undefined
           ? createNamespace(host, call, fields.name, metadata)
-          : setMetadata(call, existing, metadata);
+          : setMetadata(existing, metadata);
       },
     }),
     route({
@@ -116,7 +114,6 @@ function writeRoutes(host: Host): readonly Route<NamespaceFact>[] {
         if (existing === undefined) throw new LockstepError('invalid-input', 'namespace not found');
         const merged = Object.entries({ ...formatMetadata(existing), ...fields.custom_metadata });
         return setMetadata(
-          call,
           existing,
           parseNamespaceMetadata(Object.fromEntries(merged.filter(([, value]) => value !== null))),
         );
@@ -164,11 +161,7 @@ function findChild(call: Call, childName: string): Namespace | undefined {
   return findChildNamespace(call.state, call.namespace.id, childName);
 }
 
-function setMetadata(
-  call: Call,
-  record: Namespace,
-  customMetadata: Namespace['customMetadata'],
-): Decision<NamespaceFact> {
+function setMetadata(record: Namespace, customMetadata: Namespace['customMetadata']): Decision<NamespaceFact> {
   if (record.deletion !== undefined)
     throw new LockstepError(
       'failed-precondition',
@@ -176,7 +169,6 @@ function setMetadata(
     );
   return {
     facts: [{ type: 'namespaceMetadataSet', id: record.id, customMetadata }],
-    expects: [expectUnchanged(call.state, namespaceRecordKey(record.id))],
     reply: { data: formatNamespace({ ...record, customMetadata }) },
   };
 }

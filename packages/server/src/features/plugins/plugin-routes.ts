@@ -7,14 +7,12 @@ import {
   type Engine,
   type Route,
   createRouteFactory,
-  expectUnchanged,
 } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { builtInPluginNames, checkPluginFile } from '@lockstep/engine-database/databases';
 import { type RegisteredPlugin, type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
-import { pluginsKey } from '@lockstep/engine-system/keys';
 import { pluginArgOrEnvVarLengthMax, pluginArgsOrEnvVarsMax, pluginsMax } from '@lockstep/engine-system/limits';
 import { readPlugins } from '@lockstep/engine-system/plugin-catalog';
 import { aliasField } from '@lockstep/contract/canonical';
@@ -157,11 +155,7 @@ async function register(
   if (registered.length >= pluginsMax)
     throw new LockstepError('invalid-input', `at most ${pluginsMax} plugins can be registered`);
   await checkPluginFile(plugins.resolveFile(plugin));
-  return {
-    facts: [{ type: 'pluginRegistered', ...plugin }],
-    expects: [expectUnchanged(call.state, pluginsKey)],
-    reply: {},
-  };
+  return { facts: [{ type: 'pluginRegistered', ...plugin }], reply: {} };
 }
 
 function validatePlugin(fields: FieldValues<typeof registration>): RegisteredPlugin {

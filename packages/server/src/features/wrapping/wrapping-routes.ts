@@ -1,7 +1,6 @@
 import { parseExactJson } from '@lockstep/contract/json';
 import { type Token, expectUseLeft, getTokenNamespace } from '@lockstep/auth/token/lookup';
 import { type TokenFact, tokenFacts } from '@lockstep/auth/token/facts.generated';
-import { tokenStorageKey } from '@lockstep/auth/token/keys';
 import { tokenLengthMax } from '@lockstep/auth/token/limits';
 import {
   type Call,
@@ -11,7 +10,6 @@ import {
   type Reply,
   type Route,
   createRouteFactory,
-  expectUnchanged,
 } from '@lockstep/contract/engine';
 import { bodyField, textField, withExactNumbers } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
@@ -49,7 +47,7 @@ export function wrappingRoutes(host: Host): Engine {
         findSubject: () => ({ kind: 'wrapping-token' }),
         summary: 'Unwrap a response and revoke its wrapping token',
         fields: { token },
-        handle: (call, fields) => unwrap(call, requireWrapping(host, call, fields.token)),
+        handle: (call, fields) => unwrap(requireWrapping(host, call, fields.token)),
       }),
       route({
         operation: 'write',
@@ -61,7 +59,7 @@ export function wrappingRoutes(host: Host): Engine {
           const { found } = response;
           const path = getCreationPath(call, response);
           const wrapping = { path, ttlSeconds: found.ttlSeconds, isPublic: isPublicWrappingToken(found) };
-          return { ...unwrap(call, response), wrapping };
+          return { ...unwrap(response), wrapping };
         },
       }),
       ...lookupRoutes(host),
@@ -126,10 +124,10 @@ function requireWrapping(host: Host, call: Call, tokenText: string): WrappedResp
 }
 
 /** Spends the token's only use, on the same condition as a request that presents the token, and revokes it. */
-function unwrap(call: Call, { found, reply }: WrappedResponse): Decision<TokenFact> {
+function unwrap({ found, reply }: WrappedResponse): Decision<TokenFact> {
   return {
     facts: [{ type: 'tokenRevoked', id: found.id, orphansChildren: false }],
-    expects: [expectUnchanged(call.state, tokenStorageKey(found.id)), expectUseLeft(found)],
+    expects: [expectUseLeft(found)],
     reply,
     isSecret: true,
   };

@@ -68,11 +68,11 @@ export async function handleAutoJoinRequest(
     createdMs: call.now,
     expiresMs: call.now + autoJoinInviteTtlMs,
   };
-  const { pin, facts, expects } = await buildInviteFacts(call, deps, {
+  const { pin, facts } = await buildInviteFacts(call, deps, {
     invitation,
     invites: await readInvitesAndCheckLimit(call),
   });
-  return { facts, expects, reply: buildReply(pin, invitation.expiresMs) };
+  return { facts, reply: buildReply(pin, invitation.expiresMs) };
 }
 
 /** Calls `open` to decrypt a request. A failure counts against the client's limit on failed join attempts. */

@@ -1,5 +1,4 @@
 import { setImmediate } from 'node:timers/promises';
-import { expectUnchanged } from '@lockstep/contract/engine';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { requestDeadlineMs } from '../../../limits.ts';
@@ -51,7 +50,8 @@ export async function deliverPendingWebhookEvents(
   const before = readWebhookProgress(host.state(mount), name);
   if (webhook === undefined || before.retryAtMs > now) return false;
   const { restoredIndex } = host;
-  const expects = [{ ...expectUnchanged(host.state(mount), webhookProgressStorageKey(name)), mount }];
+  const key = webhookProgressStorageKey(name);
+  const expects = [{ kind: 'unchanged', mount, key, version: host.state(mount).version(key) }] as const;
   const isCurrent = (): boolean =>
     !signal.aborted && isDue() && host.restoredIndex === restoredIndex && host.areExpectationsMet(expects, now);
   const mayContinue = (): boolean =>

@@ -1,4 +1,4 @@
-import { type Call, type Decision, expectUnchanged } from '@lockstep/contract/engine';
+import type { Call, Decision } from '@lockstep/contract/engine';
 import { assert, fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { durationField, type FieldSpecs, integerField, textField } from '@lockstep/contract/fields';
@@ -8,12 +8,7 @@ import type { Host } from '../../../request/host.ts';
 import { eventPathFilterLengthMax, eventTypeFilterLengthMax } from '../limits.ts';
 import type { Webhook, WebhookFact } from '../../../apply/webhooks/facts.generated.ts';
 import * as limits from './limits.ts';
-import {
-  webhookNamesStorageKey,
-  readWebhookNames,
-  readWebhook,
-  webhookStorageKey,
-} from '../../../apply/webhooks/records.ts';
+import { readWebhookNames, readWebhook } from '../../../apply/webhooks/records.ts';
 import { resolveWebhookAcl } from './webhook-acl.ts';
 import { sourceVaultTokenIdPrefix } from '../../../request/old-identity.ts';
 
@@ -77,11 +72,7 @@ export function writeWebhook(host: Host, call: Call, values: Values): Decision<W
     throw new LockstepError('denied', 'permission denied', {
       hint: `this webhook also needs read on sys/events/subscribe/${webhook.types}`,
     });
-  return {
-    facts: [{ type: 'webhookWritten', webhook, restoredMs: host.restoredMs }],
-    expects: [expectUnchanged(state, webhookNamesStorageKey), expectUnchanged(state, webhookStorageKey(name))],
-    reply: {},
-  };
+  return { facts: [{ type: 'webhookWritten', webhook, restoredMs: host.restoredMs }], reply: {} };
 }
 
 function mergeSettings(values: Values, before: Webhook | undefined): Omit<Webhook, 'name' | 'policies' | 'entityId'> {
