@@ -142,6 +142,16 @@ test('rejects a body that is not JSON instead of using the default fields', asyn
   expect(response.status).toBe(415);
 });
 
+test('refuses to wrap a response instead of returning it in plaintext', async () => {
+  const headers = { 'X-Vault-Wrap-TTL': '5m' };
+  const nonce = await root.read('nonce', 'sys/rekey/init');
+  const key = getAt(node.initResponse, 'recovery_keys.0');
+  const response = await node.call('POST', 'sys/rotate/recovery/update', { headers, body: { nonce, key } });
+  expect([response.status, response.text]).toEqual([400, expect.stringContaining('X-Vault-Wrap-TTL')]);
+  expect(await root.read('progress', 'sys/rekey/init')).toBe(0);
+  expect((await node.call('GET', 'sys/seal-status', { headers })).status).toBe(200);
+});
+
 test.each(['sys/seal', 'sys/loggers/core', 'sys/seals/shamir'])('responds to PATCH %s with 405', async (path) => {
   const headers = { 'Content-Type': 'application/merge-patch+json' };
   expect((await node.call('PATCH', path, { headers, body: {} })).status).toBe(405);

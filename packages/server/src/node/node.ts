@@ -18,6 +18,7 @@ import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
 import { requestsLoggedPerSecondMax } from '../telemetry/limits.ts';
 import { LogRateLimiter } from '../telemetry/log-rate-limiter.ts';
 import { createRootOnlyError, type MaybeScopedRequest, rootScope } from '../request/scope.ts';
+import { parseWrapTtl } from '../request/wrapping-token.ts';
 import { chargeNodeRequest, mayBeNamespacedNodeRequest, resolveNodeRequestScope } from './scope-node-request.ts';
 
 /** Creates the request handler that the HTTP and gRPC listeners share. */
@@ -165,6 +166,9 @@ async function handleNodeRequest(
   // An operator must be able to remove a quota that blocks all requests.
   if (route.access !== 'break-glass') await chargeNodeRequest(node, request);
   const authorizedAt = await authorizeNodeRequest(node, request, match);
+  // As in OpenBao, public routes ignore the header. The others can return key shares, which must not leave unwrapped.
+  if (route.access !== 'public' && parseWrapTtl(request) !== undefined)
+    throw new LockstepError('invalid-input', 'the response of this path cannot be wrapped; omit X-Vault-Wrap-TTL');
   if (request.rawBody !== undefined) throw new LockstepError('unsupported-media-type', 'this path takes JSON');
   const { values, unknown } = parseFields(route.fields, request.data, parameters);
   const call: NodeCall = { request, authorizedAt, unknownFields: unknown };
