@@ -120,6 +120,8 @@ export interface Decision<Fact> {
    * are its bookkeeping, such as the use of a secret ID, and are recorded even if a later step refuses the login.
    */
   readonly completionFacts?: readonly Fact[];
+  /** Encoded facts of the identity mount that are recorded with `facts`. Only a token with an `entity_alias` has them. */
+  readonly identityFacts?: readonly Uint8Array[];
   /** Continues a login that awaits a second factor. Only `sys/mfa/validate` sets it, together with `login`. */
   readonly mfaValidation?: MfaValidation;
   /** Requests a lease. The server creates it and adds it to the reply. */

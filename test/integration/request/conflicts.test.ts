@@ -177,6 +177,7 @@ describe('64 concurrent clients see no contention', () => {
     ['tokens', () => ['auth/token/create', {}]],
     ['tokens of a role', () => ['auth/token/create/web', {}]],
     ['tokens with new entities', (index) => ['auth/token/create/web', { entity_alias: `a${index}` }]],
+    ['tokens with one new entity', () => ['auth/token/create/web', { entity_alias: 'shared' }]],
     ['ciphertexts of a new key', () => ['transit/encrypt/shared', { plaintext: 'YQ==' }]],
     ['SSH certificates', () => ['ssh/sign/web', { public_key: publicKey, valid_principals: 'a' }]],
   ])('when they write %s', async (_name, build) => {

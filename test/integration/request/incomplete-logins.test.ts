@@ -263,3 +263,15 @@ describe('a refused login', () => {
     for (const error of errors) expect(error).toContain('invalid username or password');
   });
 });
+
+test('a refused token does not create the entity of its entity_alias', async () => {
+  await write('sys/namespaces/aliases');
+  await write('aliases/auth/token/roles/jobs', { allowed_entity_aliases: '*' });
+  const create = (entity_alias: string): Promise<Reply> =>
+    write('aliases/auth/token/create/jobs', { entity_alias, policies: ['default'] });
+  const { auth } = await create('first');
+  await write('sys/quotas/namespace/aliases', { max_tokens: 1 });
+  await expect(create('second')).rejects.toThrow('max_tokens');
+  const entities = await node.send({ operation: 'list', path: 'aliases/identity/entity/id', token });
+  expect(entities.data?.['keys']).toEqual([auth?.entityId]);
+});

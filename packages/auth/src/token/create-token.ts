@@ -37,11 +37,11 @@ interface CreationMode {
  * Creates a child of the caller's token, or an orphan token. Setting a custom ID or a period requires root or sudo
  * privileges. So does granting policies that the caller lacks.
  */
-export async function createToken(
+export function createToken(
   call: Call,
   request: CreateRequest,
   options: { readonly mode: CreationMode; readonly host: TokenEngineHost },
-): Promise<Decision<TokenFact>> {
+): Decision<TokenFact> {
   const { mode, host } = options;
   const parent = toParentInNamespace(call, request, requireCallerToken(call, host));
   if (isBatchToken(parent)) throw new LockstepError('invalid-input', 'batch tokens cannot create more tokens');
@@ -50,16 +50,10 @@ export async function createToken(
   const requested = { ...request, ttl: request.ttl || request.lease };
   const params = applyRoleSettings(requested, { role: mode.role, parent, address: call.from?.address ?? '' });
   requireAlias(request.entity_alias, mode.role);
-  const isBatchWanted = params.type === 'batch';
-  // Resolving `entity_alias` can create an entity. To keep an invalid request from creating one, `decide` is called
-  // twice: first only to validate the request, then with the resolved entity.
-  const decide = (aliasEntityId: string): Decision<TokenFact> =>
-    isBatchWanted
-      ? createBatch(call, params, { parent, mode, host, aliasEntityId })
-      : createService(call, params, { parent, mode, aliasEntityId });
-  if (request.entity_alias === '') return annotateReply(call, decide(''), host);
-  decide('');
-  return annotateReply(call, decide(await host.resolveAliasEntity(call, request.entity_alias)), host);
+  const entity = request.entity_alias === '' ? undefined : host.resolveAliasEntity(call, request.entity_alias);
+  const context = { parent, mode, host, aliasEntityId: entity?.entityId ?? '' };
+  const decision = params.type === 'batch' ? createBatch(call, params, context) : createService(call, params, context);
+  return annotateReply(call, entity === undefined ? decision : { ...decision, identityFacts: entity.facts }, host);
 }
 
 /**

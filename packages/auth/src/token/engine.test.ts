@@ -29,7 +29,7 @@ import { deriveTokenId } from './token-id.ts';
 const tokenEngine = createTokenEngine({
   identityPolicies: () => [],
   unknownPolicies: (_namespace, names) => names.filter((name) => name === 'misspelled'),
-  resolveAliasEntity: (_call, name) => Promise.resolve(`entity of ${name}`),
+  resolveAliasEntity: (_call, name) => ({ entityId: `entity of ${name}`, facts: [] }),
   renewLogin: () => Promise.reject(new Error('no login method')),
   sealToken: (record) => Buffer.from(record).reverse(),
   openToken: (sealed) => Buffer.from(sealed).reverse(),

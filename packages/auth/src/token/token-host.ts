@@ -13,10 +13,13 @@ export interface TokenEngineHost {
   /** Returns the names for which the namespace has no policy. */
   readonly unknownPolicies: (namespace: NamespaceId, names: readonly string[]) => readonly string[];
   /**
-   * Returns the ID of the entity that has this alias on the token mount. Creates the entity immediately if none exists.
-   * Rejects with `denied` if the entity is disabled.
+   * Returns the ID of the entity that has this alias on the token mount. `facts` create the entity if none exists.
+   * Throws `denied` if the entity is disabled.
    */
-  readonly resolveAliasEntity: (call: Call, name: string) => Promise<string>;
+  readonly resolveAliasEntity: (
+    call: Call,
+    name: string,
+  ) => { readonly entityId: string; readonly facts: readonly Uint8Array[] };
   /**
    * Revalidates a token with the auth method that issued it. Rejects if the method denies the renewal or no longer
    * exists.

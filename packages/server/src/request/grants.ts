@@ -63,7 +63,12 @@ export function buildIssuedCredentialFacts(host: Host, options: DecidedRequest):
 }
 
 function issueCredentials(host: Host, options: DecidedRequest): IssuedCredentialFacts {
-  const { login, lease, effect, mfaValidation: validation, wrapping, reply } = options.decision;
+  const { login, lease, effect, mfaValidation: validation, wrapping, reply, identityFacts } = options.decision;
+  if (identityFacts !== undefined) {
+    const { scope, call } = options.admitted;
+    const mount = scope.mounts.identity;
+    return { ...noGrants, facts: identityFacts.map((fact) => ({ mount, factVersion: call.factVersion, fact })) };
+  }
   if (wrapping !== undefined && typeof reply !== 'function')
     return { ...noGrants, ...buildWrappingToken(host, options.admitted, reply, wrapping) };
   if (options.admitted.mount.view.id === options.admitted.scope.mounts.cubbyhole)

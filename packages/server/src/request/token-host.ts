@@ -1,15 +1,13 @@
+import { identityFacts } from '@lockstep/auth/identity/facts.generated';
 import type { TokenEngineHost } from '@lockstep/auth/token/token-host';
 import { LockstepError } from '@lockstep/contract/errors';
-import { ReadSet, ignoreConflicts } from '@lockstep/contract/read-set';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { hasPolicy } from '@lockstep/policy/read-policy';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
-import { requestDeadlineMs } from '../limits.ts';
 import { renewLoginToken } from './renew-login.ts';
 import { ClientHeldValueEncryptor, type KeyringSource } from './keyring-sealer.ts';
 import { findOrCreateLoginEntity } from './login.ts';
-import { toIdentityRecords } from './login-mfa.ts';
 import { listIdentityPolicies, readIdentity } from './authenticate.ts';
-import { expectWithinQuotas } from './namespace-quotas.ts';
 import type { Host } from './host.ts';
 
 /** Creates the node services that the token engine depends on. */
@@ -23,15 +21,10 @@ export function createTokenEngineHost(host: Host, sealController: KeyringSource)
       listIdentityPolicies(readIdentity(forReply, { mounts: getNamespaceMounts(namespace) }, entityId)),
     unknownPolicies: (namespace, names) =>
       names.filter((name) => !hasPolicy(forReply.state(getNamespaceMounts(namespace).policy), name)),
-    resolveAliasEntity: async (call, name) => {
+    resolveAliasEntity: (call, name) => {
       const login = { alias: { name, metadata: {} }, groups: [] };
-      // The entity has its own transaction, and so its own read set.
-      const reads = new ReadSet();
-      const { entity } = host.trackReads(reads, () => findOrCreateLoginEntity(host, call, call.mount, login));
-      const facts = toIdentityRecords(call, entity.facts);
-      const expects = reads.take(expectWithinQuotas(call.namespace));
-      await host.recordFacts({ facts, expects }, performance.now() + requestDeadlineMs);
-      return entity.entityId;
+      const { entity } = findOrCreateLoginEntity(host, call, call.mount, login);
+      return { entityId: entity.entityId, facts: entity.facts.map((fact) => identityFacts.encode(fact)) };
     },
     renewLogin: (call, token, seconds) => renewLoginToken(host, { call, token, seconds }),
     sealToken: (record) => sealer.seal(record),
