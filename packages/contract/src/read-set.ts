@@ -102,6 +102,14 @@ export function ignoreUpdates(state: ReadableState, _reason: string): ReadableSt
   return { get: (key) => (version(key) === 0 ? undefined : state.source.get(key)), version, keys: state.keys };
 }
 
+/**
+ * Returns the decision to delete records whatever they contain. It ignores conflicts, so a client that keeps updating a
+ * record cannot prevent its deletion. Apply must accept the facts if the records are already gone.
+ */
+export function buildDeletion<const Fact>(facts: readonly Fact[]): Decision<Fact> {
+  return { facts, ignoresConflicts: 'the records are deleted whatever they contain', reply: {} };
+}
+
 class TrackedState implements ReadableState {
   readonly source: ReadableState;
   readonly keys: ReadableState['keys'];

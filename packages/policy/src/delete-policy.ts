@@ -1,6 +1,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isPolicyName, parsePolicyName } from '@lockstep/contract/policy-name';
+import { buildDeletion } from '@lockstep/contract/read-set';
 import { defaultPolicyName, rootPolicyName } from './built-in.ts';
 import type { PolicyFact } from './facts.generated.ts';
 import { policyStorageKey } from './keys.ts';
@@ -12,5 +13,5 @@ export function deletePolicy(call: Call, request: { readonly name: string }): De
   if (name === rootPolicyName || name === defaultPolicyName)
     throw new LockstepError('invalid-input', `cannot delete "${name}" policy`);
   if (call.state.get(policyStorageKey(name)) === undefined) return { reply: {} };
-  return { facts: [{ type: 'policyDeleted', name }], reply: {} };
+  return buildDeletion([{ type: 'policyDeleted', name }]);
 }

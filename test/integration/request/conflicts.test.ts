@@ -1,12 +1,16 @@
 import { randomBytes } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
-import { type Call, createRouteFactory, defineEngine, type Reply } from '@lockstep/contract/engine';
+import { identity } from '@lockstep/auth/identity/engine';
+import { type Call, createRouteFactory, defineEngine, type Engine, type Reply } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { Secret } from '@lockstep/contract/secret';
+import { tryEngine } from '@lockstep/contract/try-engine';
 import { createEmptyMemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
+import { pki } from '@lockstep/engine-pki/engine';
 import { type CubbyholeFact, cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts.generated';
 import { cubbyholePrefix } from '@lockstep/engine-system/cubbyhole/keys';
+import { policyEngine } from '@lockstep/policy/engine';
 import { policyStorageKey } from '@lockstep/policy/keys';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
@@ -209,4 +213,19 @@ describe('64 concurrent clients see no contention', () => {
     // Hashing is slow, and conflicts would exhaust the eight attempts of some of these.
     await Promise.all(Array.from({ length: 12 }, () => expect(logInWith('wrong')).rejects.toThrow('invalid username')));
   });
+});
+
+test.each<[string, Engine, Data]>([
+  ['policies/acl/busy', policyEngine, { policy }],
+  ['policies/password/busy', policyEngine, { policy: 'length = 20\nrule "charset" { charset = "abc" }' }],
+  ['entity/name/busy', identity, {}],
+  ['group/name/busy', identity, {}],
+  ['roles/busy', pki, {}],
+])('a client that keeps updating %s cannot prevent its deletion', async (path, engine, data) => {
+  const harness = tryEngine(engine, { random: randomBytes });
+  await harness.request('write', path, data);
+  const deletion = await harness.decide('delete', path);
+  await harness.request('write', path, data);
+  expect(harness.record(deletion).kind).toBe('applied');
+  expect((await harness.decide('delete', path)).facts ?? []).toEqual([]);
 });

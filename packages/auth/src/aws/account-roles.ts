@@ -2,6 +2,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpecs, textField } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
+import { buildDeletion } from '@lockstep/contract/read-set';
 import { type AwsAccountRole, awsAccountRoleCodec, type AwsFact } from './facts.generated.ts';
 import { accountRoleKey } from './keys.ts';
 import { arnLengthMax } from './limits.ts';
@@ -47,5 +48,5 @@ export function readAccountRole(call: Call, fields: AccountRequest): Decision<Aw
 
 export function deleteAccountRole(call: Call, { account_id: accountId }: AccountRequest): Decision<AwsFact> {
   const exists = findAccountRole(call.state, accountId) !== undefined;
-  return { facts: exists ? [{ type: 'accountRoleDeleted', accountId }] : [], reply: {} };
+  return buildDeletion(exists ? [{ type: 'accountRoleDeleted', accountId }] : []);
 }

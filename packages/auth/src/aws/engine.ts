@@ -7,6 +7,7 @@ import {
   type Engine,
   type Route,
 } from '@lockstep/contract/engine';
+import { buildDeletion } from '@lockstep/contract/read-set';
 import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import {
@@ -48,7 +49,7 @@ const routes: readonly Route<AwsFact>[] = [
   route({ operation: 'list', path: 'roles', aliasOf: 'role', summary: 'List roles', fields: paginationFields, handle: listUnder(rolePrefix) }),
   route({ operation: 'write', path: 'role/:role', summary: 'Create or update a role', fields: roleFields, exists: (call, { role }) => awsRoles.find(call.state, role) !== undefined, handle: writeRole }),
   route({ operation: 'read', path: 'role/:role', summary: 'Read a role', fields: nameFields, handle: (call, { role }) => ({ reply: { data: formatRole(awsRoles.require(call.state, role)) } }) }),
-  route({ operation: 'delete', path: 'role/:role', summary: 'Delete a role', fields: nameFields, handle: (call, { role }) => ({ facts: awsRoles.find(call.state, role) === undefined ? [] : [{ type: 'roleDeleted', name: role }], reply: {} }) }),
+  route({ operation: 'delete', path: 'role/:role', summary: 'Delete a role', fields: nameFields, handle: (call, { role }) => buildDeletion(awsRoles.find(call.state, role) === undefined ? [] : [{ type: 'roleDeleted', name: role }]) }),
   route({ operation: 'write', path: 'login', summary: 'Log in with a signed sts:GetCallerIdentity request', fields: loginFields, isPublic: true, handle: logIn }),
 ];
 

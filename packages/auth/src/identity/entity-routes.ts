@@ -4,6 +4,7 @@ import { booleanField, listField, mapField, textField } from '@lockstep/contract
 import { listPageFields } from '@lockstep/contract/list-page';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { generateUuid } from '@lockstep/contract/uuid';
+import { buildDeletion } from '@lockstep/contract/read-set';
 import { parseIdentityMetadata, parseIdentityPolicyNames } from './validate-fields.ts';
 import type { Entity, IdentityFact } from './facts.generated.ts';
 import { entityNameIndexKey, entityPrefix } from './keys.ts';
@@ -67,7 +68,7 @@ function replyWithEntity(call: Call, found: Entity | undefined): Decision<Identi
 }
 
 function remove(found: Entity | undefined): Decision<IdentityFact> {
-  return { facts: found === undefined ? [] : [{ type: 'entityRemoved', id: found.id }], reply: {} };
+  return buildDeletion(found === undefined ? [] : [{ type: 'entityRemoved', id: found.id }]);
 }
 
 const listRoutes: readonly Route<IdentityFact>[] = (['id', 'name'] as const).map((by) =>
@@ -145,12 +146,12 @@ export const entityRoutes: readonly Route<IdentityFact>[] = [
     restrictedBy: ['entity/id/:entity_ids'],
     summary: 'Delete multiple entities',
     fields: { entity_ids: listField({ description: 'IDs of the entities to delete', required: true }) },
-    handle: (call, fields) => ({
-      facts: fields.entity_ids
-        .filter((entityId) => readEntity(call.state, entityId) !== undefined)
-        .map((entityId): IdentityFact => ({ type: 'entityRemoved', id: entityId })),
-      reply: {},
-    }),
+    handle: (call, fields) =>
+      buildDeletion(
+        fields.entity_ids
+          .filter((entityId) => readEntity(call.state, entityId) !== undefined)
+          .map((entityId): IdentityFact => ({ type: 'entityRemoved', id: entityId })),
+      ),
   }),
   route({
     operation: 'write',

@@ -6,7 +6,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { generateUuid } from '@lockstep/contract/uuid';
-import { ignoreConflicts } from '@lockstep/contract/read-set';
+import { buildDeletion, ignoreConflicts } from '@lockstep/contract/read-set';
 import { parseIdentityMetadata, parseIdentityPolicyNames } from './validate-fields.ts';
 import type { Group, IdentityFact } from './facts.generated.ts';
 import { groupNameIndexKey, groupPrefix } from './keys.ts';
@@ -139,10 +139,8 @@ async function replyWithGroup(call: Call, found: Group | undefined): Promise<Dec
   return { reply: { data: await formatGroup(call, found) } };
 }
 
-const remove = (found: Group | undefined): Decision<IdentityFact> => ({
-  facts: found === undefined ? [] : [{ type: 'groupRemoved', id: found.id }],
-  reply: {},
-});
+const remove = (found: Group | undefined): Decision<IdentityFact> =>
+  buildDeletion(found === undefined ? [] : [{ type: 'groupRemoved', id: found.id }]);
 
 const listRoutes: readonly Route<IdentityFact>[] = (['id', 'name'] as const).map((by) =>
   route({

@@ -3,6 +3,7 @@
 import { type Call, defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { trimmedField } from '@lockstep/contract/canonical';
+import { buildDeletion } from '@lockstep/contract/read-set';
 import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { tokenLengthMax } from '../signed-token/limits.ts';
@@ -58,7 +59,7 @@ const routes: readonly Route<JwtFact>[] = [
   route({ operation: 'list', path: 'role', summary: 'List roles', fields: paginationFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }) }),
   route({ operation: 'write', path: 'role/:name', summary: 'Create or update a role', fields: roleFields, exists: (call, { name }) => jwtRoles.find(call.state, name) !== undefined, handle: writeRole }),
   route({ operation: 'read', path: 'role/:name', summary: 'Read a role', fields: nameFields, handle: (call, { name }) => ({ reply: { data: formatRole(jwtRoles.require(call.state, name)) } }) }),
-  route({ operation: 'delete', path: 'role/:name', summary: 'Delete a role', fields: nameFields, handle: (call, { name }) => ({ facts: jwtRoles.find(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }], reply: {} }) }),
+  route({ operation: 'delete', path: 'role/:name', summary: 'Delete a role', fields: nameFields, handle: (call, { name }) => buildDeletion(jwtRoles.find(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }]) }),
   route({ operation: 'write', path: 'login', summary: 'Log in with a JWT', fields: { role, jwt: jwtField }, isPublic: true, handle: logIn }),
   route({ operation: 'write', path: 'oidc/auth_url', summary: 'Start an OIDC login', fields: authUrlFields, isPublic: true, handle: buildOidcAuthUrl }),
   route({ operation: 'read', path: 'oidc/callback', summary: 'Complete an OIDC login', fields: callbackFields, isPublic: true, handle: handleCallback }),

@@ -2,6 +2,7 @@
 import { defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { trimmedField } from '@lockstep/contract/canonical';
+import { buildDeletion } from '@lockstep/contract/read-set';
 import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { tokenLengthMax } from '../signed-token/limits.ts';
@@ -27,7 +28,7 @@ const routes: readonly Route<KubernetesFact>[] = [
   route({ operation: 'list', path: 'role', summary: 'List roles', fields: paginationFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }) }),
   route({ operation: 'write', path: 'role/:name', summary: 'Create or update a role', fields: roleFields, exists: (call, { name }) => kubernetesRoles.find(call.state, name) !== undefined, handle: writeRole }),
   route({ operation: 'read', path: 'role/:name', summary: 'Read a role', fields: nameFields, handle: (call, { name }) => ({ reply: { data: formatRole(kubernetesRoles.require(call.state, name)) } }) }),
-  route({ operation: 'delete', path: 'role/:name', summary: 'Delete a role', fields: nameFields, handle: (call, { name }) => ({ facts: kubernetesRoles.find(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }], reply: {} }) }),
+  route({ operation: 'delete', path: 'role/:name', summary: 'Delete a role', fields: nameFields, handle: (call, { name }) => buildDeletion(kubernetesRoles.find(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }]) }),
   route({ operation: 'write', path: 'login', summary: 'Log in with a service account token', fields: loginFields, isPublic: true, handle: logIn }),
 ];
 

@@ -119,6 +119,31 @@ describe("a token's entity", () => {
   });
 });
 
+describe("a token's holder", () => {
+  it('cannot prevent revoke-orphan by renewing the token', async () => {
+    const { store, user } = await withUser();
+    const revocation = await store.harness.decide('write', 'revoke-orphan', { token: user });
+    await store.requestAs(user, 'write', 'renew-self');
+    expect(store.harness.record(revocation).kind).toBe('applied');
+  });
+
+  it.each(['revoke-orphan', 'renew', 'renew-accessor'])('cannot prevent %s by using the token', async (path) => {
+    const { store, user } = await withUser({ policies: ['web'], num_uses: 5 });
+    const { id, accessor } = store.find(user)!;
+    const decision = await store.harness.decide('write', path, { token: user, accessor });
+    store.harness.record({ facts: [tokenFacts.encode({ type: 'tokenUsed', id })], reply: {} });
+    expect(store.harness.record(decision).kind).toBe('applied');
+  });
+
+  it('does not keep its children through revoke-orphan if its parent is revoked first', async () => {
+    const { store, user } = await withUser();
+    const { clientToken: token } = await store.create(user);
+    const revocation = await store.harness.decide('write', 'revoke-orphan', { token });
+    await store.requestAs(store.root, 'write', 'revoke', { token: user });
+    expect(store.harness.record(revocation).kind).toBe('conflict');
+  });
+});
+
 describe('create rejects', () => {
   it.each<[Body, string]>([
     [{ policies: ['admin'] }, 'invalid-input: child policies must be subset of parent'],

@@ -9,6 +9,7 @@ import {
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { durationField, integerField, textField } from '@lockstep/contract/fields';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { applyTokenFact } from './apply.ts';
 import { createTokenFields } from './create-fields.ts';
 import { createToken } from './create-token.ts';
@@ -127,6 +128,14 @@ const lookupRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
   }),
 ];
 
+/** Returns a call for finding a token that its holder may be using or renewing. */
+function ignoreTokenActivity(call: Call): Call {
+  return {
+    ...call,
+    state: ignoreConflicts(call.state, 'a token that has ended stays invalid if it is renewed or revoked'),
+  };
+}
+
 const renewRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
@@ -157,7 +166,7 @@ const renewRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
       renewToken(
         call,
         {
-          token: requireByValue(call, fields.token, host),
+          token: requireByValue(ignoreTokenActivity(call), fields.token, host),
           incrementSeconds: fields.increment,
           presentedToken: fields.token,
         },
@@ -174,7 +183,7 @@ const renewRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
       renewToken(
         call,
         {
-          token: requireTokenByAccessor(call, fields.accessor),
+          token: requireTokenByAccessor(ignoreTokenActivity(call), fields.accessor),
           incrementSeconds: fields.increment,
           presentedToken: '',
         },
@@ -227,7 +236,9 @@ const revokeRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
     findSubject: (fields) => ({ kind: 'token', value: fields.token }),
     needsSudo: true,
     handle: (call, fields) => {
-      const found = findAnyTokenByValue(call, fields.token, host);
+      const found = findAnyTokenByValue(ignoreTokenActivity(call), fields.token, host);
+      // A limited-use token has no children, and its holder changes its use count.
+      if (found?.numUses !== 0) return revokeToken(found, { orphansChildren: false });
       // The children of an invalid token are invalid too. Orphaning them would make them valid again.
       return revokeToken(found, { orphansChildren: keepIfAlive(call.state, found, call.now) !== undefined });
     },

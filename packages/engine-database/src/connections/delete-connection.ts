@@ -1,4 +1,5 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
+import { buildDeletion } from '@lockstep/contract/read-set';
 import type { DatabaseFact } from '../facts.generated.ts';
 import { deletedConnectionStoragePrefix } from '../keys.ts';
 import { deletedConnectionExtraRetentionMs } from '../limits.ts';
@@ -9,7 +10,7 @@ export function deleteConnection(call: Call, { name }: { readonly name: string }
   if (findConnection(call.state, name) === undefined) return { reply: {} };
   const retainUntilMs =
     call.factVersion >= 4 ? call.now + call.mount.maxLeaseTtlSeconds * 1_000 + deletedConnectionExtraRetentionMs : 0;
-  return { facts: [{ type: 'connectionDeleted', name, retainUntilMs }], reply: {} };
+  return buildDeletion([{ type: 'connectionDeleted', name, retainUntilMs }]);
 }
 
 /** Discards a deleted connection whose lease count never reached zero, for example after a forced revocation. */

@@ -2,6 +2,7 @@ import { type Call, type Decision, type Route, createRouteFactory } from '@locks
 import { LockstepError } from '@lockstep/contract/errors';
 import { durationField, type FieldSpec, type FieldValues, mapField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
+import { buildDeletion } from '@lockstep/contract/read-set';
 import { parseCredentialConfig, formatCredentialConfig } from '../credentials/credential-config.ts';
 import type { DatabaseFact, Role } from '../facts.generated.ts';
 import { roleStoragePrefix } from '../keys.ts';
@@ -93,7 +94,5 @@ function readRole(call: Call, { name }: { readonly name: string }): Decision<Dat
 }
 
 function deleteRole(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
-  return findRole(call.state, name) === undefined
-    ? { reply: {} }
-    : { facts: [{ type: 'roleDeleted', name }], reply: {} };
+  return findRole(call.state, name) === undefined ? { reply: {} } : buildDeletion([{ type: 'roleDeleted', name }]);
 }

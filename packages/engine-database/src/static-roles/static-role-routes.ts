@@ -5,7 +5,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { Secret } from '@lockstep/contract/secret';
 import { mapYielding } from '@lockstep/contract/work-budget';
-import { ignoreConflicts } from '@lockstep/contract/read-set';
+import { buildDeletion, ignoreConflicts } from '@lockstep/contract/read-set';
 import { readStringSetting } from '../connections/detail-fields.ts';
 import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { parseCredentialConfig, formatCredentialConfig } from '../credentials/credential-config.ts';
@@ -207,7 +207,7 @@ function formatRotationStatus(role: StaticRole): JsonObject {
 
 function deleteStaticRole(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
   if (findStaticRole(call.state, name) === undefined) return { reply: {} };
-  return { facts: [{ type: 'staticRoleDeleted', name }], reply: {} };
+  return buildDeletion([{ type: 'staticRoleDeleted', name }]);
 }
 
 async function readCredential(call: Call, { name }: { readonly name: string }): Promise<Decision<DatabaseFact>> {

@@ -3,6 +3,7 @@ import { type Call, type Decision, type Route, createRouteFactory } from '@locks
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, isObject, objectField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { buildDeletion } from '@lockstep/contract/read-set';
 import { buildListReply, pageFields, type PaginationParams, readStorageKeyPage } from '../certificates/list-page.ts';
 import { celRoleKey, celRolePrefix } from '../keys.ts';
 import { celProgramLengthMax, celVariablesMax, resourceNameLengthMax } from '../limits.ts';
@@ -103,7 +104,7 @@ function readCelRole({ state }: Call, values: RoleName): Decision<PkiFact> {
 
 function deleteCelRole({ state }: Call, values: RoleName): Decision<PkiFact> {
   const isThere = state.get(celRoleKey(values.name)) !== undefined;
-  return { facts: isThere ? [{ type: 'celRoleDeleted', name: values.name }] : [], reply: {} };
+  return buildDeletion(isThere ? [{ type: 'celRoleDeleted', name: values.name }] : []);
 }
 
 async function listCelRoles({ state }: Call, page: PaginationParams): Promise<Decision<PkiFact>> {

@@ -1,5 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import { buildDeletion } from '@lockstep/contract/read-set';
 import { roleKey, rolePrefix } from '../keys.ts';
 import { buildListReply, type PaginationParams, readStorageKeyPage } from '../certificates/list-page.ts';
 import { type PkiFact, roleCodec } from '../facts.generated.ts';
@@ -13,7 +14,7 @@ export function readRole(call: Call, { name }: { readonly name: string }): Decis
 
 /** Deletes a role and keeps its certificates. Succeeds if the role does not exist. */
 export function deleteRole(call: Call, { name }: { readonly name: string }): Decision<PkiFact> {
-  return { facts: call.state.get(roleKey(name)) === undefined ? [] : [{ type: 'roleDeleted', name }], reply: {} };
+  return buildDeletion(call.state.get(roleKey(name)) === undefined ? [] : [{ type: 'roleDeleted', name }]);
 }
 
 export async function listRoles(call: Call, page: PaginationParams): Promise<Decision<PkiFact>> {

@@ -2,6 +2,7 @@ import { type Call, type Route, createRouteFactory } from '@lockstep/contract/en
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { buildDeletion } from '@lockstep/contract/read-set';
 import type { Quota, SystemFact } from '../facts.generated.ts';
 import { mountPathLengthMax, quotasMax } from '../limits.ts';
 import { getMountClass, findMountRecordByPath, readMountTable } from '../mount-table.ts';
@@ -172,10 +173,8 @@ function createQuotaRoutes(kind: 'rate-limit' | 'lease-count'): readonly Route<S
       path: `quotas/${kind}/:name`,
       summary: 'Delete a quota',
       fields: { name },
-      handle: (call, fields) => ({
-        facts: find(call, fields.name) === undefined ? [] : [{ type: 'quotaRemoved', kind, name: fields.name }],
-        reply: {},
-      }),
+      handle: (call, fields) =>
+        buildDeletion(find(call, fields.name) === undefined ? [] : [{ type: 'quotaRemoved', kind, name: fields.name }]),
     }),
   ];
 }

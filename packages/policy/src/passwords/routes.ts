@@ -6,6 +6,7 @@ import { textField } from '@lockstep/contract/fields';
 import { parsePolicyName } from '@lockstep/contract/policy-name';
 import type { ReadableState } from '@lockstep/contract/state';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
+import { buildDeletion } from '@lockstep/contract/read-set';
 import type { PolicyFact } from '../facts.generated.ts';
 import { passwordPolicyStorageKey, passwordPolicyPrefix } from '../keys.ts';
 import { policiesPerNamespaceMax, policyBytesMax } from '../limits.ts';
@@ -48,7 +49,7 @@ function writePasswordPolicy(
 function deletePasswordPolicy(call: Call, fields: { readonly name: string }): Decision<PolicyFact> {
   const normalizedName = parsePolicyName('name', fields.name);
   if (call.state.get(passwordPolicyStorageKey(normalizedName)) === undefined) return { reply: {} };
-  return { facts: [{ type: 'passwordPolicyDeleted', name: normalizedName }], reply: {} };
+  return buildDeletion([{ type: 'passwordPolicyDeleted', name: normalizedName }]);
 }
 
 async function listPasswordPolicies(call: Call): Promise<Decision<PolicyFact>> {

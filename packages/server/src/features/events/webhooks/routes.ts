@@ -1,5 +1,6 @@
 import { defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
+import { buildDeletion } from '@lockstep/contract/read-set';
 import type { Host } from '../../../request/host.ts';
 import { formatEventPosition } from '../published-event.ts';
 import type { Progress, Webhook, WebhookFact } from '../../../apply/webhooks/facts.generated.ts';
@@ -49,10 +50,8 @@ function buildRoutes(host: Host): readonly Route<WebhookFact>[] {
       ...itemRoute,
       operation: 'delete',
       summary: 'Delete a webhook',
-      handle: ({ state }, { name }) => ({
-        facts: readWebhook(state, name) === undefined ? [] : [{ type: 'webhookDeleted', name }],
-        reply: {},
-      }),
+      handle: ({ state }, { name }) =>
+        buildDeletion(readWebhook(state, name) === undefined ? [] : [{ type: 'webhookDeleted', name }]),
     }),
   ];
 }
