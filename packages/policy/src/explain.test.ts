@@ -43,6 +43,20 @@ describe('explains a denial', () => {
     });
   });
 
+  test.each([
+    ['capabilities = ["deny"]', 'the rule for "old/a" denies it (in web)'],
+    [
+      'capabilities = ["update"] required_parameters = ["ttl"]',
+      'the parameter "ttl" is required, according to the rule for "old/a"',
+    ],
+  ])('when the rule of an equivalent path has %s', (body, refusal) => {
+    const { reason } = explainWith(
+      { web: `path "kv/a" { capabilities = ["update"] } path "old/a" { ${body} }` },
+      { equivalentPaths: [{ path: 'old/a' }], given: { parameters: {}, wrapSeconds: undefined } },
+    );
+    expect(reason).toBe(`${refusal}, because that path leads to the same action`);
+  });
+
   test('when an exact rule exists, and suggests only the missing capabilities', () => {
     const { suggestion } = explainWith({ web: 'path "kv/a" { capabilities = ["read"] }' }, { needsSudo: true });
     expect(suggestion).toBe('path "kv/a" {\n  capabilities = ["update", "sudo"]\n}');

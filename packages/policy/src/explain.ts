@@ -101,19 +101,23 @@ function findMissingCapabilities(acl: Acl, { anyOf, needsSudo, ...target }: Requ
   return [...(isGranted ? [] : [first]), ...(needsSudo && !granted.includes('sudo') ? (['sudo'] as const) : [])];
 }
 
-function describeViolation(
-  rule: Rule | undefined,
-  { anyOf, given, brokenThen = '' }: RequiredAccess,
-): string | undefined {
+function describeViolation(rule: Rule | undefined, required: RequiredAccess): string | undefined {
+  const { anyOf, given, brokenThen = '' } = required;
   const capability = anyOf.find((name) => rule?.capabilities.has(name));
   if (rule?.constraints === undefined || capability === undefined) return undefined;
   const violation =
     given === undefined ? brokenThen : (findConstraintViolation(rule.constraints, { capability, given }) ?? '');
-  return violation === '' ? undefined : `${violation}, according to the rule for "${rule.pattern.text}"`;
+  if (violation === '') return undefined;
+  return `${violation}, according to the rule for "${rule.pattern.text}"${describeEquivalence(rule, required)}`;
+}
+
+/** Returns a clause that explains why a rule for another path applies, or '' if the rule matches the request's path. */
+function describeEquivalence(rule: Rule, { path, canonicalPath }: AclRequestPath): string {
+  return appliesTo(rule, { path, canonicalPath }) ? '' : ', because that path leads to the same action';
 }
 
 function describeDenial(
-  { path, canonicalPath }: RequiredAccess,
+  required: RequiredAccess,
   context: {
     readonly rule: Rule | undefined;
     readonly missing: readonly Capability[];
@@ -121,12 +125,10 @@ function describeDenial(
   },
 ): string {
   const { rule, missing, matched } = context;
-  if (rule === undefined) return `no rule matches "${path}"`;
+  if (rule === undefined) return `no rule matches "${required.path}"`;
   const names = [...new Set(matched.filter(({ decides }) => decides).map(({ policy }) => policy))].join(', ');
-  if (rule.isDeny) {
-    const alias = appliesTo(rule, { path, canonicalPath }) ? '' : ', because that path leads to the same action';
-    return `the rule for "${rule.pattern.text}" denies it (in ${names})${alias}`;
-  }
+  if (rule.isDeny)
+    return `the rule for "${rule.pattern.text}" denies it (in ${names})${describeEquivalence(rule, required)}`;
   const granted = [...rule.capabilities].join(', ') || 'nothing';
   return `the rule for "${rule.pattern.text}" (in ${names}) grants ${granted}, but not ${missing.join(' and ')}`;
 }
