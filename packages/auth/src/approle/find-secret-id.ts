@@ -3,8 +3,9 @@ import type { Call } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser } from '@lockstep/contract/state';
 import { type AppRole, type IssuedSecretId, issuedSecretIdCodec } from './facts.generated.ts';
+import { readSalt } from './find-role.ts';
 import { computeVaultSecretIdHmac, hashAppRoleCredential, hashImportedSecretId } from './id-hash.ts';
-import { accessorIndexKey, saltStorageKey, secretIdStorageKey, secretIdUseCountStorageKey } from './keys.ts';
+import { accessorIndexKey, secretIdStorageKey, secretIdUseCountStorageKey } from './keys.ts';
 
 type SecretIdName = Pick<IssuedSecretId, 'uid' | 'hash'>;
 
@@ -21,7 +22,7 @@ export interface PresentedSecretId {
  * the response time reveals nothing about the role.
  */
 function listPossibleHashes(call: Call, { role, secretId }: PresentedSecretId): readonly SecretIdName[] {
-  const salt = call.state.get(saltStorageKey);
+  const salt = readSalt(call.state);
   if (salt === undefined) return [];
   const uid = role?.uid ?? '';
   return [

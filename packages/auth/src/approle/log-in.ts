@@ -9,9 +9,8 @@ import {
   appRoleLoginCodec,
   type IssuedSecretId,
 } from './facts.generated.ts';
-import { appRoles, findRoleByRoleId } from './find-role.ts';
+import { appRoles, findRoleByRoleId, readSalt } from './find-role.ts';
 import { findSecretId, findSecretIdForRetriedLogin, isSecretIdExpired } from './find-secret-id.ts';
-import { saltStorageKey } from './keys.ts';
 import { usedSecretIdRetryWindowMs } from './limits.ts';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
 
@@ -24,7 +23,7 @@ export function logIn(
   fields: { readonly role_id: string; readonly secret_id: string },
 ): Decision<AppRoleFact> {
   if (fields.role_id === '') throw new LockstepError('invalid-input', 'missing role_id');
-  const salt = call.state.get(saltStorageKey) ?? new Uint8Array(1);
+  const salt = readSalt(call.state) ?? new Uint8Array(1);
   const role = findRoleByRoleId(call.state, { salt, roleId: fields.role_id });
   call.noteLogin({ role: role?.name });
   const credentials = { role, secretId: fields.secret_id };

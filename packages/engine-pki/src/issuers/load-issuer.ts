@@ -1,6 +1,7 @@
 // Looks up issuers and their keys. Parsed values are cached until the stored record changes.
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { encode } from '@lockstep/x509/der';
 import { buildAuthorityKeyIdentifier, buildUrlExtensions } from '@lockstep/x509/extensions';
 import { isSelfIssued, type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
@@ -115,7 +116,7 @@ export function findIssuerById(state: ReadableState, id: string): ParsedIssuer |
 }
 
 export function getIssuerSigningKey(state: ReadableState, issuer: ParsedIssuer): SigningKey {
-  return getSigningKeyById(state, issuer.record.keyId);
+  return getSigningKeyById(ignoreConflicts(state, 'a key is fixed, and outlives its issuers'), issuer.record.keyId);
 }
 
 export function getSigningKeyById(state: ReadableState, keyId: string): SigningKey {
