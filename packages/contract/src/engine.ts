@@ -355,7 +355,7 @@ export interface Route<Fact> {
   /**
    * Path patterns whose `deny` rules and constraints also bind this route, but not the reverse. Declare them on a batch
    * form, or on any route that can do the work of another. A parameter takes the request's values of the field with
-   * that name, and a pattern with a missing value is skipped.
+   * that name, and a pattern with a missing value is skipped. A final slash also selects the rules for `PATH/*`.
    */
   readonly restrictedBy?: readonly string[] | undefined;
   readonly summary: string;

@@ -50,6 +50,7 @@ const caRoutes: readonly Route<SshFact>[] = [
   route({
     operation: 'write',
     path: 'config/ca',
+    aliasOf: 'issuers/import',
     summary: 'Generate or import an issuer and make it the default',
     fields: addIssuerFields,
     handle: (call, request) => addIssuer(call, request, { isDefault: true }),

@@ -188,7 +188,8 @@ function createAuthAliasRoutes(): readonly Route<SystemFact>[] {
   return [
     ...createSettingsRoutes('auth', { prefix: 'mounts/auth', needsSudo: false }).map((alias) => ({
       ...alias,
-      aliasOf: alias.path.slice('mounts/'.length),
+      // Not the reverse, because a rule for `sys/mounts/*` is about secrets engines and must not restrict `sys/auth`.
+      restrictedBy: [alias.path.slice('mounts/'.length)],
     })),
     ...(['write', 'delete'] as const).map((operation) =>
       route({

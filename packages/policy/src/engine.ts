@@ -118,6 +118,7 @@ const routes: readonly Route<PolicyFact>[] = [
       operation,
       path: 'policy',
       aliasOf: 'policies/acl',
+      restrictedBy: ['policies/acl/'],
       summary: 'List the policies (legacy endpoint)',
       fields: {},
       handle: async (call) => {

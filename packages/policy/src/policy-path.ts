@@ -82,10 +82,19 @@ export function findEquivalentPathRefusal(
     const parameters = Object.fromEntries(
       Object.entries(given.parameters).filter(([name]) => !movedFields.includes(name)),
     );
-    const violation = findConstraintViolation(rule.constraints, { capability, given: { ...given, parameters } });
+    const required = rule.constraints.required.filter((name) => !isInPath(name, given));
+    const constraints = { ...rule.constraints, required };
+    const violation = findConstraintViolation(constraints, { capability, given: { ...given, parameters } });
     if (violation !== undefined) return { path, rule, violation };
   }
   return undefined;
+}
+
+/** Reports whether the request's path supplies a parameter, under its own name or an alias. */
+function isInPath(name: string, { fields = {}, pathParameters = {} }: AclRequestInput): boolean {
+  return Object.entries(pathParameters).some(
+    ([key, value]) => value !== '' && (key === name || fields[key]?.aliasOf === name),
+  );
 }
 
 /**

@@ -83,6 +83,17 @@ test('another spelling does not bypass a policy on a forwarded mount', async () 
   ]).toEqual([403, 403, 403, 403, 200]);
 });
 
+test('a deny binds an alias on a forwarded mount whose type is unknown', async () => {
+  const policy = `path "transit/*" { capabilities = ["update"] }
+    path "transit/sign/+/sha1" { capabilities = ["deny"] }`;
+  await node.call('PUT', 'sys/policies/acl/signer', { body: { policy } });
+  await node.call('PUT', 'sys/forwarding/mounts/transit');
+  const token = await appToken({ policies: ['signer'] });
+  const sign = async (algorithm: string) =>
+    (await node.call('PUT', 'transit/sign/k', { token, body: { hash_algorithm: algorithm } })).status;
+  expect([await sign('sha1'), await sign('sha2-256')]).toEqual([403, 200]);
+});
+
 test('a forwarded request spends a use of its token', async () => {
   const token = await appToken({ num_uses: 2 });
   const responses = await Promise.all([1, 2, 3, 4].map(() => node.call('GET', 'secret/a', { token })));

@@ -12,7 +12,7 @@ let token: string;
 beforeAll(async () => {
   node = await openRealNode();
   for (const type of ['userpass', 'approle']) await write(`sys/auth/${type}`, { type });
-  for (const type of ['kv-v2', 'pki', 'transit']) await write(`sys/mounts/${type}`, { type });
+  for (const type of ['kv-v2', 'pki', 'ssh', 'transit']) await write(`sys/mounts/${type}`, { type });
   await write('pki/root/generate/internal', { common_name: 'root', key_type: 'ec', ttl: '24h' });
   for (const role of ['admin', 'web'])
     await write(`pki/roles/${role}`, { allow_any_name: true, key_type: 'ec', ttl: '1h' });
@@ -118,6 +118,32 @@ describe('aliases and batch forms', () => {
     ['kv-v2/data/prod/*', 'POST kv-v2/import/prod/a'],
     ['transit/sign/k', 'POST transit/sign/k/sha2-256'],
     ['transit/export/encryption-key/k', 'GET transit/export/encryption-key/k/1'],
+    ['pki/acme/new-eab', 'POST pki/issuer/default/acme/new-eab'],
+    ['pki/roles/admin/*', 'POST pki/issuer/default/roles/admin/acme/new-eab'],
+    ['pki/config/issuers', 'POST pki/root/replace'],
+    ['pki/intermediate/generate/*', 'POST pki/intermediate/cross-sign'],
+    ['pki/crl/rotate', 'GET pki/crl/rotate-delta'],
+    ['ssh/config/ca', 'POST ssh/issuers/import', { set_default: true, key_type: 'ed25519' }],
+    ['ssh/issuers/*', 'POST ssh/config/ca', { key_type: 'ed25519' }],
+    ['auth/approle/role/admin/secret-id', 'POST auth/approle/role/admin/custom-secret-id'],
+    ['auth/approle/role/admin/secret-id', 'POST auth/approle/import/secret-ids/admin'],
+    ['auth/approle/role/admin/secret-id-bound-cidrs', 'POST auth/approle/role/admin/bound-cidr-list'],
+    ['auth/token/create', 'POST auth/token/create-orphan'],
+    ['auth/token/revoke', 'POST auth/token/revoke-orphan'],
+    ['sys/leases/revoke/db/*', 'POST sys/leases/revoke-prefix/db/creds/a/1'],
+    ['sys/leases/revoke/db/*', 'POST sys/revoke-force/db'],
+    ['sys/leases/revoke-prefix/db/*', 'POST sys/leases/revoke-prefix/db/'],
+    ['sys/leases/revoke-prefix/db', 'POST sys/leases/revoke-force/db'],
+    ['sys/policies/acl/*', 'GET sys/policy'],
+    ['sys/step-down', 'POST sys/cluster/transfer'],
+    ['sys/cluster/transfer', 'POST sys/step-down'],
+    ['sys/monitor', 'GET sys/monitor/recent'],
+    ['sys/storage/raft/snapshot', 'POST sys/storage/raft/snapshot-force'],
+    ['identity/entity/name/admin', 'POST identity/lookup/entity', { name: 'Admin' }],
+    ['identity/group/id/g', 'POST identity/lookup/group', { id: 'g' }],
+    ['identity/entity/name/admin', 'POST identity/entity/id/e', { name: 'admin' }],
+    ['identity/group/name/admin', 'POST identity/group/id/g', { name: 'admin' }],
+    ['identity/mfa/method/totp/admin-generate', 'POST identity/mfa/method/totp/admin-import'],
   ])('a deny on %s refuses %s', async (denied, request, body) => {
     await setRules({ '*': all, [denied]: deny });
     expect(await send(request, body)).toBe(403);
@@ -125,15 +151,20 @@ describe('aliases and batch forms', () => {
     expect(await send(request, body)).not.toBe(403);
   });
 
-  // biome-ignore format: a table of rules and request
-  test.each<[Body, string]>([
+  // biome-ignore format: a table of rules, request and body
+  test.each<[Body, string, Body?]>([
     [{ 'sys/*': deny, 'sys/leases/renew': all }, 'POST sys/leases/renew'],
     [{ 'pki/*': deny, 'pki/issue-many/web': all }, 'POST pki/issue-many/web'],
     [{ 'pki/*': all, 'pki/issue-many/*': deny, 'pki/issuer/*': deny }, 'POST pki/issue/web'],
     [{ 'auth/userpass/users/*': deny, 'auth/userpass/users/ann/password': all }, 'POST auth/userpass/users/ann/password'],
-  ])('%j allows %s', async (rules, request) => {
+    [{ 'sys/mounts/*': deny, 'sys/auth/*': all }, 'POST sys/auth/userpass/tune'],
+    [{ 'sys/mounts/*': { ...all, allowed_parameters: { type: ['kv'] } }, 'sys/auth/*': all }, 'POST sys/auth/second', { type: 'userpass' }],
+    [{ 'sys/leases/*': deny, 'sys/leases/revoke-prefix/db/*': all }, 'POST sys/leases/revoke-prefix/db/creds'],
+    [{ 'sys/leases/revoke-force/*': deny, 'sys/leases/*': all }, 'POST sys/leases/revoke-prefix/db'],
+    [{ 'sys/leases/renew': { ...all, required_parameters: ['lease_id'] }, 'sys/leases/renew/*': all }, 'POST sys/leases/renew/db/creds/a/1'],
+  ])('%j allows %s', async (rules, request, body) => {
     await setRules(rules);
-    expect(await send(request)).not.toBe(403);
+    expect(await send(request, body)).not.toBe(403);
   });
 
   test('a grant does not carry over to an alias', async () => {
@@ -219,9 +250,22 @@ test("a prefix revocation finds a token that was issued under another spelling o
 test.each([
   ['pki/issue/admin', 'pki/issue-many/admin'],
   ['auth/userpass/login/bob', 'auth/userpass/login/BOB'],
+  ['sys/rotate/config', 'sys/rotate/keyring/config'],
 ])('a rate limit on %s covers %s', async (path, other) => {
   await write('sys/quotas/rate-limit/tested', { path, rate: 1, interval: '1h' });
   await node.call('POST', path);
   expect((await node.call('POST', other)).status).toBe(429);
   await node.call('DELETE', 'sys/quotas/rate-limit/tested');
+});
+
+test.each([
+  ['pki/issue-many/*', 'pki/issue/a-long-role-name'],
+  ['pki/issue/*', 'pki/issue-many/*'],
+])('a rate limit on %s holds despite a higher one on %s', async (strict, lenient) => {
+  await write('sys/quotas/rate-limit/strict', { path: strict, rate: 1, interval: '1h' });
+  await write('sys/quotas/rate-limit/lenient', { path: lenient, rate: 1_000 });
+  await node.call('POST', 'pki/issue-many/a-long-role-name');
+  const { status } = await node.call('POST', 'pki/issue-many/a-long-role-name');
+  for (const name of ['strict', 'lenient']) await node.call('DELETE', `sys/quotas/rate-limit/${name}`);
+  expect(status).toBe(429);
 });

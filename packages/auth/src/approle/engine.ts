@@ -55,7 +55,7 @@ const roles: readonly Route<AppRoleFact>[] = [
 // biome-ignore format: a table, one row for each route
 const secretIds: readonly Route<AppRoleFact>[] = [
   route({ operation: 'write', path: 'role/:role_name/secret-id', summary: 'Generate a secret ID', fields: { ...secretIdFields, ...nameFields }, onRepeat: 'supersede', handle: issueSecretId }),
-  route({ operation: 'write', path: 'role/:role_name/custom-secret-id', summary: 'Register a custom secret ID', fields: { ...secretIdFields, ...bySecretId }, onRepeat: 'supersede', handle: issueSecretId }),
+  route({ operation: 'write', path: 'role/:role_name/custom-secret-id', restrictedBy: ['role/:role_name/secret-id'], summary: 'Register a custom secret ID', fields: { ...secretIdFields, ...bySecretId }, onRepeat: 'supersede', handle: issueSecretId }),
   route({ operation: 'list', path: 'role/:role_name/secret-id', summary: 'List secret ID accessors', lockExemption: 'revocation', fields: { ...paginationFields, ...nameFields }, handle: async (call, fields) => ({ reply: { data: { keys: await listNames(call, accessorPrefix(requireRole(call.state, fields.role_name).uid), fields) } } }) }),
   route({ operation: 'write', path: 'role/:role_name/secret-id/lookup', summary: 'Look up a secret ID', lockExemption: 'revocation', fields: bySecretId, handle: (call, fields) => lookUp(call, findBySecretId(call, fields)) }),
   route({ operation: 'write', path: 'role/:role_name/secret-id-accessor/lookup', summary: 'Look up a secret ID by accessor', lockExemption: 'revocation', fields: byAccessor, handle: (call, fields) => lookUp(call, requireByAccessor(call, fields)) }),

@@ -83,9 +83,9 @@ export const roleSettingRoutes: readonly Route<AppRoleFact>[] = [
   readRoute('role-id', ['role_id']),
   writeRoute('role-id', ['role_id']),
   readRoute('local-secret-ids', ['local_secret_ids']),
-  ...settings.flatMap(([path, ...names]) => [
-    readRoute(path, names),
-    writeRoute(path, names),
-    deleteRoute(path, names),
-  ]),
+  ...settings.flatMap(([path, ...names]) =>
+    [readRoute(path, names), writeRoute(path, names), deleteRoute(path, names)].map((one) =>
+      path === 'bound-cidr-list' ? { ...one, aliasOf: 'role/:role_name/secret-id-bound-cidrs' } : one,
+    ),
+  ),
 ];

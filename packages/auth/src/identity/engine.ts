@@ -65,6 +65,7 @@ export const identity: Engine = defineEngine<IdentityFact>({
     route({
       operation: 'write',
       path: 'lookup/entity',
+      restrictedBy: ['entity/id/:id', 'entity/name/:name'],
       summary: 'Look up an entity',
       fields: lookupFields,
       handle: (call, criteria) => {
@@ -75,6 +76,7 @@ export const identity: Engine = defineEngine<IdentityFact>({
     route({
       operation: 'write',
       path: 'lookup/group',
+      restrictedBy: ['group/id/:id', 'group/name/:name'],
       summary: 'Look up a group',
       fields: lookupFields,
       handle: async (call, criteria) => {

@@ -108,6 +108,7 @@ export const entityRoutes: readonly Route<IdentityFact>[] = [
   route({
     operation: 'write',
     path: 'entity/id/:id',
+    restrictedBy: ['entity/name/:name'],
     summary: 'Update an entity by ID',
     fields: { id, name, ...settings },
     handle: writeEntity,

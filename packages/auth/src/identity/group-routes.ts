@@ -168,7 +168,7 @@ const listRoutes: readonly Route<IdentityFact>[] = (['id', 'name'] as const).map
 export const groupRoutes: readonly Route<IdentityFact>[] = [
   ...[
     { path: 'group', summary: 'Create or update a group', restrictedBy: ['group/id/:id', 'group/name/:name'] },
-    { path: 'group/id/:id', summary: 'Update a group by ID' },
+    { path: 'group/id/:id', summary: 'Update a group by ID', restrictedBy: ['group/name/:name'] },
   ].map((names) => route({ operation: 'write', ...names, fields: { id, name, ...settings }, handle: writeGroup })),
   route({
     operation: 'write',

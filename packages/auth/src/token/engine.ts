@@ -68,6 +68,7 @@ const createRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'create-orphan',
+    restrictedBy: ['create'],
     summary: 'Create an orphan token',
     fields: createTokenFields,
     onRepeat: 'supersede',
@@ -229,6 +230,7 @@ const revokeRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'revoke-orphan',
+    restrictedBy: ['revoke'],
     summary: 'Revoke a token and orphan its children',
     lockExemption: 'revocation',
     allowedWhenDiskFull: true,

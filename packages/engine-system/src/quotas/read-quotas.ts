@@ -38,29 +38,31 @@ export interface QuotaRequest {
 }
 
 /**
- * Returns the most specific quota of the given kind for a request, if any. A quota for a login role wins over other
- * quotas. Otherwise the longest path wins.
+ * Returns the quotas of the given kind for a request: the most specific one for its path, and for each of its other
+ * paths. A quota for a login role wins over other quotas. Otherwise the longest path wins.
  */
-export function findQuotaForRequest(
+export function findQuotasForRequest(
   state: Pick<ReadableState, 'get'>,
   { kind, path, otherPaths, role }: Pick<Quota, 'kind'> & QuotaRequest,
-): Quota | undefined {
+): readonly Quota[] {
   const quotas = readQuotas(state);
-  if (quotas.length === 0) return undefined;
-  const paths = [path, ...(otherPaths?.() ?? [])];
-  const matches = (candidate: Quota): boolean =>
-    candidate.kind === kind &&
-    paths.some((one) => coversPath(candidate.path, one)) &&
-    // Compare role names case-insensitively, as logins do.
-    (candidate.role === '' || candidate.role.toLowerCase() === role().toLowerCase());
-  const specificity = (candidate: Quota): number =>
-    candidate.path.length + (candidate.role === '' ? 0 : mountPathLengthMax);
-  return quotas
-    .filter(matches)
-    .reduce<Quota | undefined>(
-      (best, candidate) => (best === undefined || specificity(candidate) > specificity(best) ? candidate : best),
-      undefined,
-    );
+  if (quotas.length === 0) return [];
+  const findMostSpecific = (candidates: readonly Quota[], covered: string): readonly Quota[] =>
+    candidates
+      .filter((quota) => quota.kind === kind && coversPath(quota.path, covered))
+      // Compare role names case-insensitively, as logins do.
+      .filter((quota) => quota.role === '' || quota.role.toLowerCase() === role().toLowerCase())
+      .sort((a, b) => getSpecificity(b) - getSpecificity(a))
+      .slice(0, 1);
+  // A batch can have a thousand other paths. All are in the request's mount, so skip the quotas that cannot be.
+  const firstSegment = path.slice(0, path.indexOf('/') + 1);
+  const remaining = quotas.filter((quota) => quota.path.startsWith(firstSegment) && !coversPath(quota.path, path));
+  const others = remaining.length === 0 ? [] : (otherPaths?.() ?? []);
+  return [...findMostSpecific(quotas, path), ...new Set(others.flatMap((one) => findMostSpecific(remaining, one)))];
+}
+
+function getSpecificity({ path, role }: Quota): number {
+  return path.length + (role === '' ? 0 : mountPathLengthMax);
 }
 
 /** Reports whether a quota's path, such as `secret/` or `secret/app*`, covers `path`. The empty path covers all. */

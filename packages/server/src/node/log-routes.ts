@@ -20,7 +20,7 @@ export const logRoutes: readonly NodeRoute<NodeContext>[] = [
   route({ operation: 'read', path: 'loggers/:name', summary: 'Read the level of a logger', access: 'token', fields: { name }, handle: (node, values) => readLevels(node, selectLogger(values.name)) }),
   route({ operation: 'write', path: 'loggers/:name', summary: 'Set the level of a logger', access: 'token', fields: { name, level }, handle: (node, values) => changeLevels(node, selectLogger(values.name), values.level) }),
   route({ operation: 'delete', path: 'loggers/:name', summary: 'Revert a logger to the configured level', access: 'token', fields: { name }, handle: (node, values) => changeLevels(node, selectLogger(values.name), undefined) }),
-  route({ operation: 'read', path: 'monitor/recent', summary: "Read this node's latest log lines", access: 'token', fields: {}, handle: readRecentLines }),
+  route({ operation: 'read', path: 'monitor/recent', restrictedBy: ['monitor'], summary: "Read this node's latest log lines", access: 'token', fields: {}, handle: readRecentLines }),
   route({ operation: 'read', path: 'login-failures', summary: "Read this node's latest failed logins, with their reasons", access: 'sudo', namespaces: 'any', fields: {}, handle: (node, _fields, { request }) => readLoginFailures(node, request.scope?.id ?? rootNamespace) }),
 ];
 

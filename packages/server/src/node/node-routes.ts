@@ -34,7 +34,7 @@ export const nodeRoutes: RouteTable<NodeRoute<NodeContext>> = new RouteTable([
   route({ operation: 'read', path: 'health', summary: 'Check the health of this node, reported in the status code', access: 'public', namespaces: 'ignored', fields: healthFields, handle: handleHealth }),
   route({ operation: 'read', path: 'leader', summary: 'Read the current leader', access: 'public', namespaces: 'ignored', fields: {}, handle: (node) => ({ kind: 'flat', status: 200, body: getLeaderStatus(node) }) }),
   ...sealRoutes,
-  route({ operation: 'write', path: 'step-down', summary: 'Transfer leadership to another node', access: 'sudo', fields: {}, handle: handleStepDown }),
+  route({ operation: 'write', path: 'step-down', restrictedBy: ['cluster/transfer'], summary: 'Transfer leadership to another node', access: 'sudo', fields: {}, handle: handleStepDown }),
   route({ operation: 'read', path: 'metrics', summary: "Read this node's metrics in JSON or Prometheus format", access: 'metrics', fields: { format: formatField }, handle: (node, { format }) => handleMetrics(node, format) }),
   breakGlassRoute,
   ...keyCeremonyRoutes,

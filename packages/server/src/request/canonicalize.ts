@@ -72,7 +72,10 @@ function expandEquivalentPattern(
     combinations = combinations.flatMap((known) => [...values].map((value) => ({ ...known, [name]: value })));
   }
   return combinations.map((values) => ({
-    path: policyPath({ operation, path: fillPattern(mountPath, pattern, values) }),
+    path: policyPath({
+      operation: pattern.endsWith('/') ? 'list' : operation,
+      path: fillPattern(mountPath, pattern, values),
+    }),
     movedFields,
   }));
 }

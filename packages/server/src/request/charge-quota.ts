@@ -7,6 +7,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { rootNamespace } from '@lockstep/contract/ids';
 import type { ApiRequest } from './api-request.ts';
 import { findValidToken } from './authenticate.ts';
+import { canonicalizeNodeRequestTarget } from './canonicalize.ts';
 import type { Host } from './host.ts';
 import type { Resolution, ResolvedRoute } from './resolve-request.ts';
 import { rootScope, type MaybeScopedRequest } from './scope.ts';
@@ -28,10 +29,10 @@ export function chargeRateLimitQuota(
   const path = scope.path + request.path;
   const resolved = resolution?.kind === 'route' ? resolution : undefined;
   // A quota on a path also covers the path's other spellings, its aliases and its batch forms.
-  const otherPaths = (): readonly string[] =>
-    [resolved?.target.storedPath ?? [], (resolved?.target.equivalentPaths ?? []).map((other) => other.path)]
-      .flat()
-      .map((other) => scope.path + other);
+  const otherPaths = (): readonly string[] => {
+    const { storedPath, equivalentPaths = [] } = resolved?.target ?? canonicalizeNodeRequestTarget(host, request);
+    return [storedPath, ...equivalentPaths.map((other) => other.path)].map((other) => scope.path + other);
+  };
   const role = (): string => (resolved === undefined ? '' : getLoginRole(host, resolved));
   host.rateLimits.take(host.state(clusterMounts.system), { path, otherPaths, remoteAddress, role });
   chargeNamespaceRates(host, request, scope, { nowMs, isRevocation: resolved?.route.lockExemption === 'revocation' });

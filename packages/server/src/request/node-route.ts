@@ -55,6 +55,8 @@ export interface NodeRouteDescription {
   readonly takesStreamedBody?: boolean;
   /** The path of the route for which this route is another name. See {@link defineAliases}. */
   readonly aliasOf?: string;
+  /** See `Route.restrictedBy`. */
+  readonly restrictedBy?: readonly string[];
 }
 
 /** A node-local route whose handler uses the parts `Node` of the node. */

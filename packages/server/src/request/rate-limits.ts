@@ -3,7 +3,7 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
 import type { Quota } from '@lockstep/engine-system/facts.generated';
 import {
-  findQuotaForRequest,
+  findQuotasForRequest,
   type QuotaRequest,
   readRateLimitExemptPaths,
 } from '@lockstep/engine-system/quotas/read-quotas';
@@ -34,15 +34,15 @@ export class RateLimiter {
     this.#nowMs = nowMs;
   }
 
-  /** Counts a request against the matching configured quota. Throws `rate-limited` if it is exceeded. */
+  /** Counts a request against the matching configured quotas. Throws `rate-limited` if one is exceeded. */
   take(
     system: Pick<ReadableState, 'get'>,
     { remoteAddress, ...request }: Pick<ApiRequest, 'remoteAddress'> & QuotaRequest,
   ): void {
     const { path } = request;
-    const quota = findQuotaForRequest(system, { kind: 'rate-limit', ...request });
-    if (quota === undefined || readRateLimitExemptPaths(system).some((exempt) => path.startsWith(exempt))) return;
-    this.count(quota, { path, remoteAddress });
+    const quotas = findQuotasForRequest(system, { kind: 'rate-limit', ...request });
+    if (quotas.length === 0 || readRateLimitExemptPaths(system).some((exempt) => path.startsWith(exempt))) return;
+    for (const quota of quotas) this.count(quota, { path, remoteAddress });
   }
 
   /** Returns the charges that `run` makes, without counting them. A request worker sends them to the main thread. */

@@ -65,6 +65,7 @@ export function createSecretRoutes(host: MfaEngineHost): readonly Route<Identity
     route({
       operation: 'write',
       path: 'mfa/method/totp/admin-import',
+      restrictedBy: ['mfa/method/totp/admin-generate'],
       summary: "Import an entity's TOTP secret from another server",
       needsSudo: true,
       fields: importFields,

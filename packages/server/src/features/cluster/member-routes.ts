@@ -106,6 +106,7 @@ function clusterRoutes(options: MemberRouteDependencies): readonly Route<SystemF
     route({
       operation: 'write',
       path: 'cluster/transfer',
+      restrictedBy: ['step-down'],
       summary: 'Transfer leadership to the given voter, or to the most up-to-date one',
       needsSudo: true,
       fields: { node: textField({ description: 'Id or name of the voter', max: 64 }), dry_run: dryRun },

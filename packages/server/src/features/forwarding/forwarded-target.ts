@@ -41,10 +41,10 @@ export function canonicalizeForwardedRequest(
     return found.kind === 'found' ? [canonicalizeRequestTarget(request, prefix, found.match)] : [];
   });
   const fields = Object.fromEntries(targets.flatMap((target) => Object.entries(target.fields)));
-  if (!isAuth) return { ...(targets[0] ?? literal), path: literal.path, fields };
+  const equivalentPaths = targets.flatMap((target) => target.equivalentPaths ?? []);
+  if (!isAuth) return { ...(targets[0] ?? literal), path: literal.path, equivalentPaths, fields };
   // Most of Vault's auth methods lowercase names. Match Go, which lowercases U+0130 to a plain "i".
   const canonicalPath = literal.path.replaceAll('\u0130', 'i').toLowerCase();
-  const equivalentPaths = targets.flatMap((target) => target.equivalentPaths ?? []);
   return {
     ...literal,
     canonicalPath,

@@ -137,6 +137,11 @@ function revocationRoutes(host: Host, onPrefixRevoked: PrefixRevocationHook): re
       route({
         operation: 'write',
         path: `leases/${path}`,
+        // The prefix names a single lease, or a folder of leases.
+        restrictedBy: ['revoke', 'revoke-prefix', ...(isForced ? ['revoke-force'] : [])].flatMap((name) => [
+          `leases/${name}/:prefix*/`,
+          `${name}/:prefix*/`,
+        ]),
         summary: isForced
           ? 'Delete all leases under a prefix without revoking their credentials'
           : 'Revoke all leases under a prefix',
