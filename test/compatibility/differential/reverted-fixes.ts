@@ -43,7 +43,7 @@ export const reintroducedBugPatches: readonly RevertedFix[] = [
     scenario: 'wrapping',
     patches: [
       patch('server/src/request/require-allowed.ts', 'canWrap && seconds > 0', 'wrapTtl !== undefined'),
-      patch('server/src/features/wrapping/wrap-reply.ts', '/[1-9]/.test(request.wrapTtl)', 'false'),
+      patch('server/src/request/wrapping-token.ts', '/[1-9]/.test(request.wrapTtl)', 'false'),
     ],
   },
   {
