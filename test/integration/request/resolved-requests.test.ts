@@ -153,6 +153,7 @@ describe('aliases and batch forms', () => {
 
   // biome-ignore format: a table of rules, request and body
   test.each<[Body, string, Body?]>([
+    [{ 'auth/approle/role/+': { ...all, required_parameters: ['token_ttl'] }, 'auth/approle/role/+/role-id': all }, 'GET auth/approle/role/web/role-id'],
     [{ 'sys/*': deny, 'sys/leases/renew': all }, 'POST sys/leases/renew'],
     [{ 'pki/*': deny, 'pki/issue-many/web': all }, 'POST pki/issue-many/web'],
     [{ 'pki/*': all, 'pki/issue-many/*': deny, 'pki/issuer/*': deny }, 'POST pki/issue/web'],
@@ -268,4 +269,10 @@ test.each([
   const { status } = await node.call('POST', 'pki/issue-many/a-long-role-name');
   for (const name of ['strict', 'lenient']) await node.call('DELETE', `sys/quotas/rate-limit/${name}`);
   expect(status).toBe(429);
+});
+
+test('a revocation finds a token that was read from a file with its final newline', async () => {
+  const created = String((await write('auth/token/create', { policies: ['default'] }))['client_token']);
+  await write('auth/token/revoke', { token: `${created}\n` });
+  expect((await node.call('GET', 'auth/token/lookup-self', { token: created })).status).toBe(403);
 });

@@ -80,7 +80,8 @@ function deleteRoute(path: string, names: readonly [SettingName, ...SettingName[
 }
 
 export const roleSettingRoutes: readonly Route<AppRoleFact>[] = [
-  readRoute('role-id', ['role_id']),
+  // Reading a role does not return its role ID, so a rule on the role does not bind this route.
+  { ...readRoute('role-id', ['role_id']), restrictedBy: [] },
   writeRoute('role-id', ['role_id']),
   readRoute('local-secret-ids', ['local_secret_ids']),
   ...settings.flatMap(([path, ...names]) =>

@@ -1,4 +1,5 @@
 // Routes of the token store, mounted at auth/token/.
+import { trimmedField } from '@lockstep/contract/canonical';
 import {
   type Call,
   type Decision,
@@ -31,7 +32,7 @@ import { roleRoutes } from './roles.ts';
 import { revokeToken } from './revoke-token.ts';
 import type { TokenEngineHost } from './token-host.ts';
 
-const token = textField({ description: 'The token', default: '', max: batchTokenLengthMax });
+const token = trimmedField(textField({ description: 'The token', default: '', max: batchTokenLengthMax }));
 const accessor = textField({ description: "The token's accessor", default: '', max: tokenLengthMax });
 const increment = durationField({ description: 'Requested TTL', default: 0 });
 const route = createRouteFactory<TokenFact>();
