@@ -120,3 +120,14 @@ test('a node stays quarantined after a restart, reports its health and rejects r
   );
   expect(readFileSync(join(node.config.dataDirectory, quarantineFileName), 'utf8')).toBe('its log ends at entry 3\n');
 });
+
+test('a full disk, which cannot count wrong passwords, does not reveal the right one', async () => {
+  await setFreeSpace(2 ** 40, 'ok');
+  await node.call('POST', 'sys/auth/userpass', { body: { type: 'userpass' } });
+  await node.call('POST', 'auth/userpass/users/ann', { body: { password: 'right', token_type: 'batch' } });
+  const logIn = async (password: string): Promise<number> =>
+    (await node.call('POST', 'auth/userpass/login/ann', { body: { password } })).status;
+  expect(await logIn('right')).toBe(200);
+  await setFreeSpace(stopFreeBytes - 1, 'full');
+  expect([await logIn('wrong'), await logIn('right')]).toEqual([507, 507]);
+});

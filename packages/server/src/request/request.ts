@@ -5,6 +5,7 @@ import type { Decision, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isEmptyValue } from '@lockstep/contract/unsupported-field';
 import { withWorkBudget } from '@lockstep/contract/work-budget';
+import { authMethodsWithLockout } from '@lockstep/engine-system/mount-lockout';
 import { type AdmittedRequest, admitRequest } from './admit.ts';
 import type { FactApplyResult } from '../apply/apply-transaction.ts';
 import type { ApiResponse, ApiRequest } from './api-request.ts';
@@ -173,7 +174,7 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
     isRefused: refusal !== undefined,
   };
   const outcome =
-    (decision.facts ?? []).length + hostChanges.facts.length === 0
+    (decision.facts ?? []).length + hostChanges.facts.length === 0 && !isGuessableLogin(admitted, decision)
       ? completeWithoutWrite(host, admitted, decision, expects)
       : toOutcome(
           await host.record(buildTransaction({ admitted, decision, idempotency, hostChanges }), deadline, {
@@ -191,6 +192,14 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
       ? outcome.reply
       : await runEffects(host, { request, admitted, decision, deadline, lease: grants.lease });
   return { kind: 'completed', reply: addCredentialsToReply(reply, grants), leased: grants.lease };
+}
+
+/**
+ * Reports whether a lockout protects the login. Such a login goes through the log even if it stores nothing. Otherwise a
+ * right guess would succeed while wrong ones cannot be counted, as on a full disk.
+ */
+function isGuessableLogin({ engine, call }: AdmittedRequest, { login }: Decision<Uint8Array>): boolean {
+  return login !== undefined && authMethodsWithLockout.includes(engine.kind) && call.mount.lockout?.isOff !== true;
 }
 
 async function runHandler(
