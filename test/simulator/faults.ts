@@ -7,7 +7,7 @@ import type { FaultAndLoadConfig } from './swarm.ts';
 import type { SimulationTrace } from './trace.ts';
 import type { NetworkLinks } from './network-links.ts';
 
-/** Maximum wall clock jump in either direction. Longer than any lease. */
+/** Maximum wall clock jump in either direction. */
 const clockJumpMsMax = 120_000;
 
 export interface FaultInjectorOptions {

@@ -29,10 +29,10 @@ export const clientWriteRetriesMax = 8;
 export const seedsPerMutantMax = 500;
 
 /**
- * Minimum number of mutants (deliberately injected bugs) that the simulator must detect, out of the 30 that count
+ * Minimum number of mutants (deliberately injected bugs) that the simulator must detect, out of the 28 that count
  * toward its score.
  */
-export const detectedMutantsMin = 28;
+export const detectedMutantsMin = 26;
 
 /**
  * Simulated seconds per seed in mutation tests. Most injected bugs show up early, so many short runs work better than a

@@ -27,7 +27,7 @@ Runs whole clusters on a virtual clock, network and disk, one for each seed, wit
   --state-trace FILE  one seed: write a trace for etcd's TLA+ specification, one JSON line per step;
                     the specification excludes partial writes, joint consensus, and term changes outside votes and appends
   --minimise        one failing seed: shrink the run and print a command that reproduces it
-  --without NAME,…  disable these fault kinds, or loss, late, duplicates, reordering, membership, leases, repeats; all
+  --without NAME,…  disable these fault kinds, or loss, late, duplicates, reordering, membership, repeats; all
   --clients C       number of clients; --keys K: number of keys; default: derived from the seed
   --mutant NAME     inject this bug: ${mutants.map(({ name }) => name).join(', ')}
 `;

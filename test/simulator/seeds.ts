@@ -37,7 +37,7 @@ function simulateOnThread(
   stop: () => void,
 ): Promise<void> {
   const { seconds, nodes, simplified, mutant, onResult } = options;
-  const workerData: SimulationWorkerInput = { mutant, scenario: undefined };
+  const workerData: SimulationWorkerInput = { mutant };
   const first = nextSeed();
   if (first === undefined) return Promise.resolve();
   const worker = new Worker(new URL('./worker.ts', import.meta.url), { workerData });
@@ -64,16 +64,5 @@ function simulateOnThread(
     reject(error);
   });
   begin(first);
-  return promise;
-}
-
-/** Runs a scenario with a mutant in a worker thread. Resolves to the violated rule, if any. */
-export function runScenario(scenario: string, mutant: string): Promise<string | undefined> {
-  const workerData: SimulationWorkerInput = { mutant, scenario };
-  const worker = new Worker(new URL('./worker.ts', import.meta.url), { workerData });
-  const { promise, resolve, reject } = Promise.withResolvers<string | undefined>();
-  worker.on('message', resolve);
-  worker.on('error', reject);
-  worker.on('exit', () => reject(new Error(`the worker for scenario "${scenario}" exited without a result`)));
   return promise;
 }

@@ -10,16 +10,7 @@ export interface FaultAndLoadOverrides {
 }
 
 /** Behaviors that can be disabled in addition to the scheduled fault kinds. */
-const optionalBehaviors = [
-  'loss',
-  'late',
-  'duplicates',
-  'reordering',
-  'membership',
-  'leases',
-  'repeats',
-  'restores',
-] as const;
+const optionalBehaviors = ['loss', 'late', 'duplicates', 'reordering', 'membership', 'repeats', 'restores'] as const;
 
 /** Returns all fault and behavior names that `without` accepts. */
 export function listFaultNames({ every }: FaultAndLoadConfig): readonly string[] {
@@ -58,7 +49,6 @@ export function simplifyFaultAndLoadConfig(
     isReordering: !isOff('reordering') && swarm.isReordering,
     membershipMs: isOff('membership') ? 0 : swarm.membershipMs,
     restoreMs: isOff('restores') ? 0 : swarm.restoreMs,
-    hasLeases: !isOff('leases') && swarm.hasLeases,
     retryProbability: isOff('repeats') ? 0 : swarm.retryProbability,
     clients: clients ?? swarm.clients,
     keys: keys ?? swarm.keys,

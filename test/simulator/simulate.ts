@@ -108,7 +108,6 @@ export class SimulatedCluster {
       nowMs: () => scheduler.nowMs,
       quietMs,
       limits: getRaftLimits(swarm),
-      leases: () => this.#leases(),
     });
     const arrived = (to: NodeId, arrive: () => void): void => this.nodes[to - 1]?.deliver(arrive);
     this.links = new NetworkLinks({ scheduler, random: this.random.fork(), trace, swarm, arrived });
@@ -282,15 +281,6 @@ export class SimulatedCluster {
         this.servers.onCrash(node);
       },
     };
-  }
-
-  /** Returns the current read leases, excluding paused nodes, which cannot serve reads. */
-  #leases(): readonly { readonly node: NodeId; readonly index: number }[] {
-    if (!this.swarm.hasLeases) return [];
-    return this.nodes.flatMap((node) => {
-      const index = node.isPaused ? undefined : node.consensus?.load().raft.leaseIndex;
-      return index === undefined ? [] : [{ node: node.id, index }];
-    });
   }
 
   #checkHistory(): void {

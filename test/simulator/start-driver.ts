@@ -52,7 +52,7 @@ export interface SimulatedRaftDriverOptions {
 export function startSimulatedRaftDriver(options: SimulatedRaftDriverOptions): ConsensusNode {
   const { node, context, log, machine, hooks, highWaterMarks } = options;
   const { scheduler, random, swarm, trace } = context;
-  const { tickMs, heartbeatTicks, electionTicks, compaction, hasLeases } = swarm();
+  const { tickMs, heartbeatTicks, electionTicks, compaction } = swarm();
   let endpoint: MemoryEndpoint | undefined;
   return startNode({
     ...node,
@@ -81,7 +81,6 @@ export function startSimulatedRaftDriver(options: SimulatedRaftDriverOptions): C
     compaction: { ...compaction, everyBytes: 1_000_000, tailBytes: 1_000_000 },
     raftLimits: getRaftLimits(swarm()),
     ...(context.newRaft === undefined ? {} : { newRaft: context.newRaft }),
-    ...(hasLeases ? { lease: { nowMs: () => scheduler.nowMs, lengthMs: (electionTicks - 1) * tickMs - 1 } } : {}),
     diskSpace: () => ({ level: options.freeSpace(), freeBytes: 0, warnBytes: 0, stopBytes: 0 }),
     memory: {
       highWaterMarks: new Map(highWaterMarks),

@@ -39,8 +39,6 @@ export interface FaultAndLoadConfig {
   readonly membershipMs: number;
   /** Mean interval between backups or restores. 0 disables them. */
   readonly restoreMs: number;
-  /** Enables read leases. Clients do not use them, but the checker verifies them. */
-  readonly hasLeases: boolean;
   readonly syncMs: { readonly min: number; readonly meanExtra: number };
   readonly downMs: number;
   readonly partitionMs: number;
@@ -104,7 +102,7 @@ export function generateFaultAndLoadConfig(random: SeededRandom, nodes: number |
       campaign: maybe(0.3, 500, 5_000),
     },
     membershipMs: maybe(0.5, 400, 5_000),
-    hasLeases: random.chance(0.3),
+    ...skipRetiredSetting(random),
     syncMs: { min: random.between(0.1, 2), meanExtra: random.pick([0.2, 2, 10]) },
     downMs: random.pick([20, 300, 3_000]),
     partitionMs: random.pick([100, 1_000, 4_000]),
@@ -161,4 +159,10 @@ export function withoutFaults(swarm: FaultAndLoadConfig): FaultAndLoadConfig {
     isReordering: false,
     syncMs: { min: 0.1, meanExtra: 0.5 },
   };
+}
+
+/** Consumes the random number of a setting that no longer exists, so that recorded seeds keep their other settings. */
+function skipRetiredSetting(random: SeededRandom): object {
+  random.chance(0.3);
+  return {};
 }

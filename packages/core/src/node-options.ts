@@ -12,7 +12,6 @@ import type { PeerEvents, PeerTransport } from './peers/peers.ts';
 import type { SnapshotDownloader } from './peers/snapshot-transfer.ts';
 import type { Consensus, NodeStatus, StateMachine } from './port.ts';
 import type { RaftOptions } from './raft/core.ts';
-import type { LeaderLeaseOptions } from './raft/lease.ts';
 import type { RaftLimits } from './raft/limits.ts';
 import type { Raft } from './raft/raft.ts';
 import type { Clock, RaftTimings } from './clocks/timings.ts';
@@ -47,11 +46,6 @@ export interface NodeOptions {
   readonly raftLimits?: RaftLimits;
   /** Factory for the Raft core, for example to add tracing. Defaults to a plain `Raft`. */
   readonly newRaft?: (options: RaftOptions) => Raft;
-  /**
-   * Enables clock-based leader leases. Set it on all members or none. Disabled by default; the driver's reads never use
-   * leases.
-   */
-  readonly lease?: LeaderLeaseOptions;
   /** Returns the free disk space. If omitted, space is unlimited. */
   readonly diskSpace?: () => DiskSpace;
   /**

@@ -15,7 +15,6 @@ import {
   assertTermAndVoteSurvivedRestart,
   assertNoEntryAboveCurrentTerm,
 } from './disk-images.ts';
-import { assertReadLeaseIsCurrent, assertNoStaleReadLeases, type ReadLease } from './leases.ts';
 import { LogMatchingChecker } from './log-matching.ts';
 import { markBatchDurable, createObservedNodeState, type ObservedNodeState } from './node-view.ts';
 import { assertRaftStateIsConsistent, checkReplicationProgress, recordSnapshotAck } from './positions.ts';
@@ -27,8 +26,6 @@ export interface InvariantCheckerOptions {
   readonly quietMs: number;
   /** Raft limits shared by all nodes. */
   readonly limits: RaftLimits;
-  /** Returns the current read leases of the running nodes. */
-  readonly leases: () => readonly ReadLease[];
 }
 
 /**
@@ -248,7 +245,6 @@ export class InvariantChecker {
   onTurnEnd(id: NodeId, load: RaftNodeLoad): void {
     const node = this.#node(id);
     const status = load.raft;
-    assertReadLeaseIsCurrent({ node: id, index: status.leaseIndex }, this.committed.lastIndex);
     assertQueuesWithinLimits(load, this.#options.limits);
     assertRaftStateIsConsistent(node, load);
     node.last = status;
@@ -381,7 +377,6 @@ export class InvariantChecker {
       ready.role === 'leader' || node.last?.role === 'leader',
       () => `node ${id}, ${ready.role} in term ${ready.term}, is the first to commit ${params.commit}`,
     );
-    assertNoStaleReadLeases({ node: id, commit: params.commit }, this.#options.leases());
     const isDurableAt = (voter: NodeId): boolean =>
       this.#nodes.get(voter)?.durable.contains(params.commit, params.term) ?? false;
     assertInvariant(

@@ -2,9 +2,11 @@ import { expect, test } from 'vitest';
 import { runProgram } from '../run-program.fixture.ts';
 import { mutants } from './mutants.ts';
 
-test('defines each of the 30 listed mutants once', () => {
+test('defines each of the 28 listed mutants once', () => {
   const numbers = mutants.flatMap(({ listed }) => (listed === undefined ? [] : [listed]));
-  expect(numbers.toSorted((a, b) => a - b)).toEqual(Array.from({ length: 30 }, (_, at) => at + 1));
+  // Numbers 18 and 19 were bugs in lease reads, which the core no longer has.
+  const expected = Array.from({ length: 30 }, (_, at) => at + 1).filter((number) => number !== 18 && number !== 19);
+  expect(numbers.toSorted((a, b) => a - b)).toEqual(expected);
 });
 
 test('mutant names are unique', () => {
@@ -25,7 +27,7 @@ test.each([
 
 test('reports the seed and rule of a detected mutant and fails on an undetected one', async () => {
   const args = ['--seed', '1', '--seeds', '2', '--seconds', '5', '--threads', '1'];
-  const detected = await runProgram('mutants/main.ts', ['ack-before-fsync', 'lease-from-reply', ...args]);
+  const detected = await runProgram('mutants/main.ts', ['ack-before-fsync', 'vote-before-durable', ...args]);
   expect(detected.code).toBe(0);
   expect(detected.stdout).toMatch(/M5 +ack-before-fsync +detected after 1 seed \(1\): 10 /);
   expect(detected.stdout).toMatch(/score: 2 of the 2 that are listed\n2 passed, 0 failed\n$/);

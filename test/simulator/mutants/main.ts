@@ -4,17 +4,16 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { generateSeed, parseIntegerOption, runProgram } from '../arguments.ts';
 import { detectedMutantsMin, mutantSimulationSeconds, seedsPerMutantMax, seedMax } from '../limits.ts';
 import { getMutant } from '../load-mutant.ts';
-import { runScenario, simulateSeeds } from '../seeds.ts';
+import { simulateSeeds } from '../seeds.ts';
 import type { SimulationResult } from '../simulate.ts';
 import type { Mutant } from './mutant.ts';
 import { mutants } from './mutants.ts';
 
 const usage = `usage: npm run test:system -- mutants [NAME … | --listed] [--seed N] [--seeds K] [--seconds S] [--threads T] [--json]
 
-Injects known Raft bugs into the source at load time, one at a time. Simulates seeds until each bug is detected, or
-runs its dedicated scenario. The 30 numbered mutants are scored. Exits with 0 if all selected mutants, or at
-least ${detectedMutantsMin} of the 30, are detected.
-  --listed       run only the 30 numbered mutants
+Injects known Raft bugs into the source at load time, one at a time. Simulates seeds until each bug is detected.
+The 28 numbered mutants are scored. Exits with 0 if all selected mutants, or at least ${detectedMutantsMin} of the 28, are detected.
+  --listed       run only the 28 numbered mutants
   --seed N       the first seed; default: a fresh one, which is printed
   --seeds K      maximum seeds per mutant; default ${seedsPerMutantMax}
   --seconds S    simulated seconds with faults for each seed; default ${mutantSimulationSeconds}
@@ -35,7 +34,7 @@ interface Arguments {
 interface MutantResult {
   readonly name: string;
   readonly listed: number | undefined;
-  /** Number of seeds tried, or 0 if a scripted scenario was run instead. */
+  /** Number of seeds tried. */
   readonly seeds: number;
   /** The invariant that the injected bug violated, or undefined if the bug was not detected. */
   readonly caught: string | undefined;
@@ -73,9 +72,7 @@ function readArguments(): Arguments | 'help' {
 }
 
 async function testMutant(mutant: Mutant, args: Arguments): Promise<MutantResult> {
-  const { name, listed, scenario } = mutant;
-  if (scenario !== undefined)
-    return { name, listed, seeds: 0, caught: await runScenario(scenario, name), seed: undefined };
+  const { name, listed } = mutant;
   for (let first = args.seed; first < args.seed + args.seeds; ) {
     const lowest = await findFirstFailure(mutant.name, first, args);
     if (lowest === undefined) break;
@@ -120,7 +117,7 @@ async function failsWithoutMutant(seed: number, { seconds }: Arguments): Promise
 
 function formatResult({ name, listed, seeds, caught, seed }: MutantResult, description: string): string {
   const number = (listed === undefined ? '' : `M${listed}`).padEnd(4);
-  const took = seeds === 0 ? 'by its scenario' : `after ${seeds} seed${seeds === 1 ? '' : 's'}`;
+  const took = `after ${seeds} seed${seeds === 1 ? '' : 's'}`;
   const outcome =
     caught === undefined
       ? `NOT detected in ${seeds} seeds`

@@ -9,13 +9,8 @@ export interface SourceEdit {
 /** A deliberate bug, injected at load time, that the simulator must detect. */
 export interface Mutant {
   readonly name: string;
-  /**
-   * Position of this mutant in the list of 30 that count toward the mutation test score. Absent if the mutant is not in
-   * that list.
-   */
+  /** Number of this mutant, if it is one of the 28 that count toward the mutation test score. */
   readonly listed?: number;
   readonly description: string;
   readonly edits: readonly SourceEdit[];
-  /** Name of a scenario in scenarios/leases.ts to run instead of random seeds. */
-  readonly scenario?: string;
 }

@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.ts';
 
-/** Deliberate bugs in linearizable reads, read leases and log timestamps, which the simulator must detect. */
+/** Deliberate bugs in linearizable reads and log timestamps, which the simulator must detect. */
 export const linearizableReadMutants: readonly Mutant[] = [
   {
     name: 'stale-term-read-acks',
@@ -66,26 +66,6 @@ export const linearizableReadMutants: readonly Mutant[] = [
         file: 'packages/core/src/driver/leadership.ts',
         from: '    return this.#appliedIndex() >= this.#termStartIndex && this.#isTimeKnown();',
         to: '    return this.#isTimeKnown();',
-      },
-    ],
-  },
-  {
-    name: 'lease-through-transfer',
-    listed: 18,
-    description: 'keeps its lease after starting a leadership transfer',
-    scenario: 'a delayed leadership transfer invalidates the lease',
-    edits: [{ file: 'packages/core/src/raft/replication.ts', from: '  core.lease?.relinquish();', to: '' }],
-  },
-  {
-    name: 'lease-from-reply',
-    listed: 19,
-    description: 'measures its lease from the heartbeat reply instead of the send time',
-    scenario: 'a delayed heartbeat reply does not extend the lease',
-    edits: [
-      {
-        file: 'packages/core/src/raft/lease.ts',
-        from: '    this.#expiresMs = Math.max(this.#expiresMs, sent.sentMs + this.#options.lengthMs);',
-        to: '    this.#expiresMs = Math.max(this.#expiresMs, this.#options.nowMs() + this.#options.lengthMs);',
       },
     ],
   },

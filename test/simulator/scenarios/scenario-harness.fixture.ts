@@ -141,7 +141,7 @@ export class ScenarioHarness {
 
 /** Returns a configuration without faults or client load. */
 export function createFaultFreeConfig(nodes: number): FaultAndLoadConfig {
-  return { ...withoutFaults(getFaultAndLoadConfig({ seed: nodes, nodes })), ...timings, hasLeases: true, clients: 0 };
+  return { ...withoutFaults(getFaultAndLoadConfig({ seed: nodes, nodes })), ...timings, clients: 0 };
 }
 
 export function getRaftRole(node: SimulatedNode): string | undefined {

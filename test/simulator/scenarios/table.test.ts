@@ -22,8 +22,8 @@ test.each(rows)('$scenario: $name', ({ file, name }) => {
   ).toHaveLength(1);
 });
 
-/** Extracts the names of tests, table cases and lease scenarios from a source file, excluding skipped tests. */
+/** Extracts the names of tests and table cases from a source file, excluding skipped tests. */
 function extractTestNames(source: string): readonly string[] {
-  const calls = /^ *(?:(?:test|it|describe)(?:\.each\([\s\S]*?\))?\(\s*|)(['"`])(.+?)\1(?:,| ?: \(\) =>|\])/gm;
+  const calls = /^ *(?:(?:test|it|describe)(?:\.each\([\s\S]*?\))?\(\s*|)(['"`])(.+?)\1(?:,|\])/gm;
   return [...source.matchAll(calls)].map(([, , name = '']) => name);
 }

@@ -6,7 +6,7 @@ import type { RaftTimings } from '../clocks/timings.ts';
 
 /** Creates the Raft core from the log and state recovered at startup. */
 export function createRaftCore(
-  { id, random, raftLimits, lease, newRaft = (options) => new Raft(options) }: NodeOptions,
+  { id, random, raftLimits, newRaft = (options) => new Raft(options) }: NodeOptions,
   { electionTicks, heartbeatTicks }: RaftTimings,
   { stored, applied }: RaftStartupState,
   isElectable: () => boolean,
@@ -24,6 +24,5 @@ export function createRaftCore(
     stored,
     limits: raftLimits ?? defaultRaftLimits,
     isElectable,
-    ...(lease === undefined ? {} : { lease }),
   });
 }

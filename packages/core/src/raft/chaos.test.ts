@@ -6,16 +6,9 @@ import type { Entry, Membership, MembershipChange, MembershipStep, Message } fro
 
 const seeds = 80;
 const stepsPerSeed = 500;
-const leaseSeeds = 40;
-/** Lease tests run longer because they need long-lived leaders. */
-const stepsPerLeaseSeed = 1500;
 const electionTicks = 10;
-/** Minimum interval between a node's ticks. One simulation step is 1 ms. */
-const tickMs = 8;
-/**
- * Shortest possible election timeout. It is one tick short, because a tick may come right after the leader's message.
- */
-const shortestTimeoutMs = tickMs * (electionTicks - 1);
+const eventsPerTenSteps = 8;
+const meanStepsToHeal = 30;
 
 describe('with random network, disk and operator faults', () => {
   for (let seed = 1; seed <= seeds; seed += 1) {
@@ -29,37 +22,6 @@ describe('with random network, disk and operator faults', () => {
     });
   }
 });
-
-describe('with random faults and leader leases', () => {
-  for (let seed = 1; seed <= leaseSeeds; seed += 1) {
-    test(`a lease holder has every committed entry (seed ${seed})`, () => {
-      const { leasesHeld } = runWithLeases(seed, shortestTimeoutMs);
-      expect(leasesHeld).toBeGreaterThan(0);
-    });
-  }
-
-  test('detects stale reads if the lease outlasts the election timeout', () => {
-    const isDetected = (seed: number): boolean => {
-      try {
-        runWithLeases(seed, 8 * shortestTimeoutMs);
-        return false;
-      } catch (error) {
-        return String(error).includes('stale lease');
-      }
-    };
-    // About one seed in twenty produces a stale read.
-    expect(Array.from({ length: 120 }, (_, at) => leaseSeeds + at).some(isDetected)).toBe(true);
-  });
-});
-
-function runWithLeases(seed: number, leaseMs: number): ChaosCluster {
-  const world = new ChaosCluster(seed, leaseMs);
-  for (let step = 0; step < stepsPerLeaseSeed; step += 1) {
-    world.step();
-    world.check();
-  }
-  return world;
-}
 
 const nodeIds = [1, 2, 3, 4, 5];
 
@@ -76,55 +38,37 @@ class ChaosCluster {
   readonly highest = new Map<number, { term: number; commit: number }>();
   readonly reads = new Map<number, number>();
   readonly batchesSeen = new Map<TestNode, number>();
-  readonly tickedMs = new Map<TestNode, number>();
-  nowMs = 0;
-  leasesHeld = 0;
-  readonly eventsPerTenSteps: number;
-  readonly meanStepsToHeal: number;
   committedTo = 0;
   proposals = 0;
   readId = 0;
 
-  constructor(seed: number, leaseMs?: number) {
+  constructor(seed: number) {
     this.random = createRandom(seed);
-    this.eventsPerTenSteps = leaseMs === undefined ? 8 : 1;
-    this.meanStepsToHeal = leaseMs === undefined ? 30 : 500;
     const limits = {
       appendBytesMax: 40 + this.random(300),
       inflightMessagesMax: 1 + this.random(4),
       tailBytesMax: this.random(400),
       committedBytesPerReadyMax: 40 + this.random(300),
     };
-    const lease = leaseMs === undefined ? {} : { lease: { nowMs: () => this.nowMs, lengthMs: leaseMs } };
-    const options = { electionTicks, heartbeatTicks: 2, random: this.random, limits, ...lease };
+    const options = { electionTicks, heartbeatTicks: 2, random: this.random, limits };
     this.cluster = new TestCluster([1, 2, 3], options);
     for (const id of nodeIds.slice(3)) this.cluster.add(id, { ...options, membership: createMembership([]) });
   }
 
-  /** Advances by 1 ms: runs random node work, delivers some messages and possibly injects an event. */
+  /** Runs random node work, delivers some messages and possibly injects an event. */
   step(): void {
     const { cluster, random } = this;
-    this.nowMs += 1;
     for (const node of cluster.nodes.values()) {
       if (random(10) < 6) this.#turn(node);
       if (random(10) < 6) this.#sync(node);
-      if (random(10) < 3 && node.isUp && this.#isTickDue(node)) this.#tick(node);
+      if (random(10) < 3 && node.isUp) node.raft.tick();
       if (!node.isUp && random(20) === 0) node.restart(random(6));
     }
-    if (random(this.meanStepsToHeal) === 0) cluster.heal();
+    if (random(meanStepsToHeal) === 0) cluster.heal();
     for (let count = random(cluster.inFlight.length * 2); count > 0; count -= 1) this.#deliverOne();
     const randomNode = cluster.node(nodeIds[random(nodeIds.length)] ?? 1);
-    if (random(10) < this.eventsPerTenSteps)
+    if (random(10) < eventsPerTenSteps)
       this.#runRandomEvent(random(3) === 0 ? randomNode : (this.#pickLeader() ?? randomNode));
-  }
-
-  #isTickDue(node: TestNode): boolean {
-    return node.core.lease === undefined || (this.tickedMs.get(node) ?? 0) + tickMs <= this.nowMs;
-  }
-
-  #tick(node: TestNode): void {
-    this.tickedMs.set(node, this.nowMs);
-    node.raft.tick();
   }
 
   #runRandomEvent(node: TestNode): void {
@@ -239,7 +183,6 @@ class ChaosCluster {
       if (node.raft.role === 'leader') this.#checkLeader(node);
       this.#checkReads(node);
     }
-    for (const node of this.cluster.nodes.values()) if (node.isUp) this.#checkLease(node);
     this.#checkVotes();
   }
 
@@ -317,14 +260,6 @@ class ChaosCluster {
       if (index < (this.reads.get(id) ?? 0)) throw new Error(`read ${id} was confirmed at ${index}: stale`);
     }
     node.readsDropped.length = 0;
-  }
-
-  #checkLease({ raft, id }: TestNode): void {
-    const index = raft.leaseIndex();
-    if (index === undefined) return;
-    this.leasesHeld += 1;
-    if (index < this.committedTo)
-      throw new Error(`stale lease: node ${id} at ${index}, committed to ${this.committedTo}`);
   }
 
   /** Checks that each node votes for at most one candidate per term, even across restarts. */

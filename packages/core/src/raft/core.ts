@@ -1,6 +1,5 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import type { InflightLimits } from './inflights.ts';
-import { LeaderLease, type LeaderLeaseOptions } from './lease.ts';
 import type { RaftLimits } from './limits.ts';
 import type { ReplicationProgress } from './progress.ts';
 import { isVoter, type Voters } from './quorum.ts';
@@ -44,11 +43,6 @@ export interface RaftOptions {
   readonly stepDownOnRemoval?: boolean;
   /** Returns false to prevent the node from campaigning, for example while it is sealed or low on disk space. */
   readonly isElectable?: () => boolean;
-  /**
-   * Enables lease-based reads (`Raft.leaseIndex`), which depend on clocks. Must be set on all members or none. Disabled
-   * by default.
-   */
-  readonly lease?: LeaderLeaseOptions;
 }
 
 /** Placeholder node ID that means no leader, no vote or no transferee. */
@@ -65,7 +59,6 @@ export interface RaftState {
   readonly checkQuorum: boolean;
   readonly stepDownOnRemoval: boolean;
   readonly isElectable: () => boolean;
-  readonly lease: LeaderLease | undefined;
 
   readonly log: RaftLog;
   term: Term;
@@ -73,8 +66,6 @@ export interface RaftState {
   role: Role;
   leader: NodeId;
 
-  /** Ticks since the last message from a leader of any term, or since startup. Used only for leases. */
-  leaderElapsed: number;
   electionElapsed: number;
   heartbeatElapsed: number;
   /** The randomized election timeout, in ticks. */
@@ -130,7 +121,6 @@ export function createRaftState(options: RaftOptions): RaftState {
   // The store may have loaded more recent entries than the in-memory limit allows, so evict the excess.
   log.evict(options.limits.tailBytesMax);
   const membershipIndex = options.membershipIndex ?? applied;
-  const lease = options.lease === undefined ? undefined : new LeaderLease(options.lease);
   return {
     id: options.id,
     electionTicks: options.electionTicks,
@@ -141,14 +131,12 @@ export function createRaftState(options: RaftOptions): RaftState {
     checkQuorum: options.checkQuorum ?? true,
     stepDownOnRemoval: options.stepDownOnRemoval ?? true,
     isElectable: options.isElectable ?? (() => true),
-    lease,
     log,
     term: hardState.term,
     vote: hardState.vote,
     role: 'follower',
     leader: noNodeId,
     electionElapsed: 0,
-    leaderElapsed: 0,
     heartbeatElapsed: 0,
     electionTimeout: options.electionTicks + options.random(options.electionTicks),
     membership: options.membership,
@@ -163,7 +151,7 @@ export function createRaftState(options: RaftOptions): RaftState {
     isAppendWanted: false,
     transferee: noNodeId,
     uncommitted: new UncommittedBytesLimiter(options.limits.uncommittedBytesMax),
-    reads: new ReadIndexTracker(options.limits.readsWaitingMax, lease),
+    reads: new ReadIndexTracker(options.limits.readsWaitingMax),
     sequence: 0,
     persistedSequence: 0,
     prevHardState: { ...hardState, commit: log.commit },
@@ -185,14 +173,6 @@ export function getVoters(membership: Membership): Voters {
 
 export function getInflightLimits(core: RaftState): InflightLimits {
   return { messages: core.limits.inflightMessagesMax, bytes: core.limits.inflightBytesMax };
-}
-
-/**
- * Returns true if leases are enabled and a leader of any term may still hold one. The node must not vote until an
- * election timeout has passed.
- */
-export function isVoteBlockedByLeaderLease(core: RaftState): boolean {
-  return core.lease !== undefined && core.leaderElapsed < core.electionTicks;
 }
 
 /** Returns true if this node may become leader: it is a voter and is not restoring a snapshot. */

@@ -1,5 +1,5 @@
 import { LogIndex, type NodeId, Term } from '@lockstep/contract/ids';
-import { type RaftState, getInflightLimits, isVoteBlockedByLeaderLease, isPromotable, noNodeId } from './core.ts';
+import { type RaftState, getInflightLimits, isPromotable, noNodeId } from './core.ts';
 import { buildProgressMap } from './progress.ts';
 import { type VoteResult, tallyVotes } from './quorum.ts';
 import { updateLeaderMatchIndex, appendAsLeader } from './replication.ts';
@@ -14,13 +14,9 @@ type MessageOf<Type extends Message['type']> = Extract<Message, { type: Type }>;
  */
 export type CampaignKind = 'pre-vote' | 'vote' | 'transfer';
 
-/**
- * Starts a campaign, unless the node is already leader, is not eligible to lead, has an unapplied membership change, or
- * must wait for the leader's lease to expire.
- */
+/** Starts a campaign, unless the node is already leader, is not eligible, or has an unapplied membership change. */
 export function campaign(core: RaftState, kind: CampaignKind): void {
   if (core.role === 'leader' || !isPromotable(core) || hasUnappliedMembership(core) || !core.isElectable()) return;
-  if (kind !== 'transfer' && isVoteBlockedByLeaderLease(core)) return;
   if (kind === 'pre-vote') {
     becomePreCandidate(core);
     // Pre-votes are not binding, so the node counts its own without persisting it.

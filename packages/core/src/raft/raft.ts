@@ -1,5 +1,5 @@
 import { LogIndex, type NodeId, Term } from '@lockstep/contract/ids';
-import { type RaftState, createRaftState, isVoteBlockedByLeaderLease, noNodeId, type RaftOptions } from './core.ts';
+import { type RaftState, createRaftState, noNodeId, type RaftOptions } from './core.ts';
 import { campaign, checkQuorum, handleVote, handleVoteReply, handleSelfVotePersisted } from './election.ts';
 import { handleAppend, handleHeartbeat, handleSnapshot } from './follower.ts';
 import { tallyVotes } from './quorum.ts';
@@ -95,12 +95,6 @@ export class Raft {
   step(message: Message): void {
     const core = this.#core;
     if (message.to !== core.id || message.from === core.id || message.term === 0) return;
-    if (
-      (message.type === 'vote' || message.type === 'pre-vote') &&
-      !message.transfer &&
-      isVoteBlockedByLeaderLease(core)
-    )
-      return;
     if (message.term > core.term && !handleHigherTerm(core, message)) return;
     if (message.term < core.term) {
       handleLowerTerm(core, message);
@@ -115,7 +109,6 @@ export class Raft {
   tick(): void {
     const core = this.#core;
     core.electionElapsed += 1;
-    core.leaderElapsed += 1;
     if (core.role === 'leader') {
       tickLeader(core);
     } else if (core.electionElapsed >= core.electionTimeout) {
@@ -163,19 +156,6 @@ export class Raft {
     return isQuorum ? core.log.commit : undefined;
   }
 
-  /**
-   * Returns the commit index if this leader holds a lease. Otherwise returns undefined, and the caller must use
-   * `readIndex`.
-   *
-   * For a linearizable read, read the value first and then call this method synchronously. Use the value only if the
-   * returned index is already applied.
-   */
-  leaseIndex(): LogIndex | undefined {
-    const core = this.#core;
-    const holdsLease = core.role === 'leader' && core.transferee === noNodeId && core.lease?.isHeld === true;
-    return holdsLease && hasCommittedInTerm(core) ? core.log.commit : undefined;
-  }
-
   /** Starts a campaign as if the election timeout had elapsed. */
   campaign(): void {
     campaign(this.#core, this.#core.preVote ? 'pre-vote' : 'vote');
@@ -191,12 +171,9 @@ export class Raft {
     if (this.#core.role !== 'follower') becomeFollower(this.#core, this.#core.term, noNodeId);
   }
 
-  /**
-   * Clears a follower's leader so that it can vote before its election timeout. Does nothing if leases are enabled,
-   * since voting early would violate the lease.
-   */
+  /** Clears a follower's leader so that it can vote before its election timeout. */
   forgetLeader(): void {
-    if (this.#core.lease === undefined && this.#core.role === 'follower') this.#core.leader = noNodeId;
+    if (this.#core.role === 'follower') this.#core.leader = noNodeId;
   }
 
   /**
@@ -310,7 +287,6 @@ export class Raft {
       tailBytes: log.tailBytes,
       uncommittedBytes: core.uncommitted.bytes,
       readsWaiting: core.reads.waitingCount,
-      leaseIndex: this.leaseIndex(),
       membership: core.membership,
       isMembershipPending: role === 'leader' && isMembershipChangePending(core),
       progress: [...core.progress.values()].map((peer) => peer.status()),
@@ -398,7 +374,6 @@ function stepFollower(core: RaftState, message: Message): void {
 function followLeader(core: RaftState, leader: NodeId): void {
   if (core.role !== 'follower') becomeFollower(core, core.term, leader);
   core.electionElapsed = 0;
-  core.leaderElapsed = 0;
   core.leader = leader;
 }
 

@@ -1,5 +1,4 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
-import type { LeaderLease } from './lease.ts';
 import { computeQuorumIndex, type Voters } from './quorum.ts';
 import type { ReadIndexResult } from './types.ts';
 
@@ -21,7 +20,6 @@ const none: readonly never[] = [];
  */
 export class ReadIndexTracker {
   readonly #waitingMax: number;
-  readonly #lease: LeaderLease | undefined;
   #waiting: number[] = [];
   #rounds: ReadRound[] = [];
   #waitingCount = 0;
@@ -30,9 +28,8 @@ export class ReadIndexTracker {
   #confirmed: ReadIndexResult[] = [];
   #dropped: number[] = [];
 
-  constructor(waitingMax: number, lease?: LeaderLease) {
+  constructor(waitingMax: number) {
     this.#waitingMax = waitingMax;
-    this.#lease = lease;
   }
 
   /** The current heartbeat sequence number, which followers echo in their responses. */
@@ -74,16 +71,6 @@ export class ReadIndexTracker {
     this.#waiting = [];
   }
 
-  /**
-   * Increments the heartbeat sequence number before each broadcast if leases are enabled, so that each acknowledgement
-   * can be matched to a send time.
-   */
-  prepareHeartbeat(): void {
-    if (this.#lease === undefined) return;
-    this.#position += 1;
-    this.#lease.recordHeartbeat(this.#position);
-  }
-
   recordAck(node: NodeId, position: number): void {
     if (position > this.#position || position <= (this.#acks.get(node) ?? 0)) return;
     this.#acks.set(node, LogIndex(position));
@@ -93,12 +80,11 @@ export class ReadIndexTracker {
    * Confirms the reads whose heartbeat a quorum has acknowledged. The leader (`self`) always counts toward the quorum.
    */
   confirm(voters: Voters, self: NodeId): void {
-    if (this.#rounds.length === 0 && this.#lease === undefined) return;
+    if (this.#rounds.length === 0) return;
     const position = LogIndex(this.#position);
     const confirmed = computeQuorumIndex(voters, (node) =>
       node === self ? position : (this.#acks.get(node) ?? LogIndex(0)),
     );
-    this.#lease?.recordQuorumAck(confirmed);
     let done = 0;
     for (const round of this.#rounds) {
       if (round.position > confirmed) break;
@@ -118,7 +104,6 @@ export class ReadIndexTracker {
     this.#waitingCount = 0;
     this.#position = 0;
     this.#acks.clear();
-    this.#lease?.reset();
   }
 
   takeConfirmed(): readonly ReadIndexResult[] {

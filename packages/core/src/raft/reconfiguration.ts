@@ -77,7 +77,6 @@ function updateLeaderMembership(core: RaftState): void {
     return;
   }
   if (!isVoter(core.voters, core.transferee)) abortLeadershipTransfer(core);
-  core.lease?.invalidate();
   core.reads.confirm(core.voters, core.id);
   // A smaller quorum may allow more entries to commit.
   if (advanceCommit(core)) return;

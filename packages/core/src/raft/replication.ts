@@ -241,7 +241,6 @@ export function handleHeartbeatReply(
  */
 export function broadcastHeartbeat(core: RaftState): void {
   const { id: from, term, log } = core;
-  core.reads.prepareHeartbeat();
   const readPosition = core.reads.position;
   for (const peer of core.progress.values()) {
     if (peer.node === from) continue;
@@ -252,12 +251,9 @@ export function broadcastHeartbeat(core: RaftState): void {
     // the peer's next acknowledgement.
     peer.sentCommit(commit);
   }
-  // Renew the lease now if the leader is the only voter, because no other voter will reply.
-  if (core.lease !== undefined) core.reads.confirm(core.voters, core.id);
 }
 
 export function sendTimeoutNow(core: RaftState, to: NodeId): void {
-  core.lease?.relinquish();
   core.messages.push({ type: 'timeout-now', from: core.id, to, term: core.term });
 }
 

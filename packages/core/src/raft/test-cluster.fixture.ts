@@ -1,5 +1,4 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
-import type { LeaderLeaseOptions } from './lease.ts';
 import { defaultRaftLimits, type RaftLimits } from './limits.ts';
 import { decodeMembershipChange } from './membership-codec.ts';
 import { Raft } from './raft.ts';
@@ -119,7 +118,6 @@ export interface TestNodeOptions {
   readonly preVote: boolean;
   readonly checkQuorum: boolean;
   readonly stepDownOnRemoval: boolean;
-  readonly lease: LeaderLeaseOptions;
   /** The log that the node starts with, from index 1. */
   readonly log: readonly Entry[];
   readonly hardState: HardState;

@@ -254,8 +254,6 @@ export interface RaftStatus {
   readonly tailBytes: number;
   /** Data size of the leader's proposals that have not been applied yet. */
   readonly uncommittedBytes: number;
-  /** Index at which a lease-based read can be served; undefined without a lease. */
-  readonly leaseIndex: LogIndex | undefined;
   /** Number of reads waiting for quorum confirmation. */
   readonly readsWaiting: number;
   readonly membership: Membership;
