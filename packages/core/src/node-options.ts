@@ -34,7 +34,7 @@ export interface NodeOptions {
    * supplies the membership.
    */
   readonly isJoining?: boolean;
-  /** Random disk id, generated when the disk was initialized. The leader records it in the membership. */
+  /** Random number that identifies the data directory. The leader records it in the membership. */
   readonly incarnation?: number;
   /** Version information that this node reports to its peers. */
   readonly build?: BuildInfo;

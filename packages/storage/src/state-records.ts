@@ -12,7 +12,7 @@ import {
   type StateIdentity,
   stateIdentityCodec,
 } from '@lockstep/contract/log.generated';
-import { decodeMemberList, encodeMemberList } from '@lockstep/core/raft/roster-codec';
+import { decodeMemberList, encodeMemberList } from '@lockstep/core/raft/member-list-codec';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 
 // State metadata is unencrypted because sealed nodes must read it. Each record is a 4-byte CRC-32 followed by a
@@ -68,19 +68,19 @@ export function toLastRestoreRecord(wire: RestoredWire): LastRestoreRecord {
 }
 
 export const installedSnapshotRecordCodec: RecordCodec<SnapshotMeta> = {
-  encode: ({ id, index, term, membership: { roster, ...membership } }) => {
-    const encodedRoster = roster === undefined ? new Uint8Array(0) : encodeMemberList(roster);
-    return installedCodec.encode({ id, index, term, ...membership, roster: encodedRoster });
+  encode: ({ id, index, term, membership: { memberList, ...membership } }) => {
+    const encodedMemberList = memberList === undefined ? new Uint8Array(0) : encodeMemberList(memberList);
+    return installedCodec.encode({ id, index, term, ...membership, roster: encodedMemberList });
   },
   decode: (stored) => {
-    const { id, index, term, autoLeave, roster, ...lists } = installedCodec.decode(stored);
+    const { id, index, term, autoLeave, roster: memberList, ...lists } = installedCodec.decode(stored);
     const membership = {
       voters: lists.voters.map(NodeId),
       votersOutgoing: lists.votersOutgoing.map(NodeId),
       learners: lists.learners.map(NodeId),
       learnersNext: lists.learnersNext.map(NodeId),
       autoLeave,
-      ...(roster.length === 0 ? {} : { roster: decodeMemberList(roster) }),
+      ...(memberList.length === 0 ? {} : { memberList: decodeMemberList(memberList) }),
     };
     return { id, index: LogIndex(index), term: Term(term), membership };
   },

@@ -6,7 +6,7 @@ import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
 import { createEmptyMemoryLogImage, type MemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import { encodeMembershipChange } from '@lockstep/core/raft/membership-codec';
-import { encodeMembers } from '@lockstep/core/raft/roster-codec';
+import { encodeMembers } from '@lockstep/core/raft/member-list-codec';
 import type { Entry, Membership, MembershipChange, SnapshotMeta } from '@lockstep/core/raft/types';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';

@@ -165,7 +165,7 @@ test('a dry run on the last surviving node returns the plan and changes nothing'
   const plan = await recover({ isConfirmed: false });
   expect(plan).toMatchObject({ isDone: false, refusals: [], self: { name: 'node-1', node: survivor().id } });
   expect(plan.forced.leftBehind.map(({ name }) => name).toSorted()).toEqual(['node-2', 'node-3']);
-  expect(plan.forced.before.roster?.epoch).toBe(0);
+  expect(plan.forced.before.memberList?.epoch).toBe(0);
   expect(plan.lastWrittenMs).toBeGreaterThan(0);
   expect(await recover({ isConfirmed: false })).toEqual(plan);
 });

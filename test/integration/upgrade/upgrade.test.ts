@@ -37,8 +37,8 @@ function buildReply(
     pin: '',
     incarnation: 1,
   }));
-  const roster = { index: LogIndex(1), epoch: 0, members, removed: [] };
-  const membership = { voters, votersOutgoing: [], learners, learnersNext: [], autoLeave: false, roster };
+  const memberList = { index: LogIndex(1), epoch: 0, members, removed: [] };
+  const membership = { voters, votersOutgoing: [], learners, learnersNext: [], autoLeave: false, memberList };
   return buildUpgradeReply(getUpgradeStatus(activeVersion, { membership, reports }));
 }
 

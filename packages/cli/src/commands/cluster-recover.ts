@@ -106,8 +106,8 @@ function recoveryToJson(recovery: RecoveryResult): JsonObject {
     state_index: recovery.stateApplied,
     unconfirmed_entries: recovery.unconfirmed,
     last_written: new Date(recovery.lastWrittenMs).toISOString(),
-    epoch_before: forced.before.roster?.epoch ?? 0,
-    epoch_after: forced.after.roster?.epoch ?? 0,
+    epoch_before: forced.before.memberList?.epoch ?? 0,
+    epoch_after: forced.after.memberList?.epoch ?? 0,
     voters_before: forced.before.voters.map(String),
     removed_nodes: forced.leftBehind.map(({ node, name, peerAddress }) => ({
       id: String(node),
@@ -129,7 +129,7 @@ function formatRecovery(recovery: RecoveryResult): string {
     ['commit_index', forced.commit],
     ['state_index', recovery.stateApplied],
     ['last_written', new Date(recovery.lastWrittenMs).toISOString()],
-    ['epoch', `${forced.before.roster?.epoch ?? 0}, then ${forced.after.roster?.epoch ?? 0}`],
+    ['epoch', `${forced.before.memberList?.epoch ?? 0}, then ${forced.after.memberList?.epoch ?? 0}`],
   ];
   const members = [self, ...forced.leftBehind].map((member) => [
     String(member.node),

@@ -4,7 +4,7 @@ import { autopilotApprovalTimeoutMs, autopilotIntervalMs, autopilotRetryMs } fro
 import {
   runMembershipChange,
   startTestCluster,
-  getTestDiskId,
+  getTestIncarnation,
   joinAsLearner,
   buildAddLearnerStep,
   buildMember,
@@ -75,7 +75,9 @@ describe('learner promotion', () => {
     expect(nodes.time.nowMs - joinedMs).toBeGreaterThanOrEqual(30_000 - autopilotIntervalMs);
     expect(nodes.time.nowMs - joinedMs).toBeLessThan(30_000 + 3 * autopilotIntervalMs);
     expect(host.begun).toHaveLength(1);
-    expect(host.outcomes).toEqual([{ kind: 'changed', index: nodes.get(1).node.status().membership.roster?.index }]);
+    expect(host.outcomes).toEqual([
+      { kind: 'changed', index: nodes.get(1).node.status().membership.memberList?.index },
+    ]);
   });
 
   test('does not promote a permanent non-voter', () => {
@@ -301,7 +303,7 @@ describe('autopilot state', () => {
     nodes.time.pass(3 * minuteMs);
     const added = runMembershipChange(nodes, nodes.leader(), {
       steps: [buildAddLearnerStep(4)],
-      members: [buildMember(4, { incarnation: getTestDiskId(4) })],
+      members: [buildMember(4, { incarnation: getTestIncarnation(4) })],
     });
     expect(added).toMatchObject({ kind: 'changed' });
     nodes.time.pass(rules.deadMs - 5_000);

@@ -59,7 +59,7 @@ function buildView({ voters, learners = [], outgoing = [], seen = {}, ...more }:
       learners: learners.map(NodeId),
       learnersNext: [],
       autoLeave: outgoing.length > 0,
-      roster: { index: LogIndex(7), epoch: 0, members: nodes.map((node) => buildMember(node)), removed: [] },
+      memberList: { index: LogIndex(7), epoch: 0, members: nodes.map((node) => buildMember(node)), removed: [] },
     },
     isReady: more.isReady ?? true,
     isChangePending: more.isChangePending ?? false,

@@ -2,7 +2,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import type { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
 import type { MemberClockTracker } from '../clocks/member-clocks.ts';
 import type { LeaderRequestService } from '../proposals/leader-requests.ts';
-import type { MemberListAnnouncer } from '../members/roster-announcer.ts';
+import type { MemberListAnnouncer } from '../members/member-list-announcer.ts';
 import type { AppliedMembershipTracker } from '../members/local-membership.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import type { ProposalQueue } from '../proposals/proposals.ts';
@@ -53,8 +53,8 @@ export function dispatchPeerMessage(handlers: PeerMessageHandlers, from: NodeId,
       return handlers.disk.handleOutdated(from, message.needed);
     case 'rolled-back':
       return handlers.disk.handleRollbackClaim(from, message);
-    case 'roster':
-      return handlers.membership.handleRoster(from, message.roster, handlers.hasProvenKeys(from));
+    case 'member-list':
+      return handlers.membership.handleMemberList(from, message.memberList, handlers.hasProvenKeys(from));
     case 'state-request':
     case 'state-offer':
       return handlers.state.receive(from, message);

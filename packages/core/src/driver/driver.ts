@@ -12,7 +12,7 @@ import { raftReadyBatchesPerLoopMax } from '../limits.ts';
 import { RaftLogTimestampSource } from '../clocks/log-time.ts';
 import { MemberClockTracker } from '../clocks/member-clocks.ts';
 import { buildBootstrapMembership } from '../members/bootstrap.ts';
-import { MemberListAnnouncer } from '../members/roster-announcer.ts';
+import { MemberListAnnouncer } from '../members/member-list-announcer.ts';
 import { AppliedMembershipTracker } from '../members/local-membership.ts';
 import type { PeerEvents, PeerMessage, PeerTransport } from '../peers/peers.ts';
 import { collectRaftDriverCounters } from './node-load.ts';
@@ -157,7 +157,7 @@ export class Driver {
     return {
       raft: this.core.status(),
       id,
-      members: this.membership.current.roster?.members ?? [],
+      members: this.membership.current.memberList?.members ?? [],
       membershipStatus: this.membership.membershipStatus,
       membership: this.membership.current,
       log: store.stats(),
@@ -207,7 +207,7 @@ export class Driver {
     return new PeerMessenger({
       ...this.#options,
       core: () => this.core,
-      members: () => this.membership.current.roster?.members ?? [],
+      members: () => this.membership.current.memberList?.members ?? [],
       peers: () => this.#peers,
       receivers: () => this.#receivers,
       reports: () => this.#disk,

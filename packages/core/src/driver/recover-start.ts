@@ -51,7 +51,7 @@ export function recoverStartupState(stored: StoredLog, machine: StateMachine, bo
   }
   const isNew = log.membership.voters.length === 0 && log.appliedMembershipIndex === 0;
   const membership = isNew
-    ? { ...bootstrap, ...pickRoster(log.membership) }
+    ? { ...bootstrap, ...pickMemberList(log.membership) }
     : fillMissingMemberDetails(log.membership, log.appliedMembershipIndex, bootstrap);
   return {
     stateApplied: LogIndex(applied),
@@ -73,11 +73,9 @@ function requireValidTerm({ hardState: { term } }: StoredLog): void {
   );
 }
 
-/**
- * Returns an object with only the membership's `roster` (the member list), or an empty object if there is no roster.
- */
-function pickRoster({ roster }: Membership): Pick<Membership, 'roster'> {
-  return roster === undefined ? {} : { roster };
+/** Returns an object with only the membership's member list, or an empty object if it has none. */
+function pickMemberList({ memberList }: Membership): Pick<Membership, 'memberList'> {
+  return memberList === undefined ? {} : { memberList };
 }
 
 /** Returns whether the log contains the snapshot's last entry, or has committed or compacted past it. */

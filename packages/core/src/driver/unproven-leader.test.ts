@@ -1,7 +1,7 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
 import { encodeMembershipChange } from '../raft/membership-codec.ts';
-import { encodeMembers } from '../raft/roster-codec.ts';
+import { encodeMembers } from '../raft/member-list-codec.ts';
 import type { Member, MembershipStep } from '../raft/types.ts';
 import { checkUnauthenticatedLeaderMessage } from './unproven-leader.ts';
 

@@ -2,7 +2,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import type { StateMachine } from '../port.ts';
 import { decodeMembershipChange } from '../raft/membership-codec.ts';
 import type { Raft } from '../raft/raft.ts';
-import { decodeMembers } from '../raft/roster-codec.ts';
+import { decodeMembers } from '../raft/member-list-codec.ts';
 import type { Entry, Member, Message } from '../raft/types.ts';
 
 /**
@@ -47,7 +47,7 @@ function isHarmless(entry: Entry, known: Parameters<typeof checkUnauthenticatedL
 
 /**
  * Returns whether a membership change is safe to accept from an unauthenticated leader. Two changes are safe: ending
- * joint consensus, and recording a member's disk ID for the first time.
+ * joint consensus, and recording a member's incarnation for the first time.
  */
 function isHarmlessChange(data: Uint8Array, members: readonly Member[]): boolean {
   try {

@@ -5,7 +5,7 @@ import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { afterEach, describe, expect, test } from 'vitest';
 import { raftTermIncreaseMax } from '../limits.ts';
 import { encodeMembershipChange } from '../raft/membership-codec.ts';
-import { encodeMembers } from '../raft/roster-codec.ts';
+import { encodeMembers } from '../raft/member-list-codec.ts';
 import type { Entry, Membership } from '../raft/types.ts';
 import { forceSingleNodeMembership, type ForceMembershipOptions, type ForceMembershipPlan } from './force-level-log.ts';
 import { openLevelLog } from './level-log.ts';
@@ -119,9 +119,9 @@ describe('forcing the membership fails', () => {
     await expect(force(await createLog(alone))).rejects.toThrow('node 1 is its cluster’s only voter');
     const others = { ...threeVoters, voters: [NodeId(2), NodeId(3)] };
     await expect(force(await createLog(others))).rejects.toThrow('does not know of its cluster yet');
-    const { roster } = membershipWithLearner;
-    if (roster === undefined) return expect.unreachable();
-    const afterRemoval = { ...threeVoters, roster: { ...roster, removed: [{ node, pin: '' }] } };
+    const { memberList } = membershipWithLearner;
+    if (memberList === undefined) return expect.unreachable();
+    const afterRemoval = { ...threeVoters, memberList: { ...memberList, removed: [{ node, pin: '' }] } };
     return expect(force(await createLog(afterRemoval))).rejects.toThrow('node 1 was removed from its cluster');
   });
 
@@ -170,9 +170,9 @@ describe('forcing the membership', () => {
       appliedMembershipIndex: 10,
       lastIndex: 10,
       hardState: { term: 7, vote: 1, commit: 10 },
-      membership: { voters: [1], votersOutgoing: [], learners: [], roster: { index: 10, epoch: 2 } },
+      membership: { voters: [1], votersOutgoing: [], learners: [], memberList: { index: 10, epoch: 2 } },
     });
-    expect(stored.membership.roster?.removed.map(({ node: left }) => left)).toEqual([2, 3, 4, 5]);
+    expect(stored.membership.memberList?.removed.map(({ node: left }) => left)).toEqual([2, 3, 4, 5]);
     const [ninth, last] = await readRange(store, { from: 9, until: 11 });
     expect(ninth).toMatchObject({ index: 9, term: 4 });
     expect(last).toEqual({ index: 10, term: 7, type: 'control', data: Uint8Array.from(controlData) });
@@ -180,13 +180,13 @@ describe('forcing the membership', () => {
     await expect(force(directory)).rejects.toThrow('only voter');
   });
 
-  test('takes addresses and key pins from the configuration if the log has no roster', async () => {
+  test('takes addresses and key pins from the configuration if the log has no member list', async () => {
     const initialMembers = [1, 2, 3].map((id) => ({ node: NodeId(id), address: `n${id}:1`, pin: `pin${id}` }));
     const directory = await createLog();
     await force(directory, { initialMembers });
-    const { roster } = (await readSummary(directory)).membership;
-    expect(roster?.members).toMatchObject([{ node: 1, peerAddress: 'n1:1', pin: 'pin1' }]);
-    expect(roster?.removed).toEqual([
+    const { memberList } = (await readSummary(directory)).membership;
+    expect(memberList?.members).toMatchObject([{ node: 1, peerAddress: 'n1:1', pin: 'pin1' }]);
+    expect(memberList?.removed).toEqual([
       { node: 2, pin: 'pin2' },
       { node: 3, pin: 'pin3' },
     ]);
@@ -228,7 +228,8 @@ test('a torn write of a forced membership leaves either the old or the new membe
     const now = await readSummary(cut);
     outcomes.add(now.last);
     if (now.last === old.last) expect(now).toEqual(old);
-    else expect(now).toMatchObject({ membership: { voters: [1], roster: { epoch: 2 } }, hardState: { commit: 10 } });
+    else
+      expect(now).toMatchObject({ membership: { voters: [1], memberList: { epoch: 2 } }, hardState: { commit: 10 } });
   }
   expect([...outcomes].toSorted((a, b) => a - b)).toEqual([9, 10]);
   // The MARKER file now records the new last index, so truncating the log is detected as corruption.

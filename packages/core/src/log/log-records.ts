@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
-import { decodeMemberList, encodeMemberList } from '../raft/roster-codec.ts';
+import { decodeMemberList, encodeMemberList } from '../raft/member-list-codec.ts';
 import type { HardState, Membership, MemberList, SnapshotMeta } from '../raft/types.ts';
 import { clusterIdBytesMax, snapshotIdBytesMax, nodesPerStoredMemberListMax } from './limits.ts';
 
@@ -10,7 +10,7 @@ import { clusterIdBytesMax, snapshotIdBytesMax, nodesPerStoredMemberListMax } fr
  * with a CRC-32 of the key and the rest of the value, which detects both modified and misplaced values.
  *
  *   'h'              crc:u32 term:u53 vote:u53 commit:u53
- *   'm'              crc:u32 format:u8 meta                     (as JSON, small and written rarely; rosters in base64)
+ *   'm'              crc:u32 format:u8 meta                     (as JSON, rarely written; member lists in base64)
  *   'l' index:u64be  one or more entries from that index on (entry-records.ts)
  */
 
@@ -31,8 +31,8 @@ export interface LogIdentity {
   readonly clusterId: string;
   readonly node: NodeId;
   /**
-   * Random ID of this disk, generated when the log is created. A node whose disk ID changes has lost its data and must
-   * not vote.
+   * Random number that identifies this disk, generated when the log is created. A node whose incarnation changes has
+   * lost its data and must not vote.
    */
   readonly incarnation: number;
 }
@@ -166,18 +166,19 @@ function parseMembership(value: unknown): Membership {
     learners: nodes('learners'),
     learnersNext: nodes('learnersNext'),
     autoLeave: fields['autoLeave'],
-    ...(fields['roster'] === undefined ? {} : { roster: parseRoster(fields['roster']) }),
+    ...(fields['roster'] === undefined ? {} : { memberList: parseMemberList(fields['roster']) }),
   };
 }
 
-function serializeMembership({ roster, ...membership }: Membership): object {
-  return roster === undefined
+/** Returns the stored form of a membership, in which the member list has the key `roster`. */
+function serializeMembership({ memberList, ...membership }: Membership): object {
+  return memberList === undefined
     ? membership
-    : { ...membership, roster: Buffer.from(encodeMemberList(roster)).toString('base64') };
+    : { ...membership, roster: Buffer.from(encodeMemberList(memberList)).toString('base64') };
 }
 
-function parseRoster(value: unknown): MemberList {
-  if (typeof value !== 'string') throw createCorruptionError('log meta', 'roster is not a string');
+function parseMemberList(value: unknown): MemberList {
+  if (typeof value !== 'string') throw createCorruptionError('log meta', 'member list is not a string');
   return decodeMemberList(Buffer.from(value, 'base64'));
 }
 

@@ -16,7 +16,7 @@ export const threeVoters: Membership = {
 export const membershipWithLearner: Membership = {
   ...threeVoters,
   learners: [NodeId(4)],
-  roster: {
+  memberList: {
     index: LogIndex(7),
     epoch: 1,
     members: [

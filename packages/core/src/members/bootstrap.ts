@@ -25,8 +25,8 @@ export function buildBootstrapMembership(options: {
 }): Membership {
   if (options.isJoining === true) return emptyMembership;
   const members = options.members.map(toMember).toSorted((a, b) => a.node - b.node);
-  const roster: MemberList = { index: LogIndex(0), epoch: 0, members, removed: [] };
-  return { ...emptyMembership, voters: options.members.map(({ node }) => node), roster };
+  const memberList: MemberList = { index: LogIndex(0), epoch: 0, members, removed: [] };
+  return { ...emptyMembership, voters: options.members.map(({ node }) => node), memberList };
 }
 
 /**
@@ -34,10 +34,10 @@ export function buildBootstrapMembership(options: {
  * them.
  */
 export function fillMissingMemberDetails(membership: Membership, at: LogIndex, bootstrap: Membership): Membership {
-  if (membership.roster !== undefined || bootstrap.roster === undefined) return membership;
+  if (membership.memberList !== undefined || bootstrap.memberList === undefined) return membership;
   const nodes = listMemberIds(membership);
-  const members = bootstrap.roster.members.filter(({ node }) => nodes.includes(node));
-  return { ...membership, roster: { index: at, epoch: 0, members, removed: [] } };
+  const members = bootstrap.memberList.members.filter(({ node }) => nodes.includes(node));
+  return { ...membership, memberList: { index: at, epoch: 0, members, removed: [] } };
 }
 
 /** Returns the other members' addresses. Falls back to `contacts` if the membership is empty or lacks an address. */
@@ -50,26 +50,26 @@ export function listPeerAddresses(
   return listMemberIds(membership).flatMap((node) => {
     if (node === id) return [];
     const contact = others.find((candidate) => candidate.node === node);
-    const record = membership.roster?.members.find((member) => member.node === node);
+    const record = membership.memberList?.members.find((member) => member.node === node);
     const peer = record === undefined || record.peerAddress === '' ? contact : toPeerAddress(record);
     return peer === undefined ? [] : [peer];
   });
 }
 
 /**
- * Merges the addresses from a newer member list (`roster`) into the known peer addresses. The newer addresses take
+ * Merges the addresses from a newer member list into the known peer addresses. The newer addresses take
  * precedence, but removed nodes are never added back.
  */
 export function mergePeerAddresses(
   known: readonly PeerAddress[],
   {
     id,
-    roster,
+    memberList,
     removed,
-  }: Pick<MemberList, 'removed'> & { readonly id: NodeId; readonly roster: MemberList | undefined },
+  }: Pick<MemberList, 'removed'> & { readonly id: NodeId; readonly memberList: MemberList | undefined },
 ): readonly PeerAddress[] {
   const excluded = new Set([id, ...removed.map(({ node }) => node)]);
-  const introduced = (roster?.members ?? []).filter(
+  const introduced = (memberList?.members ?? []).filter(
     ({ node, peerAddress }) => peerAddress !== '' && !excluded.has(node),
   );
   const rest = known.filter(({ node }) => !introduced.some((member) => member.node === node));

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { PeerEvents, PeerTransport, RejectionByPeer } from '../peers/peers.ts';
 import { TestStateMachine, type TestNodes } from '../test-nodes.fixture.ts';
 import { encodeConnectionRefusalAsMacInput } from './fencing.ts';
-import { startTestCluster, getTestDiskId, writeAndWait } from './test-members.fixture.ts';
+import { startTestCluster, getTestIncarnation, writeAndWait } from './test-members.fixture.ts';
 
 const [n1, n2, n3] = [NodeId(1), NodeId(2), NodeId(3)];
 const voters = [n1, n2].map((node) => ({ node, address: `${node}:1` }));
@@ -13,7 +13,7 @@ const removed = voters.map(({ node }) => ({ node, pin: '' }));
 function impersonate(nodes: TestNodes, events: Partial<PeerEvents> = {}): PeerTransport {
   nodes.crash(3);
   const silent = { onMessages: () => undefined, onDisconnected: () => undefined };
-  return nodes.network.join(n3, { ...silent, ...events }, { read: () => undefined }, getTestDiskId(3)).peers;
+  return nodes.network.join(n3, { ...silent, ...events }, { read: () => undefined }, getTestIncarnation(3)).peers;
 }
 
 const sign = (by: NodeId, to: NodeId, refusal: RejectionByPeer): Uint8Array | undefined =>
@@ -51,15 +51,15 @@ for (const [membershipStatus, claim] of Object.entries(claims)) {
   });
 }
 
-test.each([false, true])('a forged roster does not turn one voter against another (sealed: %s)', (isSealed) => {
+test.each([false, true])('a forged member list does not turn one voter against another (sealed: %s)', (isSealed) => {
   const nodes = startTestCluster(3);
   const { machine, node } = nodes.get(1);
-  const roster = node.status().membership.roster ?? expect.unreachable();
-  const members = roster.members.map((member) => ({ ...member, incarnation: 7 }));
+  const memberList = node.status().membership.memberList ?? expect.unreachable();
+  const members = memberList.members.map((member) => ({ ...member, incarnation: 7 }));
   machine.isSealed = isSealed;
   const attacker = impersonate(nodes);
   attacker.setPeers(voters);
-  attacker.send(n1, [{ kind: 'roster', from: n3, roster: { ...roster, epoch: 1, members } }]);
+  attacker.send(n1, [{ kind: 'member-list', from: n3, memberList: { ...memberList, epoch: 1, members } }]);
   nodes.time.pass(3_000);
   machine.isSealed = false;
   node.resumeApply();

@@ -3,7 +3,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import type { NodeOptions } from '../node-options.ts';
 import type { RejectionByPeer } from '../peers/peers.ts';
 import type { Raft } from '../raft/raft.ts';
-import { findMemberById } from '../raft/roster.ts';
+import { findMemberById } from '../raft/member-list.ts';
 import type { Membership } from '../raft/types.ts';
 
 export interface NodeFencingOptions extends Pick<NodeOptions, 'id' | 'incarnation' | 'machine' | 'log'> {
@@ -42,8 +42,8 @@ export class NodeFencing {
   prove(to: NodeId, refusal: RejectionByPeer): Uint8Array | undefined {
     const { id, machine, membership } = this.#options;
     if (refusal.kind === 'other-disk') {
-      // Trust only the disk ID in the committed membership. Disk IDs learned directly from peers could come from an
-      // attacker.
+      // Trust only the incarnation in the committed membership. Incarnations learned directly from peers could come
+      // from an attacker.
       const committed = findMemberById(membership.current, to)?.incarnation ?? 0;
       if (committed === 0 || committed === refusal.incarnation) return undefined;
     }

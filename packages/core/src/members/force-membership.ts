@@ -4,8 +4,8 @@ import { raftTermIncreaseMax, raftTermMax } from '../limits.ts';
 import type { StoredLog } from '../log/log-store.ts';
 import { listMemberIds } from '../raft/membership.ts';
 import { removedMemberRecordsMax } from '../raft/limits.ts';
-import { decodeMembers } from '../raft/roster-codec.ts';
-import { isRemovedMember } from '../raft/roster.ts';
+import { decodeMembers } from '../raft/member-list-codec.ts';
+import { isRemovedMember } from '../raft/member-list.ts';
 import type { HardState, Member, Membership, MembershipChange } from '../raft/types.ts';
 
 /** Plan for a forced recovery that reduces the cluster to one node. */
@@ -46,7 +46,7 @@ export function planForcedMembership(
   const refuse = (rule: string): never => {
     throw new LockstepError('failed-precondition', `node ${node} ${rule}`);
   };
-  if (isRemovedMember(before.roster, node)) refuse('was removed from its cluster: recover another one');
+  if (isRemovedMember(before.memberList, node)) refuse('was removed from its cluster: recover another one');
   if (!listMemberIds(before).includes(node)) refuse('does not know of its cluster yet: recover another one');
   const isAlone = before.voters.length === 1 && before.voters[0] === node && before.votersOutgoing.length === 0;
   const { lastIndex, hardState } = stored;
@@ -58,10 +58,10 @@ export function planForcedMembership(
   // exceed the other nodes' legitimate terms.
   const term = Term(impossibleTerm === undefined ? hardState.term + 1 : lastTerm + raftTermIncreaseMax);
   const position = { index: LogIndex(lastIndex + 1), term };
-  const known = before.roster ?? { index: LogIndex(0), epoch: 0, members: [], removed: [] };
+  const known = before.memberList ?? { index: LogIndex(0), epoch: 0, members: [], removed: [] };
   const leftBehind = listOtherMembers(before, pending, node);
   const tombstones = leftBehind.map(({ node: other, pin }) => ({ node: other, pin }));
-  const roster = {
+  const memberList = {
     index: position.index,
     epoch: known.epoch + 1,
     members: known.members.filter((member) => member.node === node),
@@ -69,7 +69,7 @@ export function planForcedMembership(
   };
   return {
     before,
-    after: { voters: [node], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false, roster },
+    after: { voters: [node], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false, memberList },
     lastIndex,
     lastTerm,
     impossibleTerm,
@@ -83,9 +83,9 @@ export function planForcedMembership(
 
 function listOtherMembers(before: Membership, pending: readonly MembershipChange[], node: NodeId): readonly Member[] {
   const pendingMembers = pending.flatMap(({ context }) => (context.length === 0 ? [] : decodeMembers(context)));
-  const records = [...(before.roster?.members ?? []), ...pendingMembers];
+  const records = [...(before.memberList?.members ?? []), ...pendingMembers];
   const named = pending.flatMap(({ steps }) => steps.map((step) => step.node));
-  const removed = before.roster?.removed ?? [];
+  const removed = before.memberList?.removed ?? [];
   return [...new Set([...listMemberIds(before), ...named])]
     .filter((other) => other !== node && removed.every((tombstone) => tombstone.node !== other))
     .map((other) => getMemberRecord(records, other));

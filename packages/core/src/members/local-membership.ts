@@ -6,7 +6,7 @@ import type { Raft } from '../raft/raft.ts';
 import type { Membership, MemberList } from '../raft/types.ts';
 import { NodeFencing, type NodeFencingOptions } from './fencing.ts';
 import { listPeerAddresses, mergePeerAddresses } from './bootstrap.ts';
-import { isNewerMemberList, shouldAcceptMemberList } from './roster-announcer.ts';
+import { isNewerMemberList, shouldAcceptMemberList } from './member-list-announcer.ts';
 import { getMembershipIndex } from './plan-change.ts';
 import {
   isBarredFromVoting,
@@ -37,8 +37,8 @@ export class AppliedMembershipTracker {
   #reportedStatus: MembershipStatus | undefined;
   #reportedRemovalIndex: LogIndex | undefined;
   /** Member list received from a peer, if it is newer than the local one. */
-  #announcedRoster: MemberList | undefined;
-  #isRosterProven = false;
+  #announcedMemberList: MemberList | undefined;
+  #isMemberListProven = false;
   #status: MembershipStatus;
 
   constructor(options: AppliedMembershipTrackerOptions) {
@@ -90,7 +90,7 @@ export class AppliedMembershipTracker {
    */
   refused(by: NodeId, refusal: RejectionByPeer): void {
     const { id, core, log, store } = this.#options;
-    const membershipStatus = inferOwnStatusFromPeerRejection(refusal, this.current.roster);
+    const membershipStatus = inferOwnStatusFromPeerRejection(refusal, this.current.memberList);
     if (membershipStatus === undefined || membershipStatus === this.#status || this.isFenced) return;
     this.#reportedStatus = membershipStatus;
     if (refusal.kind === 'removed') this.#reportedRemovalIndex = LogIndex(refusal.index);
@@ -108,16 +108,20 @@ export class AppliedMembershipTracker {
   }
 
   /** Handles a newer member list from a peer: connects to the listed members until the local log catches up. */
-  handleRoster(by: NodeId, roster: MemberList, isProven: boolean): void {
+  handleMemberList(by: NodeId, memberList: MemberList, isProven: boolean): void {
     // The member list replaces the peers' addresses and TLS keys, so its sender must be authenticated. Sealed nodes are
     // exempt: they cannot verify the sender, and need the list to catch up.
     if (!isProven && this.#options.machine.memberSealer() !== undefined) return;
-    const known = this.#announcedRoster ?? this.current.roster;
-    if (this.#status === 'removed' || this.isFenced || !shouldAcceptMemberList(roster, { id: this.#options.id, known }))
+    const known = this.#announcedMemberList ?? this.current.memberList;
+    if (
+      this.#status === 'removed' ||
+      this.isFenced ||
+      !shouldAcceptMemberList(memberList, { id: this.#options.id, known })
+    )
       return;
-    this.#announcedRoster = roster;
-    this.#isRosterProven = isProven;
-    this.#options.log('roster-received', { by, index: roster.index });
+    this.#announcedMemberList = memberList;
+    this.#isMemberListProven = isProven;
+    this.#options.log('roster-received', { by, index: memberList.index });
     this.#refresh();
   }
 
@@ -126,8 +130,8 @@ export class AppliedMembershipTracker {
    * list every second.
    */
   dropUnprovenIntroduction(): void {
-    if (this.#announcedRoster === undefined || this.#isRosterProven) return;
-    this.#announcedRoster = undefined;
+    if (this.#announcedMemberList === undefined || this.#isMemberListProven) return;
+    this.#announcedMemberList = undefined;
     this.#refresh();
   }
 
@@ -138,11 +142,16 @@ export class AppliedMembershipTracker {
     this.#status = this.#reportedStatus ?? getMembershipStatus(this.current, id);
     if (this.#status !== before) log(this.#status, { before });
     if (this.#status === 'removed') this.#onRemoved(this.#reportedRemovalIndex ?? getMembershipIndex(this.current));
-    const { epoch = 0, index = 0, removed = [] } = this.current.roster ?? {};
-    if (this.#announcedRoster !== undefined && !isNewerMemberList(this.#announcedRoster, this.current.roster))
-      this.#announcedRoster = undefined;
+    const { epoch = 0, index = 0, removed = [] } = this.current.memberList ?? {};
+    if (
+      this.#announcedMemberList !== undefined &&
+      !isNewerMemberList(this.#announcedMemberList, this.current.memberList)
+    )
+      this.#announcedMemberList = undefined;
     const known = listPeerAddresses(this.current, { id, contacts: members });
-    const peers = this.isFenced ? [] : mergePeerAddresses(known, { id, roster: this.#announcedRoster, removed });
+    const peers = this.isFenced
+      ? []
+      : mergePeerAddresses(known, { id, memberList: this.#announcedMemberList, removed });
     this.#peers?.setPeers(peers, { epoch, index, removed });
   }
 }

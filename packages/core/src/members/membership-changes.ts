@@ -4,7 +4,7 @@ import { pendingAdminRequestsMax } from '../limits.ts';
 import type { LeaderResponse, LeaderRequest } from '../peers/leader-messages.ts';
 import { isJointConfiguration } from '../raft/membership.ts';
 import type { Raft } from '../raft/raft.ts';
-import { decodeMembers } from '../raft/roster-codec.ts';
+import { decodeMembers } from '../raft/member-list-codec.ts';
 import type { Entry, Membership, MembershipChange, ProposeResult } from '../raft/types.ts';
 import type { Clock, RaftTimings } from '../clocks/timings.ts';
 import type { LeaderClusterView } from './members-view.ts';

@@ -10,7 +10,7 @@ import {
   runMembershipChange,
   startMembershipChange,
   startTestCluster,
-  getTestDiskId,
+  getTestIncarnation,
   runLeaderTransfer,
   joinAsLearner,
   buildAddLearnerStep,
@@ -28,8 +28,8 @@ const oversizedName = 'x'.repeat(65);
 describe('refuses a membership change', () => {
   test('if ifMembershipIndex does not match', () => {
     const nodes = startTestCluster(3);
-    const { roster } = nodes.get(1).node.status().membership;
-    const index = roster?.index ?? expect.unreachable();
+    const { memberList } = nodes.get(1).node.status().membership;
+    const index = memberList?.index ?? expect.unreachable();
     for (const { node } of nodes.nodes) {
       const outcome = runMembershipChange(nodes, nodes.get(1), {
         steps: [buildRemoveStep(3)],
@@ -149,17 +149,17 @@ describe('adding nodes', () => {
   test('completes a join after a restart before the first snapshot', () => {
     const nodes = startTestCluster(1);
     nodes.partitioned.add(NodeId(2));
-    nodes.join(NodeId(2), { incarnation: getTestDiskId(2) });
+    nodes.join(NodeId(2), { incarnation: getTestIncarnation(2) });
     expect(
       runMembershipChange(nodes, nodes.get(1), { steps: [buildAddLearnerStep(2)], members: [buildMember(2)] }),
     ).toMatchObject({ kind: 'changed' });
     const disk = nodes.crash(2);
     nodes.partitioned.clear();
-    nodes.join(NodeId(2), { incarnation: getTestDiskId(2), ...disk });
+    nodes.join(NodeId(2), { incarnation: getTestIncarnation(2), ...disk });
     waitForCatchUp(nodes, 2);
     expect(getNodeMembership(nodes.get(2))).toMatchObject({ voters: [1], learners: [2] });
     const again = nodes.crash(2);
-    nodes.join(NodeId(2), { incarnation: getTestDiskId(2), ...again });
+    nodes.join(NodeId(2), { incarnation: getTestIncarnation(2), ...again });
     expect(getNodeMembership(nodes.get(2))).toMatchObject({ voters: [1], learners: [2] });
   });
 });
@@ -202,11 +202,11 @@ describe('member information', () => {
     }
   });
 
-  test('falls back to the configuration for a log without a roster', () => {
+  test('falls back to the configuration for a log without a member list', () => {
     const nodes = new TestNodes(3);
     nodes.leader();
     const disk = nodes.crash(2);
-    const { roster: _, ...membership } = disk.image.membership;
+    const { memberList: _, ...membership } = disk.image.membership;
     const earlier = { ...disk.image, membership: { ...membership, voters: [1, 2, 3].map(NodeId) } };
     nodes.start(NodeId(2), [1, 2, 3].map(NodeId), { ...disk, image: earlier });
     expect(
@@ -235,7 +235,7 @@ describe('a node that was partitioned while an unknown node became leader', () =
     nodes.partitioned.delete(partitioned);
   }
 
-  test('receives the roster from a known peer and catches up', () => {
+  test('receives the member list from a known peer and catches up', () => {
     const nodes = startTestCluster(3);
     if (nodes.leader().id === 3) runLeaderTransfer(nodes, nodes.leader(), 1);
     electUnknownLeader(nodes, NodeId(3));
@@ -255,7 +255,7 @@ describe('a node that was partitioned while an unknown node became leader', () =
     expect(nodes.leader().id).toBe(4);
   });
 
-  test('accepts the roster once, as does the joining node', () => {
+  test('accepts the member list once, as does the joining node', () => {
     const nodes = startTestCluster(3);
     if (nodes.leader().id === 3) runLeaderTransfer(nodes, nodes.leader(), 1);
     electUnknownLeader(nodes, NodeId(3));
@@ -283,7 +283,7 @@ describe('a node that was partitioned while an unknown node became leader', () =
 
   test('catches up even if it has only just joined', () => {
     const nodes = startTestCluster(3);
-    nodes.join(NodeId(5), { incarnation: getTestDiskId(5) });
+    nodes.join(NodeId(5), { incarnation: getTestIncarnation(5) });
     nodes.partitioned.add(NodeId(5));
     const outcome = runMembershipChange(nodes, nodes.leader(), {
       steps: [buildAddLearnerStep(5)],
@@ -337,7 +337,7 @@ describe('a leader', () => {
       expect(runMembershipChange(nodes, nodes.get(1), { steps })).toMatchObject({ kind: 'changed' });
     expect(nodes.leader().id).toBe(2);
     expect(getNodeMembership(nodes.get(2))).toEqual({ voters: [2], votersOutgoing: [], learners: [] });
-    expect(nodes.get(2).node.status().membership.roster?.removed).toEqual([{ node: 1, pin: '' }]);
+    expect(nodes.get(2).node.status().membership.memberList?.removed).toEqual([{ node: 1, pin: '' }]);
   });
 
   test('transfers leadership on a request to any node and returns the new leader', () => {

@@ -9,7 +9,7 @@ import {
 } from './membership-status.ts';
 import { buildMember } from './test-members.fixture.ts';
 
-const roster: MemberList = {
+const memberList: MemberList = {
   index: LogIndex(5),
   epoch: 2,
   members: [buildMember(1), buildMember(2)],
@@ -21,7 +21,7 @@ const membership: Membership = {
   learners: [NodeId(4)],
   learnersNext: [],
   autoLeave: false,
-  roster,
+  memberList,
 };
 
 test('derives a node’s status from the membership', () => {
@@ -36,14 +36,14 @@ test('derives a node’s status from the membership', () => {
 describe('a peer’s refusal', () => {
   test('is ignored from an earlier epoch, means removed in the same epoch and excluded in a later one', () => {
     const statuses = [1, 2, 3].map((epoch) =>
-      inferOwnStatusFromPeerRejection({ kind: 'removed', epoch, index: 9 }, roster),
+      inferOwnStatusFromPeerRejection({ kind: 'removed', epoch, index: 9 }, memberList),
     );
     expect(statuses).toEqual([undefined, 'removed', 'excluded']);
     expect(inferOwnStatusFromPeerRejection({ kind: 'removed', epoch: 0, index: 9 }, undefined)).toBe('removed');
   });
 
   test('fences a node with a different disk', () => {
-    expect(inferOwnStatusFromPeerRejection({ kind: 'other-disk', incarnation: 7 }, roster)).toBe('disk-mismatch');
+    expect(inferOwnStatusFromPeerRejection({ kind: 'other-disk', incarnation: 7 }, memberList)).toBe('disk-mismatch');
     expect((['joining', 'member', 'removed', 'excluded', 'disk-mismatch'] as const).filter(isBarredFromVoting)).toEqual(
       ['excluded', 'disk-mismatch'],
     );
@@ -54,13 +54,13 @@ describe('a peer’s refusal', () => {
     expect(getMembershipStatus(stored, NodeId(2))).toBe('excluded');
     expect(stored).toMatchObject({
       voters: [1, 2],
-      roster: { index: 5, epoch: 3, removed: [{ node: 2, pin: 'pin2' }, { node: 3 }] },
+      memberList: { index: 5, epoch: 3, removed: [{ node: 2, pin: 'pin2' }, { node: 3 }] },
     });
-    expect(inferOwnStatusFromPeerRejection({ kind: 'removed', epoch: 2, index: 9 }, stored.roster)).toBeUndefined();
+    expect(inferOwnStatusFromPeerRejection({ kind: 'removed', epoch: 2, index: 9 }, stored.memberList)).toBeUndefined();
   });
 
   test('persists on a node with an empty membership', () => {
-    const { roster: _, ...empty } = { ...membership, voters: [], learners: [] };
+    const { memberList: _, ...empty } = { ...membership, voters: [], learners: [] };
     expect(getMembershipStatus(markExcludedByForcedRecovery(empty, NodeId(9), 1), NodeId(9))).toBe('removed');
   });
 });

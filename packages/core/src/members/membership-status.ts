@@ -1,7 +1,7 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
 import type { RejectionByPeer } from '../peers/peers.ts';
 import { listMemberIds } from '../raft/membership.ts';
-import { isRemovedMember } from '../raft/roster.ts';
+import { isRemovedMember } from '../raft/member-list.ts';
 import { removedMemberRecordsMax } from '../raft/limits.ts';
 import type { Membership, MemberList } from '../raft/types.ts';
 
@@ -17,7 +17,7 @@ export type MembershipStatus = 'joining' | 'member' | 'removed' | 'excluded' | '
 export function getMembershipStatus(membership: Membership, node: NodeId): MembershipStatus {
   const isMember = listMemberIds(membership).includes(node);
   // A node that a forced recovery excluded appears in both the member list and the removed list.
-  if (isRemovedMember(membership.roster, node)) return isMember ? 'excluded' : 'removed';
+  if (isRemovedMember(membership.memberList, node)) return isMember ? 'excluded' : 'removed';
   return isMember ? 'member' : 'joining';
 }
 
@@ -29,10 +29,10 @@ export function getMembershipStatus(membership: Membership, node: NodeId): Membe
  */
 export function inferOwnStatusFromPeerRejection(
   refusal: RejectionByPeer,
-  roster: MemberList | undefined,
+  memberList: MemberList | undefined,
 ): MembershipStatus | undefined {
   if (refusal.kind === 'other-disk') return 'disk-mismatch';
-  const epoch = roster?.epoch ?? 0;
+  const epoch = memberList?.epoch ?? 0;
   if (refusal.epoch < epoch) return undefined;
   return refusal.epoch === epoch ? 'removed' : 'excluded';
 }
@@ -49,9 +49,9 @@ export function isBarredFromVoting(membershipStatus: MembershipStatus): boolean 
  * Returns a copy of the membership that marks `node` as excluded by a forced recovery. The caller persists the copy.
  */
 export function markExcludedByForcedRecovery(membership: Membership, node: NodeId, epoch: number): Membership {
-  const { index, members, removed } = membership.roster ?? { index: LogIndex(0), members: [], removed: [] };
+  const { index, members, removed } = membership.memberList ?? { index: LogIndex(0), members: [], removed: [] };
   const pin = members.find((member) => member.node === node)?.pin ?? '';
   const rest = removed.filter((tombstone) => tombstone.node !== node);
-  const roster = { index, epoch, members, removed: [{ node, pin }, ...rest].slice(0, removedMemberRecordsMax) };
-  return { ...membership, roster };
+  const memberList = { index, epoch, members, removed: [{ node, pin }, ...rest].slice(0, removedMemberRecordsMax) };
+  return { ...membership, memberList };
 }

@@ -39,7 +39,7 @@ interface ClusterSpec {
 function buildView(spec: ClusterSpec): LeaderClusterView {
   const { voters, learners = [], outgoing = [], dead = [], neverContacted = [], behind = {}, snapshotting = [] } = spec;
   const nodes = [...new Set([...voters, ...outgoing, ...learners])].sort((a, b) => a - b);
-  const roster: MemberList = {
+  const memberList: MemberList = {
     index: LogIndex(7),
     epoch: 0,
     members: nodes.map((node) => buildMember(node)),
@@ -58,7 +58,7 @@ function buildView(spec: ClusterSpec): LeaderClusterView {
       learners: learners.map(NodeId),
       learnersNext: [],
       autoLeave: outgoing.length > 0,
-      roster,
+      memberList,
     },
     isReady: spec.isReady ?? true,
     isChangePending: spec.isChangePending ?? false,

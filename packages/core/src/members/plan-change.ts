@@ -1,8 +1,8 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
 import { learnerLagForPromotionMax } from '../limits.ts';
 import { changeMembership, isJointConfiguration, listMemberIds } from '../raft/membership.ts';
-import { encodeMembers } from '../raft/roster-codec.ts';
-import { isRemovedMember } from '../raft/roster.ts';
+import { encodeMembers } from '../raft/member-list-codec.ts';
+import { isRemovedMember } from '../raft/member-list.ts';
 import type { Member, Membership, MembershipChange, MembershipStep } from '../raft/types.ts';
 import type { RaftTimings } from '../clocks/timings.ts';
 import { findMemberHealth, getReplicationLag, type LeaderClusterView } from './members-view.ts';
@@ -136,7 +136,7 @@ export function getDefaultMembershipChangeRules({
 
 /** Returns the index of the log entry that produced this membership. */
 export function getMembershipIndex(membership: Membership): LogIndex {
-  return membership.roster?.index ?? LogIndex(0);
+  return membership.memberList?.index ?? LogIndex(0);
 }
 
 /** Returns the final voters and learners, after any joint configuration is left. */
@@ -229,7 +229,7 @@ function checkStep(
   const { membership } = view;
   const isVoter = membership.voters.includes(node);
   const isMember = listMemberIds(membership).includes(node);
-  if (kind !== 'remove' && isRemovedMember(membership.roster, node))
+  if (kind !== 'remove' && isRemovedMember(membership.memberList, node))
     return [{ reason: 'removed', text: `node ${node} was removed: it must join under a new id` }];
   if ((kind === 'remove' || kind === 'update') && !isMember)
     return [{ reason: 'not-member', text: `node ${node} is not a member` }];

@@ -11,18 +11,18 @@ export const buildRemoveStep = (node: number): MembershipStep => ({ kind: 'remov
 export const buildUpdateStep = (node: number): MembershipStep => ({ kind: 'update', node: NodeId(node) });
 
 /** Returns the ID of a test node's original disk. */
-export const getTestDiskId = (node: number): number => 100 + node;
+export const getTestIncarnation = (node: number): number => 100 + node;
 
 export function buildMember(node: number, changes: Partial<Member> = {}): Member {
   const texts = { name: `n${node}`, peerAddress: `n${node}:1`, apiAddress: '', grpcAddress: '', pin: `pin${node}` };
-  return { node: NodeId(node), incarnation: getTestDiskId(node), ...texts, ...changes };
+  return { node: NodeId(node), incarnation: getTestIncarnation(node), ...texts, ...changes };
 }
 
-/** Starts `count` nodes and waits until a leader is elected and has recorded every node's disk ID. */
+/** Starts `count` nodes and waits until a leader is elected and has recorded every node's incarnation. */
 export function startTestCluster(count: number, options: TestNodeOptions = {}): TestNodes {
   const nodes = new TestNodes(0, options);
   const ids = Array.from({ length: count }, (_, at) => NodeId(at + 1));
-  for (const id of ids) nodes.start(id, ids, { incarnation: getTestDiskId(id) });
+  for (const id of ids) nodes.start(id, ids, { incarnation: getTestIncarnation(id) });
   nodes.leader();
   nodes.until(() => nodes.nodes.every(({ node }) => node.status().members.every(({ incarnation }) => incarnation > 0)));
   return nodes;
@@ -30,7 +30,7 @@ export function startTestCluster(count: number, options: TestNodeOptions = {}): 
 
 /** Starts a node, adds it as a learner and waits until it has caught up. */
 export function joinAsLearner(nodes: TestNodes, id: number, value: TestNodeOptions = {}): TestNode {
-  const joiningNode = nodes.join(NodeId(id), { incarnation: getTestDiskId(id), ...value });
+  const joiningNode = nodes.join(NodeId(id), { incarnation: getTestIncarnation(id), ...value });
   const outcome = runMembershipChange(nodes, nodes.leader(), {
     steps: [buildAddLearnerStep(id)],
     members: [buildMember(id)],

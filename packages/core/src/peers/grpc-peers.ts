@@ -169,7 +169,7 @@ class PeerConnections {
     });
   }
 
-  /** Verifies a peer's handshake message and passes its disk ID to the event handler. */
+  /** Verifies a peer's handshake message and passes its incarnation to the event handler. */
   verifyHello(frame: Uint8Array, peer: PeerAddress): void {
     this.#options.events.onIncarnation?.(peer.node, this.#handshake.check(frame, peer));
   }

@@ -9,7 +9,7 @@ import { RejectedByPeerError } from './fencing-refusal.ts';
 export interface PeerIdentity {
   readonly node: NodeId;
   readonly clusterId: string;
-  /** Random disk id, generated when the disk was initialized. */
+  /** Random number that identifies the data directory. */
   readonly incarnation: number;
 }
 
@@ -25,7 +25,7 @@ export function buildHelloFrame(self: PeerIdentity): Uint8Array {
 }
 
 /**
- * Validates a peer's handshake message against its certificate and its expected disk ID. The expected ID comes from the
+ * Validates a peer's handshake message against its certificate and its expected incarnation. The latter comes from the
  * membership, or else from the peer's first handshake with this process.
  */
 export class PeerHandshakeValidator {
@@ -37,7 +37,7 @@ export class PeerHandshakeValidator {
   }
 
   /**
-   * Validates the handshake message of `node`, as identified by its certificate, and returns its disk ID.
+   * Validates the handshake message of `node`, as identified by its certificate, and returns its incarnation.
    *
    * @throws {LockstepError} `denied` for an identity mismatch, or `failed-precondition` for an incompatible protocol
    * version.

@@ -1,6 +1,6 @@
 import type { FrameReader } from './frame-reader.ts';
 import type { FrameWriter } from './frame-writer.ts';
-import { decodeMemberList, encodeMemberList } from '../raft/roster-codec.ts';
+import { decodeMemberList, encodeMemberList } from '../raft/member-list-codec.ts';
 import { readNodeReport, writeNodeReport } from './node-report.ts';
 import type { PeerMessage } from './peers.ts';
 import { readSnapshotMeta, writeSnapshotMeta } from './snapshot-meta-codec.ts';
@@ -11,14 +11,14 @@ import { readSnapshotMeta, writeSnapshotMeta } from './snapshot-meta-codec.ts';
  *   message := 48 from:u53 report                       as in node-report.ts
  *           |  49 from:u53 term:u53 floor:u53           rolled-back
  *           |  50 from:u53 minIndex:u53                 state-ask
- *           |  51 from:u53 (0 | 1 meta | 2 meta roster) state-offer
- *           |  52 from:u53 bytes                       roster, as in raft/roster-codec.ts
+ *           |  51 from:u53 (0 | 1 meta | 2 meta memberList) state-offer
+ *           |  52 from:u53 bytes                       member list, as in raft/member-list-codec.ts
  *           |  53 from:u53 needed:u53                  outdated
  */
 
 export type PeerHealthMessage = Extract<
   PeerMessage,
-  { kind: 'report' | 'rolled-back' | 'state-request' | 'state-offer' | 'roster' | 'outdated' }
+  { kind: 'report' | 'rolled-back' | 'state-request' | 'state-offer' | 'member-list' | 'outdated' }
 >;
 
 const kinds = {
@@ -26,10 +26,10 @@ const kinds = {
   'rolled-back': 49,
   'state-request': 50,
   'state-offer': 51,
-  roster: 52,
+  'member-list': 52,
   outdated: 53,
 } as const;
-const offers = ['none', 'snapshot', 'with-roster'] as const;
+const offers = ['none', 'snapshot', 'with-member-list'] as const;
 
 export function writeHealthMessage(writer: FrameWriter, message: PeerHealthMessage): void {
   writer.u8(kinds[message.kind]);
@@ -51,8 +51,8 @@ export function writeHealthMessage(writer: FrameWriter, message: PeerHealthMessa
     case 'outdated':
       writer.u53('needed version', message.needed);
       return;
-    case 'roster':
-      writer.blob(encodeMemberList(message.roster));
+    case 'member-list':
+      writer.blob(encodeMemberList(message.memberList));
       return;
     default:
       message satisfies never;
@@ -72,20 +72,25 @@ export function readHealthMessage(reader: FrameReader, kind: number): PeerHealth
       return { kind: 'state-request', from: reader.node('from'), minIndex: reader.index('minimum index') };
     case kinds['state-offer']:
       return { kind: 'state-offer', from: reader.node('from'), meta: readOffer(reader) };
-    case kinds.roster:
-      return { kind: 'roster', from: reader.node('from'), roster: decodeMemberList(reader.blob('roster')) };
+    case kinds['member-list']:
+      return {
+        kind: 'member-list',
+        from: reader.node('from'),
+        memberList: decodeMemberList(reader.blob('member list')),
+      };
     default:
       return undefined;
   }
 }
 
 function writeOffer(writer: FrameWriter, { meta }: Extract<PeerHealthMessage, { kind: 'state-offer' }>): void {
-  const offer = meta === undefined ? 'none' : meta.membership.roster === undefined ? 'snapshot' : 'with-roster';
+  const offer =
+    meta === undefined ? 'none' : meta.membership.memberList === undefined ? 'snapshot' : 'with-member-list';
   writer.u8(offers.indexOf(offer));
   if (meta !== undefined) writeSnapshotMeta(writer, meta);
 }
 
 function readOffer(reader: FrameReader): Extract<PeerHealthMessage, { kind: 'state-offer' }>['meta'] {
   const offer = reader.oneOf('offer', offers, 0);
-  return offer === 'none' ? undefined : readSnapshotMeta(reader, offer === 'with-roster');
+  return offer === 'none' ? undefined : readSnapshotMeta(reader, offer === 'with-member-list');
 }

@@ -3,7 +3,7 @@ import { FrameWriter } from './frame-writer.ts';
 import { encodedClusterIdBytesMax } from './limits.ts';
 
 /*
- * Wire format of the handshake message. `incarnation` is the sender's disk ID.
+ * Wire format of the handshake message.
  *
  * hello := 0x48 magic:u32 versionMin:u16 versionMax:u16 clusterId:str node:u53 incarnation:u53
  *

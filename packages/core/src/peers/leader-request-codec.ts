@@ -1,5 +1,5 @@
 import { decodeMembershipChange, encodeMembershipChange } from '../raft/membership-codec.ts';
-import { decodeMemberList, encodeMemberList } from '../raft/roster-codec.ts';
+import { decodeMemberList, encodeMemberList } from '../raft/member-list-codec.ts';
 import type { AutopilotReport } from '../autopilot/autopilot-state.ts';
 import type { LeaderClusterView } from '../members/members-view.ts';
 import type { FrameReader } from './frame-reader.ts';
@@ -11,11 +11,12 @@ import { readMembership, writeMembership } from './snapshot-meta-codec.ts';
 /*
  *   request := 1 change:bytes ifMembershipIndex:u53 votersMin:u53 | 2 data:bytes | 3 to:u53 | 4 | 5 | 6 data:bytes
  *   response := 1 index:u53 | 2 index:u53 term:u53 | 3 to:u53 term:u53 | 4 view | 5 reason:u8 text:str | 6 view condition | 7 data:bytes
- *   view   := leader:u53 term:u53 commit:u53 lastIndex:u53 isReady:u8 isChangePending:u8 membership hasRoster:u8 roster:bytes?
+ *   view   := leader:u53 term:u53 commit:u53 lastIndex:u53 isReady:u8 isChangePending:u8 membership
+ *             hasMemberList:u8 memberList:bytes?
  *             count:u16 (node:u53 match:u53 wasHeard:u8 silentMs:u53? isBehindLog:u8)*
  *   condition := pauseReason:str count:u16 (node:u53 reason:str term:u53 isStable:u8 stableMs:u53? sinceContactMs:u53)*
  *
- * See peer-codec.ts for the primitive types. The change and the roster use the log's encoding.
+ * See peer-codec.ts for the primitive types. The change and the member list use the log's encoding.
  */
 
 /** Each reason is encoded as its index in this array, so add new reasons only at the end. */
@@ -174,9 +175,9 @@ function writeView(writer: FrameWriter, view: LeaderClusterView): void {
   writer.flag(view.isReady);
   writer.flag(view.isChangePending);
   writeMembership(writer, view.membership);
-  const { roster } = view.membership;
-  writer.flag(roster !== undefined);
-  if (roster !== undefined) writer.blob(encodeMemberList(roster));
+  const { memberList } = view.membership;
+  writer.flag(memberList !== undefined);
+  if (memberList !== undefined) writer.blob(encodeMemberList(memberList));
   writer.shortCount('members', view.health.length, nodeIdsPerMemberListMax);
   for (const { node, match, silentMs, isBehindLog } of view.health) {
     writer.u53('member', node);
@@ -195,7 +196,9 @@ function readView(reader: FrameReader): LeaderClusterView {
   const isReady = reader.flag('is ready');
   const isChangePending = reader.flag('is change pending');
   const bare = readMembership(reader);
-  const membership = reader.flag('has roster') ? { ...bare, roster: decodeMemberList(reader.blob('roster')) } : bare;
+  const membership = reader.flag('has member list')
+    ? { ...bare, memberList: decodeMemberList(reader.blob('member list')) }
+    : bare;
   const health = Array.from({ length: reader.shortCount('members', nodeIdsPerMemberListMax) }, () => ({
     node: reader.node('member'),
     match: reader.index('match'),

@@ -39,14 +39,14 @@ interface Member {
   readonly run: number;
   readonly events: PeerEvents;
   readonly snapshots: SnapshotSource;
-  /** The node's disk id, if it presents one. */
+  /** The node's incarnation, if it presents one. */
   readonly incarnation: number | undefined;
   readonly pulls: Set<Pull>;
   peers: ReadonlyMap<NodeId, PeerAddress>;
   removedNodes: RemovedNodes;
   /** Peers that have been sent this node's initial messages. */
   readonly greeted: WeakSet<Member>;
-  /** Peers whose disk ID was reported to this node. */
+  /** Peers whose incarnation was reported to this node. */
   readonly seen: WeakSet<Member>;
   /**
    * Latest `run` number seen from each peer. The number increases on restart, and frames with an older number are
@@ -175,7 +175,7 @@ export class MemoryNetwork {
     }
   }
 
-  /** Checks the sender's membership and disk ID, as the real handshake does. */
+  /** Checks the sender's membership and incarnation, as the real handshake does. */
   #isAdmitted(sender: Member, target: Member): boolean {
     if (target.removedNodes.removed.some((removed) => removed.node === sender.node)) {
       const { epoch, index } = target.removedNodes;

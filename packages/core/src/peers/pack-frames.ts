@@ -70,7 +70,7 @@ function getClaimedSender(message: PeerMessage): NodeId | undefined {
     case 'report':
     case 'rolled-back':
     case 'outdated':
-    case 'roster':
+    case 'member-list':
     case 'leader-request':
     case 'sealed':
     case 'state-request':

@@ -41,7 +41,7 @@ const aMember = fc.integer({ min: 1, max: 9 }).map((at) => {
   const texts = { name: `n${at}`, peerAddress: 'h:1', apiAddress: '', grpcAddress: '', pin: 'aa' };
   return { node: NodeId(at), incarnation: at, ...texts };
 });
-const roster = fc.record({
+const memberList = fc.record({
   index,
   epoch: u53,
   members: fc.array(aMember, { maxLength: 3 }),
@@ -54,7 +54,7 @@ const membership: fc.Arbitrary<Membership> = fc.record(
     learners: nodes,
     learnersNext: nodes,
     autoLeave: fc.boolean(),
-    roster,
+    memberList,
   },
   { requiredKeys: ['voters', 'votersOutgoing', 'learners', 'learnersNext', 'autoLeave'] },
 );
@@ -241,7 +241,7 @@ const peerMessage: fc.Arbitrary<PeerMessage> = fc.oneof(
   fc.record({ kind: fc.constant('report' as const), from: nodeId, report }),
   fc.record({ kind: fc.constant('rolled-back' as const), from: nodeId, term: u53, floor: u53 }),
   fc.record({ kind: fc.constant('outdated' as const), from: nodeId, needed: u53 }),
-  fc.record({ kind: fc.constant('roster' as const), from: nodeId, roster }),
+  fc.record({ kind: fc.constant('member-list' as const), from: nodeId, memberList }),
   fc.record({ kind: fc.constant('state-request' as const), from: nodeId, minIndex: index }),
   fc.record({ kind: fc.constant('state-offer' as const), from: nodeId, meta: fc.option(meta, { nil: undefined }) }),
   fc.record({
@@ -308,7 +308,7 @@ describe('frame validation', () => {
       fc.property(fc.array(peerMessage, { minLength: 1, maxLength: 3 }), fc.nat(), (messages, at) => {
         const frame = encodeMessages(messages);
         expect(captureDecodeError(() => decodeMessages(frame.subarray(0, at % frame.length)))).toMatch(
-          /^(peer frame: ends within |membership change |membership context |roster )/,
+          /^(peer frame: ends within |membership change |membership context |memberList )/,
         );
         expect(captureDecodeError(() => decodeMessages(Buffer.concat([frame, Buffer.alloc(1)])))).toBe(
           'peer frame: has 1 bytes after its end',

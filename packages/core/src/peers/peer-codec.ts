@@ -31,7 +31,7 @@ import { readSnapshotMeta, writeSnapshotMeta } from './snapshot-meta-codec.ts';
  *            |  43 id:u53 answer
  *            |  48..53                                   see health-codec.ts
  *   11, 12 are a pre-vote-reply and a vote-reply with a commit index: rejected:u8 commit:u53 commitTerm:u53
- *   13 is a snapshot with a roster: as a snapshot, and then its roster:bytes (roster-codec.ts)
+ *   13 is a snapshot with a member list: as a snapshot, and then its memberList:bytes (member-list-codec.ts)
  *   append's body := prevIndex:u53 prevTerm:u53 commit:u53 count:u32 (type:u8 term:u53 bytes)*
  *                    (entry indexes are implicit and consecutive, so a gap cannot be encoded)
  *   bytes    := length:u32 byte*       str := length:u16 utf8
@@ -72,7 +72,7 @@ const sealedKinds = [
  * Message type codes for vote replies that include a commit index. Vote replies without one use their original codes.
  */
 const voteRepliesWithCommit = { 11: 'pre-vote-reply', 12: 'vote-reply' } as const;
-const snapshotRosterKind = 13;
+const snapshotMemberListKind = 13;
 const proposeKind = 32;
 const proposedKind = 33;
 const readIndexKind = 34;
@@ -186,7 +186,7 @@ function writeMessage(writer: FrameWriter, message: PeerMessage): void {
     case 'report':
     case 'rolled-back':
     case 'outdated':
-    case 'roster':
+    case 'member-list':
     case 'state-request':
     case 'state-offer':
       writeHealthMessage(writer, message);
@@ -291,7 +291,7 @@ function hasCommitInfo(reply: VoteReply): reply is VoteReply & Required<CommitIn
 }
 
 function getRaftWireKind(message: Message): number {
-  if (message.type === 'snapshot' && message.meta.membership.roster !== undefined) return snapshotRosterKind;
+  if (message.type === 'snapshot' && message.meta.membership.memberList !== undefined) return snapshotMemberListKind;
   const isReply = message.type === 'pre-vote-reply' || message.type === 'vote-reply';
   if (isReply && hasCommitInfo(message)) return message.type === voteRepliesWithCommit[11] ? 11 : 12;
   return raftTypes.indexOf(message.type) + 1;
@@ -365,7 +365,7 @@ function readReason(reader: FrameReader): RequestRefusalReason {
 
 function readRaft(reader: FrameReader, kind: number): Message {
   const replyType = kind === 11 || kind === 12 ? voteRepliesWithCommit[kind] : undefined;
-  const type = kind === snapshotRosterKind ? 'snapshot' : (replyType ?? raftTypes[kind - 1]);
+  const type = kind === snapshotMemberListKind ? 'snapshot' : (replyType ?? raftTypes[kind - 1]);
   if (type === undefined) throw reader.refusal(`has a message of the unknown kind ${kind}`);
   const head = { from: reader.node('from'), to: reader.node('to'), term: reader.term('term') };
   switch (type) {
@@ -402,7 +402,7 @@ function readRaft(reader: FrameReader, kind: number): Message {
     case 'heartbeat-reply':
       return { ...head, type, readPosition: reader.u53('read position') };
     case 'snapshot':
-      return { ...head, type, meta: readSnapshotMeta(reader, kind === snapshotRosterKind) };
+      return { ...head, type, meta: readSnapshotMeta(reader, kind === snapshotMemberListKind) };
     case 'timeout-now':
       return { ...head, type };
     default:

@@ -46,7 +46,7 @@ export type PeerMessage =
   /** Notifies the receiver that it is ignored because its software is too old for the cluster's fact version. */
   | { readonly kind: 'outdated'; readonly from: NodeId; readonly needed: number }
   /** Announces the current members to a node whose log is behind. */
-  | { readonly kind: 'roster'; readonly from: NodeId; readonly roster: MemberList }
+  | { readonly kind: 'member-list'; readonly from: NodeId; readonly memberList: MemberList }
   /** Forwards an administrative request to the leader. The sender chooses `id`. */
   | { readonly kind: 'leader-request'; readonly from: NodeId; readonly id: number; readonly ask: LeaderRequest }
   /**
@@ -99,7 +99,7 @@ export interface PeerEvents {
   readonly onMessages: (from: NodeId, messages: readonly PeerMessage[]) => void;
   /** Called when a stream breaks. Unanswered messages may or may not have arrived. */
   readonly onDisconnected: (from: NodeId) => void;
-  /** Called when a peer presents its disk ID. */
+  /** Called when a peer presents its incarnation. */
   readonly onIncarnation?: (node: NodeId, incarnation: number) => void;
   /** Called when a peer rejects this node as removed or as having a different disk. */
   readonly onRefused?: (by: NodeId, refusal: RejectionByPeer, proof: Uint8Array | undefined) => void;
@@ -113,7 +113,7 @@ export interface PeerAddress {
   readonly address: string;
   /** SHA-256 hash of the peer's TLS public key (see `computeKeyPin`). Required to connect. */
   readonly pin?: string;
-  /** Expected disk id, if known. A peer that presents a different one is refused. */
+  /** Expected incarnation, if known. A peer that presents a different one is refused. */
   readonly incarnation?: number;
 }
 
@@ -128,7 +128,7 @@ export interface RemovedNodes {
 export type RejectionByPeer =
   | { readonly kind: 'removed'; readonly epoch: number; readonly index: number }
   /**
-   * The node's disk was replaced. `incarnation` is the refused disk's ID, or 0 if the peer's version is too old to send
+   * The node's disk was replaced. `incarnation` is the refused one, or 0 if the peer's version is too old to send
    * it.
    */
   | { readonly kind: 'other-disk'; readonly incarnation: number };

@@ -1,4 +1,4 @@
-import { decodeMemberList, encodeMemberList } from '../raft/roster-codec.ts';
+import { decodeMemberList, encodeMemberList } from '../raft/member-list-codec.ts';
 import type { Membership, SnapshotMeta } from '../raft/types.ts';
 import type { FrameReader } from './frame-reader.ts';
 import type { FrameWriter } from './frame-writer.ts';
@@ -8,17 +8,17 @@ export function writeSnapshotMeta(writer: FrameWriter, meta: SnapshotMeta): void
   writer.text('snapshot id', meta.id, encodedSnapshotIdBytesMax);
   writer.u53('snapshot index', meta.index);
   writer.u53('snapshot term', meta.term);
-  const { roster } = meta.membership;
+  const { memberList } = meta.membership;
   writeMembership(writer, meta.membership);
-  if (roster !== undefined) writer.blob(encodeMemberList(roster));
+  if (memberList !== undefined) writer.blob(encodeMemberList(memberList));
 }
 
-export function readSnapshotMeta(reader: FrameReader, hasRoster: boolean): SnapshotMeta {
+export function readSnapshotMeta(reader: FrameReader, hasMemberList: boolean): SnapshotMeta {
   const id = reader.text('snapshot id', encodedSnapshotIdBytesMax);
   const index = reader.index('snapshot index');
   const term = reader.term('snapshot term');
   const bare = readMembership(reader);
-  const membership = hasRoster ? { ...bare, roster: decodeMemberList(reader.blob('roster')) } : bare;
+  const membership = hasMemberList ? { ...bare, memberList: decodeMemberList(reader.blob('member list')) } : bare;
   return { id, index, term, membership };
 }
 

@@ -4,7 +4,7 @@ import type { ClusterHealth } from '../autopilot/autopilot-state.ts';
 import type { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
 import { LeaderClient, type LeaderClientOptions } from './leader-client.ts';
 import { LeaderTransferHandler } from '../members/leader-transfers.ts';
-import { DiskIdRecorder } from '../members/incarnations.ts';
+import { IncarnationRecorder } from '../members/incarnation-recorder.ts';
 import { MembershipChanges, type MembershipChangesOptions } from '../members/membership-changes.ts';
 import {
   toAutopilotQueryOutcome,
@@ -43,7 +43,7 @@ export class LeaderRequestService {
   readonly #options: LeaderRequestServiceOptions;
   readonly #changes: MembershipChanges;
   readonly #transfers: LeaderTransferHandler;
-  readonly #incarnations: DiskIdRecorder;
+  readonly #incarnations: IncarnationRecorder;
   readonly #autopilot: Autopilot | undefined;
   readonly #lastContactAtMs = new Map<NodeId, number>();
 
@@ -51,7 +51,7 @@ export class LeaderRequestService {
     this.#options = options;
     this.#changes = new MembershipChanges({ ...options, lastContactAtMs: (node) => this.#lastContactAtMs.get(node) });
     this.#transfers = new LeaderTransferHandler(options);
-    this.#incarnations = new DiskIdRecorder({ ...options, changes: this.#changes, own: options.incarnation });
+    this.#incarnations = new IncarnationRecorder({ ...options, changes: this.#changes, own: options.incarnation });
     this.#autopilot = this.#newAutopilot(options.autopilot);
     const handle = (request: LeaderRequest, done: (response: LeaderResponse) => void): void =>
       this.#handle(request, done);
@@ -96,7 +96,7 @@ export class LeaderRequestService {
     this.#lastContactAtMs.set(from, this.#options.clock.nowMs());
   }
 
-  /** Records the disk ID that a peer presented. */
+  /** Records the incarnation that a peer presented. */
   observeIncarnation(node: NodeId, incarnation: number): void {
     this.#incarnations.observe(node, incarnation);
   }

@@ -1,5 +1,5 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
-import { applyMemberListChange } from './roster.ts';
+import { applyMemberListChange } from './member-list.ts';
 import type { Membership, MembershipChange, MembershipStep } from './types.ts';
 
 export type MembershipChangeResult =
@@ -22,10 +22,10 @@ export function changeMembership(
   const outcome = changeVoters(membership, change);
   if (outcome.kind === 'refused') return outcome;
   const after = { members: listMemberIds(outcome.membership), index };
-  const rosterResult = applyMemberListChange(membership.roster, change, after);
-  if (rosterResult.kind === 'refused') return rosterResult;
-  const { roster } = rosterResult;
-  return roster === undefined ? outcome : { kind: 'changed', membership: { ...outcome.membership, roster } };
+  const memberListResult = applyMemberListChange(membership.memberList, change, after);
+  if (memberListResult.kind === 'refused') return memberListResult;
+  const { memberList } = memberListResult;
+  return memberList === undefined ? outcome : { kind: 'changed', membership: { ...outcome.membership, memberList } };
 }
 
 function changeVoters(membership: Membership, change: MembershipChange): MembershipChangeResult {

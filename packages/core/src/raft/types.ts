@@ -34,10 +34,10 @@ export interface Membership {
   readonly learnersNext: readonly NodeId[];
   readonly autoLeave: boolean;
   /** The members' names, addresses and TLS key hashes. Absent if none were recorded, as in etcd's test cases. */
-  readonly roster?: MemberList;
+  readonly memberList?: MemberList;
 }
 
-/** A member's identity and addresses. Unknown strings are empty, and an unknown disk ID (`incarnation`) is 0. */
+/** A member's identity and addresses. Unknown strings are empty, and an unknown incarnation is 0. */
 export interface Member {
   readonly node: NodeId;
   readonly name: string;

@@ -5,7 +5,7 @@ import { planForcedMembership } from '../members/force-membership.ts';
 import {
   startMembershipChange,
   startTestCluster,
-  getTestDiskId,
+  getTestIncarnation,
   joinAsLearner,
   getNodeMembership,
   buildPromoteStep,
@@ -25,7 +25,7 @@ function applyForcedRecovery(image: MemoryLogImage, id: number): MemoryLogImage 
 }
 
 function restart(nodes: TestNodes, id: number, disk: ReturnType<TestNodes['crash']>): void {
-  nodes.start(NodeId(id), ids, { incarnation: getTestDiskId(id), ...disk });
+  nodes.start(NodeId(id), ids, { incarnation: getTestIncarnation(id), ...disk });
 }
 
 const listAppliedTexts = (nodes: TestNodes, id: number): readonly (string | undefined)[] =>
@@ -95,7 +95,7 @@ test('excluded nodes cannot disrupt the recovered leader', () => {
   const { term } = leader.node.status().raft;
   nodes.time.pass(10_000);
   expect(leader.node.status()).toMatchObject({ membershipStatus: 'member', raft: { role: 'leader', term } });
-  expect(leader.node.status().membership.roster).toMatchObject({ epoch: 1, removed: [{ node: 2 }, { node: 3 }] });
+  expect(leader.node.status().membership.memberList).toMatchObject({ epoch: 1, removed: [{ node: 2 }, { node: 3 }] });
 });
 
 test('the cluster grows again, with new ids', () => {
@@ -103,7 +103,7 @@ test('the cluster grows again, with new ids', () => {
   for (const id of [2, 3]) nodes.crash(id);
   joinAsLearner(nodes, 4);
   expect(listAppliedTexts(nodes, 4)).toEqual(['acknowledged']);
-  expect(nodes.get(4).node.status().membership.roster).toMatchObject({ epoch: 1 });
+  expect(nodes.get(4).node.status().membership.memberList).toMatchObject({ epoch: 1 });
 });
 
 function unseal(nodes: TestNodes, id: number): void {

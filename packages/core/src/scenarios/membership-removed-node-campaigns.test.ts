@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import {
   runMembershipChange,
   startTestCluster,
-  getTestDiskId,
+  getTestIncarnation,
   joinAsLearner,
   buildAddLearnerStep,
   buildMember,
@@ -48,7 +48,7 @@ test('a removed node is notified after a restart and can rejoin only with a new 
   const disk = nodes.crash(removed);
   nodes.partitioned.clear();
   const ids = [1, 2, 3].map(NodeId);
-  const restarted = nodes.start(NodeId(removed), ids, { incarnation: getTestDiskId(removed), ...disk });
+  const restarted = nodes.start(NodeId(removed), ids, { incarnation: getTestIncarnation(removed), ...disk });
   nodes.until(() => restarted.node.status().membershipStatus === 'removed');
   for (const step of [buildAddLearnerStep(removed), buildPromoteStep(removed)]) {
     const outcome = runMembershipChange(nodes, nodes.leader(), { steps: [step], members: [buildMember(removed)] });

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import {
   runMembershipChange,
   startTestCluster,
-  getTestDiskId,
+  getTestIncarnation,
   joinAsLearner,
   buildMember,
   buildRemoveStep,
@@ -60,7 +60,7 @@ test('fences a member with a wiped disk and ignores its votes and acknowledgemen
 test('fences a wiped member after all other nodes restart', () => {
   const nodes = startCluster();
   nodes.crash(3);
-  for (const id of [1, 2]) nodes.start(NodeId(id), ids, { incarnation: getTestDiskId(id), ...nodes.crash(id) });
+  for (const id of [1, 2]) nodes.start(NodeId(id), ids, { incarnation: getTestIncarnation(id), ...nodes.crash(id) });
   nodes.leader();
   const restarted = nodes.start(NodeId(3), ids, { incarnation: 999 });
   nodes.until(() => restarted.node.status().membershipStatus === 'disk-mismatch');

@@ -7,7 +7,7 @@ import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
 import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
 import type { Consensus } from '@lockstep/core/port';
 import { listMemberIds } from '@lockstep/core/raft/membership';
-import { findMemberById } from '@lockstep/core/raft/roster';
+import { findMemberById } from '@lockstep/core/raft/member-list';
 import type { Member } from '@lockstep/core/raft/types';
 import { readClusterCa, readInvite } from '@lockstep/engine-system/cluster-state';
 import { inviteStorageKey } from '@lockstep/engine-system/keys';
@@ -142,7 +142,7 @@ async function addLearner(consensus: Consensus, member: Member): Promise<void> {
 /** Lists the other members for a joining node. The node uses this list until it receives its first Raft snapshot. */
 async function listPeers(consensus: Consensus, joiningNode: number): Promise<JsonObject[]> {
   const { membership } = await fetchMembers(consensus);
-  return (membership.roster?.members ?? [])
+  return (membership.memberList?.members ?? [])
     .filter(({ node }) => node !== joiningNode)
     .map(({ node, name, peerAddress, apiAddress, grpcAddress, pin }) => ({
       id: node,

@@ -8,7 +8,7 @@ import {
 } from '@lockstep/core/autopilot/autopilot-state';
 import { findMemberHealth, type LeaderClusterView } from '@lockstep/core/members/members-view';
 import type { AutopilotQueryOutcome, Consensus } from '@lockstep/core/port';
-import { findMemberById } from '@lockstep/core/raft/roster';
+import { findMemberById } from '@lockstep/core/raft/member-list';
 import type { AutopilotSettings } from '@lockstep/engine-system/facts.generated';
 import { toMembershipChangeError } from './member-errors.ts';
 

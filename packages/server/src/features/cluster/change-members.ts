@@ -100,12 +100,15 @@ export function resolveMemberId({ membership }: Pick<LeaderClusterView, 'members
   const nodes = listMemberIds(membership);
   const byId = /^\d{1,16}$/.test(input) && Number.isSafeInteger(Number(input)) ? NodeId(Number(input)) : undefined;
   if (byId !== undefined && nodes.includes(byId)) return byId;
-  const named = (membership.roster?.members ?? []).filter(({ node, name }) => name === input && nodes.includes(node));
+  const named = (membership.memberList?.members ?? []).filter(
+    ({ node, name }) => name === input && nodes.includes(node),
+  );
   if (named.length > 1)
     throw new LockstepError('invalid-input', `node "${input}" is the name of ${named.length} members: give the id`);
   const [found] = named;
   // Accept the id of a removed node, so that the leader can report it as removed rather than unknown.
-  const removedId = byId === undefined ? undefined : membership.roster?.removed.find(({ node }) => node === byId)?.node;
+  const removedId =
+    byId === undefined ? undefined : membership.memberList?.removed.find(({ node }) => node === byId)?.node;
   const node = found?.node ?? removedId;
   if (node === undefined) throw new LockstepError('not-found', `node "${input}" is not a member of this cluster`);
   return node;

@@ -6,7 +6,7 @@ import { ignoreConflicts } from '@lockstep/contract/read-set';
 import type { LeaderClusterView } from '@lockstep/core/members/members-view';
 import { type MembershipChangeRules, planMembershipChange } from '@lockstep/core/members/plan-change';
 import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
-import { findMemberById } from '@lockstep/core/raft/roster';
+import { findMemberById } from '@lockstep/core/raft/member-list';
 import { listMemberIds } from '@lockstep/core/raft/membership';
 import { readClusterCa } from '@lockstep/engine-system/cluster-state';
 import { inviteStorageKey, invitePrefix } from '@lockstep/engine-system/keys';

@@ -8,7 +8,7 @@ import {
   type MembershipChangeRules,
 } from '@lockstep/core/members/plan-change';
 import { listMemberIds } from '@lockstep/core/raft/membership';
-import { findMemberById } from '@lockstep/core/raft/roster';
+import { findMemberById } from '@lockstep/core/raft/member-list';
 import type { NodeId } from '@lockstep/contract/ids';
 
 export interface MembersReplyOptions {
@@ -22,7 +22,7 @@ export function buildMembersReply(view: LeaderClusterView, context: MembersReply
   const { membership, leader, lastIndex } = view;
   return {
     membership_index: getMembershipIndex(membership),
-    epoch: membership.roster?.epoch ?? 0,
+    epoch: membership.memberList?.epoch ?? 0,
     leader_id: String(leader),
     last_index: lastIndex,
     commit_index: view.commit,
@@ -30,7 +30,7 @@ export function buildMembersReply(view: LeaderClusterView, context: MembersReply
     is_change_pending: view.isChangePending,
     quorum: buildQuorumReply(getCurrentQuorum(view, context.rules)),
     members: listMemberIds(membership).map((node) => buildMemberReply(view, node, context)),
-    removed: (membership.roster?.removed ?? []).map(({ node }) => String(node)),
+    removed: (membership.memberList?.removed ?? []).map(({ node }) => String(node)),
   };
 }
 

@@ -5,7 +5,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { BuildInfo } from '@lockstep/core/peers/node-report';
 import type { NodeStatus } from '@lockstep/core/port';
 import { listMemberIds } from '@lockstep/core/raft/membership';
-import { findMemberById } from '@lockstep/core/raft/roster';
+import { findMemberById } from '@lockstep/core/raft/member-list';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import type { SystemFact } from '@lockstep/engine-system/facts.generated';
 

@@ -2,13 +2,13 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { LeaderClusterView } from '@lockstep/core/members/members-view';
 import type { NodeStatus } from '@lockstep/core/port';
 import { listMemberIds } from '@lockstep/core/raft/membership';
-import { findMemberById } from '@lockstep/core/raft/roster';
+import { findMemberById } from '@lockstep/core/raft/member-list';
 
 /** Builds the response of `sys/storage/raft/configuration`, used by `vault operator raft list-peers`. */
 export function buildRaftConfigurationReply({ membership, leader }: LeaderClusterView): JsonObject {
   return {
     config: {
-      index: membership.roster?.index ?? 0,
+      index: membership.memberList?.index ?? 0,
       servers: listMemberIds(membership).map((node) => ({
         node_id: String(node),
         address: findMemberById(membership, node)?.peerAddress ?? '',

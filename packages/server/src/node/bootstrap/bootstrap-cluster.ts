@@ -54,7 +54,7 @@ export async function createBootstrapIdentity(
   const random = (size: number): Buffer => randomBytes(size);
   const ca = await generateClusterCa({ clusterId, random, nowMs });
   const key = await generateNodeKey(random);
-  const claim = { node: generateNodeId(), incarnation: generateDataDirectoryId() };
+  const claim = { node: generateNodeId(), incarnation: generateIncarnation() };
   const certificate = issueNodeCertificate(ca, {
     publicKey: key.publicKey,
     name,
@@ -84,6 +84,6 @@ export function generateClusterId(): string {
   return randomBytes(16).toString('hex');
 }
 
-export function generateDataDirectoryId(): number {
+export function generateIncarnation(): number {
   return randomInt(1, 2 ** 47);
 }

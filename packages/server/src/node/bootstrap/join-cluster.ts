@@ -7,7 +7,7 @@ import { encodePem } from '@lockstep/x509/pem';
 import type { DynamicMembershipConfig, MemberConfig } from '../config.ts';
 import type { Logger } from '../../telemetry/log.ts';
 import { generateNodeKey, createNodeCsr } from '../../features/cluster/cluster-ca.ts';
-import { generateDataDirectoryId } from './bootstrap-cluster.ts';
+import { generateIncarnation } from './bootstrap-cluster.ts';
 import {
   type JoiningNodeIdentity,
   deriveJoinKey,
@@ -89,7 +89,7 @@ export async function loadOrCreatePendingIdentity(
   if (storedClaim !== undefined && keyPem !== undefined)
     return { claim: storedClaim, csr: createNodeCsr(parseKeyPair(keyPem), name) };
   const key = await generateNodeKey((size) => randomBytes(size));
-  const claim = { node: generateNodeId(), incarnation: generateDataDirectoryId() };
+  const claim = { node: generateNodeId(), incarnation: generateIncarnation() };
   await folder.writeClaim(claim, encodePem('PRIVATE KEY', key.pkcs8));
   return { claim, csr: createNodeCsr({ spki: key.publicKey.spki, pkcs8: key.pkcs8 }, name) };
 }

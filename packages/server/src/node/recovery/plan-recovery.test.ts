@@ -13,14 +13,14 @@ function member(id: number): Member {
 }
 
 function membership(options: Partial<Membership> = {}): Membership {
-  const roster = { index: LogIndex(3), epoch: 0, members: [1, 2, 3, 4, 5].map(member), removed: [] };
+  const memberList = { index: LogIndex(3), epoch: 0, members: [1, 2, 3, 4, 5].map(member), removed: [] };
   return {
     voters: ids(1, 2, 3),
     votersOutgoing: [],
     learners: [],
     learnersNext: [],
     autoLeave: false,
-    roster,
+    memberList,
     ...options,
   };
 }
@@ -118,7 +118,7 @@ describe('rejects a recovery', () => {
       disk({
         membership: {
           ...membership(),
-          roster: { ...joint.roster, index: LogIndex(1), epoch: 0, members: [], removed: [] },
+          memberList: { ...joint.memberList, index: LogIndex(1), epoch: 0, members: [], removed: [] },
         },
       }),
       [],
@@ -157,8 +157,8 @@ describe('allows a recovery', () => {
   test('and reports the remaining member, retained entries and removed nodes', () => {
     const { self, forced, unconfirmed, stateApplied } = planRecovery(disk(), []);
     expect([self, unconfirmed, stateApplied]).toEqual([member(1), 3, 15]);
-    expect(forced.after).toMatchObject({ voters: [1], roster: { epoch: 1, index: 21, members: [member(1)] } });
-    expect(forced.after.roster?.removed).toEqual([
+    expect(forced.after).toMatchObject({ voters: [1], memberList: { epoch: 1, index: 21, members: [member(1)] } });
+    expect(forced.after.memberList?.removed).toEqual([
       { node: 2, pin: 'pin2' },
       { node: 3, pin: 'pin3' },
     ]);

@@ -3,7 +3,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import type { ForceMembershipPlan } from '@lockstep/core/log/force-level-log';
 import type { ForcedRecoveryPlan } from '@lockstep/core/members/force-membership';
 import { listMemberIds } from '@lockstep/core/raft/membership';
-import { findMemberById } from '@lockstep/core/raft/roster';
+import { findMemberById } from '@lockstep/core/raft/member-list';
 import type { Member, Membership } from '@lockstep/core/raft/types';
 import { decodeControlEntry } from '../../apply/control-entry.ts';
 import type { StateMetadata } from '@lockstep/storage/state-directory';

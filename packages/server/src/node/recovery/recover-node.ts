@@ -153,7 +153,7 @@ async function inspectDisk(
 function buildRecoveryRecord({ forced, self }: RecoveryPlan, { nowMs, command, by }: RecoverOptions): Recovery {
   const { after, lastIndex, lastTerm, commit, leftBehind } = forced;
   return {
-    epoch: after.roster?.epoch ?? 0,
+    epoch: after.memberList?.epoch ?? 0,
     node: self.node,
     atMs: nowMs,
     command,

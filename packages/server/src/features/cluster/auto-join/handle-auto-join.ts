@@ -2,7 +2,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import { listMemberIds } from '@lockstep/core/raft/membership';
-import { findMemberById } from '@lockstep/core/raft/roster';
+import { findMemberById } from '@lockstep/core/raft/member-list';
 import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
 import { readClusterCa, readInvite } from '@lockstep/engine-system/cluster-state';
 import type { SystemFact } from '@lockstep/engine-system/facts.generated';

@@ -8,7 +8,7 @@ import {
   clusterMembersMax,
   removedMemberRecordsMax,
 } from './limits.ts';
-import { decodeMembers, decodeMemberList, encodeMembers, encodeMemberList } from './roster-codec.ts';
+import { decodeMembers, decodeMemberList, encodeMembers, encodeMemberList } from './member-list-codec.ts';
 import type { Member, MemberList } from './types.ts';
 
 const u53 = fc.maxSafeNat();
@@ -24,7 +24,7 @@ const member: fc.Arbitrary<Member> = fc.record({
   grpcAddress: text(40),
   pin: text(memberKeyHashBytesMax),
 });
-const roster: fc.Arbitrary<MemberList> = fc.record({
+const memberList: fc.Arbitrary<MemberList> = fc.record({
   index: u53.map(LogIndex),
   epoch: u53,
   members: fc.array(member, { maxLength: 5 }),
@@ -36,7 +36,7 @@ function createMember(changes: Partial<Member> = {}): Member {
   return { node: NodeId(1), incarnation: 2, ...texts, ...changes };
 }
 
-describe('roster decoding', () => {
+describe('member list decoding', () => {
   test('throws only invalid-input on arbitrary bytes', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 120 }), (garbage) => {
@@ -114,9 +114,9 @@ describe('enforces the exact limit on', () => {
   });
 });
 
-test('round-trips rosters and member lists', () => {
+test('round-trips member lists and member updates', () => {
   fc.assert(
-    fc.property(roster, fc.array(member, { maxLength: 4 }), (value, members) => {
+    fc.property(memberList, fc.array(member, { maxLength: 4 }), (value, members) => {
       expect(decodeMemberList(encodeMemberList(value))).toEqual(value);
       expect(decodeMembers(encodeMembers(members))).toEqual(members);
     }),

@@ -26,11 +26,11 @@ export class MemberListAnnouncer {
    */
   handleReport(from: NodeId, { floor }: Pick<NodeStatusReport, 'floor'>): void {
     const { id, membership, send } = this.#options;
-    const { roster } = membership();
+    const { memberList } = membership();
     // Use the peer's commit index (`floor`) rather than its last index. Its uncommitted entries may differ from this
     // node's log.
-    if (roster === undefined || floor >= roster.index || !listMemberIds(membership()).includes(from)) return;
-    send(from, { kind: 'roster', from: id, roster });
+    if (memberList === undefined || floor >= memberList.index || !listMemberIds(membership()).includes(from)) return;
+    send(from, { kind: 'member-list', from: id, memberList });
   }
 }
 

@@ -3,12 +3,12 @@ import { describe, expect, test } from 'vitest';
 import type { PeerMessage } from '../peers/peers.ts';
 import type { Membership, MemberList } from '../raft/types.ts';
 import { mergePeerAddresses } from './bootstrap.ts';
-import { MemberListAnnouncer, shouldAcceptMemberList } from './roster-announcer.ts';
+import { MemberListAnnouncer, shouldAcceptMemberList } from './member-list-announcer.ts';
 import { buildMember } from './test-members.fixture.ts';
 
 const [n1, n2, n3, n4] = [NodeId(1), NodeId(2), NodeId(3), NodeId(4)];
 
-function roster(index: number, changes: Partial<MemberList> = {}): MemberList {
+function memberList(index: number, changes: Partial<MemberList> = {}): MemberList {
   return {
     index: LogIndex(index),
     epoch: 1,
@@ -24,7 +24,7 @@ const membership: Membership = {
   learners: [n3],
   learnersNext: [],
   autoLeave: false,
-  roster: roster(5),
+  memberList: memberList(5),
 };
 
 /** Returns the messages that node 1 sends after a peer reports the commit index that it has on disk. */
@@ -38,34 +38,38 @@ function collectResponses(from: NodeId, floor: number, known: Membership = membe
   return sent;
 }
 
-describe('the roster', () => {
+describe('the member list', () => {
   test('is sent only to members that lack the last membership change', () => {
-    const expected = [{ kind: 'roster', from: n1, roster: roster(5) }];
+    const expected = [{ kind: 'member-list', from: n1, memberList: memberList(5) }];
     expect([collectResponses(n2, 4), collectResponses(n3, 0)]).toEqual([expected, expected]);
     expect([collectResponses(n2, 5), collectResponses(n3, 9), collectResponses(n4, 4)]).toEqual([[], [], []]);
   });
 
   test('is not sent by a node that has none', () => {
-    const { roster: _, ...withoutRoster } = membership;
-    expect(collectResponses(n2, 0, withoutRoster)).toEqual([]);
+    const { memberList: _, ...withoutMemberList } = membership;
+    expect(collectResponses(n2, 0, withoutMemberList)).toEqual([]);
   });
 
-  test('is accepted over a lower index, an earlier epoch or no roster', () => {
+  test('is accepted over a lower index, an earlier epoch or no member list', () => {
     const isAcceptedOver = (known: MemberList | undefined): boolean =>
-      shouldAcceptMemberList(roster(5), { id: n2, known });
-    expect([roster(4), roster(9, { epoch: 0 }), undefined].map(isAcceptedOver)).toEqual([true, true, true]);
-    expect([roster(5), roster(6), roster(1, { epoch: 2 })].map(isAcceptedOver)).toEqual([false, false, false]);
+      shouldAcceptMemberList(memberList(5), { id: n2, known });
+    expect([memberList(4), memberList(9, { epoch: 0 }), undefined].map(isAcceptedOver)).toEqual([true, true, true]);
+    expect([memberList(5), memberList(6), memberList(1, { epoch: 2 })].map(isAcceptedOver)).toEqual([
+      false,
+      false,
+      false,
+    ]);
   });
 
   test('is ignored by a node that it does not list', () => {
-    expect(shouldAcceptMemberList(roster(5), { id: n4, known: undefined })).toBe(false);
+    expect(shouldAcceptMemberList(memberList(5), { id: n4, known: undefined })).toBe(false);
   });
 });
 
-describe('merging an announced roster', () => {
+describe('merging an announced member list', () => {
   const known = [n2, n3].map((node) => ({ node, address: `old${node}:1`, pin: `old${node}` }));
   const mergePeers = (changes: Partial<MemberList>, removed: MemberList['removed'] = []): string[] =>
-    mergePeerAddresses(known, { id: n1, roster: roster(5, changes), removed }).map(
+    mergePeerAddresses(known, { id: n1, memberList: memberList(5, changes), removed }).map(
       ({ node, address }) => `${node} ${address}`,
     );
 

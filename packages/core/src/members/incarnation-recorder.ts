@@ -1,11 +1,11 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import { isJointConfiguration } from '../raft/membership.ts';
 import type { Raft } from '../raft/raft.ts';
-import { encodeMembers } from '../raft/roster-codec.ts';
+import { encodeMembers } from '../raft/member-list-codec.ts';
 import type { Membership } from '../raft/types.ts';
 import type { MembershipChanges } from './membership-changes.ts';
 
-export interface DiskIdRecorderOptions {
+export interface IncarnationRecorderOptions {
   readonly id: NodeId;
   readonly core: Raft;
   readonly membership: () => Membership;
@@ -15,14 +15,14 @@ export interface DiskIdRecorderOptions {
 }
 
 /**
- * Records each member's disk ID in the replicated membership. The leader adds any missing IDs as members connect. Nodes
- * use the recorded IDs to reject a member whose disk was replaced.
+ * Records each member's incarnation in the replicated membership. The leader adds missing ones as members connect.
+ * Nodes use the recorded IDs to reject a member whose disk was replaced.
  */
-export class DiskIdRecorder {
-  readonly #options: DiskIdRecorderOptions;
+export class IncarnationRecorder {
+  readonly #options: IncarnationRecorderOptions;
   readonly #observed = new Map<NodeId, number>();
 
-  constructor(options: DiskIdRecorderOptions) {
+  constructor(options: IncarnationRecorderOptions) {
     this.#options = options;
     if (options.own !== undefined) this.#observed.set(options.id, options.own);
   }
@@ -31,11 +31,11 @@ export class DiskIdRecorder {
     this.#observed.set(node, incarnation);
   }
 
-  /** Proposes a membership update that adds any members' disk IDs that are not yet recorded. Call once per tick. */
+  /** Proposes a membership update that adds any members' incarnations that are not yet recorded. Call once per tick. */
   record(): void {
     const { core, membership, changes } = this.#options;
     if (!core.hasCommittedInTerm || core.isMembershipPending || isJointConfiguration(membership())) return;
-    const updates = (membership().roster?.members ?? []).flatMap((member) => {
+    const updates = (membership().memberList?.members ?? []).flatMap((member) => {
       const incarnation = member.incarnation === 0 ? this.#observed.get(member.node) : undefined;
       return incarnation === undefined ? [] : [{ ...member, incarnation }];
     });

@@ -2,7 +2,7 @@ import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
 import { clusterMembersMax, removedMemberRecordsMax } from './limits.ts';
 import { changeMembership } from './membership.ts';
-import { encodeMembers } from './roster-codec.ts';
+import { encodeMembers } from './member-list-codec.ts';
 import { createMembership } from './test-cluster.fixture.ts';
 import type { Member, Membership, MembershipChange, MembershipStep, MemberList } from './types.ts';
 
@@ -18,11 +18,14 @@ function member(node: number, changes: Partial<Member> = {}): Member {
   return { node: NodeId(node), name: `n${node}`, ...addresses, pin: `pin${node}`, incarnation: 100 + node, ...changes };
 }
 
-function createRoster(members: readonly Member[], changes: Partial<MemberList> = {}): MemberList {
+function createMemberList(members: readonly Member[], changes: Partial<MemberList> = {}): MemberList {
   return { index: LogIndex(1), epoch: 0, members, removed: [], ...changes };
 }
 
-const three: Membership = { ...createMembership([1, 2, 3]), roster: createRoster([member(1), member(2), member(3)]) };
+const three: Membership = {
+  ...createMembership([1, 2, 3]),
+  memberList: createMemberList([member(1), member(2), member(3)]),
+};
 
 function change(steps: readonly MembershipStep[], ...updates: readonly Member[]): MembershipChange {
   return { transition: 'auto', steps, context: encodeMembers(updates) };
@@ -34,7 +37,7 @@ function applyChange(membership: Membership, proposal: MembershipChange, index: 
   return outcome.membership;
 }
 
-describe('rejects a roster change', () => {
+describe('rejects a member list change', () => {
   const afterRemoval = applyChange(three, change([remove(3)]));
   const malformed = { transition: 'auto', steps: [update(1)], context: Uint8Array.of(9) } as const;
   const full: Membership = {
@@ -42,7 +45,7 @@ describe('rejects a roster change', () => {
       [1],
       Array.from({ length: clusterMembersMax - 1 }, (_, n) => n + 2),
     ),
-    roster: createRoster(Array.from({ length: clusterMembersMax }, (_, n) => member(n + 1))),
+    memberList: createMemberList(Array.from({ length: clusterMembersMax }, (_, n) => member(n + 1))),
   };
   const cases: readonly (readonly [string, Membership, MembershipChange, string])[] = [
     [
@@ -93,55 +96,58 @@ describe('rejects a roster change', () => {
   });
 });
 
-describe('the roster', () => {
+describe('the member list', () => {
   test('records the member details and index of a change', () => {
-    const { roster } = applyChange(three, change([addLearner(4)], member(4)));
-    expect(roster).toEqual(createRoster([member(1), member(2), member(3), member(4)], { index: changeIndex }));
+    const { memberList } = applyChange(three, change([addLearner(4)], member(4)));
+    expect(memberList).toEqual(createMemberList([member(1), member(2), member(3), member(4)], { index: changeIndex }));
   });
 
   test('updates only its index if a change has no member details', () => {
     const learner = applyChange(three, change([addLearner(4)], member(4)));
     const voter = applyChange(learner, change([addVoter(4)]), LogIndex(9));
-    expect(voter.roster).toEqual({ ...learner.roster, index: 9 });
+    expect(voter.memberList).toEqual({ ...learner.memberList, index: 9 });
   });
 
   test('accepts a new address, a new key and a first incarnation', () => {
-    const bootstrapped = { ...createMembership([1]), roster: createRoster([member(1, { incarnation: 0 })]) };
+    const bootstrapped = { ...createMembership([1]), memberList: createMemberList([member(1, { incarnation: 0 })]) };
     const known = applyChange(bootstrapped, change([update(1)], member(1)));
-    expect(known.roster?.members).toEqual([member(1)]);
+    expect(known.memberList?.members).toEqual([member(1)]);
     const moved = member(1, { peerAddress: 'elsewhere:1', pin: 'new' });
-    expect(applyChange(known, change([update(1)], moved)).roster?.members).toEqual([moved]);
+    expect(applyChange(known, change([update(1)], moved)).memberList?.members).toEqual([moved]);
     expect(known.voters).toEqual([1]);
   });
 
   test('is created by the first change with member details', () => {
     expect(applyChange(createMembership([1]), change([addVoter(2)]))).toEqual(createMembership([1, 2]));
-    expect(applyChange(createMembership([1]), change([addVoter(2)], member(2))).roster).toEqual(
-      createRoster([member(2)], { index: changeIndex }),
+    expect(applyChange(createMembership([1]), change([addVoter(2)], member(2))).memberList).toEqual(
+      createMemberList([member(2)], { index: changeIndex }),
     );
   });
 
   test('adds a tombstone for a removed voter when the joint configuration ends', () => {
     const joint = applyChange(three, change([addVoter(4), remove(3)], member(4)));
-    expect(joint.roster?.members.map(({ node }) => node)).toEqual([1, 2, 3, 4]);
-    expect(joint.roster?.removed).toEqual([]);
+    expect(joint.memberList?.members.map(({ node }) => node)).toEqual([1, 2, 3, 4]);
+    expect(joint.memberList?.removed).toEqual([]);
     const left = applyChange(joint, change([]), LogIndex(8));
-    expect(left.roster?.members.map(({ node }) => node)).toEqual([1, 2, 4]);
-    expect(left.roster?.removed).toEqual([{ node: 3, pin: 'pin3' }]);
+    expect(left.memberList?.members.map(({ node }) => node)).toEqual([1, 2, 4]);
+    expect(left.memberList?.removed).toEqual([{ node: 3, pin: 'pin3' }]);
   });
 
   test('keeps the details of a demoted voter', () => {
-    expect(applyChange(three, change([addLearner(3)])).roster).toEqual({ ...three.roster, index: changeIndex });
+    expect(applyChange(three, change([addLearner(3)])).memberList).toEqual({ ...three.memberList, index: changeIndex });
   });
 });
 
 test('drops the oldest tombstones above the limit', () => {
   const removed = Array.from({ length: removedMemberRecordsMax }, (_, n) => ({ node: NodeId(1000 + n), pin: '' }));
-  const before = { ...three, roster: createRoster([member(1), member(2), member(3)], { removed: removed.slice(1) }) };
+  const before = {
+    ...three,
+    memberList: createMemberList([member(1), member(2), member(3)], { removed: removed.slice(1) }),
+  };
   const once = applyChange(before, change([remove(3)]));
-  expect(once.roster?.removed).toHaveLength(removedMemberRecordsMax);
+  expect(once.memberList?.removed).toHaveLength(removedMemberRecordsMax);
   const twice = applyChange(once, change([remove(2)]));
-  expect(twice.roster?.removed.map(({ node }) => node)).toEqual([
+  expect(twice.memberList?.removed.map(({ node }) => node)).toEqual([
     2,
     3,
     ...removed.slice(1, -1).map(({ node }) => node),

@@ -1,18 +1,18 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
 import { clusterMembersMax, removedMemberRecordsMax } from './limits.ts';
-import { decodeMembers } from './roster-codec.ts';
+import { decodeMembers } from './member-list-codec.ts';
 import type { Member, Membership, MembershipChange, MemberList } from './types.ts';
 
 export type MemberListChangeResult =
-  | { readonly kind: 'changed'; readonly roster: MemberList | undefined }
+  | { readonly kind: 'changed'; readonly memberList: MemberList | undefined }
   | { readonly kind: 'refused'; readonly rule: string };
 
-const emptyRoster: MemberList = { index: LogIndex(0), epoch: 0, members: [], removed: [] };
+const emptyMemberList: MemberList = { index: LogIndex(0), epoch: 0, members: [], removed: [] };
 
 /**
  * Computes the member list after a membership change. Rejects a change that re-adds a removed node, changes a member's
- * disk ID, gives two members the same TLS key or describes a non-member.
+ * incarnation, gives two members the same TLS key or describes a non-member.
  *
  * @param after - The member IDs after the change, and the change's log index.
  */
@@ -21,33 +21,33 @@ export function applyMemberListChange(
   change: MembershipChange,
   after: { readonly members: readonly NodeId[]; readonly index: LogIndex },
 ): MemberListChangeResult {
-  if (before === undefined && change.context.length === 0) return { kind: 'changed', roster: undefined };
-  const roster = before ?? emptyRoster;
+  if (before === undefined && change.context.length === 0) return { kind: 'changed', memberList: undefined };
+  const memberList = before ?? emptyMemberList;
   const update = tryDecodeMembers(change.context);
   if (typeof update === 'string') return reject(update);
   const rule =
-    checkRemovedNodes(roster, change) ??
-    update.map((member) => checkMemberUpdate(roster, member, after.members)).find((reason) => reason !== undefined);
+    checkRemovedNodes(memberList, change) ??
+    update.map((member) => checkMemberUpdate(memberList, member, after.members)).find((reason) => reason !== undefined);
   if (rule !== undefined) return reject(rule);
-  const members = new Map(roster.members.map((member) => [member.node, member]));
+  const members = new Map(memberList.members.map((member) => [member.node, member]));
   for (const member of update) members.set(member.node, member);
   const remaining = [...members.values()].filter(({ node }) => after.members.includes(node)).sort(byNode);
   if (remaining.length > clusterMembersMax) return reject(`a cluster has at most ${clusterMembersMax} members`);
   if (hasSharedPin(remaining)) return reject('two members may not have the same key');
   const departed = [...members.values()].filter(({ node }) => !after.members.includes(node)).sort(byNode);
-  const removed = [...departed.map(({ node, pin }) => ({ node, pin })), ...roster.removed].slice(
+  const removed = [...departed.map(({ node, pin }) => ({ node, pin })), ...memberList.removed].slice(
     0,
     removedMemberRecordsMax,
   );
-  return { kind: 'changed', roster: { index: after.index, epoch: roster.epoch, members: remaining, removed } };
+  return { kind: 'changed', memberList: { index: after.index, epoch: memberList.epoch, members: remaining, removed } };
 }
 
-export function isRemovedMember(roster: MemberList | undefined, node: NodeId): boolean {
-  return roster?.removed.some((tombstone) => tombstone.node === node) ?? false;
+export function isRemovedMember(memberList: MemberList | undefined, node: NodeId): boolean {
+  return memberList?.removed.some((tombstone) => tombstone.node === node) ?? false;
 }
 
 export function findMemberById(membership: Membership, node: NodeId): Member | undefined {
-  return membership.roster?.members.find((member) => member.node === node);
+  return membership.memberList?.members.find((member) => member.node === node);
 }
 
 function tryDecodeMembers(context: Uint8Array): readonly Member[] | string {
@@ -60,14 +60,14 @@ function tryDecodeMembers(context: Uint8Array): readonly Member[] | string {
   }
 }
 
-function checkRemovedNodes(roster: MemberList, change: MembershipChange): string | undefined {
-  const step = change.steps.find(({ kind, node }) => kind !== 'remove' && isRemovedMember(roster, node));
+function checkRemovedNodes(memberList: MemberList, change: MembershipChange): string | undefined {
+  const step = change.steps.find(({ kind, node }) => kind !== 'remove' && isRemovedMember(memberList, node));
   return step === undefined ? undefined : `node ${step.node} was removed: it must join under a new id`;
 }
 
-function checkMemberUpdate(roster: MemberList, update: Member, members: readonly NodeId[]): string | undefined {
+function checkMemberUpdate(memberList: MemberList, update: Member, members: readonly NodeId[]): string | undefined {
   if (!members.includes(update.node)) return `the context describes node ${update.node}, which is not a member`;
-  const known = roster.members.find(({ node }) => node === update.node);
+  const known = memberList.members.find(({ node }) => node === update.node);
   if (known === undefined || known.incarnation === 0 || known.incarnation === update.incarnation) return undefined;
   return `node ${update.node} came back with another disk: it must join under a new id`;
 }

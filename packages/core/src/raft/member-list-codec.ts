@@ -11,7 +11,7 @@ import type { Member, MemberList, RemovedMember } from './types.ts';
 
 /*
  *   context   := nothing | format:u8 count:u16 member*                  the members that a change adds or updates
- *   roster    := format:u8 index:u53 epoch:u53 count:u16 member* count:u16 tombstone*
+ *   list      := format:u8 index:u53 epoch:u53 count:u16 member* count:u16 tombstone*
  *   member    := node:u53 incarnation:u53 name:str peer:str api:str grpc:str pin:str
  *   tombstone := node:u53 pin:str                                       str := length:u16 utf8, all numbers big-endian
  *
@@ -40,14 +40,14 @@ export function decodeMembers(context: Uint8Array): readonly Member[] {
   return members;
 }
 
-export function encodeMemberList(roster: MemberList): Uint8Array {
+export function encodeMemberList(memberList: MemberList): Uint8Array {
   const writer = new ByteWriter();
   writer.u8(format);
-  writer.u53(roster.index);
-  writer.u53(roster.epoch);
-  writeMembers(writer, roster.members);
-  writer.u16(roster.removed.length);
-  for (const { node, pin } of roster.removed) {
+  writer.u53(memberList.index);
+  writer.u53(memberList.epoch);
+  writeMembers(writer, memberList.members);
+  writer.u16(memberList.removed.length);
+  for (const { node, pin } of memberList.removed) {
     writer.u53(node);
     writer.text('pin', pin, memberKeyHashBytesMax);
   }
@@ -56,7 +56,7 @@ export function encodeMemberList(roster: MemberList): Uint8Array {
 
 /** Decodes the list of current and removed members. Throws `invalid-input` on malformed data. */
 export function decodeMemberList(bytes: Uint8Array): MemberList {
-  const reader = createReader('roster', bytes);
+  const reader = createReader('member list', bytes);
   const index = LogIndex(reader.u53('index'));
   const epoch = reader.u53('epoch');
   const members = readMembers(reader);
