@@ -91,6 +91,17 @@ test('an exhausted disk rejects even deletes', async () => {
   await setFreeSpace(warnFreeBytes * 2, 'ok');
 });
 
+test('a full disk, which cannot count wrong passwords, does not reveal the right one', async () => {
+  await setFreeSpace(2 ** 40, 'ok');
+  await node.call('POST', 'sys/auth/userpass', { body: { type: 'userpass' } });
+  await node.call('POST', 'auth/userpass/users/ann', { body: { password: 'right', token_type: 'batch' } });
+  const logIn = async (password: string): Promise<number> =>
+    (await node.call('POST', 'auth/userpass/login/ann', { body: { password } })).status;
+  expect(await logIn('right')).toBe(200);
+  await setFreeSpace(180 * MiB, 'full');
+  expect([await logIn('wrong'), await logIn('right')]).toEqual([507, 507]);
+});
+
 test('creates and recreates the ballast file only when plenty of space is free', async () => {
   const file = join(node.config.dataDirectory, ballastFileName);
   await setFreeSpace(2 ** 40, 'ok');
@@ -119,15 +130,4 @@ test('a node stays quarantined after a restart, reports its health and rejects r
     /rolled back to an earlier state \(its log ends at entry 3\).*remove it from the cluster/,
   );
   expect(readFileSync(join(node.config.dataDirectory, quarantineFileName), 'utf8')).toBe('its log ends at entry 3\n');
-});
-
-test('a full disk, which cannot count wrong passwords, does not reveal the right one', async () => {
-  await setFreeSpace(2 ** 40, 'ok');
-  await node.call('POST', 'sys/auth/userpass', { body: { type: 'userpass' } });
-  await node.call('POST', 'auth/userpass/users/ann', { body: { password: 'right', token_type: 'batch' } });
-  const logIn = async (password: string): Promise<number> =>
-    (await node.call('POST', 'auth/userpass/login/ann', { body: { password } })).status;
-  expect(await logIn('right')).toBe(200);
-  await setFreeSpace(stopFreeBytes - 1, 'full');
-  expect([await logIn('wrong'), await logIn('right')]).toEqual([507, 507]);
 });

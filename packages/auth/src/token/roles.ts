@@ -181,12 +181,12 @@ export function roleRoutes(host: TokenEngineHost): readonly Route<TokenFact>[] {
       summary: 'Create a token from a role',
       fields: { ...createTokenFields, role_name: name },
       onRepeat: 'supersede',
-      handle: async (call, input) => {
+      handle: (call, input) => {
         const role = readRole(call, input.role_name);
         if (role === undefined) throw new LockstepError('invalid-input', `unknown role ${input.role_name}`);
         const suffix = role.pathSuffix === '' ? '' : `/${role.pathSuffix}`;
         const as = { isOrphan: false, path: `auth/token/create/${role.name}${suffix}`, role };
-        return await createToken(call, input, { mode: as, host });
+        return createToken(call, input, { mode: as, host });
       },
     }),
   ];
