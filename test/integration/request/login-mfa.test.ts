@@ -363,6 +363,12 @@ describe('administration', () => {
     expect(summarize(await node.call('DELETE', `identity/mfa/method/totp/${id}`))).toMatch(/^400 .*still used/);
   });
 
+  test('an ID in the body does not turn a creation into an update', async () => {
+    const id = await createMethod({});
+    await write('identity/mfa/method/totp', { issuer: 'Other', method_id: id });
+    expect(getAt((await node.call('GET', `identity/mfa/method/totp/${id}`)).body, 'data.issuer')).toBe('Acme');
+  });
+
   test.each([
     ['method/duo', {}, /^404 .*duo is not implemented/],
     ['method/totp', { issuer: 'a', digits: 7 }, /^400 digits can only be 6 or 8/],

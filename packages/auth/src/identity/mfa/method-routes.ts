@@ -13,8 +13,7 @@ import { totpAlgorithms, validateTotpParameters } from './totp-parameters.ts';
 
 const route = createRouteFactory<IdentityFact>();
 const idField = { method_id: textField({ description: 'ID of the method', default: '', max: mfaNameLengthMax }) };
-const methodFields = {
-  ...idField,
+const settingFields = {
   method_name: textField({
     description: 'Unique name, which clients can use instead of the ID',
     default: '',
@@ -36,21 +35,26 @@ const methodFields = {
     default: 0,
   }),
 };
+const methodFields = { ...idField, ...settingFields };
 type MethodInput = FieldValues<typeof methodFields>;
 
 export function createMethodRoutes(host: MfaEngineHost): readonly Route<IdentityFact>[] {
   return [
     ...['mfa/method', 'mfa/method/totp'].flatMap((path) => createReadRoutes(host, path)),
-    ...['mfa/method/totp', 'mfa/method/totp/:method_id'].map((path) =>
-      route({
-        operation: 'write',
-        path,
-        restrictedBy: ['mfa/method/totp/:method_id'],
-        summary: path.includes(':') ? 'Update a TOTP method' : 'Create a TOTP method, or update the one with this name',
-        fields: methodFields,
-        handle: (call, input) => writeMethod(call, host.readConfigs(call), input),
-      }),
-    ),
+    route({
+      operation: 'write',
+      path: 'mfa/method/totp',
+      summary: 'Create a TOTP method, or update the one with this name',
+      fields: settingFields,
+      handle: (call, input) => writeMethod(call, host.readConfigs(call), { ...input, method_id: '' }),
+    }),
+    route({
+      operation: 'write',
+      path: 'mfa/method/totp/:method_id',
+      summary: 'Update a TOTP method',
+      fields: methodFields,
+      handle: (call, input) => writeMethod(call, host.readConfigs(call), input),
+    }),
     route({
       operation: 'write',
       path: 'mfa/method/totp/import',
