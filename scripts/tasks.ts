@@ -55,6 +55,10 @@ export const systemTests: Tasks = {
     file: 'test/compatibility/differential/main.ts',
     summary: 'Compare access decisions with OpenBao (needs bao)',
   },
+  'route-probes': {
+    file: 'test/compatibility/route-probes/main.ts',
+    summary: "Compare the effects of variants of every route's requests with OpenBao (needs bao)",
+  },
   'aws-login': {
     file: 'test/compatibility/aws-login/main.ts',
     summary: 'Compare AWS login with HashiCorp Vault, using its CLI and hvac (needs moto_server and micromamba)',

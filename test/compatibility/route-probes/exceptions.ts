@@ -1,0 +1,29 @@
+/** A difference from OpenBao that lets no caller do what a policy forbids. */
+interface Exception {
+  /** Matches the line that reports the difference. */
+  readonly pattern: RegExp;
+  readonly reason: string;
+}
+
+export const exceptions: readonly Exception[] = [
+  {
+    pattern: /^POST auth\/\S+\/login(?:\/old)?\/ .*OpenBao 400 cannot write to a path ending in '\/'$/,
+    reason: 'Lockstep ignores a trailing slash, and policies do not apply to a login',
+  },
+  {
+    pattern: /^\w+ auth\/approle\/role\/\S+\/bind-secret-id\b.* \[(?:everything|only this path.*)\]:/,
+    reason: 'OpenBao documents this route, but does not serve it',
+  },
+  {
+    pattern: /^P\w+ kv-v2\/(?:delete|undelete|destroy)\/.*\[no update\]: Lockstep 204, changed \[\];/,
+    reason: '`create` suffices only if the secret does not exist, and the request then does nothing',
+  },
+  {
+    pattern: /^POST identity\/(?:group-)?alias\S* .*"custom_metadata":\{"\w+":"86413"\}/,
+    reason: 'Lockstep stores custom metadata on every kind of alias, and does not interpret it',
+  },
+  {
+    pattern: /^P\w+ sys\/loggers\/[\w-]+ .*OpenBao 400 .*logger .* not found/,
+    reason: 'the servers have different loggers',
+  },
+];
