@@ -126,6 +126,7 @@ export const serverLayers: readonly string[] = [
   'listeners',
   'features',
   'request',
+  'offload',
   'apply',
   'disk',
   'telemetry',

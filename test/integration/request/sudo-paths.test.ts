@@ -7,7 +7,7 @@ import { leaseRoutes } from '@lockstep/server/features/leases/lease-routes';
 import { memberRoutes } from '@lockstep/server/features/cluster/member-routes';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 import { pluginRoutes } from '@lockstep/server/features/plugins/plugin-routes';
-import { capabilityRoutes } from '@lockstep/server/request/capability-routes';
+import { capabilityRoutes } from '@lockstep/server/features/capabilities/capability-routes';
 import { nodeRoutes } from '@lockstep/server/node/node-routes';
 import { needsSudo as isSudoRoute } from '@lockstep/server/request/node-route';
 

@@ -6,8 +6,8 @@ import type { SealController } from '../apply/seal-controller.ts';
 import type { ExpirySweeper } from '../features/cleanup/sweeper.ts';
 import type { AuditedAutopilotHost } from '../features/cluster/audited-autopilot-host.ts';
 import type { ScheduledJobWorker } from '../features/scheduler/scheduled-job-worker.ts';
-import type { WorkerPool } from '../request/offload.ts';
-import type { RequestAuditor } from '../request/request-auditor.ts';
+import type { WorkerPool } from '../offload/worker-pool.ts';
+import type { RequestAuditor } from '../request/audit/request-auditor.ts';
 import type { MetricsSource } from '../telemetry/metrics/metric-rows.ts';
 import type { AuditFileStatus } from './open-audit.ts';
 

@@ -11,14 +11,14 @@ import { getRequestDeadline } from '../apply/wait.ts';
 import type { NodeCall, NodeRoute } from '../request/node-route.ts';
 import { authorizeNodeRequest } from './authorize-node-request.ts';
 import { matchNodeRoute } from './node-routes.ts';
-import { authenticatesConnection } from '../request/authenticate.ts';
-import { handleRequest } from '../request/request.ts';
-import { tooManyRequests } from '../request/response-format.ts';
+import { authenticatesConnection } from '../request/pipeline/3-admit/authenticate.ts';
+import { handleRequest } from '../request/pipeline/handle-request.ts';
+import { tooManyRequests } from '../request/pipeline/5-respond/response-format.ts';
 import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
 import { requestsLoggedPerSecondMax } from '../telemetry/limits.ts';
 import { LogRateLimiter } from '../telemetry/log-rate-limiter.ts';
 import { createRootOnlyError, type MaybeScopedRequest, rootScope } from '../request/scope.ts';
-import { parseWrapTtl } from '../request/wrapping-token.ts';
+import { parseWrapTtl } from '../request/wrapping/wrapping-token.ts';
 import { chargeNodeRequest, mayBeNamespacedNodeRequest, resolveNodeRequestScope } from './scope-node-request.ts';
 
 /** Creates the request handler that the HTTP and gRPC listeners share. */

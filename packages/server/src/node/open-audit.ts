@@ -7,7 +7,7 @@ import type { NodeConfig } from './config.ts';
 import { logTaskFailure, type Logger } from '../telemetry/log.ts';
 import { setTimer } from './open-consensus.ts';
 import type { SealController } from '../apply/seal-controller.ts';
-import { RequestAuditor } from '../request/request-auditor.ts';
+import { RequestAuditor } from '../request/audit/request-auditor.ts';
 import type { Host } from '../request/host.ts';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { StateDb } from '@lockstep/storage/state-db';
@@ -18,7 +18,7 @@ import { createClusterAuditSearch } from '../features/audit/cluster-search.ts';
 import type { NodeAuditSearcher } from '../features/audit/node-search.ts';
 import { prepareAuditDevice } from '../features/audit/prepare-device.ts';
 import { AuditSpaceMonitor } from '../features/audit/space-monitor.ts';
-import type { WorkerPool } from '../request/offload.ts';
+import type { WorkerPool } from '../offload/worker-pool.ts';
 
 /** Measurements of this node's audit files. */
 export interface AuditFileStatus {

@@ -33,7 +33,7 @@ import {
   createSnapshotServices,
 } from '../features/snapshots/open-snapshots.ts';
 import { MountResourceCache } from '../request/mount-resource-cache.ts';
-import { WorkerPool } from '../request/offload.ts';
+import { WorkerPool } from '../offload/worker-pool.ts';
 import { PendingWrites } from '../apply/pending-writes.ts';
 import { createAutoSeals } from '../features/seals/open-seals.ts';
 import { SealController } from '../apply/seal-controller.ts';
@@ -47,7 +47,7 @@ import { openStateDb, type StateDb } from '@lockstep/storage/state-db';
 import { StateScrubber } from '@lockstep/storage/state-scrubber';
 import { createPeerRequestHandlers, type PeerRequestHandlers } from './peer-handlers.ts';
 import { registerFeatures } from './register-features.ts';
-import { LoginFailureLog } from '../request/login-failures.ts';
+import { LoginFailureLog } from '../request/login/login-failures.ts';
 import { createReplicatedLog } from '../request/replicated-log.ts';
 import { countRequestWorkers } from './workers/request-workers.ts';
 

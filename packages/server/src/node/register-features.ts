@@ -25,10 +25,10 @@ import { formatLegacyUnwrapReply } from '../features/wrapping/cubbyhole-response
 import { wrapReplyIfRequested } from '../features/wrapping/wrap-reply.ts';
 import { wrappingRoutes } from '../features/wrapping/wrapping-routes.ts';
 import { requestDeadlineMs } from '../limits.ts';
-import { capabilityRoutes } from '../request/capability-routes.ts';
+import { capabilityRoutes } from '../features/capabilities/capability-routes.ts';
 import type { Host } from '../request/host.ts';
 import type { HostFeatures } from '../request/host-features.ts';
-import { createMfaEngineHost } from '../request/login-mfa.ts';
+import { createMfaEngineHost } from '../request/login/login-mfa.ts';
 import { locateInDescendant } from '../features/namespaces/visible-namespaces.ts';
 import { namespaceRoutes } from '../features/namespaces/namespace-routes.ts';
 import { nodeRoutes } from './node-routes.ts';

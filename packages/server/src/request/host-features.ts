@@ -3,11 +3,11 @@ import type { Call, Engine, Reply } from '@lockstep/contract/engine';
 import type { MountId, TimeMs } from '@lockstep/contract/ids';
 import type { RouteTable } from '@lockstep/contract/route-table';
 import type { Secret } from '@lockstep/contract/secret';
-import type { RequestAuditWriter } from './request-auditor.ts';
+import type { RequestAuditWriter } from './audit/request-auditor.ts';
 import type { ApiResponse, ApiRequest } from './api-request.ts';
-import type { RequestContext } from './finalize-response.ts';
+import type { RequestContext } from './pipeline/5-respond/finalize-response.ts';
 import type { NodeRouteDescription } from './node-route.ts';
-import type { Resolution } from './resolve-request.ts';
+import type { Resolution } from './pipeline/1-resolve/resolve-request.ts';
 import type { ScopedRequest } from './scope.ts';
 
 /** The routes and hooks that features add to the request pipeline. `node/register-features.ts` provides them. */

@@ -4,10 +4,10 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { hasPolicy } from '@lockstep/policy/read-policy';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
-import { renewLoginToken } from './renew-login.ts';
+import { renewLoginToken } from './login/renew-login.ts';
 import { ClientHeldValueEncryptor, type KeyringSource } from './keyring-sealer.ts';
-import { findOrCreateLoginEntity } from './login.ts';
-import { listIdentityPolicies, readIdentity } from './authenticate.ts';
+import { findOrCreateLoginEntity } from './login/login.ts';
+import { listIdentityPolicies, readIdentity } from './pipeline/3-admit/authenticate.ts';
 import type { Host } from './host.ts';
 
 /** Creates the node services that the token engine depends on. */

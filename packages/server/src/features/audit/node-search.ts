@@ -3,7 +3,7 @@ import type { AuditActionsPage } from '@lockstep/audit/newest-actions';
 import { type ErrorCode, fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { DeviceRecord } from '@lockstep/engine-system/audit/facts.generated';
 import { auditSearchTimeoutMs } from '../../limits.ts';
-import type { WorkerPool } from '../../request/offload.ts';
+import type { WorkerPool } from '../../offload/worker-pool.ts';
 import type { AuditDeviceConfig } from './audit-config.ts';
 import { toAuditDeviceConfig } from './node-devices.ts';
 import { prepareAuditDevice } from './prepare-device.ts';

@@ -10,9 +10,9 @@ import { readSourceVaultConfig } from '@lockstep/engine-system/forwarding/record
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
-import type { RequestAuditWriter } from '../../request/request-auditor.ts';
+import type { RequestAuditWriter } from '../../request/audit/request-auditor.ts';
 import type { Host } from '../../request/host.ts';
-import { resolveMount } from '../../request/resolve-mount.ts';
+import { resolveMount } from '../../request/pipeline/1-resolve/resolve-mount.ts';
 import { fetchFromSourceVault, forwardedRequestHeader } from './fetch-old-vault.ts';
 import { type ForwardingDestination, resolveForwardingDestination } from './destination.ts';
 import { recordForwardedWrite } from './journal.ts';

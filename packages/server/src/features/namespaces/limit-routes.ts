@@ -18,7 +18,7 @@ import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespace
 import { readUsage, resourceNames, resources } from '@lockstep/engine-system/namespaces/usage';
 import { parseAddressRule } from '@lockstep/net/address-rules';
 import type { Host } from '../../request/host.ts';
-import { descendByPath } from '../../request/resolve-scope.ts';
+import { descendByPath } from '../../request/pipeline/1-resolve/resolve-scope.ts';
 import { getCallScope, type Scope } from '../../request/scope.ts';
 
 const route = createRouteFactory<NamespaceFact>();

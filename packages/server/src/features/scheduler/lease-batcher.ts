@@ -1,6 +1,6 @@
 import type { DueJob } from '@lockstep/storage/schedule-index';
 import { concurrentLeaseBatchesMax, queuedLeaseBatchesPerMountMax, leasesPerExpiryBatchMax } from '../../limits.ts';
-import { FairQueue, type QueuedJob } from '../../request/fair-queue.ts';
+import { FairQueue, type QueuedJob } from '../../offload/fair-queue.ts';
 
 /** Groups the due leases of each mount into batches, and lets the mounts take turns. */
 export class LeaseExpiryBatcher {

@@ -20,13 +20,13 @@ import {
 } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import { internalMountId, getSiblingMounts } from '@lockstep/storage/mounts';
-import { findEngineForScheduledJob, findMountedEngine } from '../../request/resolve-mount.ts';
-import { runEffectSteps } from '../../request/run-effects.ts';
+import { findEngineForScheduledJob, findMountedEngine } from '../../request/pipeline/1-resolve/resolve-mount.ts';
+import { runEffectSteps } from '../../request/pipeline/4-commit/run-effects.ts';
 import { buildEventFacts } from '../../apply/event-facts.ts';
 import { buildStuckLeaseEventFacts } from '../events/stuck-lease.ts';
 import { getLeaseIssuanceGroup } from '../../apply/issuance-limits.ts';
 import type { RemovalListener } from '../cleanup/backpressure.ts';
-import { FairQueue, type FairQueueLimits } from '../../request/fair-queue.ts';
+import { FairQueue, type FairQueueLimits } from '../../offload/fair-queue.ts';
 import { LeaseExpiryBatcher } from './lease-batcher.ts';
 import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { jobDeferredCodec, type HostFact, hostFacts } from '../../apply/facts.generated.ts';

@@ -14,10 +14,10 @@ import {
 import { bodyField, textField, withExactNumbers } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import { cubbyholePrefix, wrappedResponsePath } from '@lockstep/engine-system/cubbyhole/keys';
-import { findValidToken } from '../../request/authenticate.ts';
+import { findValidToken } from '../../request/pipeline/3-admit/authenticate.ts';
 import type { Host } from '../../request/host.ts';
-import { createInvalidWrappingTokenError } from '../../request/no-wrapping-token.ts';
-import { getPublicWrappingOrigin, isPublicWrappingToken } from '../../request/public-wrapping.ts';
+import { createInvalidWrappingTokenError } from '../../request/wrapping/invalid-token-error.ts';
+import { getPublicWrappingOrigin, isPublicWrappingToken } from '../../request/wrapping/public-wrapping.ts';
 import { findScope, isWithin, readScope, requireAvailableScope, type Scope } from '../../request/scope.ts';
 
 const token = textField({

@@ -1,7 +1,7 @@
 import type { DescMessage } from '@bufbuild/protobuf';
 import type { Reply } from '@lockstep/contract/engine';
 import type { UnaryResponse } from '../../request/api-request.ts';
-import { formatAuth, formatWrapInfo } from '../../request/response-format.ts';
+import { formatAuth, formatWrapInfo } from '../../request/pipeline/5-respond/response-format.ts';
 import { type GrpcMessage, jsonSuffix } from './grpc-request.ts';
 
 type SuccessResponse = Exclude<UnaryResponse, { kind: 'error' }>;

@@ -27,7 +27,7 @@ import {
   grpcStreamsMax,
   unauthenticatedConnectionsMax,
 } from '../limits.ts';
-import { type ErrorReply, toErrorReply, isEmptyReadResult } from '../../request/response-format.ts';
+import { type ErrorReply, toErrorReply, isEmptyReadResult } from '../../request/pipeline/5-respond/response-format.ts';
 import { type ProxyConfig, type TokenChecker, rejectAllTokens, ConnectionTracker } from '../connection-tracker.ts';
 import type { PortSharing } from '../port-sharing.ts';
 import { toGrpcError } from './grpc-error.ts';

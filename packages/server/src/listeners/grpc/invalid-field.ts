@@ -1,5 +1,5 @@
 import type { DescField, DescMessage } from '@bufbuild/protobuf';
-import type { ErrorReply } from '../../request/response-format.ts';
+import type { ErrorReply } from '../../request/pipeline/5-respond/response-format.ts';
 import { type GrpcMessage, jsonSuffix } from './grpc-request.ts';
 import { isSent } from './typed-request.ts';
 

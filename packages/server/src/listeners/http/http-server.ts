@@ -26,7 +26,7 @@ import {
   unauthenticatedConnectionsMax,
   tlsHandshakeTimeoutMs,
 } from '../limits.ts';
-import { toErrorReply } from '../../request/response-format.ts';
+import { toErrorReply } from '../../request/pipeline/5-respond/response-format.ts';
 import { type ProxyConfig, type TokenChecker, rejectAllTokens, ConnectionTracker } from '../connection-tracker.ts';
 import { bindServer, type PortSharing } from '../port-sharing.ts';
 import { type BodyLimit, getContentLength, drainBody, hasBody, readBody } from './http-body.ts';

@@ -5,7 +5,7 @@ import type { Member } from '@lockstep/core/raft/types';
 import type { MessagePort } from 'node:worker_threads';
 import type { WriteOutcome } from '../../apply/pending-writes.ts';
 import { DeadlineTracker } from '../../apply/wait.ts';
-import type { OffloadTask } from '../../request/offload.ts';
+import type { OffloadTask } from '../../offload/worker-pool.ts';
 import { createReadTimeoutError, type ReplicatedLog } from '../../request/replicated-log.ts';
 import { toErrorLogFields } from '../../telemetry/log.ts';
 import { getLineFormatIndex, type MainThreadMethods, type NodeStatus, type WorkerSettings } from './protocol.ts';

@@ -3,7 +3,7 @@ import { readSourceVaultConfig } from '@lockstep/engine-system/forwarding/record
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { Host } from '../../request/host.ts';
 import type { ApiRequest } from '../../request/api-request.ts';
-import type { Resolution } from '../../request/resolve-request.ts';
+import type { Resolution } from '../../request/pipeline/1-resolve/resolve-request.ts';
 
 /**
  * The engines whose authenticated routes use only the replicated state. An engine that calls `call.keep`, or that

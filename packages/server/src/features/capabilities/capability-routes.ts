@@ -1,0 +1,157 @@
+import { setImmediate } from 'node:timers/promises';
+import { batchTokenLengthMax } from '@lockstep/auth/token/limits';
+import { findTokenByAccessor, type Token, getTokenNamespace } from '@lockstep/auth/token/lookup';
+import {
+  type Call,
+  defineEngine,
+  type Engine,
+  type Reply,
+  type Route,
+  createRouteFactory,
+  allowInNamespaces,
+} from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { listField, textField } from '@lockstep/contract/fields';
+import { Secret } from '@lockstep/contract/secret';
+import { mapYielding } from '@lockstep/contract/work-budget';
+import { formatResultantAcl } from '@lockstep/policy/resultant-acl';
+import { getEffectiveCapabilities } from '@lockstep/policy/policy-path';
+import { aliasField } from '@lockstep/contract/canonical';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import type { Acl } from '@lockstep/policy/acl';
+import { NamespaceId } from '@lockstep/contract/ids';
+import { apiDescriptionRoutes } from '../../request/describe/describe-routes.ts';
+import { explainDenial } from './explain-denial.ts';
+import { denialIdLengthMax } from '../../request/audit/denials.ts';
+import { resolvePermissions, findValidToken } from '../../request/pipeline/3-admit/authenticate.ts';
+import type { Host } from '../../request/host.ts';
+import { readOnlySysRoutes } from './read-only-sys-routes.ts';
+import { canonicalizePath } from '../../request/pipeline/1-resolve/canonicalize.ts';
+import { descendByPath } from '../../request/pipeline/1-resolve/resolve-scope.ts';
+import { findScope, getCallScope, isWithin } from '../../request/scope.ts';
+
+const pathFields = {
+  paths: listField({ description: 'Paths to check', default: [] }),
+  path: aliasField('paths', listField({ description: 'Deprecated: use paths', default: [] })),
+};
+type Paths = { readonly paths: readonly string[]; readonly path: readonly string[] };
+
+/** Returns the read-only routes that report a token's capabilities and explain denied requests. */
+export function capabilityRoutes(host: Host): Engine {
+  return defineEngine<never>({
+    kind: 'capabilities',
+    description: 'token capabilities',
+    facts: { encode: () => Buffer.alloc(0), decode: neverRecorded },
+    routes: [
+      ...allowInNamespaces([
+        ...capabilityQueryRoutes(host),
+        ...aclInspectionRoutes(host),
+        ...apiDescriptionRoutes(host),
+      ]),
+      ...readOnlySysRoutes(host),
+    ],
+    apply: neverRecorded,
+  });
+}
+
+const route = createRouteFactory<never>();
+
+function capabilityQueryRoutes(host: Host): readonly Route<never>[] {
+  return [
+    route({
+      operation: 'write',
+      path: 'capabilities-self',
+      summary: 'Read the capabilities of the calling token on the given paths',
+      fields: {
+        ...pathFields,
+        token: textField({ description: "Unused, as in Vault; Go's client sends it", max: batchTokenLengthMax }),
+      },
+      handle: async (call, fields) => ({
+        reply: await buildCapabilitiesReply(host, call, requireCallerToken(host, call), fields),
+      }),
+    }),
+    route({
+      operation: 'write',
+      path: 'capabilities',
+      summary: 'Read the capabilities of a token on the given paths',
+      fields: { ...pathFields, token: textField({ description: 'Token to check', required: true }) },
+      handle: async (call, fields) => {
+        const token = findValidToken(host, Secret.fromText(fields.token), call.now);
+        const home = token === undefined ? undefined : findScope(host, getTokenNamespace(token));
+        if (token === undefined || home === undefined || !isWithin(home, call.namespace.id))
+          throw new LockstepError('invalid-input', 'invalid token');
+        return { reply: await buildCapabilitiesReply(host, call, token, fields) };
+      },
+    }),
+    route({
+      operation: 'write',
+      path: 'capabilities-accessor',
+      summary: 'Read the capabilities of a token on the given paths, by accessor',
+      fields: { ...pathFields, accessor: textField({ description: "The token's accessor", default: '' }) },
+      handle: async (call, fields) => {
+        if (fields.accessor === '') throw new LockstepError('invalid-input', 'missing accessor');
+        const token = findTokenByAccessor(
+          host.state(clusterMounts.token),
+          call.namespace.id,
+          fields.accessor,
+          call.now,
+        );
+        if (token === undefined) throw new LockstepError('invalid-input', 'invalid accessor');
+        return { reply: await buildCapabilitiesReply(host, call, token, fields) };
+      },
+    }),
+  ];
+}
+
+function aclInspectionRoutes(host: Host): readonly Route<never>[] {
+  return [
+    route({
+      operation: 'read',
+      path: 'internal/ui/resultant-acl',
+      summary: 'Read the effective ACL of the calling token',
+      fields: {},
+      handle: async (call) => {
+        const acl = resolvePermissions(host, requireCallerToken(host, call), getCallScope(call))?.acl;
+        // Yield to the event loop between compiling and formatting the ACL. Both steps are slow for a large ACL.
+        await setImmediate();
+        return { reply: { data: acl === undefined ? { root: false } : formatResultantAcl(acl) } };
+      },
+    }),
+    route({
+      operation: 'write',
+      path: 'policies/explain',
+      summary: 'Explain a denied request and suggest the narrowest rule that allows it',
+      needsSudo: true,
+      fields: {
+        id: textField({ description: 'Denial id from the error message', required: true, max: denialIdLengthMax }),
+      },
+      handle: (call, fields) => ({ reply: { data: explainDenial(host, fields.id, call) } }),
+    }),
+  ];
+}
+
+function neverRecorded(): never {
+  throw new Error('the capability routes record no facts');
+}
+
+function requireCallerToken(host: Host, call: Call): Token {
+  const found = call.presentedToken && findValidToken(host, call.presentedToken, call.now);
+  if (found === undefined) throw new LockstepError('denied', 'missing client token');
+  return found;
+}
+
+/** Returns capabilities by path. For older clients, a single path's result is also returned as `capabilities`. */
+async function buildCapabilitiesReply(host: Host, call: Call, token: Token, { paths, path }: Paths): Promise<Reply> {
+  const requested = paths.length > 0 ? paths : path;
+  if (requested.length === 0) throw new LockstepError('invalid-input', 'paths must be supplied');
+  const from = getCallScope(call);
+  const acls = new Map<NamespaceId, Acl | undefined>();
+  const capabilities = (item: string): readonly string[] => {
+    const { scope, path: relative } = descendByPath(host, from, item.replace(/^\/+/, ''));
+    const acl = acls.get(scope.id) ?? resolvePermissions(host, token, scope)?.acl;
+    acls.set(scope.id, acl);
+    return acl === undefined ? ['deny'] : getEffectiveCapabilities(acl, canonicalizePath(host, scope, relative));
+  };
+  const byPath = Object.fromEntries(await mapYielding(requested, (item) => [item, capabilities(item)] as const));
+  return { data: requested.length === 1 ? { ...byPath, capabilities: Object.values(byPath)[0] } : byPath };
+}

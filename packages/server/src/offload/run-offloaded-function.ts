@@ -1,0 +1,18 @@
+import type { OffloadResult } from './worker-pool.ts';
+
+/** A function call that is sent to a worker thread or child process. `module` is a URL. */
+export interface OffloadedFunctionCall {
+  readonly module: string;
+  readonly exportName: string;
+  readonly argument: unknown;
+}
+
+/** Imports a module and calls the named export. Never rejects: an error is returned as its message. */
+export async function runOffloadedFunction(call: OffloadedFunctionCall): Promise<OffloadResult> {
+  try {
+    const loaded: { readonly [name: string]: (argument: unknown) => unknown } = await import(call.module);
+    return { result: await loaded[call.exportName]?.(call.argument) };
+  } catch (error) {
+    return { error: error instanceof Error ? error.message : String(error) };
+  }
+}

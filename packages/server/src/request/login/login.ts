@@ -1,0 +1,168 @@
+import type { IdentityFact } from '@lockstep/auth/identity/facts.generated';
+import { derivePlaceholderEntityId } from '@lockstep/auth/identity/mfa/pending-login';
+import { readPendingLogin } from '@lockstep/auth/identity/mfa/records';
+import { type ResolvedLoginEntity, resolveLoginEntity } from '@lockstep/auth/identity/log-in-entity';
+import { previewStateAfterFacts } from '@lockstep/auth/identity/preview-facts';
+import type { Identity } from '@lockstep/auth/identity/read-identity';
+import { issueLoginToken, type LoginToken } from '@lockstep/auth/token/issue-login';
+import { withIdentityPolicies } from '@lockstep/auth/token/replies';
+import type { Call, LoginGrant, MountView } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { LoginFailedError } from '@lockstep/contract/login-failure';
+import type { MfaValidation } from '@lockstep/contract/login-mfa';
+import { findMountByPath } from '@lockstep/engine-system/mount-table';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
+import type { ApiRequest } from '../api-request.ts';
+import { listIdentityPolicies, readIdentity } from '../pipeline/3-admit/authenticate.ts';
+import { listCurrentMethodFacts, requireCurrentGroups } from './deferred-login.ts';
+import type { Host } from '../host.ts';
+import { type AcceptedLogin, checkLoginMfa, type LoginOrigin, toIdentityRecords } from './login-mfa.ts';
+import { getCallScope, type Scope } from '../scope.ts';
+
+/** The result of a login, with the facts and preconditions that store it. */
+export interface LoginFacts {
+  /** The facts to record unless the login is refused. */
+  readonly facts: readonly FactRecord[];
+  /** The used and the wrong passcodes, which are recorded even if the login is refused. */
+  readonly bookkeeping: readonly FactRecord[];
+  readonly expects: readonly TransactionExpectation[];
+  /** The token, or the MFA requirement in its place. Undefined if the login is denied. */
+  readonly login: LoginToken | undefined;
+  /** An error to return after the bookkeeping is recorded. */
+  readonly refusal: LockstepError | undefined;
+  /** True if the result depends on a passcode. Later checks must then treat a correct and a wrong one alike. */
+  readonly hasCheckedPasscode: boolean;
+}
+
+interface LoginEntity {
+  readonly entity: ResolvedLoginEntity;
+  readonly identity: Identity | undefined;
+}
+
+type LoginRequest = Omit<AcceptedLogin, 'origin' | 'entity' | 'identity'> & { readonly path: string };
+
+/** The entity of a login and the auth method's facts, as they will be committed if the login completes. */
+type LoginChanges = LoginEntity & {
+  readonly origin: LoginOrigin;
+  readonly methodFacts: readonly Uint8Array[];
+};
+
+/**
+ * Resolves the entity of a login, enforces MFA, and issues the token. A failure is returned as `refusal`, because the
+ * login's bookkeeping must still be committed. Only a complete login changes its entity, alias or groups.
+ */
+export function buildLoginFacts(host: Host, login: LoginRequest): LoginFacts {
+  try {
+    return decideLogin(host, login);
+  } catch (refusal) {
+    if (!(refusal instanceof LockstepError)) throw refusal;
+    return { facts: [], bookkeeping: [], expects: [], login: undefined, refusal, hasCheckedPasscode: false };
+  }
+}
+
+function decideLogin(host: Host, accepted: LoginRequest): LoginFacts {
+  const { request, call, grant, validation } = accepted;
+  const changes = validation === undefined ? beginLogin(host, accepted) : continueLogin(host, accepted, validation);
+  const { origin, entity, identity } = changes;
+  const { entityId } = entity;
+  const { now, random, factVersion } = call;
+  const tokens = host.state(clusterMounts.token);
+  // Build the token before the MFA check, so that a login that cannot succeed fails in its first phase.
+  const token = issueLoginToken({ tokens, host: host.tokens, ...origin, login: grant, entityId, now, random });
+  rejectIdempotentBatchLogin(request, token);
+  const mfa = checkLoginMfa(host, { ...accepted, ...changes });
+  const { facts } = mfa;
+  if (mfa.kind === 'denied')
+    return {
+      facts: [],
+      bookkeeping: facts,
+      expects: [],
+      login: undefined,
+      refusal: mfa.refusal,
+      hasCheckedPasscode: true,
+    };
+  if (mfa.kind === 'pending')
+    return { facts, bookkeeping: [], expects: [], login: mfa.response, refusal: undefined, hasCheckedPasscode: false };
+  const completed: readonly IdentityFact[] =
+    validation === undefined ? [] : [{ type: 'pendingLoginCompleted', id: validation.pendingLoginId }];
+  const auth = withIdentityPolicies(token.auth, listIdentityPolicies(identity));
+  const stored = token.record === undefined ? [] : [token.record];
+  const mount = clusterMounts.token;
+  return {
+    facts: [
+      ...changes.methodFacts.map((fact) => ({ mount: origin.mount.id, factVersion, fact })),
+      ...facts,
+      ...toIdentityRecords(call, [...entity.facts, ...completed]),
+      ...stored.map(({ fact }) => ({ mount, factVersion, fact })),
+    ],
+    bookkeeping: facts,
+    expects: stored.map(({ expect }) => ({ ...expect, mount })),
+    login: { ...token, auth, warnings: [...token.warnings, ...mfa.warnings] },
+    refusal: undefined,
+    hasCheckedPasscode: mfa.isEnforced,
+  };
+}
+
+function beginLogin(host: Host, { request, path, call, grant, completion }: LoginRequest): LoginChanges {
+  return {
+    ...findOrCreateLoginEntity(host, call, call.mount, grant),
+    origin: { mount: call.mount, path, address: request.remoteAddress },
+    methodFacts: completion.methodFacts,
+  };
+}
+
+/** Rebuilds the changes that the first phase of a login has deferred. */
+function continueLogin(host: Host, { call, grant }: LoginRequest, validation: MfaValidation): LoginChanges {
+  const scope = getCallScope(call);
+  const origin = findOrigin(host, scope, validation);
+  const identities = host.state(scope.mounts.identity);
+  const deferred = readPendingLogin(identities, validation.pendingLoginId)?.deferred;
+  if (deferred === undefined)
+    return { ...requireEnabledEntity(host, scope, validation.entityId), origin, methodFacts: [] };
+  const { entity, identity } = findOrCreateLoginEntity(host, call, origin.mount, grant);
+  // A new entity has no secret, so the MFA check denies its login. An administrator may create both between the phases.
+  const allowedIds = [entity.entityId, derivePlaceholderEntityId(origin.mount.accessor, deferred.aliasName)];
+  if (!entity.isNew && !allowedIds.includes(validation.entityId))
+    throw new LoginFailedError('denied', 'permission denied', 'the alias moved to another entity during the login');
+  requireCurrentGroups(identities, entity, deferred);
+  return { origin, entity, identity, methodFacts: listCurrentMethodFacts(host.state(origin.mount.id), deferred) };
+}
+
+/** Finds the entity for a login, or builds the facts that create it. `identity` includes the effect of the facts. */
+export function findOrCreateLoginEntity(
+  host: Host,
+  call: Call,
+  { accessor: mountAccessor }: MountView,
+  login: Pick<LoginGrant, 'alias' | 'groups'>,
+): LoginEntity {
+  const scope = getCallScope(call);
+  const state = host.state(scope.mounts.identity);
+  const entity = resolveLoginEntity({ state, mountAccessor, login, now: call.now, random: call.random });
+  const preview = previewStateAfterFacts(state, entity.facts, call.factVersion);
+  return { entity, identity: readIdentity(host, scope, entity.entityId, preview) };
+}
+
+function findOrigin(host: Host, scope: Scope, { mountId, path, address }: MfaValidation): LoginOrigin {
+  const mount = findMountByPath(host.state(scope.mounts.system), path)?.view;
+  if (mount?.id !== mountId)
+    throw new LockstepError('failed-precondition', 'the auth method of this login was disabled or moved; log in again');
+  return { mount, path, address };
+}
+
+function requireEnabledEntity(host: Host, scope: Scope, entityId: string): LoginEntity {
+  const identity = readIdentity(host, scope, entityId, host.state(scope.mounts.identity));
+  if (identity === undefined || identity.entity.isDisabled)
+    throw new LoginFailedError('denied', 'permission denied', `the entity ${entityId} was disabled or deleted`);
+  return { entity: { entityId, isNew: false, facts: [] }, identity };
+}
+
+/** Rejects an idempotency key for a batch token. The token is not stored, so a retry could not revoke it. */
+function rejectIdempotentBatchLogin(request: ApiRequest, token: LoginToken): void {
+  if (token.record === undefined && request.idempotencyKey !== undefined)
+    throw new LockstepError(
+      'invalid-input',
+      'an idempotency key cannot be honoured for a batch token: leave the key out',
+      { field: 'idempotency-key' },
+    );
+}

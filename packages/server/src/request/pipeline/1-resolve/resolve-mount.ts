@@ -1,0 +1,129 @@
+import type { Engine, MountView, Operation, Route } from '@lockstep/contract/engine';
+import { RouteTable } from '@lockstep/contract/route-table';
+import type { ReadableState } from '@lockstep/contract/state';
+import { systemLeaseTtlSeconds } from '@lockstep/engine-system/limits';
+import { readTokenMount } from '@lockstep/engine-system/built-in-mounts';
+import {
+  getMountClass,
+  getEngineKind,
+  type MountEntry,
+  findRecentlyDisabledMount,
+  findMountByPath,
+  findMountById,
+  readMountTable,
+} from '@lockstep/engine-system/mount-table';
+import { getMountInNamespace, getSiblingMounts } from '@lockstep/storage/mounts';
+import { rootNamespace, splitMountId } from '@lockstep/contract/ids';
+import type { Host } from '../../host.ts';
+import { findEngine } from '../../../apply/mount-engines.ts';
+import type { FixedPathEngineMount } from '../../host-features.ts';
+import { type Scope, getRoutingState, isNamespaceLive, readScope } from '../../scope.ts';
+
+/** The mount, engine and route table that serve a request path. */
+export interface ResolvedMount {
+  readonly view: MountView;
+  readonly engine: Engine;
+  readonly routes: RouteTable<Route<Uint8Array>>;
+  /** The path within the mount. */
+  readonly relativePath: string;
+  /** False for a built-in mount whose routes are available outside the root namespace only if they say so. */
+  readonly isNamespaced: boolean;
+}
+
+const tables = new WeakMap<Engine, RouteTable<Route<Uint8Array>>>();
+function getRouteTable(engine: Engine): RouteTable<Route<Uint8Array>> {
+  const table = tables.get(engine) ?? new RouteTable(engine.routes);
+  tables.set(engine, table);
+  return table;
+}
+
+/** Returns the mount with the longest matching path, or undefined if there is none. */
+export function resolveMount(host: Host, scope: Scope, operation: Operation, path: string): ResolvedMount | undefined {
+  const target = `${path}/`;
+  const candidates = host.features.mounts.filter((mount) => target.startsWith(mount.path));
+  const first = (kind: 'found' | 'other-operations'): FixedPathEngineMount | undefined =>
+    candidates.find(
+      (mount) => getRouteTable(mount.engine).find(operation, path.slice(mount.path.length)).kind === kind,
+    );
+  const found = first('found') ?? first('other-operations') ?? candidates.at(-1);
+  if (found !== undefined)
+    return {
+      ...toResolvedMount(createBuiltInView(host, scope, found), found.engine, path),
+      isNamespaced: found.isNamespaced === true,
+    };
+  const mount = findMountByPath(getRoutingState(host, scope.mounts), path);
+  if (mount === undefined) return undefined;
+  const engine = findEngine(mount);
+  return engine === undefined ? undefined : toResolvedMount(mount.view, engine, path);
+}
+
+/** Lists a namespace's mounts with the routes that it may use. Engines that share a path appear in routing order. */
+export function listMountedEngines(
+  host: Host,
+  scope: Scope,
+): readonly { readonly path: string; readonly engine: Engine }[] {
+  const mounted = readMountTable(host.state(scope.mounts.system)).mounts.map((mount) => ({
+    path: mount.path,
+    engine: findEngine({ class: getMountClass(mount), kind: getEngineKind(mount) }),
+  }));
+  const builtIn = host.features.mounts.map(({ path, engine, isNamespaced }) => ({
+    path,
+    engine:
+      scope.id === rootNamespace || isNamespaced === true
+        ? engine
+        : { ...engine, routes: engine.routes.filter((route) => route.isNamespaced) },
+  }));
+  return [...builtIn, ...mounted].flatMap(({ path, engine }) => (engine === undefined ? [] : [{ path, engine }]));
+}
+
+function createBuiltInView(host: Host, scope: Scope, mount: FixedPathEngineMount): MountView {
+  const token = mount.engine === host.tokenEngine ? readTokenMount(getRoutingState(host, scope.mounts)) : undefined;
+  return {
+    id: getMountInNamespace(mount.id, scope.id),
+    namespace: scope.id,
+    path: mount.path,
+    accessor: token?.accessor ?? '',
+    options: {},
+    defaultLeaseTtlSeconds: (token?.defaultLeaseTtlSeconds ?? 0) || systemLeaseTtlSeconds,
+    maxLeaseTtlSeconds: (token?.maxLeaseTtlSeconds ?? 0) || systemLeaseTtlSeconds,
+    auditNonHmacKeys: { request: token?.auditRequestKeys ?? [], response: token?.auditResponseKeys ?? [] },
+  };
+}
+
+function toResolvedMount(view: MountView, engine: Engine, path: string): ResolvedMount {
+  return {
+    view,
+    engine,
+    routes: getRouteTable(engine),
+    relativePath: path.slice(view.path.length),
+    isNamespaced: true,
+  };
+}
+
+/**
+ * Returns a mount and its engine by id. Also finds disabled mounts that are not yet permanently removed. `leftMs` is
+ * the time of the unmount.
+ */
+export function findMountedEngine(
+  system: Pick<ReadableState, 'get'>,
+  id: string,
+): (MountEntry & { readonly engine: Engine; readonly leftMs?: number }) | undefined {
+  const mount = findMountById(system, id) ?? findRecentlyDisabledMount(system, id);
+  const engine = mount === undefined ? undefined : findEngine(mount);
+  return mount === undefined || engine === undefined ? undefined : { ...mount, engine };
+}
+
+/**
+ * Returns the engine that runs a mount's scheduled jobs. If several built-in engines share the mount, returns the one
+ * with a job handler.
+ */
+export function findEngineForScheduledJob(
+  host: Host,
+  id: string,
+): { readonly view: MountView; readonly engine: Engine; readonly leftMs?: number } | undefined {
+  const { namespace, localId } = splitMountId(id);
+  const builtIn = host.features.mounts.find((mount) => mount.id === localId && mount.engine.due !== undefined);
+  if (builtIn === undefined) return findMountedEngine(host.state(getSiblingMounts(id).system), id);
+  if (!isNamespaceLive(host, namespace)) return undefined;
+  return { view: createBuiltInView(host, readScope(host, namespace), builtIn), engine: builtIn.engine };
+}

@@ -1,0 +1,131 @@
+import { getTokenNamespace } from '@lockstep/auth/token/lookup';
+import type { Route } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { parseFields } from '@lockstep/contract/fields';
+import type { NamespaceId, TimeMs } from '@lockstep/contract/ids';
+import { Secret } from '@lockstep/contract/secret';
+import { mountsKey } from '@lockstep/engine-system/keys';
+import { parseLeaseIdSuffix } from '@lockstep/engine-system/leases/keys';
+import { namespaceCountKey } from '@lockstep/engine-system/namespaces/keys';
+import { responseWrappingPolicyName } from '@lockstep/policy/built-in';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import type { TransactionExpectation } from '../../../apply/transaction.ts';
+import type { ApiRequest } from '../../api-request.ts';
+import { findAnyToken, findValidToken } from '../3-admit/authenticate.ts';
+import { type CanonicalRequestTarget, canonicalizeRequestTarget } from './canonicalize.ts';
+import type { Host } from '../../host.ts';
+import { isPublicWrappingToken } from '../../wrapping/public-wrapping.ts';
+import { type ResolvedMount, resolveMount } from './resolve-mount.ts';
+import { resolveRequestScope } from './resolve-scope.ts';
+import { type Scope, type ScopedRequest, findScope, getRoutingState, isWithin } from '../../scope.ts';
+
+/** What a request addresses. Quotas, the ACL, idempotency and stored paths use it instead of the raw path and body. */
+export type Resolution = ResolvedRoute | { readonly kind: 'no-mount' | 'no-path' | 'no-operation' };
+
+export interface ResolvedRoute {
+  readonly kind: 'route';
+  readonly mount: ResolvedMount;
+  readonly route: Route<Uint8Array>;
+  readonly target: CanonicalRequestTarget;
+  /** Parses the fields on the first call, so that a request over its rate limit costs little. */
+  readonly parse: () => ParseResult;
+  /** Log index of the last snapshot restore at the time of the resolution, or 0 if there was none. */
+  readonly restoredIndex: number;
+  /** Precondition that the mount table is unchanged since the resolution. */
+  readonly mountsUnchanged: TransactionExpectation;
+}
+
+/** A validation error is a value, because only an authorized caller may see it. */
+export type ParseResult =
+  | { readonly kind: 'ok'; readonly values: { readonly [name: string]: unknown }; readonly unknown: readonly string[] }
+  | { readonly kind: 'refused'; readonly error: LockstepError };
+
+/**
+ * Resolves a request's namespace and route. Call it after `confirmRead`.
+ *
+ * A request about a token or lease moves to the namespace of that token or lease. As in OpenBao, it is authorized,
+ * audited and handled there, so no handler has to cross a namespace.
+ *
+ * @throws {LockstepError} `not-found` if the namespace header names no namespace.
+ */
+export function resolveRequest(
+  host: Host,
+  received: ApiRequest,
+  now: TimeMs,
+): { readonly request: ScopedRequest; readonly resolution: Resolution } {
+  const request = resolveRequestScope(host, received);
+  const resolution = resolveRoute(host, request);
+  const owner = resolution.kind === 'route' ? findOwnerScope(host, request, resolution, now) : undefined;
+  if (owner === undefined) return { request, resolution };
+  const moved = { ...request, scope: owner };
+  return { request: moved, resolution: resolveRoute(host, moved) };
+}
+
+/** Resolves a request within its namespace. A retry calls it again, because the mount table may have changed. */
+export function resolveRoute(host: Host, request: ScopedRequest): Resolution {
+  // Capture this before reading any state, so that a concurrent restore invalidates the request.
+  const { restoredIndex } = host;
+  const { scope, operation } = request;
+  const mount = resolveMount(host, scope, operation, request.path);
+  if (mount === undefined) return { kind: 'no-mount' };
+  const found = mount.routes.find(operation, mount.relativePath);
+  if (found.kind !== 'found') return { kind: found.kind === 'none' ? 'no-path' : 'no-operation' };
+  const { route } = found.match;
+  const target = canonicalizeRequestTarget(request, mount.view.path, found.match);
+  const { system } = scope.mounts;
+  let parsed: ParseResult | undefined;
+  return {
+    kind: 'route',
+    mount,
+    route,
+    target,
+    parse: () => (parsed ??= tryParseFields(request, target)),
+    restoredIndex,
+    mountsUnchanged: {
+      kind: 'unchanged',
+      mount: system,
+      key: mountsKey,
+      version: getRoutingState(host, scope.mounts).version(mountsKey),
+    },
+  };
+}
+
+function tryParseFields({ data, readExactData }: ApiRequest, target: CanonicalRequestTarget): ParseResult {
+  try {
+    return { kind: 'ok', ...parseFields(target.fields, data, target.pathParameters, readExactData) };
+  } catch (error) {
+    if (error instanceof LockstepError) return { kind: 'refused', error };
+    throw error;
+  }
+}
+
+/** Ignores a namespace that the caller's token cannot reach. The token or lease then looks unknown. */
+function findOwnerScope(host: Host, request: ScopedRequest, resolved: ResolvedRoute, now: TimeMs): Scope | undefined {
+  const { token } = request;
+  if (token === undefined || resolved.route.findSubject === undefined) return undefined;
+  if (host.state(clusterMounts.namespace).get(namespaceCountKey) === undefined) return undefined;
+  const namespace = findOwnerNamespace(host, token, resolved, now);
+  const owner = namespace === undefined || namespace === request.scope.id ? undefined : findScope(host, namespace);
+  if (owner === undefined) return undefined;
+  const caller = findValidToken(host, token, now);
+  return caller !== undefined && isWithin(owner, getTokenNamespace(caller)) ? owner : undefined;
+}
+
+function findOwnerNamespace(
+  host: Host,
+  callerToken: Secret,
+  { route, parse }: ResolvedRoute,
+  now: TimeMs,
+): NamespaceId | undefined {
+  const parsed = parse();
+  const subject = parsed.kind === 'ok' ? route.findSubject?.(parsed.values as never) : undefined;
+  if (subject === undefined) return undefined;
+  if (subject.kind === 'lease') return parseLeaseIdSuffix(subject.id);
+  const named = subject.kind === 'token' && subject.value !== '' ? Secret.fromText(subject.value) : callerToken;
+  const token = findAnyToken(host, named, now);
+  if (subject.kind === 'wrapping-token' && token?.policies.includes(responseWrappingPolicyName) !== true)
+    return undefined;
+  // A public wrapping token has its cubbyhole in the root namespace, whichever namespace issued it.
+  if (subject.kind === 'public-wrapping-token' && !isPublicWrappingToken(token)) return undefined;
+  return token === undefined ? undefined : getTokenNamespace(token);
+}

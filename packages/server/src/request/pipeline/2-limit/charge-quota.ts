@@ -1,0 +1,64 @@
+import { findRoleByRoleId } from '@lockstep/auth/approle/find-role';
+import { chargeNamespaceRates } from './namespace-quotas.ts';
+import { saltStorageKey } from '@lockstep/auth/approle/keys';
+import { readDefaultRole } from '@lockstep/auth/jwt/config';
+import { rootPolicyName } from '@lockstep/policy/built-in';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import { rootNamespace } from '@lockstep/contract/ids';
+import type { ApiRequest } from '../../api-request.ts';
+import { findValidToken } from '../3-admit/authenticate.ts';
+import { canonicalizeNodeRequestTarget } from '../1-resolve/canonicalize.ts';
+import type { Host } from '../../host.ts';
+import type { Resolution, ResolvedRoute } from '../1-resolve/resolve-request.ts';
+import { rootScope, type MaybeScopedRequest } from '../../scope.ts';
+
+/**
+ * Counts a request against its rate limit quota. Throws `rate-limited` if the quota is exceeded.
+ * @param nowMs - Current cluster time, from `confirmRead`. It is needed to validate the token. If omitted, the request
+ * counts as unauthenticated, and a root token is not exempt on `sys/quotas/`.
+ * @param resolution - Omitted for a node-local route.
+ */
+export function chargeRateLimitQuota(
+  host: Host,
+  request: MaybeScopedRequest,
+  nowMs?: number,
+  resolution?: Resolution,
+): void {
+  const { scope = rootScope, remoteAddress } = request;
+  if (scope.id === rootNamespace && isLockoutRecovery(host, request, nowMs)) return;
+  const path = scope.path + request.path;
+  const resolved = resolution?.kind === 'route' ? resolution : undefined;
+  // A quota on a path also covers the path's other spellings, its aliases and its batch forms.
+  const otherPaths = (): readonly string[] => {
+    const { storedPath, equivalentPaths = [] } = resolved?.target ?? canonicalizeNodeRequestTarget(host, request);
+    return [storedPath, ...equivalentPaths.map((other) => other.path)].map((other) => scope.path + other);
+  };
+  const role = (): string => (resolved === undefined ? '' : getLoginRole(host, resolved));
+  host.rateLimits.take(host.state(clusterMounts.system), { path, otherPaths, remoteAddress, role });
+  chargeNamespaceRates(host, request, scope, { nowMs, isRevocation: resolved?.route.lockExemption === 'revocation' });
+}
+
+/**
+ * Returns true if the request is exempt from rate limits, so that an operator can always remove a quota that blocks all
+ * requests. This covers `sys/quotas/` with a root token.
+ */
+function isLockoutRecovery(host: Host, { path, token }: ApiRequest, nowMs: number | undefined): boolean {
+  if (!path.startsWith('sys/quotas/') || token === undefined || nowMs === undefined) return false;
+  return findValidToken(host, token, nowMs)?.policies.includes(rootPolicyName) === true;
+}
+
+/** Returns the role of a login request, or an empty string if there is none. */
+function getLoginRole(host: Host, { mount: { view, engine }, route, parse }: ResolvedRoute): string {
+  if (engine.class !== 'auth' || route.path !== 'login') return '';
+  const parsed = parse();
+  const text = (name: string): string => {
+    const value = parsed.kind === 'ok' ? parsed.values[name] : undefined;
+    return typeof value === 'string' ? value : '';
+  };
+  if (engine.kind === 'cert') return text('name');
+  const state = host.state(view.id);
+  if (engine.kind === 'jwt' || engine.kind === 'oidc') return text('role') || readDefaultRole(state);
+  if (engine.kind !== 'approle') return text('role');
+  const salt = state.get(saltStorageKey);
+  return salt === undefined ? '' : (findRoleByRoleId(state, { salt, roleId: text('role_id') })?.name ?? '');
+}

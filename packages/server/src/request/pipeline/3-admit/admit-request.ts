@@ -1,0 +1,241 @@
+import { isBatchToken } from '@lockstep/auth/token/batch-token';
+import { type Token, getTokenNamespace } from '@lockstep/auth/token/lookup';
+import type { Call, Caller, RequestNetworkOrigin, Capability, Engine, Route } from '@lockstep/contract/engine';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { emptyIdentity } from '@lockstep/contract/identity-template';
+import { type TimeMs, rootNamespace } from '@lockstep/contract/ids';
+import { validateUndeclaredFields } from '@lockstep/contract/vault-fields';
+import { ReadSet, ignoreUpdates } from '@lockstep/contract/read-set';
+import { listRequiredAclChecks, type AclRequestPath } from '@lockstep/policy/policy-path';
+import { childNameCountKey } from '@lockstep/engine-system/namespaces/keys';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import type { ApiRequest } from '../../api-request.ts';
+import { toTemplateIdentity } from './caller-acl.ts';
+import { findNodeRoute } from '../../node-route.ts';
+import { type Principal, authenticateRequest } from './authenticate.ts';
+import { enforceNamespaceLocks } from './namespace-lock.ts';
+import type { Host } from '../../host.ts';
+import { requireAllowedByPolicy } from './require-allowed.ts';
+import type { ResolvedMount } from '../1-resolve/resolve-mount.ts';
+import type { Resolution } from '../1-resolve/resolve-request.ts';
+import type { TransactionExpectation } from '../../../apply/transaction.ts';
+import { createInvalidWrappingTokenError } from '../../wrapping/invalid-token-error.ts';
+import { type Scope, type ScopedRequest, createRootOnlyError } from '../../scope.ts';
+
+/** A request that has passed authentication, authorization, routing and field validation. */
+export interface AdmittedRequest {
+  readonly scope: Scope;
+  readonly caller: Caller | undefined;
+  readonly token: Token | undefined;
+  readonly mount: ResolvedMount;
+  readonly engine: Engine;
+  readonly route: Route<Uint8Array>;
+  /** The canonical path. See `CanonicalRequestTarget.storedPath`. */
+  readonly storedPath: string;
+  readonly fields: { readonly [name: string]: unknown };
+  readonly call: Call;
+  readonly unknownFields: readonly string[];
+  /** The token is valid, and the policies, identity and namespaces that admitted the request are unchanged. */
+  readonly expects: readonly TransactionExpectation[];
+  /** Collects the reads of the later steps. `call.state` records in it. */
+  readonly reads: ReadSet;
+  /** Log index of the last snapshot restore at the time that the request was authorized, or 0 if there was none. */
+  readonly restoredIndex: number;
+  /** Precondition that the mount table is unchanged. Needed when issuing a lease, whose id contains the mount path. */
+  readonly mountsUnchanged: TransactionExpectation;
+}
+
+/**
+ * Authenticates, authorizes and validates a resolved request. Errors are reported in the order token, policy, route,
+ * fields, so a caller learns nothing that its policies do not allow.
+ */
+export function admitRequest(
+  host: Host,
+  request: ScopedRequest,
+  resolution: Resolution,
+  times: { readonly now: TimeMs; readonly deadline: number },
+): AdmittedRequest {
+  const reads = new ReadSet();
+  return host.trackReads(reads, () => admit(host, request, resolution, { ...times, reads }));
+}
+
+interface Admission {
+  readonly now: TimeMs;
+  readonly deadline: number;
+  readonly reads: ReadSet;
+}
+
+function admit(
+  host: Host,
+  request: ScopedRequest,
+  resolution: Resolution,
+  { now, deadline, reads }: Admission,
+): AdmittedRequest {
+  const { scope } = request;
+  const authenticated = authenticateRequest(host, request, scope, now);
+  const exemption = resolution.kind === 'route' ? resolution.route.lockExemption : undefined;
+  const principal = enforceNamespaceLocks(host, scope, authenticated, exemption);
+  const { token, acl } = principal ?? {};
+  if (resolution.kind !== 'route') return refuseUnroutedRequest(host, request, resolution.kind, { acl, now });
+  const { mount, route, target, restoredIndex, mountsUnchanged } = resolution;
+  const { isPublic } = route;
+  // As in OpenBao, no token is needed to learn that a route is available only in the root namespace.
+  if (scope.id !== rootNamespace && !mount.isNamespaced && !route.isNamespaced) throw createRootOnlyError();
+  if (!isPublic && token === undefined) throw unauthenticatedError(request);
+  const parsed = resolution.parse();
+  const caller = principal === undefined ? undefined : buildCaller(principal, scope, target);
+  const call = createRequestCall(host, request, { mount, caller, now, deadline });
+  if (!isPublic && acl !== undefined)
+    requireAllowedByPolicy(host, request, {
+      acl,
+      now,
+      anyOf: getRequiredCapabilities(route, call, parsed.kind === 'ok' ? parsed.values : undefined),
+      needsSudo: route.needsSudo,
+      target,
+    });
+  requireMatchingRequest(request, mount, route);
+  if (parsed.kind === 'refused') throw parsed.error;
+  dependOnNamespaceNames(host, request, mount);
+  const mountExpects = mount.engine.dependsOnOptions === true ? [mountsUnchanged] : [];
+  const engineKind = mount.view.path === 'sys/' ? 'sys' : mount.engine.kind;
+  return {
+    scope,
+    caller,
+    token,
+    mount,
+    engine: mount.engine,
+    route,
+    fields: parsed.values,
+    call,
+    unknownFields: validateUndeclaredFields(engineKind, request, parsed.unknown),
+    expects: [...reads.take(principal?.expects ?? []), ...mountExpects],
+    reads,
+    restoredIndex,
+    mountsUnchanged,
+    storedPath: target.storedPath,
+  };
+}
+
+function createRequestCall(
+  host: Host,
+  request: ApiRequest,
+  { mount, caller, now, deadline }: Pick<AdmittedRequest, 'mount' | 'caller'> & Omit<Admission, 'reads'>,
+): Call {
+  return host.createCall({
+    mount,
+    caller,
+    presentedToken: caller === undefined ? undefined : request.token,
+    now,
+    from: buildOrigin(request),
+    signal: request.signal,
+    deadline,
+    body: request.rawBody,
+    unauthenticatedAddress: caller === undefined ? request.remoteAddress : undefined,
+  });
+}
+
+/** Throws the error for a request that matches no route. Only a caller whose policies allow the path learns that. */
+function refuseUnroutedRequest(
+  host: Host,
+  request: ScopedRequest,
+  lookup: Resolution['kind'],
+  { acl, now }: { readonly acl: Principal['acl'] | undefined; readonly now: TimeMs },
+): never {
+  if (acl === undefined) throw unauthenticatedError(request);
+  const anyOf = request.operation === 'write' ? (['create', 'update'] as const) : [request.operation];
+  requireAllowedByPolicy(host, request, { acl, now, anyOf, needsSudo: false });
+  throw noRouteError(host, request, lookup);
+}
+
+/** Adds to the read set of a request that may change the mount table. */
+function dependOnNamespaceNames(host: Host, { scope, operation }: ScopedRequest, { view }: ResolvedMount): void {
+  // A new mount must not overlap a namespace that is created concurrently.
+  if (operation === 'write' && view.id === scope.mounts.system)
+    host.state(clusterMounts.namespace).version(childNameCountKey(scope.id));
+}
+
+function requireMatchingRequest(request: ApiRequest, mount: ResolvedMount, route: Route<Uint8Array>): void {
+  requireExpectedMount(request, mount);
+  if (request.rawBody !== undefined && !route.takesBody)
+    throw new LockstepError('unsupported-media-type', 'this path takes JSON');
+}
+
+function requireExpectedMount({ expectedMount }: ApiRequest, { view, engine }: ResolvedMount): void {
+  if (expectedMount === undefined || (expectedMount.path === view.path && expectedMount.kinds.includes(engine.kind)))
+    return;
+  const type = expectedMount.kinds.map((kind) => (kind === 'kv' ? 'kv-v2' : kind)).join(' or ');
+  throw fieldError('mount', `must be the path of a mount of type ${type}`);
+}
+
+/**
+ * Builds a routing error with Vault's wording, because clients detect missing features by "unsupported path".
+ */
+function noRouteError(host: Host, { operation, path }: ApiRequest, lookup: Resolution['kind']): LockstepError {
+  if (lookup === 'no-mount')
+    return new LockstepError('not-found', `no handler for route "${path}". route entry not found.`);
+  return lookup === 'no-operation' ||
+    findNodeRoute(host.features.nodeRoutes, { operation, path }).kind === 'other-operations'
+    ? new LockstepError('unsupported-operation', `unsupported operation: ${operation} ${path}`)
+    : new LockstepError('not-found', `unsupported path: ${path}`);
+}
+
+function unauthenticatedError({ token, operation, path, data }: ApiRequest): LockstepError {
+  if (token === undefined) return new LockstepError('denied', 'missing client token');
+  // For an unwrap, the caller's token is the wrapping token unless the body supplies one.
+  const isUnwrap = operation === 'write' && path === 'sys/wrapping/unwrap' && (data['token'] ?? '') === '';
+  return isUnwrap ? createInvalidWrappingTokenError() : new LockstepError('denied', 'permission denied');
+}
+
+/** Describes the request's origin. Client certificates are read lazily. */
+function buildOrigin({
+  remoteAddress,
+  clientCertificate,
+  clientIntermediates: clientAuthorities,
+  requestId,
+}: ApiRequest): RequestNetworkOrigin {
+  return {
+    address: remoteAddress,
+    requestId,
+    get certificate() {
+      return clientCertificate?.();
+    },
+    get authorities() {
+      return clientAuthorities?.() ?? [];
+    },
+  };
+}
+
+/** Returns the capabilities that allow the request. The caller needs any one of them. */
+function getRequiredCapabilities(
+  route: Route<Uint8Array>,
+  call: Call,
+  fields: object | undefined,
+): readonly Capability[] {
+  if (route.operation !== 'write') return [route.operation];
+  if (route.exists === undefined) return ['update'];
+  if (fields === undefined) return ['create', 'update'];
+  const state = ignoreUpdates(call.state, 'the capability depends only on whether the target exists');
+  return route.exists({ ...call, state }, fields as never) ? ['update'] : ['create'];
+}
+
+function buildCaller({ token, acl, identity }: Principal, scope: Scope, target: AclRequestPath): Caller {
+  const isFromOtherNamespace = getTokenNamespace(token) !== scope.id;
+  return {
+    tokenId: token.id,
+    accessor: token.accessor,
+    hasRecord: !isBatchToken(token),
+    displayName: token.displayName,
+    policies: token.policies,
+    isRoot: token.policies.includes('root'),
+    get hasSudo() {
+      return listRequiredAclChecks(acl, target).every((check) => check.acl.allowsSudo(check.path));
+    },
+    isFromOtherNamespace,
+    entityId: token.entityId,
+    // Computed lazily, because few roles use identity templates.
+    get identity() {
+      return identity === undefined || isFromOtherNamespace ? emptyIdentity : toTemplateIdentity(identity);
+    },
+    hasAccessUnder: acl.grantsBelow,
+  };
+}

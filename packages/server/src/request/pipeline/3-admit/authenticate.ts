@@ -1,0 +1,273 @@
+import { isBatchToken, openBatchToken } from '@lockstep/auth/token/batch-token';
+import {
+  authenticateToken,
+  getTokenLineage,
+  mayTokenUseCountBeRolledBack,
+  type Token,
+  getTokenNamespace,
+  readTokenRecordByValue,
+} from '@lockstep/auth/token/lookup';
+import { effectiveGroupsPerEntityMax } from '@lockstep/auth/identity/limits';
+import {
+  type Identity,
+  resolveIdentity,
+  readEntity,
+  resolveDescendantGroups,
+} from '@lockstep/auth/identity/read-identity';
+import { isAddressInCidrs } from '@lockstep/net/cidr';
+import { LockstepError } from '@lockstep/contract/errors';
+import { type MountId, type TimeMs, rootNamespace } from '@lockstep/contract/ids';
+import type { Secret } from '@lockstep/contract/secret';
+import type { ReadableState } from '@lockstep/contract/state';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
+import { readMountTable } from '@lockstep/engine-system/mount-table';
+import type { Acl } from '@lockstep/policy/acl';
+import { clusterMounts, getNamespaceMounts, getSiblingMounts } from '@lockstep/storage/mounts';
+import { type NamespaceAcl, combineNamespaceAcls, keepDenyRules } from '@lockstep/policy/namespace-acl';
+import { aliasStorageKey } from '@lockstep/auth/identity/keys';
+import { isAnyGroupEnforced } from '@lockstep/auth/identity/mfa/ancestor-members';
+import { rootPolicyName } from '@lockstep/policy/built-in';
+import type { TransactionExpectation } from '../../../apply/transaction.ts';
+import type { ApiRequest } from '../../api-request.ts';
+import { buildSourceVaultIdentity, type SourceVaultToken } from './source-vault-identity.ts';
+import type { GrantIdentity, VersionedIdentity } from './caller-acl.ts';
+import type { Host } from '../../host.ts';
+import { isPublicWrappingToken } from '../../wrapping/public-wrapping.ts';
+import { rootScope, type Scope, findScope, getRoutingState, isNamespaceLive, isWithin, readScope } from '../../scope.ts';
+
+/** The only paths on which a public wrapping token identifies the caller. */
+const unwrapPaths = /^(?:sys\/wrapping\/(?:unwrap|lookup)|cubbyhole\/response)$/;
+
+/** An authenticated caller: its token and its permissions. */
+export interface Principal extends Permissions {
+  readonly token: Token;
+  /** Preconditions that the token is still valid. The permissions need none, because their reads are tracked. */
+  readonly expects: readonly TransactionExpectation[];
+}
+
+/** What a token may do in one namespace. */
+export interface Permissions {
+  /** The combined ACL. Its paths are relative to that namespace. */
+  readonly acl: Acl;
+  /** The sources of `acl`, starting with the token's namespace. Empty if the token cannot reach the namespace. */
+  readonly grants: readonly NamespaceGrant[];
+  /** The token's entity and groups in its own namespace. */
+  readonly identity: Identity | undefined;
+}
+
+/** The policies that one namespace gives a token. */
+export interface NamespaceGrant {
+  readonly scope: Scope;
+  /** Names of all effective policies, from the token and its identity. */
+  readonly policies: readonly string[];
+  /** The token's entity, with its groups in this namespace. */
+  readonly identity: GrantIdentity | undefined;
+  /** True if only the `deny` rules apply, because the entity cannot satisfy a login enforcement on one of its groups. */
+  readonly lacksMfa?: boolean;
+  /** Paths are relative to `scope`. */
+  readonly acl: Acl;
+}
+
+/**
+ * Authenticates a request. All requests pass through here, except those that a sealed node serves.
+ *
+ * @returns Undefined if the token is missing, invalid or bound to other addresses. The reason is not disclosed.
+ */
+export function authenticateRequest(host: Host, request: ApiRequest, scope: Scope, now: TimeMs): Principal | undefined {
+  if (request.token === undefined) return undefined;
+  const tokens = ignoreConflicts(host.state(clusterMounts.token), '`token-alive` checks the token and its ancestors');
+  const token =
+    findValidToken(host, request.token, now, tokens) ?? host.features.externalTokens.getResolvedToken(request);
+  if (token === undefined) return undefined;
+  if (token.boundCidrs.length > 0 && !isAddressInCidrs(token.boundCidrs, request.remoteAddress)) return undefined;
+  if (!isPublicWrappingToken(token)) host.audit.setCaller(request, token);
+  else if (!unwrapPaths.test(request.path)) return undefined;
+  const permissions = resolvePermissions(host, token, scope);
+  return permissions === undefined ? undefined : { token, ...permissions, expects: expectTokenValid(token) };
+}
+
+/** Reports whether a token exempts its connection from the limits for unauthenticated clients. */
+export function authenticatesConnection(host: Host, presented: Secret, nowMs: number): boolean {
+  const token = findValidToken(host, presented, nowMs);
+  return token !== undefined && !isPublicWrappingToken(token);
+}
+
+/** Returns the service or batch token for a presented secret, if it is valid. */
+export function findValidToken(
+  host: Host,
+  presented: Secret,
+  nowMs: number,
+  state: ReadableState = host.state(clusterMounts.token),
+): Token | undefined {
+  const token = openBatchToken(host.tokens, state, { presented, nowMs }) ?? authenticateToken(state, presented, nowMs);
+  if (token === undefined || !isNamespaceLive(host, getTokenNamespace(token))) return undefined;
+  const rollbackMs = host.rollback.timeMs;
+  const isInvalid = (item: Token): boolean =>
+    isAuthMethodDisabled(host, item) ||
+    mayTokenUseCountBeRolledBack(item, rollbackMs) ||
+    (item.namespace !== token.namespace && hasInvalidEntity(host, item));
+  return getTokenLineage(state, token).some(isInvalid) ? undefined : token;
+}
+
+/**
+ * Returns the token for a secret that a request acts on, even if it cannot authenticate. A revocation must reach such a
+ * token: it may become valid again, and its leases may still be active.
+ */
+export function findAnyToken(host: Host, presented: Secret, nowMs: number): Token | undefined {
+  const state = host.state(clusterMounts.token);
+  const token = openBatchToken(host.tokens, state, { presented, nowMs }) ?? readTokenRecordByValue(state, presented);
+  // The deletion of a namespace revokes all its tokens.
+  return token !== undefined && isNamespaceLive(host, getTokenNamespace(token)) ? token : undefined;
+}
+
+/**
+ * Returns true if the token's auth method is disabled. Such a token is invalid at once, although it is deleted later.
+ */
+function isAuthMethodDisabled(host: Host, { loginMount }: Token): boolean {
+  if (loginMount === '') return false;
+  return readMountTable(getRoutingState(host, getSiblingMounts(loginMount))).byId.get(loginMount)?.isClosing !== false;
+}
+
+/** Reports whether a token's entity is deleted or disabled. Its children in other namespaces do not inherit the entity. */
+function hasInvalidEntity(host: Host, token: Token): boolean {
+  if (token.entityId === '') return false;
+  const { identity } = getNamespaceMounts(getTokenNamespace(token));
+  return readEntity(host.state(identity), token.entityId)?.isDisabled !== false;
+}
+
+/**
+ * Builds preconditions that require the token to still be valid. Batch tokens are not stored, so their expiry time and
+ * parent token are checked instead.
+ */
+function expectTokenValid(token: Token): readonly TransactionExpectation[] {
+  if (!isBatchToken(token)) return [{ kind: 'token-alive', tokenId: token.id }];
+  const parent: readonly TransactionExpectation[] =
+    token.parentId === '' ? [] : [{ kind: 'token-alive', tokenId: token.parentId }];
+  return [{ kind: 'before', timeMs: token.expiresMs }, ...parent];
+}
+
+/**
+ * Resolves a token's permissions in `scope` from its policies and identity. Returns undefined if its entity is deleted or
+ * disabled. Does not require that the token still exists.
+ */
+export function resolvePermissions(
+  host: Host,
+  token: Pick<SourceVaultToken, 'policies' | 'entityId' | 'oldEntity' | 'namespace'>,
+  scope: Scope,
+): Permissions | undefined {
+  const home = findScope(host, getTokenNamespace(token));
+  const owner = home === undefined ? undefined : readTokenIdentity(host, home, token);
+  if (home === undefined || owner === 'invalid-entity') return undefined;
+  const identity = owner?.identity;
+  if (!isWithin(scope, home.id)) return { acl: combineNamespaceAcls([], scope.path), grants: [], identity };
+  const own = buildGrant(host, home, [...token.policies, ...listIdentityPolicies(identity)], owner);
+  const isRoot = own.policies.includes(rootPolicyName);
+  const grants = [
+    { ...own, acl: withOldEntity(host, own.acl, token.oldEntity) },
+    ...(owner === undefined || isRoot ? [] : resolveGroupGrants(host, owner, { home, scope })),
+  ] as const;
+  const layers = (): readonly NamespaceAcl[] =>
+    grants.map((grant) => ({ acl: grant.acl, namespacePath: grant.scope.path }));
+  return {
+    acl: isRoot || scope.id === rootNamespace ? grants[0].acl : combineNamespaceAcls(layers(), scope.path),
+    grants,
+    identity,
+  };
+}
+
+function buildGrant(
+  host: Host,
+  scope: Scope,
+  named: readonly string[],
+  owner: VersionedIdentity | undefined,
+): NamespaceGrant {
+  const state = host.state(scope.mounts.policy);
+  // The `root` policy exists only in the root namespace.
+  const policies = [...new Set(named)].filter((name) => name !== rootPolicyName || scope.id === rootNamespace);
+  const baseAcl = host.acls.compile(scope.id, state, policies);
+  const acl = owner === undefined ? baseAcl : host.acls.expand(baseAcl, owner);
+  return { scope, policies, identity: owner?.identity, acl };
+}
+
+/** Returns the grants of the groups that list an entity in each namespace below `home`, down to `scope`. */
+function resolveGroupGrants(
+  host: Host,
+  owner: VersionedIdentity,
+  { home, scope }: { readonly home: Scope; readonly scope: Scope },
+): readonly NamespaceGrant[] {
+  if (scope.id === home.id) return [];
+  const memberIds = [owner.identity.entity.id, ...owner.identity.groups.map(({ id }) => id)];
+  // Each level depends on the keys of all levels above it, because they determine which groups it reaches.
+  const versions = [...owner.versions];
+  // As for a login, an enforcement covers all of the member's groups in its namespace and below.
+  let lacksMfa = false;
+  return [...scope.ancestors, scope.id].slice(home.ancestors.length + 1).map((id) => {
+    const level = readScope(host, id);
+    const state = host.state(level.mounts.identity);
+    const { groups, keys } = resolveDescendantGroups(state, memberIds);
+    lacksMfa ||= isAnyGroupEnforced(state, groups);
+    memberIds.push(...groups.map((group) => group.id));
+    requireGroupsWithinLimit(memberIds.length - 1);
+    versions.push(...readVersions(host, level.mounts.identity, keys));
+    const member = { ...owner, identity: { ...owner.identity, groups, isFromAncestor: true }, versions: [...versions] };
+    const grant = buildGrant(host, level, groups.flatMap(({ policies }) => policies).sort(), member);
+    return lacksMfa ? { ...grant, lacksMfa, acl: keepDenyRules(grant.acl) } : grant;
+  });
+}
+
+function withOldEntity(host: Host, baseAcl: Acl, entity: SourceVaultToken['oldEntity']): Acl {
+  if (entity === undefined) return baseAcl;
+  const { byPath } = readMountTable(getRoutingState(host, rootScope.mounts));
+  return baseAcl.forIdentity(buildSourceVaultIdentity(entity, (path) => byPath.get(path)?.accessor));
+}
+
+/** Returns the token's identity, undefined if it has no entity, or `invalid-entity` if the entity is deleted or disabled. */
+function readTokenIdentity(
+  host: Host,
+  scope: Scope,
+  { entityId }: Pick<Token, 'entityId'>,
+): VersionedIdentity | 'invalid-entity' | undefined {
+  if (entityId === '') return undefined;
+  const identity = readIdentity(host, scope, entityId);
+  if (identity === undefined || identity.entity.isDisabled) return 'invalid-entity';
+  requireGroupsWithinLimit(identity.groups.length);
+  return {
+    identity,
+    versions: readVersions(host, scope.mounts.identity, identity.keys),
+    readAliasVersions: () => readVersions(host, scope.mounts.identity, identity.entity.aliasIds.map(aliasStorageKey)),
+  };
+}
+
+/** Denies the request instead of ignoring the excess groups, because one of them could have a deny rule. */
+function requireGroupsWithinLimit(count: number): void {
+  if (count > effectiveGroupsPerEntityMax)
+    throw new LockstepError(
+      'denied',
+      `permission denied: the entity is in more than ${effectiveGroupsPerEntityMax} groups`,
+    );
+}
+
+/** Reads an entity with its current groups. Returns undefined if the entity does not exist. */
+export function readIdentity(
+  host: Pick<Host, 'state'>,
+  scope: Pick<Scope, 'mounts'>,
+  entityId: string,
+  state: Pick<ReadableState, 'get'> = host.state(scope.mounts.identity),
+): Identity | undefined {
+  return resolveIdentity(state, entityId, (accessor) =>
+    readMountTable(getRoutingState(host, scope.mounts)).mounts.some(
+      (mount) => mount.accessor === accessor && !mount.isClosing,
+    ),
+  );
+}
+
+function readVersions(host: Host, mount: MountId, keys: readonly string[]): readonly number[] {
+  const state = host.state(mount);
+  return keys.map((key) => state.version(key));
+}
+
+/** Returns the sorted policy names of an entity and its groups. */
+export function listIdentityPolicies(identity: Identity | undefined): readonly string[] {
+  if (identity === undefined) return [];
+  return [...new Set([identity.entity, ...identity.groups].flatMap(({ policies }) => policies))].sort();
+}

@@ -1,0 +1,67 @@
+import { parseDuration } from '@lockstep/contract/duration';
+import type { Capability } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { TimeMs } from '@lockstep/contract/ids';
+import { withWorkBudgetSync } from '@lockstep/contract/work-budget';
+import type { Acl } from '@lockstep/policy/acl';
+import { findConstraintViolation, type AclRequestInput } from '@lockstep/policy/constraints';
+import { findEquivalentPathRefusal, listRequiredAclChecks } from '@lockstep/policy/policy-path';
+import type { ApiRequest } from '../../api-request.ts';
+import type { Host } from '../../host.ts';
+import { type CanonicalRequestTarget, getUnnormalizedRequestTarget } from '../1-resolve/canonicalize.ts';
+
+/** The capabilities that a request requires, and the caller's ACL. */
+export interface AccessCheck {
+  readonly acl: Acl;
+  readonly now: TimeMs;
+  /** The capabilities that allow the request. The caller needs any one of them. */
+  readonly anyOf: readonly Capability[];
+  readonly needsSudo: boolean;
+  /** Path and fields to check against the ACL. Defaults to the request's unnormalized path and no fields. */
+  readonly target?: CanonicalRequestTarget;
+  /** False if the route never wraps its response, and so cannot satisfy a rule that requires wrapping. */
+  readonly canWrap?: boolean;
+}
+
+/**
+ * Throws `denied` unless the caller's policies allow the request. The error includes an id for `lockstep policy
+ * explain`.
+ */
+export function requireAllowedByPolicy(host: Host, request: ApiRequest, access: AccessCheck): void {
+  withWorkBudgetSync(() => checkPolicies(host, request, access));
+}
+
+function checkPolicies(host: Host, request: ApiRequest, access: AccessCheck): void {
+  const { acl, now, anyOf, needsSudo, target = getUnnormalizedRequestTarget(request) } = access;
+  const { path } = target;
+  const given = { ...getPolicyInput(request, access), fields: target.fields, pathParameters: target.pathParameters };
+  const failed = listRequiredAclChecks(acl, target).find(
+    (check) =>
+      !anyOf.some((capability) => check.acl.allows(check.path, capability, given)) ||
+      (needsSudo && !check.acl.allowsSudo(check.path)),
+  );
+  const deny = (broken = '', equivalentPath = ''): never => {
+    const id = host.audit.createDenialId(request, { atMs: now, path, anyOf, needsSudo, broken, equivalentPath });
+    throw new LockstepError('denied', 'permission denied', { hint: `to see why: lockstep policy explain ${id}` });
+  };
+  if (failed === undefined) {
+    const refusal = findEquivalentPathRefusal(acl, target, { anyOf, given });
+    return refusal === undefined ? undefined : deny(refusal.violation, refusal.path);
+  }
+  const rule = failed.acl.findEffectiveRule(failed.path);
+  const capability = anyOf.find((name) => rule?.capabilities.has(name));
+  const broken =
+    rule?.constraints === undefined || capability === undefined
+      ? undefined
+      : findConstraintViolation(rule.constraints, { capability, given });
+  deny(broken);
+}
+
+function getPolicyInput({ data, wrapTtl }: ApiRequest, { canWrap = true }: AccessCheck): AclRequestInput {
+  const seconds = parseDuration('X-Vault-Wrap-TTL', wrapTtl ?? 0);
+  return {
+    parameters: data,
+    // For policy checks, a wrapping TTL below one second counts as no wrapping.
+    wrapSeconds: canWrap && seconds > 0 ? seconds : undefined,
+  };
+}

@@ -1,0 +1,66 @@
+import { readCounter } from '@lockstep/contract/counter';
+import type { Decision } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { clusterMounts, internalMountId } from '@lockstep/storage/mounts';
+import { hostFacts } from '../../../apply/facts.generated.ts';
+import {
+  getLeaseIssuanceGroup,
+  issuanceCountStorageKey,
+  readIssuanceLimit,
+  getTokenIssuanceGroup,
+  isTokenIssuanceGroup,
+} from '../../../apply/issuance-limits.ts';
+import type { FactRecord, TransactionExpectation } from '../../../apply/transaction.ts';
+import type { AdmittedRequest } from '../3-admit/admit-request.ts';
+import type { IssuedCredentialFacts } from './issued-credentials.ts';
+import type { Host } from '../../host.ts';
+import { getTenantId } from '../../scope.ts';
+
+/** The changes that count a credential against an issuance limit, or the error if the limit is reached. */
+export interface IssuanceCharge {
+  readonly facts: readonly FactRecord[];
+  readonly expects: readonly TransactionExpectation[];
+  readonly refusal?: LockstepError;
+}
+
+/** Counts the token or lease that a request stores against the issuance limit, if expiry lags and there is one. */
+export function chargeIssuanceLimit(
+  host: Pick<Host, 'state'>,
+  admitted: AdmittedRequest,
+  issued: { readonly decision: Decision<Uint8Array>; readonly grants: IssuedCredentialFacts },
+): IssuanceCharge {
+  const group = getIssuanceGroup(host, admitted, issued);
+  const state = host.state(internalMountId);
+  const limit = group === undefined ? undefined : readIssuanceLimit(state, group, admitted.call.now);
+  if (limit === undefined) return { facts: [], expects: [] };
+  const key = issuanceCountStorageKey(limit.group);
+  if (readCounter(state.get(key)) >= limit.allowance) {
+    const kind = isTokenIssuanceGroup(limit.group) ? 'tokens' : 'leases of this mount';
+    const refusal = new LockstepError(
+      'rate-limited',
+      `the removal of expired ${kind} is behind, so new ones are limited to ${limit.allowance} a second; nothing was issued, try again shortly`,
+    );
+    return { facts: [], expects: [], refusal };
+  }
+  const fact = hostFacts.encode({ type: 'issuanceCounted', group: limit.group });
+  return {
+    facts: [{ mount: internalMountId, factVersion: admitted.call.factVersion, fact }],
+    expects: [{ kind: 'below', mount: internalMountId, key, limit: limit.allowance }],
+  };
+}
+
+function getIssuanceGroup(
+  host: Pick<Host, 'state'>,
+  { mount, engine, scope }: AdmittedRequest,
+  { decision, grants }: { readonly decision: Decision<Uint8Array>; readonly grants: IssuedCredentialFacts },
+): string | undefined {
+  const { id } = mount.view;
+  if (grants.lease !== undefined)
+    return getLeaseIssuanceGroup({ id, engine, state: host.state(id) }, grants.lease.payload);
+  const createsToken =
+    id === clusterMounts.token && mount.relativePath.startsWith('create') && (decision.facts ?? []).length > 0;
+  // Limit every login with an MFA passcode, even a wrong one or one for a batch token. A request that the limit rejects
+  // does not count toward the lockout, so its response must not depend on the passcode.
+  const isLogin = grants.login?.record !== undefined || grants.hasCheckedPasscode;
+  return createsToken || isLogin ? getTokenIssuanceGroup(getTenantId(scope)) : undefined;
+}

@@ -1,0 +1,274 @@
+import {
+  tokenHasDependentsStorageKey,
+  tokenUseCountStorageKey,
+  dependentNamespacesPrefix,
+} from '@lockstep/auth/token/keys';
+import { isTokenAlive } from '@lockstep/auth/token/lookup';
+import { isBatchToken } from '@lockstep/auth/token/batch-token';
+import { readCounter } from '@lockstep/contract/counter';
+import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
+import type { Decision, LeaseGrant, MountView, Reply } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { JsonObject } from '@lockstep/contract/json';
+import { calculateTtl } from '@lockstep/contract/ttl';
+import { leaseCountKey, totalLeaseCountKey, getLeaseIdSuffix } from '@lockstep/engine-system/leases/keys';
+import { readQuotas } from '@lockstep/engine-system/quotas/read-quotas';
+import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
+import { tokenFacts } from '@lockstep/auth/token/facts.generated';
+import { clusterMounts, getSiblingMounts } from '@lockstep/storage/mounts';
+import { type NamespaceId, encodeNamespaceId, getMountNamespace, rootNamespace } from '@lockstep/contract/ids';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
+import type { FactRecord, TransactionExpectation } from '../../../apply/transaction.ts';
+import { createExternalCallsPausedError } from '../../../apply/external-calls.ts';
+import type { ApiRequest } from '../../api-request.ts';
+import type { AdmittedRequest } from '../3-admit/admit-request.ts';
+import type { MethodCompletion } from '../../login/deferred-login.ts';
+import type { Host } from '../../host.ts';
+import type { Scope } from '../../scope.ts';
+import { buildLoginFacts, type LoginFacts } from '../../login/login.ts';
+import { replacePendingLogin } from '../../login/login-mfa.ts';
+import { buildWrappingToken } from '../../wrapping/wrapping-token.ts';
+
+/** The token or lease issued for a request, with the facts and preconditions that store it. */
+export interface IssuedCredentialFacts extends LoginFacts {
+  readonly lease: Lease | undefined;
+  readonly wrapped?: Reply['wrapped'];
+}
+
+const noGrants: IssuedCredentialFacts = {
+  facts: [],
+  bookkeeping: [],
+  expects: [],
+  lease: undefined,
+  login: undefined,
+  refusal: undefined,
+  hasCheckedPasscode: false,
+};
+
+interface DecidedRequest {
+  readonly request: ApiRequest;
+  readonly admitted: AdmittedRequest;
+  readonly decision: Decision<Uint8Array>;
+  /** The preconditions of the decision. */
+  readonly expects: readonly TransactionExpectation[];
+  /** The apply results of the earlier request with the same idempotency key. */
+  readonly previous: readonly (JsonObject | undefined)[];
+}
+
+/** Creates the token or lease that an engine's handler asked for, with the facts and preconditions that store it. */
+export function buildIssuedCredentialFacts(host: Host, options: DecidedRequest): IssuedCredentialFacts {
+  const { reads } = options.admitted;
+  const grants = host.trackReads(reads, () => issueCredentials(host, options));
+  return grants === noGrants ? grants : { ...grants, expects: reads.take(grants.expects) };
+}
+
+function issueCredentials(host: Host, options: DecidedRequest): IssuedCredentialFacts {
+  const { login, lease, effect, mfaValidation: validation, wrapping, reply, identityFacts } = options.decision;
+  if (identityFacts !== undefined) {
+    const { scope, call } = options.admitted;
+    const mount = scope.mounts.identity;
+    return { ...noGrants, facts: identityFacts.map((fact) => ({ mount, factVersion: call.factVersion, fact })) };
+  }
+  if (wrapping !== undefined && typeof reply !== 'function')
+    return { ...noGrants, ...buildWrappingToken(host, options.admitted, reply, wrapping) };
+  if (options.admitted.mount.view.id === options.admitted.scope.mounts.cubbyhole)
+    return { ...noGrants, facts: markCubbyholeOwner(host, options.admitted) };
+  const hasExternalEffect = effect !== undefined && options.admitted.engine.isSelfContained !== true;
+  if (login === undefined && lease === undefined && !hasExternalEffect) return noGrants;
+  if (host.factVersion < 2)
+    throw new LockstepError(
+      'failed-precondition',
+      'this needs every member of the cluster to be upgraded: run `lockstep upgrade finish` once they are',
+    );
+  if (hasExternalEffect && !host.areExternalCallsAllowed()) throw createExternalCallsPausedError();
+  const newLease = lease === undefined ? undefined : buildLease(options, lease);
+  const quotaExpects = newLease === undefined ? [] : checkLeaseQuotas(host, options.admitted.mount.view);
+  const { request, admitted, previous } = options;
+  const isRetry = previous.some((result) => result?.['issuedTokenId'] !== undefined);
+  const replaced = replacePendingLogin(host, admitted.call, previous);
+  const completion = getMethodCompletion(options);
+  const loggedIn =
+    login === undefined
+      ? noGrants
+      : buildLoginFacts(host, {
+          request,
+          path: admitted.storedPath,
+          call: admitted.call,
+          grant: login,
+          completion,
+          validation,
+          isRetry,
+        });
+  const { mountsUnchanged } = admitted;
+  return {
+    ...loggedIn,
+    facts: [...(newLease === undefined ? [] : buildLeaseFacts(host, newLease)), ...replaced, ...loggedIn.facts],
+    expects: [...loggedIn.expects, mountsUnchanged, ...quotaExpects],
+    lease: newLease,
+  };
+}
+
+function getMethodCompletion({ admitted, decision, expects }: DecidedRequest): MethodCompletion {
+  const { completionFacts: methodFacts = [] } = decision;
+  const methodReads = (methodFacts.length === 0 ? [] : expects).flatMap((expect) =>
+    expect.kind === 'unchanged' && expect.mount === admitted.mount.view.id ? [expect] : [],
+  );
+  return { methodFacts, methodReads };
+}
+
+function toTokenFactRecord(host: Host, { fact }: { readonly fact: Uint8Array }): FactRecord {
+  return { mount: clusterMounts.token, factVersion: host.factVersion, fact };
+}
+
+function buildLease(
+  { request, admitted }: { readonly request: ApiRequest; readonly admitted: AdmittedRequest },
+  grant: LeaseGrant,
+): Lease {
+  const { call, mount, token } = admitted;
+  if (token === undefined) throw new Error(`${request.path} issued a lease without a caller token`);
+  const { ttlSeconds, maxTtlSeconds } = grant;
+  const ttl = calculateTtl(mount.view, {
+    ttlSeconds,
+    periodSeconds: 0,
+    explicitMaxTtlSeconds: maxTtlSeconds,
+    ageSeconds: 0,
+  });
+  // Cap the lease at the batch token's expiry time, because a batch token is not stored and cannot be revoked.
+  const latestMs = isBatchToken(token) ? token.expiresMs : 0;
+  const longestMs = call.now + ttl.seconds * 1_000;
+  const expiresMs = latestMs === 0 ? longestMs : Math.min(latestMs, longestMs);
+  if (ttl.seconds === 0)
+    throw new LockstepError('failed-precondition', 'the mount does not allow a lease TTL above zero');
+  return {
+    id: `${admitted.storedPath}/${generateAlphanumeric(call.random)}${getLeaseIdSuffix(mount.view.namespace)}`,
+    mount: mount.view.id,
+    tokenId: isBatchToken(token) && token.parentId !== '' ? token.parentId : token.id,
+    issuedMs: call.now,
+    expiresMs,
+    ttlSeconds: Math.floor((expiresMs - call.now) / 1_000),
+    maxTtlSeconds,
+    isRenewable: grant.isRenewable,
+    payload: grant.payload,
+    renewedMs: 0,
+    isRevoking: false,
+    maxExpiresMs: latestMs,
+  };
+}
+
+/**
+ * Enforces the per-mount and global lease count quotas. Returns preconditions that stop concurrent requests from
+ * exceeding a quota.
+ */
+function checkLeaseQuotas(host: Host, { id, path }: MountView): readonly TransactionExpectation[] {
+  const mounts = getSiblingMounts(id);
+  const quotas = readQuotas(host.state(mounts.system)).filter(
+    (quota) => quota.kind === 'lease-count' && (quota.path === '' || quota.path === path),
+  );
+  return quotas.map((quota) => {
+    const key = quota.path === '' ? totalLeaseCountKey : leaseCountKey(id);
+    if (readCounter(host.state(mounts.lease).get(key)) >= quota.leasesMax)
+      throw new LockstepError('rate-limited', `lease count quota "${quota.name}" exceeded`);
+    return { kind: 'below', mount: mounts.lease, key, limit: quota.leasesMax };
+  });
+}
+
+function buildLeaseFacts(host: Host, newLease: Lease): readonly FactRecord[] {
+  const { factVersion } = host;
+  const record = {
+    mount: getSiblingMounts(newLease.mount).lease,
+    factVersion,
+    fact: leaseFacts.encode({ type: 'leaseCreated', ...newLease }),
+  };
+  return [record, ...markHasDependents(host, newLease.tokenId, getMountNamespace(newLease.mount))];
+}
+
+/** Marks a token as owning leases or cubbyhole data, so that they are cleaned up when it expires or is revoked. */
+function markHasDependents(host: Host, tokenId: string, namespace: NamespaceId): readonly FactRecord[] {
+  if (isBatchToken({ id: tokenId })) return [];
+  const key =
+    namespace === rootNamespace
+      ? tokenHasDependentsStorageKey(tokenId)
+      : dependentNamespacesPrefix(tokenId) + namespace;
+  const state = ignoreConflicts(host.state(clusterMounts.token), 'marking a token twice is harmless');
+  if (state.get(key) !== undefined) return [];
+  const fact = tokenFacts.encode({ type: 'tokenDependentAdded', id: tokenId, namespace: encodeNamespaceId(namespace) });
+  return [toTokenFactRecord(host, { fact })];
+}
+
+/** If the request writes to the caller's cubbyhole, marks the token so that the cubbyhole is deleted with it. */
+function markCubbyholeOwner(host: Host, { route, caller, scope }: AdmittedRequest): readonly FactRecord[] {
+  return route.operation === 'write' && caller !== undefined && !isBatchToken({ id: caller.tokenId })
+    ? markHasDependents(host, caller.tokenId, scope.id)
+    : [];
+}
+
+/** Adds the issued token or lease to a reply. */
+export function addCredentialsToReply(
+  reply: Reply,
+  { lease, login, wrapped }: Pick<IssuedCredentialFacts, 'lease' | 'login' | 'wrapped'>,
+): Reply {
+  if (wrapped !== undefined) return { wrapped };
+  if (lease === undefined && login === undefined) return reply;
+  const warnings = [...(reply.warnings ?? []), ...(login?.warnings ?? [])];
+  return {
+    ...reply,
+    ...(login === undefined ? {} : { auth: login.auth }),
+    ...(lease === undefined
+      ? {}
+      : { lease: { id: lease.id, ttlSeconds: lease.ttlSeconds, isRenewable: lease.isRenewable } }),
+    ...(warnings.length === 0 ? {} : { warnings }),
+  };
+}
+
+/** Builds the facts that revoke the tokens and leases of an earlier request with the same idempotency key. */
+export function buildCredentialRevocationFacts(
+  host: Host,
+  scope: Scope,
+  results: readonly (JsonObject | undefined)[] | undefined,
+): readonly FactRecord[] {
+  const collectIds = (name: string): readonly string[] =>
+    (results ?? []).map((result) => result?.[name]).filter((id) => typeof id === 'string');
+  const { factVersion } = host;
+  const leases = collectIds('leaseId');
+  const ending = leaseFacts.encode({ type: 'leaseRevocationsStarted', ids: leases });
+  return [
+    ...collectIds('issuedTokenId').map((id) =>
+      toTokenFactRecord(host, { fact: tokenFacts.encode({ type: 'tokenRevoked', id, orphansChildren: false }) }),
+    ),
+    ...(leases.length === 0 ? [] : [{ mount: scope.mounts.lease, factVersion, fact: ending }]),
+  ];
+}
+
+/**
+ * Checks the tokens that an idempotent retry is about to replace. Throws if one is revoked, expired or already used,
+ * because a replacement would restore the lost access.
+ *
+ * @returns Preconditions that repeat this check when the transaction is applied.
+ */
+export function requireTokensReplaceableOnRetry(
+  host: Host,
+  results: readonly (JsonObject | undefined)[],
+  nowMs: number,
+): readonly TransactionExpectation[] {
+  const mount = clusterMounts.token;
+  const ids = results.map((result) => result?.['issuedTokenId']).filter((id) => typeof id === 'string');
+  return ids.flatMap((tokenId): readonly TransactionExpectation[] => {
+    const state = host.state(mount);
+    if (!isTokenAlive(state, tokenId, nowMs) || state.get(tokenUseCountStorageKey(tokenId)) !== undefined)
+      throw new LockstepError(
+        'failed-precondition',
+        'the token issued under this idempotency key was revoked, has expired or was used; use a new key',
+      );
+    return [
+      { kind: 'token-alive', tokenId },
+      { kind: 'absent', mount, key: tokenUseCountStorageKey(tokenId) },
+    ];
+  });
+}
+
+/** Returns true if a request's stored results include a token, lease or pending login. A retry must then issue a new one. */
+export function hasIssuedCredentials(results: readonly (JsonObject | undefined)[]): boolean {
+  return results.some((result) =>
+    ['issuedTokenId', 'leaseId', 'pendingLoginId'].some((name) => result?.[name] !== undefined),
+  );
+}

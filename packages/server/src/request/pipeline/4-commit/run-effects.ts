@@ -1,0 +1,76 @@
+import type { Call, Decision, Reply } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { TimeMs } from '@lockstep/contract/ids';
+import type { ReadSet } from '@lockstep/contract/read-set';
+import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
+import { stepsPerExternalOperationMax } from '../../../limits.ts';
+import { buildEventFacts } from '../../../apply/event-facts.ts';
+import type { Host } from '../../host.ts';
+import { type RequestContext, revalidateRequest } from '../5-respond/finalize-response.ts';
+
+/**
+ * Makes the calls to external systems that a handler requested, after its facts are committed. Then checks that the
+ * token and lease are still valid, so that no client receives a revoked credential. Revokes the lease on any failure.
+ */
+export async function runEffects(
+  host: Host,
+  context: RequestContext & { readonly decision: Decision<Uint8Array>; readonly lease: Lease | undefined },
+): Promise<Reply> {
+  const { request, admitted, deadline, lease } = context;
+  const timeout = AbortSignal.timeout(Math.max(1, Math.ceil(deadline - performance.now())));
+  const signal = AbortSignal.any([request.signal, timeout]);
+  const leaseInfo = lease === undefined ? undefined : { id: lease.id, expiresMs: TimeMs(lease.expiresMs) };
+  const call: Call = { ...admitted.call, lease: leaseInfo, signal };
+  try {
+    const reply = await runEffectSteps(host, { call, reads: admitted.reads, decision: context.decision, deadline });
+    // Revalidate the caller's token only if the reply contains data. A request may legitimately revoke its own token,
+    // for example by disabling its auth method.
+    const returnsData = lease !== undefined || [reply.data, reply.auth, reply.raw].some((part) => part !== undefined);
+    if (returnsData) await revalidateRequest(host, context, lease?.id);
+    return reply;
+  } catch (error) {
+    if (lease !== undefined) host.revokeInBackground(lease);
+    throw error;
+  }
+}
+
+/**
+ * Runs a multi-step operation on an external system. Commits each step's facts before starting the next step. A step
+ * depends only on the keys that it reads itself. Returns the last reply.
+ */
+export async function runEffectSteps(
+  host: Host,
+  context: {
+    readonly call: Call;
+    readonly reads: ReadSet;
+    readonly decision: Decision<Uint8Array>;
+    readonly deadline: number;
+  },
+): Promise<Reply> {
+  const { id: mount } = context.call.mount;
+  const { factVersion } = context.call;
+  let { decision } = context;
+  let reply: Reply = typeof decision.reply === 'function' ? {} : decision.reply;
+  for (let step = 1; decision.effect !== undefined; step++) {
+    if (step > stepsPerExternalOperationMax)
+      throw new Error(`an effect of ${mount} has more than ${stepsPerExternalOperationMax} steps`);
+    // Check the deadline before each step, because it may have passed while the process was paused.
+    if (performance.now() > context.deadline)
+      throw new LockstepError('deadline-exceeded', 'the request timed out; anything it created is being revoked');
+    const { effect } = decision;
+    decision = await host.trackReadsAsync(context.reads, () => effect(context.call));
+    const results = await host.recordFacts(
+      {
+        facts: [
+          ...(decision.facts ?? []).map((fact) => ({ mount, factVersion, fact })),
+          ...buildEventFacts(context.call.mount, decision.events, factVersion),
+        ],
+        expects: context.reads.takeForDecision(mount, decision),
+      },
+      context.deadline,
+    );
+    if (decision.refusal !== undefined) throw decision.refusal;
+    reply = typeof decision.reply === 'function' ? decision.reply(results) : decision.reply;
+  }
+  return reply;
+}

@@ -1,0 +1,78 @@
+import type { Token } from '@lockstep/auth/token/lookup';
+import { isAddressInCidrs } from '@lockstep/net/cidr';
+import { errorTable, LockstepError } from '@lockstep/contract/errors';
+import type { TimeMs } from '@lockstep/contract/ids';
+import { encodeTransaction, type TransactionExpectation } from '../../../apply/transaction.ts';
+import { findValidToken } from '../3-admit/authenticate.ts';
+import type { Host } from '../../host.ts';
+import type { MaybeScopedRequest } from '../../scope.ts';
+
+/**
+ * Records one use of a token with `num_uses`, in its own transaction.
+ *
+ * @throws {LockstepError} `denied` if another request spent the last use.
+ */
+export async function consumeTokenUse(host: Host, token: Token, deadline: number): Promise<void> {
+  const { restoredIndex } = host;
+  const { facts, expects } = host.buildTokenUse(token);
+  if (facts.length === 0) return;
+  const alive: TransactionExpectation = { kind: 'token-alive', tokenId: token.id };
+  const transaction = encodeTransaction({ facts, expects: [...expects, alive], idempotency: undefined, restoredIndex });
+  const { kind } = await host.record(transaction, deadline, { allowedWhenDiskFull: false });
+  if (kind === 'applied') return;
+  if (kind === 'conflict') throw new LockstepError('denied', 'permission denied');
+  throw new LockstepError(
+    'unavailable',
+    'the use of this token could not be recorded; nothing else was done, try again',
+  );
+}
+
+/** How far a request got before it failed. */
+export interface RequestProgressAtFailure {
+  readonly now: TimeMs;
+  readonly deadline: number;
+  /** The caller's token, if the request was admitted. */
+  readonly token?: Token | undefined;
+  /** True if the route needs no token. */
+  readonly isPublic?: boolean;
+}
+
+/**
+ * Counts a failed request against its token's use limit, unless the request was already counted.
+ *
+ * @returns The error to send. If counting fails, the original error is withheld, because it could reveal information.
+ */
+export async function consumeTokenUseOnFailure(
+  host: Host,
+  request: MaybeScopedRequest,
+  progress: RequestProgressAtFailure,
+  error: unknown,
+): Promise<unknown> {
+  if (request.token === undefined || host.chargedRequests.has(request) || !isClientError(error)) return error;
+  try {
+    const token = progress.token ?? findValidToken(host, request.token, progress.now);
+    if (token === undefined || token.numUses === 0 || isUseExempt(request, progress)) return error;
+    if (token.boundCidrs.length === 0 || isAddressInCidrs(token.boundCidrs, request.remoteAddress))
+      await consumeTokenUse(host, token, progress.deadline);
+    return error;
+  } catch (cause) {
+    // Keep the original error: clients match its message to detect a wrapping token that was already used.
+    return request.path === 'sys/wrapping/unwrap' ? error : cause;
+  }
+}
+
+/**
+ * Returns true if a request that fails with this error counts against its token's use limit. Retryable errors and
+ * unknown outcomes are not counted.
+ */
+function isClientError(error: unknown): boolean {
+  return error instanceof LockstepError && [400, 403, 404, 405, 413, 415].includes(errorTable[error.code].http);
+}
+
+/**
+ * Returns true if the request does not count against a token's use limit. As in OpenBao, unauthenticated routes and the
+ * CLI's mount lookup are exempt.
+ */
+function isUseExempt({ path }: MaybeScopedRequest, { isPublic }: RequestProgressAtFailure): boolean {
+  return isPublic === true || path.startsWith('sys/internal/ui/mounts/');
+}

@@ -1,0 +1,77 @@
+import type { Reply } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { Secret } from '@lockstep/contract/secret';
+import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
+import { readLease } from '@lockstep/engine-system/leases/read-leases';
+import type { ApiRequest } from '../../api-request.ts';
+import { recheckIssuedCredentialsAfterMs } from '../../../limits.ts';
+import type { AdmittedRequest } from '../3-admit/admit-request.ts';
+import type { RequestAuditWriter } from '../../audit/request-auditor.ts';
+import { findValidToken } from '../3-admit/authenticate.ts';
+import type { Host } from '../../host.ts';
+
+export interface RequestContext {
+  readonly request: ApiRequest;
+  readonly admitted: AdmittedRequest;
+  readonly deadline: number;
+}
+
+/**
+ * Wraps the reply if requested and writes its audit line. If the request was slow, also checks that the issued
+ * credentials are still valid. Revokes the new lease if any step fails.
+ */
+export async function finalizeResponse(
+  host: Host,
+  context: RequestContext & { readonly audited: RequestAuditWriter; readonly startMs: number },
+  { reply, leased }: { readonly reply: Reply; readonly leased: Lease | undefined },
+): Promise<Reply> {
+  try {
+    const response = await host.features.wrap(context, reply);
+    await context.audited.response(response);
+    const leaseId = leased?.id ?? reply.lease?.id;
+    if (performance.now() - context.startMs > recheckIssuedCredentialsAfterMs) {
+      if (leaseId !== undefined) await revalidateRequest(host, context, leaseId);
+      await revalidateIssuedTokens(host, context, [reply.auth?.clientToken, response.wrapped?.token]);
+    }
+    return response;
+  } catch (error) {
+    if (leased !== undefined) host.revokeInBackground(leased);
+    throw error;
+  }
+}
+
+/**
+ * Throws if the deadline has passed, the client has disconnected, or the caller's token or the lease is no longer
+ * valid.
+ */
+export async function revalidateRequest(
+  host: Host,
+  { request, admitted, deadline }: RequestContext,
+  leaseId: string | undefined,
+): Promise<void> {
+  const now = await host.confirmRead(deadline);
+  if (request.signal.aborted || performance.now() > deadline)
+    throw new LockstepError(
+      'deadline-exceeded',
+      'the request timed out or the client disconnected; anything it created is being revoked',
+    );
+  const alive = admitted.expects.filter(({ kind }) => kind === 'token-alive' || kind === 'before');
+  if (!host.areExpectationsMet(alive, now)) throw new LockstepError('denied', 'permission denied');
+  if (leaseId === undefined) return;
+  const lease = readLease(host.state(admitted.scope.mounts.lease), leaseId);
+  if (lease === undefined || lease.isRevoking || lease.expiresMs <= now)
+    throw new LockstepError('failed-precondition', 'the lease was revoked while the request was in flight');
+}
+
+/** Throws if a newly issued token in the reply is no longer valid. Does not check the caller's own token. */
+async function revalidateIssuedTokens(
+  host: Host,
+  { deadline }: RequestContext,
+  issued: readonly (string | undefined)[],
+): Promise<void> {
+  const tokens = issued.filter((token) => token !== undefined).filter((token) => token !== '');
+  if (tokens.length === 0) return;
+  const now = await host.confirmRead(deadline);
+  if (tokens.some((token) => findValidToken(host, Secret.fromText(token), now) === undefined))
+    throw new LockstepError('failed-precondition', 'the token was revoked while the request was in flight');
+}
