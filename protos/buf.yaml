@@ -13,7 +13,7 @@ lint:
     ENUM_ZERO_VALUE_SUFFIX:
       - lockstep/log
     FILE_LOWER_SNAKE_CASE:
-      - lockstep/facts/common/v1/token-terms.proto
+      - lockstep/facts/common/v1/token-settings.proto
     RPC_REQUEST_RESPONSE_UNIQUE:
       - lockstep/sys/v1/cluster.proto
     RPC_REQUEST_STANDARD_NAME:

@@ -12,7 +12,7 @@ const outputs: { readonly [name: string]: string } = {
   audit: 'packages/engine-system/src/audit/facts.generated.ts',
   aws: 'packages/auth/src/aws/facts.generated.ts',
   cert: 'packages/auth/src/cert/facts.generated.ts',
-  common: 'packages/contract/src/token-terms.generated.ts',
+  common: 'packages/contract/src/token-settings.generated.ts',
   cubbyhole: 'packages/engine-system/src/cubbyhole/facts.generated.ts',
   forwarding: 'packages/engine-system/src/forwarding/facts.generated.ts',
   host: 'packages/server/src/apply/facts.generated.ts',

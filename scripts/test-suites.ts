@@ -40,7 +40,7 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
   ],
   // Tests that need root, or programs or data that npm does not install.
   external: [
-    'packages/audit/src/sinks.test.ts',
+    'packages/audit/src/device-types.test.ts',
     'packages/auth/src/cert/pkits.test.ts',
     'packages/auth/src/ldap/engine.test.ts',
     'packages/cli/src/commands/snapshot.test.ts',

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { type OpenBaoDevServer, startOpenBaoDevServer } from '../support/old-vault.fixture.ts';
+import { type OpenBaoDevServer, startOpenBaoDevServer } from '../support/source-vault.fixture.ts';
 import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';

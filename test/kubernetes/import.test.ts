@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { expect, onTestFinished, test } from 'vitest';
-import { startOpenBaoDevServer } from '../support/old-vault.fixture.ts';
+import { startOpenBaoDevServer } from '../support/source-vault.fixture.ts';
 import { openRealNode } from '../support/real-node.fixture.ts';
 import { controlPlaneTimeoutMs, startControlPlane } from './control-plane.fixture.ts';
 

@@ -1,7 +1,7 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { AuditBroker } from '@lockstep/audit/devices';
-import { openFileSink } from '@lockstep/audit/file/file-sink';
+import { openFileWriter } from '@lockstep/audit/file/file-writer';
 import { defaultLineFormat } from '@lockstep/audit/line-format';
 import { AuditTrail } from '@lockstep/audit/trail';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
@@ -298,8 +298,8 @@ async function openFileAudit(
   directory: string,
   options: { readonly sealController: SealController; readonly wallMs: () => number },
 ): Promise<Pick<AuditSubsystem, 'audit' | 'auditRoutes'>> {
-  const sink = await openFileSink(join(directory, 'audit.log'));
-  const trail = new AuditTrail({ sink, wallMs: options.wallMs, run: randomUUID() });
+  const writer = await openFileWriter(join(directory, 'audit.log'));
+  const trail = new AuditTrail({ writer, wallMs: options.wallMs, run: randomUUID() });
   const lines = new AuditBroker([{ name: 'file', form: defaultLineFormat, trail }]);
   const audit = new RequestAuditor({ lines, sealController: options.sealController });
   // Use a stub, so that the audit devices that the scenario enables are never opened.

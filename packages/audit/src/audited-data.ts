@@ -2,7 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type Json, type JsonObject, isRawNumber } from '@lockstep/contract/json';
 import { isSecretField } from '@lockstep/contract/secret-fields';
 import { replaceTokensWithHmacs } from './fingerprint-tokens.ts';
-import type { AuditHasher } from './fingerprint.ts';
+import type { AuditHasher } from './audit-hasher.ts';
 import {
   auditDataDepthMax,
   cachedHmacsPerAuditLineMax,

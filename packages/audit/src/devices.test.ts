@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type AuditDevice, AuditBroker } from './devices.ts';
-import { openFileSink } from './file/file-sink.ts';
+import { openFileWriter } from './file/file-writer.ts';
 import { defaultLineFormat } from './line-format.ts';
 import { AuditTrail } from './trail.ts';
 import { verifyAuditTrail } from './verify-trail.ts';
@@ -20,7 +20,7 @@ async function openDevice(path: string, form = defaultLineFormat): Promise<Audit
   return {
     name: path,
     form,
-    trail: new AuditTrail({ sink: await openFileSink(path), wallMs: () => 0, run: path, onFailure }),
+    trail: new AuditTrail({ writer: await openFileWriter(path), wallMs: () => 0, run: path, onFailure }),
   };
 }
 

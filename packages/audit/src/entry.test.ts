@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { serializeWithHashedValues } from './audited-data.ts';
 import { type AuditedCaller, type AuditedRequest, formatAuditRequest, formatAuditResponse } from './entry.ts';
-import { AuditHasher } from './fingerprint.ts';
+import { AuditHasher } from './audit-hasher.ts';
 import {
   auditDataDepthMax,
   auditHmacCacheSize,

@@ -4,7 +4,7 @@ import { isObject } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { NamespaceView } from '@lockstep/contract/namespace-view';
 import { serializeAsSingleHmac, serializeWithHashedValues, type UnhashedAuditFields } from './audited-data.ts';
-import type { AuditHasher } from './fingerprint.ts';
+import type { AuditHasher } from './audit-hasher.ts';
 import { replaceTokensWithHmacs } from './fingerprint-tokens.ts';
 import { unauthenticatedAuditFieldLengthMax } from './limits.ts';
 import { type AuditLineFormat, defaultLineFormat } from './line-format.ts';

@@ -1,4 +1,4 @@
-import type { AuditHasher } from './fingerprint.ts';
+import type { AuditHasher } from './audit-hasher.ts';
 
 /** Matches Vault's token formats, but not host names such as `s.example.com`. */
 const tokenPattern = /(?<![\w.-])(?:hv[sbr]\.[\w-]{20,}|[sbr]\.[A-Za-z0-9]{24}(?![\w.-]))/g;

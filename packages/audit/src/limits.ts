@@ -41,10 +41,10 @@ export const auditHmacRepeatDetectionSetSize = 4096;
 export const pendingAuditLinesMax = 40_000;
 
 /** Maximum characters queued for one file. Beyond this, the disk is assumed stalled and requests are rejected. */
-export const fileSinkQueueCharsMax: number = 64 * MiB;
+export const fileDeviceQueueCharsMax: number = 64 * MiB;
 
 /** Timeout for writing one audit line. It is well below the 30 s client timeout. */
-export const sinkWriteDeadlineMs = 5_000;
+export const deviceWriteDeadlineMs = 5_000;
 
 /** Maximum characters per write call, so that a backlog is not copied into one buffer. */
 export const fileWriteBatchCharsMax: number = 4 * MiB;
@@ -95,13 +95,13 @@ export const auditFilesTotalBytesDefault: number = 4096 * MiB;
 export const fileRotationAgeMsMin = 3_600_000;
 
 /** Maximum characters queued for a network device or standard output: two seconds of audit lines at peak load. */
-export const sinkQueueCharsMax: number = 16 * MiB;
+export const deviceQueueCharsMax: number = 16 * MiB;
 /** Delay before a failed network device is retried, because each attempt can take the full timeout. */
 export const failedDeviceBackoffMs = 1_000;
 /** Vault's default for `write_timeout`. */
 export const deviceWriteTimeoutSecondsDefault = 2;
 /**
- * Maximum `write_timeout`. A longer one would have no effect, because every write fails after `sinkWriteDeadlineMs`.
+ * Maximum `write_timeout`. A longer one would have no effect, because every write fails after `deviceWriteDeadlineMs`.
  */
 export const deviceWriteTimeoutSecondsMax = 5;
 /** Maximum lines per socket write. */

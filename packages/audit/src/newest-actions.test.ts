@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { openFileSink } from './file/file-sink.ts';
+import { openFileWriter } from './file/file-writer.ts';
 import { auditSearchBlockBytes } from './limits.ts';
 import { listNewestAuditedActions, type AuditPageQuery } from './newest-actions.ts';
 import { AuditTrail } from './trail.ts';
@@ -20,7 +20,7 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }));
 async function openTrail(maxBytes = 2 ** 30): Promise<AuditTrail> {
   const rules = { maxBytes, maxAgeMs: undefined, compress: true, keepFiles: undefined, keepMs: undefined };
   const rotation = { ...rules, wallMs: () => wallMs, onFailure: () => undefined };
-  return new AuditTrail({ sink: await openFileSink(file, { rotation }), wallMs: () => wallMs, run: 'r1' });
+  return new AuditTrail({ writer: await openFileWriter(file, { rotation }), wallMs: () => wallMs, run: 'r1' });
 }
 
 function formatMembers(id: string, path: string, more = ''): string {

@@ -1,10 +1,10 @@
 import { copyFileSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { AuditSink } from '@lockstep/contract/audit-sink';
+import type { AuditDeviceWriter } from '@lockstep/contract/audit-device-writer';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { auditLineCharsMax, sinkWriteDeadlineMs, pendingAuditLinesMax } from './limits.ts';
-import { openFileSink } from './file/file-sink.ts';
+import { auditLineCharsMax, deviceWriteDeadlineMs, pendingAuditLinesMax } from './limits.ts';
+import { openFileWriter } from './file/file-writer.ts';
 import { AuditTrail, type AuditTrailOptions } from './trail.ts';
 import { sortFilesOldestFirst } from './read-trail.ts';
 import { type RecordedChainHead, verifyAuditTrail } from './verify-trail.ts';
@@ -17,12 +17,12 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-const createTrail = (sink: AuditSink, change: Partial<AuditTrailOptions> = {}): AuditTrail =>
-  new AuditTrail({ sink, wallMs: () => 0, run: 'r1', ...change });
+const createTrail = (writer: AuditDeviceWriter, change: Partial<AuditTrailOptions> = {}): AuditTrail =>
+  new AuditTrail({ writer, wallMs: () => 0, run: 'r1', ...change });
 const readLines = (path: string): string[] => readFileSync(path, 'utf8').trimEnd().split('\n');
 
-/** An in-memory sink whose writes the test resolves or rejects. */
-class ManualSink implements AuditSink {
+/** An in-memory device whose writes the test resolves or rejects. */
+class ManualWriter implements AuditDeviceWriter {
   readonly kind = 'held';
   readonly lines: string[] = [];
   readonly pending: { readonly resolve: () => void; readonly reject: (error: unknown) => void }[] = [];
@@ -42,8 +42,8 @@ class ManualSink implements AuditSink {
 }
 
 describe('failing closed', () => {
-  it('rejects the request and withholds the response if the sink fails', async () => {
-    const full = await openFileSink('/dev/full');
+  it('rejects the request and withholds the response if the device fails', async () => {
+    const full = await openFileWriter('/dev/full');
     const trail = createTrail(full);
     await expect(trail.record('request', '"n":1')).rejects.toMatchObject({ code: 'unavailable' });
     await expect(trail.record('response', '"n":1')).rejects.toMatchObject({ code: 'internal' });
@@ -52,10 +52,10 @@ describe('failing closed', () => {
   });
 
   it('fails only the writes that exceed their deadline', async () => {
-    const sink = new ManualSink();
+    const writer = new ManualWriter();
     let nowMs = 0;
     let timer: (() => void) | undefined;
-    const trail = createTrail(sink, {
+    const trail = createTrail(writer, {
       wallMs: () => nowMs,
       after: (_, run) => {
         timer = run;
@@ -65,28 +65,28 @@ describe('failing closed', () => {
     const first = trail.record('request', '"n":1');
     nowMs = 1;
     const second = trail.record('request', '"n":2');
-    nowMs = sinkWriteDeadlineMs;
+    nowMs = deviceWriteDeadlineMs;
     timer?.();
     await expect(first).rejects.toThrow(/within 5000 ms/);
     expect(trail.waitingCount).toBe(1);
-    sink.pending[1]?.resolve();
+    writer.pending[1]?.resolve();
     await second;
-    sink.pending[0]?.resolve();
+    writer.pending[0]?.resolve();
     expect(trail.waitingCount).toBe(0);
   });
 
   it('rejects writes beyond pendingAuditLinesMax pending lines', async () => {
-    const sink = new ManualSink();
-    const trail = createTrail(sink, { after: () => () => undefined });
+    const writer = new ManualWriter();
+    const trail = createTrail(writer, { after: () => () => undefined });
     const waiting = Array.from({ length: pendingAuditLinesMax }, () => trail.record('request', ''));
     await expect(trail.record('request', '')).rejects.toMatchObject({ code: 'unavailable' });
-    for (const settle of sink.pending) settle.resolve();
+    for (const settle of writer.pending) settle.resolve();
     await Promise.all(waiting);
     expect(trail.waitingCount).toBe(0);
   });
 
   it('rejects a line longer than auditLineCharsMax without leaving a gap', async () => {
-    const trail = createTrail(await openFileSink(file));
+    const trail = createTrail(await openFileWriter(file));
     await trail.record('request', '"n":1');
     await expect(trail.record('request', `"n":"${'x'.repeat(auditLineCharsMax)}"`)).rejects.toMatchObject({
       code: 'too-large',
@@ -97,7 +97,7 @@ describe('failing closed', () => {
   });
 
   it('rejects writes after close', async () => {
-    const trail = createTrail(await openFileSink(file));
+    const trail = createTrail(await openFileWriter(file));
     await trail.close();
     await expect(trail.record('request', '"n":1')).rejects.toThrow(/the audit log is closed/);
   });
@@ -105,7 +105,7 @@ describe('failing closed', () => {
 
 describe('hash chain', () => {
   it('preserves call order under concurrent writes', async () => {
-    const trail = createTrail(await openFileSink(file));
+    const trail = createTrail(await openFileWriter(file));
     await Promise.all(Array.from({ length: 500 }, (_, n) => trail.record('request', `"n":${n}`)));
     await trail.close();
     expect(readLines(file).map((line) => JSON.parse(line).n)).toEqual(Array.from({ length: 500 }, (_, n) => n));
@@ -141,7 +141,7 @@ describe('hash chain', () => {
     { name: 'prepended', change: (lines) => [lines[5]!, ...lines], line: 2, problem: /has sequence 1 after 6/ },
   ];
   it.each(changes)('detects a $name line', async ({ change, line, problem }) => {
-    const trail = createTrail(await openFileSink(file));
+    const trail = createTrail(await openFileWriter(file));
     for (let n = 0; n < 8; n++) await trail.record('request', `"n":${n}`);
     await trail.close();
     writeFileSync(file, `${change(readLines(file)).join('\n')}\n`);
@@ -150,7 +150,7 @@ describe('hash chain', () => {
   });
 
   it('detects a truncated last line', async () => {
-    const trail = createTrail(await openFileSink(file));
+    const trail = createTrail(await openFileWriter(file));
     for (let n = 0; n < 3; n++) await trail.record('request', `"n":${n}`);
     await trail.close();
     writeFileSync(file, readFileSync(file).subarray(0, -1));
@@ -160,7 +160,7 @@ describe('hash chain', () => {
   });
 
   it('continues across rotation, so files verify together and separately', async () => {
-    const trail = createTrail(await openFileSink(file));
+    const trail = createTrail(await openFileWriter(file));
     await trail.record('request', '"n":1');
     renameSync(file, `${file}.1`);
     await trail.record('request', '"n":2');
@@ -180,7 +180,7 @@ describe('hash chain', () => {
 
   it('verifies each run in a file separately', async () => {
     for (const run of ['r1', 'r2']) {
-      const trail = createTrail(await openFileSink(file), { run });
+      const trail = createTrail(await openFileWriter(file), { run });
       await trail.record('request', '"n":1');
       await trail.record('request', '"n":2');
       await trail.close();
@@ -193,12 +193,12 @@ describe('hash chain', () => {
   });
 
   it('accepts a gap only if a later line declares it lost', async () => {
-    const sink = new ManualSink();
-    const trail = createTrail(sink, { after: () => () => undefined });
+    const writer = new ManualWriter();
+    const trail = createTrail(writer, { after: () => () => undefined });
     const recorded: Promise<unknown>[] = [];
     const record = (): number => recorded.push(trail.record('request', '"n":1').catch((error: unknown) => error));
     const settle = async (index: number, outcome: 'resolve' | 'reject'): Promise<void> => {
-      sink.pending[index]?.[outcome](new Error('full'));
+      writer.pending[index]?.[outcome](new Error('full'));
       await recorded[index];
     };
     for (let n = 0; n < 4; n++) record();
@@ -209,11 +209,11 @@ describe('hash chain', () => {
     await settle(4, 'reject');
     record();
     await settle(5, 'resolve');
-    expect(JSON.parse(sink.lines[5]!).chain.lost).toEqual([
+    expect(JSON.parse(writer.lines[5]!).chain.lost).toEqual([
       [2, 3],
       [5, 5],
     ]);
-    const accepted = [0, 3, 5].map((index) => sink.lines[index]!);
+    const accepted = [0, 3, 5].map((index) => writer.lines[index]!);
     writeFileSync(file, accepted.join(''));
     expect(await verifyAuditTrail([file])).toMatchObject({ problemCount: 0, runs: [{ lastSequence: 6, lost: 3 }] });
     writeFileSync(file, accepted.slice(0, 2).join(''));
@@ -224,7 +224,7 @@ describe('hash chain', () => {
     const heads: RecordedChainHead[] = [];
     const writeRun = async (node: string, run: string, wallMs: number): Promise<string> => {
       const path = join(folder, run);
-      const trail = createTrail(await openFileSink(path), { run, wallMs: () => wallMs });
+      const trail = createTrail(await openFileWriter(path), { run, wallMs: () => wallMs });
       for (let n = 0; n < 3; n++) await trail.record('request', `"n":${n}`);
       await trail.close();
       const { sequence, hash, timeMs } = trail.head ?? expect.unreachable();

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
-import type { AuditSink } from '@lockstep/contract/audit-sink';
+import type { AuditDeviceWriter } from '@lockstep/contract/audit-device-writer';
 import { LockstepError } from '@lockstep/contract/errors';
-import { auditLineCharsMax, sinkWriteDeadlineMs, pendingAuditLinesMax } from './limits.ts';
+import { auditLineCharsMax, deviceWriteDeadlineMs, pendingAuditLinesMax } from './limits.ts';
 
 // line := [prefix]{"time":…,"type":…,<the entry's members>,
 //   "chain":{"run":…,"sequence":…,["lost":[[from,to],…],]"previous":…}}
@@ -12,7 +12,7 @@ import { auditLineCharsMax, sinkWriteDeadlineMs, pendingAuditLinesMax } from './
 export type AuditLineType = 'request' | 'response';
 
 export interface AuditTrailOptions {
-  readonly sink: AuditSink;
+  readonly writer: AuditDeviceWriter;
   /** Text prepended to each line, for log collectors. */
   readonly prefix?: string | undefined;
   readonly wallMs: () => number;
@@ -20,7 +20,7 @@ export interface AuditTrailOptions {
   readonly run: string;
   /** Schedules a callback and returns a function that cancels it. */
   readonly after?: (ms: number, run: () => void) => () => void;
-  /** Called when a write to the sink fails or times out. */
+  /** Called when a write to the device fails or times out. */
   readonly onFailure?: (error: unknown) => void;
 }
 
@@ -71,18 +71,18 @@ export class AuditTrail {
     this.#options = options;
   }
 
-  /** The newest line that the sink accepted, or undefined before the first. */
+  /** The newest line that the device accepted, or undefined before the first. */
   get head(): AuditChainHead | undefined {
     return this.#head;
   }
 
-  /** Number of lines that the sink has not yet accepted. */
+  /** Number of lines that the device has not yet accepted. */
   get waitingCount(): number {
     return this.#waiting.size;
   }
 
   /**
-   * Appends an audit line and resolves when the sink accepts it. Lines are written in call order.
+   * Appends an audit line and resolves when the device accepts it. Lines are written in call order.
    *
    * @param members - JSON content, without the outer braces.
    * @throws {LockstepError} `unavailable` if writing a request line fails or times out. The request has not run yet.
@@ -111,7 +111,7 @@ export class AuditTrail {
     this.#sequence = sequence;
     this.#previous = hash('sha256', line, 'base64url');
     return new Promise((resolve, reject) => {
-      const deadlineMs = wallMs + sinkWriteDeadlineMs;
+      const deadlineMs = wallMs + deviceWriteDeadlineMs;
       const lineHash = this.#previous;
       const waiting = { type, sequence, hash: lineHash, timeMs: wallMs, lost: this.#lost, deadlineMs, resolve, reject };
       this.#lost = [];
@@ -121,32 +121,32 @@ export class AuditTrail {
     });
   }
 
-  /** Flushes accepted lines to stable storage, if the sink supports it. */
+  /** Flushes accepted lines to stable storage, if the device supports it. */
   async sync(): Promise<void> {
-    await this.#options.sink.sync?.();
+    await this.#options.writer.sync?.();
   }
 
-  /** Reopens the sink's file or connection. */
+  /** Reopens the device's file or connection. */
   async reopen(): Promise<void> {
-    await this.#options.sink.reopen();
+    await this.#options.writer.reopen();
   }
 
-  /** Rejects further lines, flushes pending ones and closes the sink. */
+  /** Rejects further lines, flushes pending ones and closes the device. */
   async close(): Promise<void> {
     this.#isClosed = true;
     try {
-      await this.#options.sink.close();
+      await this.#options.writer.close();
     } finally {
       this.#cancelTimer?.();
     }
   }
 
   #write(line: string, waiting: PendingLine): void {
-    const { sink, prefix = '' } = this.#options;
-    sink.write(`${prefix}${line}`).then(
+    const { writer, prefix = '' } = this.#options;
+    writer.write(`${prefix}${line}`).then(
       () => {
         const { sequence, hash: lineHash, timeMs } = waiting;
-        // The sink has accepted this line, so record it as the newest in the hash chain, even if the caller has already
+        // The device has accepted this line, so record it as the newest in the hash chain, even if the caller has already
         // received a timeout.
         if (sequence > (this.#head?.sequence ?? 0))
           this.#head = { run: this.#options.run, sequence, hash: lineHash, timeMs };
@@ -171,12 +171,12 @@ export class AuditTrail {
   #armTimer(): void {
     if (this.#cancelTimer !== undefined) return;
     const after = this.#options.after ?? afterTimeout;
-    this.#cancelTimer = after(sinkWriteDeadlineMs, () => {
+    this.#cancelTimer = after(deviceWriteDeadlineMs, () => {
       this.#cancelTimer = undefined;
       const nowMs = this.#options.wallMs();
       for (const waiting of this.#waiting) {
         if (waiting.deadlineMs > nowMs) break;
-        this.#fail(waiting, `the device did not accept the line within ${sinkWriteDeadlineMs} ms`);
+        this.#fail(waiting, `the device did not accept the line within ${deviceWriteDeadlineMs} ms`);
       }
       if (this.#waiting.size > 0) this.#armTimer();
     });

@@ -25,7 +25,7 @@ beforeEach(() => {
       return () => timers.splice(timers.indexOf(timer), 1);
     },
     record: async (members) => {
-      if (isBroken) throw new Error('no sink');
+      if (isBroken) throw new Error('no writer');
       summaries.push(JSON.parse(`{${members}}`).unauthenticated);
     },
   });

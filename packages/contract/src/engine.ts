@@ -17,7 +17,7 @@ import type { RequestSubject } from './request-subject.ts';
 import type { ScheduledJob } from './scheduled-job.ts';
 import type { Secret } from './secret.ts';
 import type { ReadableState, WritableState } from './state.ts';
-import type { TokenKind, TokenSettings } from './token-terms.ts';
+import type { TokenKind, TokenSettings } from './token-settings.ts';
 import type { Codec } from './wire.ts';
 import type { LoginRoleAndUser } from './login-failure.ts';
 import type { NamespaceView } from './namespace-view.ts';
@@ -142,7 +142,7 @@ export interface Decision<Fact> {
   readonly addsData?: boolean;
 }
 
-/** The terms of a wrapping token. */
+/** The settings of a wrapping token. */
 export interface WrappingTerms {
   /** Path of the request whose reply is wrapped. */
   readonly path: string;
@@ -169,14 +169,14 @@ export interface LoginGrant {
   /** The client's group names, according to this auth method. */
   readonly groups: readonly string[];
   /**
-   * Allows logging in from an address outside `terms.boundCidrs`. The issued token can still be used only from within
+   * Allows logging in from an address outside `tokenSettings.boundCidrs`. The issued token can still be used only from within
    * those CIDR blocks.
    */
   readonly allowsAnyLoginAddress?: boolean;
   readonly displayName: string;
   /** Metadata that appears in token lookups and the audit log. */
   readonly metadata: { readonly [key: string]: string };
-  readonly terms: TokenSettings;
+  readonly tokenSettings: TokenSettings;
   /** Allows renewing the token after policies are added to its role. By default, any policy change prevents renewal. */
   readonly allowsAddedPolicies?: boolean;
   /** Opaque data passed to the engine's `renew`. Includes at least the role used to log in. */

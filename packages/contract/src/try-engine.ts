@@ -270,8 +270,8 @@ class EngineRunner {
   }
 
   #ttlMs({ ttlSeconds, maxTtlSeconds }: LeaseGrant, ageSeconds: number): number {
-    const terms = { ttlSeconds, periodSeconds: 0, explicitMaxTtlSeconds: maxTtlSeconds, ageSeconds };
-    return calculateTtl(buildMountView(this.#options), terms).seconds * 1_000;
+    const tokenSettings = { ttlSeconds, periodSeconds: 0, explicitMaxTtlSeconds: maxTtlSeconds, ageSeconds };
+    return calculateTtl(buildMountView(this.#options), tokenSettings).seconds * 1_000;
   }
 
   async renew(lease: HarnessLease, incrementSeconds: number): Promise<LeaseGrant | undefined> {

@@ -1,5 +1,5 @@
 import type { EngineClass, MountView } from '@lockstep/contract/engine';
-import { parseTokenKind } from '@lockstep/contract/token-terms';
+import { parseTokenKind } from '@lockstep/contract/token-settings';
 import { MountId, NamespaceId } from '@lockstep/contract/ids';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { recentlyDisabledMountStorageKey, mountsKey } from './keys.ts';

@@ -198,7 +198,7 @@ export const expirySweepTimeoutMs = 10_000;
 export const unmountWaitMs = 20_000;
 /** Polling interval while an unmount waits for lease revocation. */
 export const unmountPollIntervalMs = 100;
-/** Minimum interval between log messages about a failing audit sink, which fails on every request. */
+/** Minimum interval between log messages about a failing audit device, which fails on every request. */
 export const auditFailureLogIntervalMs = 10_000;
 /** Timeout for one round of auto-unseal attempts, including retries. */
 export const unsealTimeoutMs = 25_000;

@@ -42,7 +42,11 @@ export const reintroducedBugPatches: readonly RevertedFix[] = [
     name: 'short-wrap-ttl',
     scenario: 'wrapping',
     patches: [
-      patch('server/src/request/pipeline/3-admit/require-allowed.ts', 'canWrap && seconds > 0', 'wrapTtl !== undefined'),
+      patch(
+        'server/src/request/pipeline/3-admit/require-allowed.ts',
+        'canWrap && seconds > 0',
+        'wrapTtl !== undefined',
+      ),
       patch('server/src/request/wrapping/wrapping-token.ts', '/[1-9]/.test(request.wrapTtl)', 'false'),
     ],
   },
@@ -95,7 +99,7 @@ export const reintroducedBugPatches: readonly RevertedFix[] = [
   {
     name: 'login-cidr',
     scenario: 'userpass',
-    patches: [patch('auth/src/token/issue-login.ts', '!isAddressInCidrs(terms.boundCidrs, address)', 'false')],
+    patches: [patch('auth/src/token/issue-login.ts', '!isAddressInCidrs(tokenSettings.boundCidrs, address)', 'false')],
   },
   {
     name: 'free-failures',

@@ -1,7 +1,7 @@
 import { HttpClient } from '@lockstep/dev-cluster/admin-call';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
-import { startOpenBaoDevServer } from '../../support/old-vault.fixture.ts';
+import { startOpenBaoDevServer } from '../../support/source-vault.fixture.ts';
 import { registerExitCleanup } from '../../support/exit-cleanup.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { type FakeJwtIssuer, startFakeJwtIssuer } from './issuer.ts';

@@ -10,7 +10,7 @@ import { parseArgs } from 'node:util';
 import { sendAdminRequest, HttpClient } from '@lockstep/dev-cluster/admin-call';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
-import { type OpenBaoDevServer, startOpenBaoDevServer } from '../../support/old-vault.fixture.ts';
+import { type OpenBaoDevServer, startOpenBaoDevServer } from '../../support/source-vault.fixture.ts';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
 import { getJsonField, MigrationClient } from './client.ts';
 

@@ -24,7 +24,7 @@ function read(audit: unknown): NodeConfig['audit'] {
 const withRotation = (rotate: unknown): unknown => [{ type: 'file', path: 'a.log', rotate }];
 
 test.each([
-  ['an empty device list', [], /audit must name at least one sink/],
+  ['an empty device list', [], /audit must name at least one device/],
   ['a duplicate file', [1, 2].map(() => ({ type: 'file', path: 'a.log' })), /audit must name each file once/],
   [
     'a duplicate name',

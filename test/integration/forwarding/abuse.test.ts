@@ -132,7 +132,7 @@ test('a redirect is not passed to a client, which would send its token there', a
   expect(await node.call('GET', 'secret/a')).toMatchObject({ status: 503, text: expect.stringMatching(/redirect/) });
 });
 
-test('a page from the old Vault runs no script in the origin of the console', async () => {
+test('a page from the source Vault runs no script in the origin of the console', async () => {
   respond = (response) => response.writeHead(200, { 'content-type': 'text/html' }).end('<script></script>');
   const { headers } = await fetch(`${node.files.http}/v1/secret/a`);
   expect(headers.get('content-security-policy')).toContain('sandbox');

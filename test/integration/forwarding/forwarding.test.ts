@@ -3,7 +3,7 @@ import type { AddressInfo } from 'node:net';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 import { ForwardingLimiter } from '@lockstep/server/features/forwarding/forwarding-limiter';
-import { type OpenBaoDevServer, startOpenBaoDevServer } from '../../support/old-vault.fixture.ts';
+import { type OpenBaoDevServer, startOpenBaoDevServer } from '../../support/source-vault.fixture.ts';
 
 // Tests forwarding from one node to a real OpenBao and to a scriptable stub server.
 const timeoutMs = 240_000;
@@ -51,7 +51,7 @@ const forward = (mount: string, hold = false) => node.call('PUT', `sys/forwardin
 const sealStatus = JSON.stringify({ sealed: false });
 
 test(
-  'the old Vault serves a mount only while it is forwarded',
+  'the source Vault serves a mount only while it is forwarded',
   async (context) => {
     if (old === undefined) return context.skip(noBao);
     await old.call('POST', 'secret/data/a', { data: { from: 'there' } });
@@ -174,7 +174,7 @@ test(
 );
 
 test(
-  'a hung old Vault does not block local requests, and a timed-out write has an unknown outcome',
+  'a hung source Vault does not block local requests, and a timed-out write has an unknown outcome',
   async () => {
     stubHandler = (path, respond, token) => {
       if (path.endsWith('seal-status')) respond(200, sealStatus);
@@ -204,7 +204,7 @@ test(
 const bounds = { known: { inFlightMax: 2, queuedMax: 0 }, unauthenticated: { inFlightMax: 1, queuedMax: 2 } };
 const clientAt = (address: string, isKnown = false) => ({ address, isKnown, signal: new AbortController().signal });
 
-test('limits concurrent requests to the old Vault', async () => {
+test('limits concurrent requests to the source Vault', async () => {
   const limiter = new ForwardingLimiter(bounds);
   const { promise, resolve } = Promise.withResolvers<number>();
   const known = clientAt('10.0.0.1', true);
@@ -318,7 +318,7 @@ test('configuring forwarding requires sudo, and built-in mounts cannot be forwar
   const { client_token: token } = created.body['auth'] as { client_token: string };
   expect((await node.call('PUT', 'sys/forwarding', { token, body: { address: stubAddress } })).status).toBe(403);
   stubHandler = (_path, respond) => respond(200, sealStatus);
-  expect((await forward('secret')).text).toMatch(/no old Vault is configured/);
+  expect((await forward('secret')).text).toMatch(/no source Vault is configured/);
   await node.call('PUT', 'sys/forwarding', { body: { address: stubAddress } });
   for (const path of ['sys', 'auth/token', 'identity/x', 'auth']) expect((await forward(path)).status).toBe(400);
 });

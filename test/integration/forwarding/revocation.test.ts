@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { get } from 'node:http';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
-import { type OpenBaoDevServer, startOpenBaoDevServer } from '../../support/old-vault.fixture.ts';
+import { type OpenBaoDevServer, startOpenBaoDevServer } from '../../support/source-vault.fixture.ts';
 
 // Tests token revocation and restrictions when a Lockstep node forwards requests to a real OpenBao server.
 vi.setConfig({ testTimeout: 60_000, hookTimeout: 120_000 });
@@ -74,7 +74,7 @@ test.each(Object.entries(routes))('revocation by %s takes effect for either issu
   }
 });
 
-test('a revocation fails if the old Vault does not perform it, and local tokens are still revoked', async () => {
+test('a revocation fails if the source Vault does not perform it, and local tokens are still revoked', async () => {
   const target = await issue('old');
   for (const token of ['', (await issue('old', ['default'])).token]) {
     await forwardWith(token);
@@ -110,7 +110,7 @@ test('a token of a child namespace gets no policies here', async () => {
   expect(await probe({ token: (auth as { client_token: string }).client_token })).toBe(403);
 });
 
-test('an old token is denied if one of its policies exists only in the old Vault', async () => {
+test('an old token is denied if one of its policies exists only in the source Vault', async () => {
   await call('old', 'PUT', 'sys/policies/acl/limit', { policy: 'path "sys/mounts" { capabilities = ["deny"] }' });
   expect(await probe(await issue('old', ['admin', 'limit']))).toBe(403);
   expect(await probe(await issue('old', ['admin', 'nonexistent']))).toBe(200);

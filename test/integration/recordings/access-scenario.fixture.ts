@@ -71,9 +71,9 @@ async function recordShareBackups({ record }: ScenarioContext): Promise<void> {
 async function recordForwarding({ record }: ScenarioContext): Promise<void> {
   const vault = { address: 'https://old.example.com', ca: 'PEM', token: 'old', timeoutSeconds: 30, isTrusted: true };
   const facts: readonly ForwardingFact[] = [
-    { type: 'oldVaultConfigured', ...vault },
+    { type: 'sourceVaultConfigured', ...vault },
     { type: 'mountForwarded', path: 'first/', isHeld: false, heldUntilMs: 0 },
-    { type: 'oldVaultRemoved' },
+    { type: 'sourceVaultRemoved' },
     { type: 'mountForwarded', path: 'second/', isHeld: true, heldUntilMs: 0 },
     { type: 'mountForwarded', path: 'third/', isHeld: false, heldUntilMs: 0 },
     { type: 'mountMoved', path: 'third/' },

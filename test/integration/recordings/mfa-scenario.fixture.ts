@@ -1,7 +1,7 @@
 import { identityFacts } from '@lockstep/auth/identity/facts.generated';
 import type { Reply } from '@lockstep/contract/engine';
 import type { MountId } from '@lockstep/contract/ids';
-import { defaultTokenSettings } from '@lockstep/contract/token-terms';
+import { defaultTokenSettings } from '@lockstep/contract/token-settings';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { RecordedRequest } from '../../support/recorded-node.fixture.ts';
 
@@ -26,7 +26,7 @@ export async function runMfaScenario({ send, record }: ScenarioContext): Promise
     await send({ operation: 'delete', path: `identity/mfa/method/totp/${methodId}` });
   }
   const origin = { entityId, mountId: 'mount', path: 'auth/people/login/mia', address: '127.0.0.1' };
-  const token = { displayName: 'mia', metadata: [], terms: defaultTokenSettings, payload: Buffer.from('mia') };
+  const token = { displayName: 'mia', metadata: [], tokenSettings: defaultTokenSettings, payload: Buffer.from('mia') };
   const deferred = {
     aliasName: 'mia',
     aliasMetadata: [{ key: 'team', value: 'web' }],

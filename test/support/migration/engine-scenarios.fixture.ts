@@ -182,7 +182,7 @@ export async function fillDatabase(source: VaultApi, postgresql: PostgresqlTestS
     await postgresql.logIn(credential.text('username'), credential.text('password'));
     return credential.text('password');
   };
-  const isRotatedBySource = /rotated by the old Vault/;
+  const isRotatedBySource = /rotated by the source Vault/;
   const work = async (api: VaultApi): Promise<void> => {
     await api
       .write('database/rotate-role/billing')

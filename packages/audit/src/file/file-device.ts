@@ -1,8 +1,8 @@
 import { fieldError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
-import { defineAuditDeviceType, type AuditDeviceType } from '../sink-kind.ts';
-import { openFileSink } from './file-sink.ts';
-import { createStdoutSink } from './standard-output.ts';
+import { defineAuditDeviceType, type AuditDeviceType } from '../device-type.ts';
+import { openFileWriter } from './file-writer.ts';
+import { createStdoutWriter } from './standard-output.ts';
 
 /**
  * Permissions of the audit file, in octal. Write permission is allowed only for the owner. Execute permission is not
@@ -31,8 +31,8 @@ export const fileDevice: AuditDeviceType = defineAuditDeviceType({
   },
   open: async (options, { rotation, ...context }) => {
     const path = getFilePath(options);
-    if (path === 'stdout') return createStdoutSink(process.stdout);
-    return await openFileSink(path, { mode: options.mode, rotation: rotation && { ...rotation, ...context } });
+    if (path === 'stdout') return createStdoutWriter(process.stdout);
+    return await openFileWriter(path, { mode: options.mode, rotation: rotation && { ...rotation, ...context } });
   },
 });
 

@@ -7,7 +7,7 @@ import { fileRotationRetryDelayMs } from '../limits.ts';
 import { sortFilesOldestFirst } from '../read-trail.ts';
 import { AuditTrail } from '../trail.ts';
 import { verifyAuditTrail } from '../verify-trail.ts';
-import { openFileSink } from './file-sink.ts';
+import { openFileWriter } from './file-writer.ts';
 import { FileRotator, type FileRotatorOptions, type AuditRotationRules } from './rotation.ts';
 
 let folder: string;
@@ -39,8 +39,8 @@ const names = (): readonly string[] => readdirSync(folder).toSorted();
 const contents = (): readonly string[] => names().map((name) => readFileSync(join(folder, name), 'utf8'));
 
 test('keeps every line and the hash chain intact across rotation and compression under load', async () => {
-  const sink = await openFileSink(file, { rotation: rules({ maxBytes: 20_000, compress: true }) });
-  const trail = new AuditTrail({ sink, wallMs: () => nowMs, run: 'r1' });
+  const writer = await openFileWriter(file, { rotation: rules({ maxBytes: 20_000, compress: true }) });
+  const trail = new AuditTrail({ writer, wallMs: () => nowMs, run: 'r1' });
   for (let round = 0; round < 40; round++)
     await Promise.all(Array.from({ length: 50 }, (_, n) => trail.record('request', `"n":${round * 50 + n}`)));
   // Wait for background compression to finish.
@@ -59,35 +59,37 @@ test('keeps every line and the hash chain intact across rotation and compression
 }, 30_000);
 
 test('rotates by age and on reopen, but never rotates an empty file', async () => {
-  const sink = await openFileSink(file, { rotation: rules({ maxAgeMs: 1000 }) });
-  await sink.reopen();
-  await sink.write('one\n');
+  const writer = await openFileWriter(file, { rotation: rules({ maxAgeMs: 1000 }) });
+  await writer.reopen();
+  await writer.write('one\n');
   nowMs += 2000;
-  await sink.write('two\n');
+  await writer.write('two\n');
   expect(contents()).toEqual(['two\n', 'one\n']);
-  await sink.reopen();
+  await writer.reopen();
   expect(contents()).toEqual(['', 'one\n', 'two\n']);
-  await sink.close();
+  await writer.close();
 });
 
 test('keeps writing and retries later if the rename fails', async () => {
   // This name is valid, but exceeds the length limit once a timestamp is appended.
   file = join(folder, 'x'.repeat(240));
-  const sink = await openFileSink(file, { rotation: rules({ maxBytes: 5 }) });
-  for (const line of ['one\n', 'two\n', 'three\n']) await sink.write(line);
+  const writer = await openFileWriter(file, { rotation: rules({ maxBytes: 5 }) });
+  for (const line of ['one\n', 'two\n', 'three\n']) await writer.write(line);
   expect(failures).toEqual([expect.objectContaining({ code: 'ENAMETOOLONG' })]);
   nowMs += fileRotationRetryDelayMs;
-  await sink.write('four\n');
+  await writer.write('four\n');
   expect(failures).toHaveLength(2);
   expect(contents()).toEqual(['one\ntwo\nthree\nfour\n']);
-  await sink.close();
+  await writer.close();
 });
 
 test('rejects rotation of a non-regular file', async () => {
-  await expect(openFileSink('/dev/null', { rotation: rules() })).rejects.toThrow(/only a regular file can be rotated/);
-  const sink = await openFileSink('/dev/null', { rotation: rules({ maxBytes: 1, isDefault: true }) });
-  for (const line of ['one\n', 'two\n']) await sink.write(line);
-  await sink.close();
+  await expect(openFileWriter('/dev/null', { rotation: rules() })).rejects.toThrow(
+    /only a regular file can be rotated/,
+  );
+  const writer = await openFileWriter('/dev/null', { rotation: rules({ maxBytes: 1, isDefault: true }) });
+  for (const line of ['one\n', 'two\n']) await writer.write(line);
+  await writer.close();
 });
 
 test('restores the original name if the new file cannot be created', async () => {
@@ -111,11 +113,11 @@ test('deletes rotated files by count and age, and ignores unrelated files', asyn
     'other.log',
   ])
     writeFileSync(join(folder, name), '');
-  const byAge = await openFileSink(file, { rotation: rules({ keepMs: 24 * 3_600_000 }) });
+  const byAge = await openFileWriter(file, { rotation: rules({ keepMs: 24 * 3_600_000 }) });
   const left = ['audit.log', 'audit.log.1', rotatedName(3), `${rotatedName(2)}.gz`, rotatedName(1), 'other.log'];
   await expect.poll(names).toEqual(left);
   await byAge.close();
-  const byNumber = await openFileSink(file, { rotation: rules({ keepFiles: 2 }) });
+  const byNumber = await openFileWriter(file, { rotation: rules({ keepFiles: 2 }) });
   await expect.poll(names).toEqual(left.filter((name) => name !== rotatedName(3)));
   await byNumber.close();
 });
@@ -129,7 +131,7 @@ test('deletes the oldest files above the size limit, but never the newest', asyn
     [1, [third]],
   ] as const) {
     const rotation = { ...rules({ keepBytes }), onDeleted: (one: unknown) => deleted.push(one) };
-    await (await openFileSink(file, { rotation })).close();
+    await (await openFileWriter(file, { rotation })).close();
     expect(names()).toEqual(['audit.log', ...left]);
   }
   expect(deleted).toEqual([first, second].map((name) => ({ name, limit: 'max_total_bytes' })));
@@ -143,11 +145,11 @@ test('completes an interrupted compression on startup', async () => {
   writeFileSync(half, 'two\n');
   writeFileSync(join(folder, '.audit.log.gz.part'), 'half');
   writeFileSync(file, 'three\nfo', { mode: 0o600 });
-  const sink = await openFileSink(file, { rotation: rules({ compress: true }) });
-  await sink.write('five\n');
+  const writer = await openFileWriter(file, { rotation: rules({ compress: true }) });
+  await writer.write('five\n');
   await expect.poll(names).toEqual(['audit.log', ...[old, half].map((path) => `${path.slice(folder.length + 1)}.gz`)]);
   expect(gunzipSync(readFileSync(`${half}.gz`)).toString()).toBe('two\n');
   // The partial line is preserved on its own line.
   expect(readFileSync(file, 'utf8')).toBe('three\nfo\nfive\n');
-  await sink.close();
+  await writer.close();
 });

@@ -1,10 +1,10 @@
 import type { Writable } from 'node:stream';
-import type { AuditSink } from '@lockstep/contract/audit-sink';
+import type { AuditDeviceWriter } from '@lockstep/contract/audit-device-writer';
 import { LockstepError } from '@lockstep/contract/errors';
-import { sinkQueueCharsMax } from '../limits.ts';
+import { deviceQueueCharsMax } from '../limits.ts';
 
-/** Creates a sink that writes audit lines to standard output. The node's own log goes to standard error. */
-export function createStdoutSink(output: Writable): AuditSink {
+/** Creates a device that writes audit lines to standard output. The node's own log goes to standard error. */
+export function createStdoutWriter(output: Writable): AuditDeviceWriter {
   const writeError = (reason: string): LockstepError =>
     new LockstepError('unavailable', `cannot write to standard output: ${reason}`);
   // Without an error listener, a closed pipe would crash the process.
@@ -15,8 +15,8 @@ export function createStdoutSink(output: Writable): AuditSink {
     write: (line) => {
       // Reject the line if too much output is pending. A slow reader would otherwise make the buffer grow without
       // limit.
-      if (output.writableLength + line.length > sinkQueueCharsMax)
-        return Promise.reject(writeError(`more than ${sinkQueueCharsMax} characters are queued`));
+      if (output.writableLength + line.length > deviceQueueCharsMax)
+        return Promise.reject(writeError(`more than ${deviceQueueCharsMax} characters are queued`));
       return new Promise((resolve, reject) => {
         output.write(line, (error) => {
           if (error === null || error === undefined) resolve();

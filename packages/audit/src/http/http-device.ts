@@ -3,8 +3,8 @@ import { isObject, textField } from '@lockstep/contract/fields';
 import { HttpClient, type HttpHeaders } from '@lockstep/net/http-client';
 import { caBundleLengthMax, checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import { httpDeviceConcurrentRequestsMax } from '../limits.ts';
-import { QueuedSink } from '../queued-sink.ts';
-import { defineAuditDeviceType, type AuditDeviceType } from '../sink-kind.ts';
+import { QueuedWriter } from '../queued-writer.ts';
+import { defineAuditDeviceType, type AuditDeviceType } from '../device-type.ts';
 import { writeTimeoutField } from '../write-timeout.ts';
 
 /** Audit device that sends each line in its own POST request. A 2xx response acknowledges the line. */
@@ -24,7 +24,7 @@ export const httpDevice: AuditDeviceType = defineAuditDeviceType({
   open: async ({ uri, headers, ca_cert: ca, write_timeout: timeoutSeconds }) => {
     const url = parseUrl(uri);
     const sender = createSender(url, { headers: parseHeaders(headers), ca, timeoutMs: timeoutSeconds * 1_000 });
-    return new QueuedSink({
+    return new QueuedWriter({
       kind: 'http',
       label: `audit server ${url.host}`,
       batchLinesMax: httpDeviceConcurrentRequestsMax,

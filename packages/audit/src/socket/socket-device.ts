@@ -1,7 +1,7 @@
 import { textField } from '@lockstep/contract/fields';
 import { datagramLineBytesMax, socketBatchLinesMax } from '../limits.ts';
-import { QueuedSink } from '../queued-sink.ts';
-import { defineAuditDeviceType, type AuditDeviceType } from '../sink-kind.ts';
+import { QueuedWriter } from '../queued-writer.ts';
+import { defineAuditDeviceType, type AuditDeviceType } from '../device-type.ts';
 import { writeTimeoutField } from '../write-timeout.ts';
 import {
   type SocketConnection,
@@ -23,7 +23,7 @@ export const socketDevice: AuditDeviceType = defineAuditDeviceType({
   target: ({ address }) => ({ kind: 'address', address }),
   open: async ({ address, socket_type: type, write_timeout: timeoutSeconds }) => {
     const connection = createConnection(address, type, timeoutSeconds * 1_000);
-    return new QueuedSink({
+    return new QueuedWriter({
       kind: 'socket',
       label: `audit socket ${address}`,
       batchLinesMax: socketBatchLinesMax,

@@ -2,8 +2,8 @@ import { hostname } from 'node:os';
 import { fieldError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import { datagramLineBytesMax, socketBatchLinesMax } from '../limits.ts';
-import { QueuedSink } from '../queued-sink.ts';
-import { defineAuditDeviceType, type AuditDeviceType, type AuditSinkDependencies } from '../sink-kind.ts';
+import { QueuedWriter } from '../queued-writer.ts';
+import { defineAuditDeviceType, type AuditDeviceType, type AuditDeviceDependencies } from '../device-type.ts';
 import { createDatagramConnection, parseHostAndPort, createStreamConnection } from '../socket/connection.ts';
 import { writeTimeoutField } from '../write-timeout.ts';
 import { createLocalSyslogSender } from './local-syslog.ts';
@@ -78,13 +78,13 @@ export const syslogDevice: AuditDeviceType = defineAuditDeviceType({
         : createRemoteSyslogSender(options, { timeoutMs, wallMs });
     const label = address === '' ? 'the local syslog' : `syslog ${address}`;
     const lineBytesMax = address.startsWith('tcp:') ? undefined : datagramLineBytesMax;
-    return new QueuedSink({ kind: 'syslog', label, batchLinesMax: socketBatchLinesMax, lineBytesMax, ...sender });
+    return new QueuedWriter({ kind: 'syslog', label, batchLinesMax: socketBatchLinesMax, lineBytesMax, ...sender });
   },
 });
 
 function createRemoteSyslogSender(
   options: { readonly facility: string; readonly tag: string; readonly address: string },
-  context: Pick<AuditSinkDependencies, 'wallMs'> & { readonly timeoutMs: number },
+  context: Pick<AuditDeviceDependencies, 'wallMs'> & { readonly timeoutMs: number },
 ): { readonly send: (lines: readonly string[]) => Promise<void>; readonly drop: () => void } {
   const [, scheme, rest = ''] = /^(udp|tcp):\/\/(.*)$/.exec(options.address) ?? [];
   if (scheme === undefined) throw fieldError('address', 'must be udp://host:514 or tcp://host:601');

@@ -39,7 +39,7 @@ describe('AppRole login', () => {
     const mount = await createMount();
     await mount.write('role/web/custom-secret-id', { secret_id: 'mine\n' });
     const grant = await mount.logIn('login', { role_id: 'web-id\n', secret_id: ' mine\r\n' });
-    expect(grant.terms.policies).toEqual(['web']);
+    expect(grant.tokenSettings.policies).toEqual(['web']);
   });
 
   it.each([
@@ -90,7 +90,7 @@ describe('AppRole login', () => {
     expect(grant).toMatchObject({
       alias: { name: 'web-id' },
       metadata: { from: 'ci', role_name: 'web' },
-      terms: { policies: ['web'], ttlSeconds: 1200, boundCidrs: ['127.0.0.1'] },
+      tokenSettings: { policies: ['web'], ttlSeconds: 1200, boundCidrs: ['127.0.0.1'] },
     });
   });
 

@@ -45,7 +45,7 @@ export function issueSecretId(
     tokenBoundCidrs: requireWithinRoleCidrs(
       'token_bound_cidrs',
       fields.token_bound_cidrs,
-      role.terms?.boundCidrs ?? [],
+      role.tokenSettings?.boundCidrs ?? [],
     ),
     metadata: fields.metadata,
   };

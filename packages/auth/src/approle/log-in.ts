@@ -1,7 +1,7 @@
 import { isAddressInCidrs } from '@lockstep/net/cidr';
 import type { Call, Decision, IssuedLeaseOrToken, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
+import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
 import {
   type AppRole,
   type AppRoleFact,
@@ -107,7 +107,7 @@ export async function renewLogin(call: Call, held: IssuedLeaseOrToken): Promise<
 }
 
 function buildGrant(role: AppRole, login: AppRoleLogin): LoginGrant {
-  const terms = parseStoredTokenSettings(role.terms);
+  const tokenSettings = parseStoredTokenSettings(role.tokenSettings);
   const metadata = Object.fromEntries([
     ...login.metadata.map(({ key, value }) => [key, value]),
     ['role_name', role.name],
@@ -120,7 +120,8 @@ function buildGrant(role: AppRole, login: AppRoleLogin): LoginGrant {
     allowsAnyLoginAddress: true,
     displayName: '',
     metadata,
-    terms: login.tokenBoundCidrs.length === 0 ? terms : { ...terms, boundCidrs: login.tokenBoundCidrs },
+    tokenSettings:
+      login.tokenBoundCidrs.length === 0 ? tokenSettings : { ...tokenSettings, boundCidrs: login.tokenBoundCidrs },
     payload: appRoleLoginCodec.encode(login),
     allowsAddedPolicies: true,
   };

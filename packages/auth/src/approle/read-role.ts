@@ -1,6 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
-import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
+import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
 import { formatTokenSettingsWithLegacyNames } from '../roles/legacy-token-fields.ts';
 import type { AppRole, AppRoleFact } from './facts.generated.ts';
 import { appRoles } from './find-role.ts';
@@ -36,7 +36,7 @@ function formatRole(role: AppRole): JsonObject {
     secret_id_bound_cidrs: listOrNull(role.secretIdBoundCidrs),
     secret_id_num_uses: role.secretIdNumUses,
     secret_id_ttl: role.secretIdTtlSeconds,
-    ...formatTokenSettingsWithLegacyNames(parseStoredTokenSettings(role.terms), role.legacyFieldNames),
+    ...formatTokenSettingsWithLegacyNames(parseStoredTokenSettings(role.tokenSettings), role.legacyFieldNames),
   };
 }
 

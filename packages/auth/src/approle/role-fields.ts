@@ -7,7 +7,7 @@ import {
   listField,
   textField,
 } from '@lockstep/contract/fields';
-import { tokenSettingFields } from '@lockstep/contract/token-terms';
+import { tokenSettingFields } from '@lockstep/contract/token-settings';
 import { aliasField, trimmedField } from '@lockstep/contract/canonical';
 import { legacyTokenFields } from '../roles/legacy-token-fields.ts';
 import { roleOrSecretIdLengthMax, secretIdUsesMax } from './limits.ts';

@@ -1,7 +1,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { requireCidr } from '@lockstep/contract/cidr';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { updateTokenSettings, parseStoredTokenSettings, type TokenSettings } from '@lockstep/contract/token-terms';
+import { updateTokenSettings, parseStoredTokenSettings, type TokenSettings } from '@lockstep/contract/token-settings';
 import { listLegacyFieldNamesInUse, resolveLegacyFields } from '../roles/legacy-token-fields.ts';
 import type { AppRole, AppRoleFact } from './facts.generated.ts';
 import { appRoles, requireRole } from './find-role.ts';
@@ -24,7 +24,10 @@ export function writeRole(
   const roleId = fields.role_id ?? before?.roleId ?? generateRandomId(call.random, generatedIdBytes);
   if (roleId === '') throw fieldError('role_id', 'must not be empty');
   const roleIdHash = hashAppRoleCredential(salt.value, { scope: 'role', id: roleId });
-  const terms = updateTokenSettings(parseStoredTokenSettings(before?.terms), resolveLegacyFields(fields));
+  const tokenSettings = updateTokenSettings(
+    parseStoredTokenSettings(before?.tokenSettings),
+    resolveLegacyFields(fields),
+  );
   const role: AppRole = {
     name: before?.name ?? name,
     uid: before?.uid ?? call.random(generatedIdBytes).toString('base64url'),
@@ -36,14 +39,14 @@ export function writeRole(
     secretIdTtlSeconds: fields.secret_id_ttl ?? before?.secretIdTtlSeconds ?? 0,
     hasLocalSecretIds: fields.local_secret_ids ?? before?.hasLocalSecretIds ?? false,
     importedHmacKey: before?.importedHmacKey ?? '',
-    terms,
+    tokenSettings,
     legacyFieldNames: listLegacyFieldNamesInUse(before?.legacyFieldNames ?? [], fields),
   };
-  if (!role.needsSecretId && role.secretIdBoundCidrs.length === 0 && terms.boundCidrs.length === 0)
+  if (!role.needsSecretId && role.secretIdBoundCidrs.length === 0 && tokenSettings.boundCidrs.length === 0)
     throw new LockstepError('invalid-input', 'at least one constraint should be enabled on the role');
   if (before?.roleIdHash !== roleIdHash && call.state.get(roleIdIndexKey(roleIdHash)) !== undefined)
     throw new LockstepError('invalid-input', 'role_id already in use');
-  return { facts: [...salt.facts, { type: 'roleWritten', ...role }], reply: buildWarnings(call, terms) };
+  return { facts: [...salt.facts, { type: 'roleWritten', ...role }], reply: buildWarnings(call, tokenSettings) };
 }
 
 /** Updates an existing role. Throws `not-found` if it does not exist. */

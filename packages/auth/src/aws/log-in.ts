@@ -2,7 +2,7 @@ import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import type { Call, Decision, IssuedLeaseOrToken } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, type FieldSpecs, isObject, textField } from '@lockstep/contract/fields';
-import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
+import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
 import { limitLogins } from '../roles/limit-logins.ts';
 import { roleNameLengthMax } from '../roles/limits.ts';
 import { formatCanonicalArn, parsePrincipalArn } from './arn.ts';
@@ -103,7 +103,7 @@ function grantLogin(call: Call, role: AwsRole, caller: CallerIdentity): Decision
       groups: [],
       displayName: caller.session === undefined ? caller.name : `${caller.name}/${caller.session}`,
       metadata: { ...metadata, role_id: role.roleId },
-      terms: parseStoredTokenSettings(role.terms),
+      tokenSettings: parseStoredTokenSettings(role.tokenSettings),
       payload: awsLoginCodec.encode({ roleName: role.name, arn, uniqueId }),
       allowsAddedPolicies: true,
     },

@@ -2,7 +2,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpec, type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { parseStoredTokenSettings, tokenSettingFields, updateTokenSettings } from '@lockstep/contract/token-terms';
+import { parseStoredTokenSettings, tokenSettingFields, updateTokenSettings } from '@lockstep/contract/token-settings';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { createRoleReader, type RoleReader } from '../roles/find-role.ts';
 import {
@@ -65,7 +65,7 @@ export async function writeRole(call: Call, fields: RoleRequest): Promise<Decisi
     principalArns,
     principalIds: [],
     resolvesUniqueIds: fields.resolve_aws_unique_ids ?? before?.resolvesUniqueIds ?? true,
-    terms: updateTokenSettings(parseStoredTokenSettings(before?.terms), resolveLegacyFields(fields)),
+    tokenSettings: updateTokenSettings(parseStoredTokenSettings(before?.tokenSettings), resolveLegacyFields(fields)),
     legacyFieldNames: listLegacyFieldNamesInUse(before?.legacyFieldNames ?? [], fields),
   };
   const warnings = principalArns.flatMap((arn) => describeUnmatchableArn(arn, role) ?? []);
@@ -149,6 +149,6 @@ export function formatRole(role: AwsRole): JsonObject {
     bound_iam_principal_id: role.principalIds,
     resolve_aws_unique_ids: role.resolvesUniqueIds,
     role_id: role.roleId,
-    ...formatTokenSettingsWithLegacyNames(parseStoredTokenSettings(role.terms), role.legacyFieldNames),
+    ...formatTokenSettingsWithLegacyNames(parseStoredTokenSettings(role.tokenSettings), role.legacyFieldNames),
   };
 }

@@ -2,7 +2,7 @@ import type { X509Certificate } from 'node:crypto';
 import type { Call, Decision, IssuedLeaseOrToken, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob, requireGlobCostWithinLimit } from '@lockstep/contract/glob';
-import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
+import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
 import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
 import * as oids from '@lockstep/x509/oids';
 import { ChainBuilder } from '@lockstep/x509/path/chain-builder';
@@ -169,7 +169,7 @@ function buildGrant(
     groups: [],
     displayName: role.displayName === '' ? role.name : role.displayName,
     metadata,
-    terms: parseStoredTokenSettings(role.terms),
+    tokenSettings: parseStoredTokenSettings(role.tokenSettings),
     payload: Buffer.from([role.name, ...certificates].join('\n')),
   };
 }

@@ -10,7 +10,7 @@ import {
   textField,
 } from '@lockstep/contract/fields';
 import { type JsonObject, nullIfEmpty } from '@lockstep/contract/json';
-import { updateTokenSettings, parseStoredTokenSettings, tokenSettingFields } from '@lockstep/contract/token-terms';
+import { updateTokenSettings, parseStoredTokenSettings, tokenSettingFields } from '@lockstep/contract/token-settings';
 import { aliasField } from '@lockstep/contract/canonical';
 import { parseUntrustedCertificates } from '@lockstep/x509/untrusted-key';
 import { type RoleReader, createRoleReader } from '../roles/find-role.ts';
@@ -103,7 +103,7 @@ export function writeCertRole(call: Call, fields: FieldValues<typeof certRoleFie
     emailSans: fields.allowed_email_sans ?? before?.emailSans ?? [],
     uriSans: fields.allowed_uri_sans ?? before?.uriSans ?? [],
     organizationalUnits: fields.allowed_organizational_units ?? before?.organizationalUnits ?? [],
-    terms: updateTokenSettings(parseStoredTokenSettings(before?.terms), resolveLegacyFields(given)),
+    tokenSettings: updateTokenSettings(parseStoredTokenSettings(before?.tokenSettings), resolveLegacyFields(given)),
     legacyFieldNames: listLegacyFieldNamesInUse(before?.legacyFieldNames ?? [], given),
     requiredExtensions: validateExtensionRules(fields.required_extensions ?? before?.requiredExtensions ?? []),
     metadataExtensions: validateOids(
@@ -161,6 +161,6 @@ export function formatCertRole(role: TrustedCertificate): JsonObject {
     ocsp_servers_override: nullIfEmpty(role.ocspServers),
     ocsp_fail_open: role.ocspFailOpen,
     ocsp_query_all_servers: role.ocspQueryAllServers,
-    ...formatTokenSettingsWithLegacyNames(parseStoredTokenSettings(role.terms), role.legacyFieldNames),
+    ...formatTokenSettingsWithLegacyNames(parseStoredTokenSettings(role.tokenSettings), role.legacyFieldNames),
   };
 }

@@ -1,7 +1,7 @@
 import type { Call, Decision, IssuedLeaseOrToken, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
+import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
 import { mapClaimsToMetadata, requireBoundClaims, requireGroupsClaim, requireUserClaim } from './claims.ts';
 import { type JwtFact, type JwtLogin, jwtLoginCodec, type JwtRole } from './facts.generated.ts';
 import { renderPolicyNames } from './policy-names.ts';
@@ -17,17 +17,17 @@ export function buildLoginFromClaims(role: JwtRole, claims: JsonObject): JwtLogi
     user,
     groups,
     metadata: mapClaimsToMetadata(role, claims),
-    policies: role.usesPolicyTemplates ? renderPolicyNames(role.terms?.policies ?? [], claims) : [],
-    policyTemplates: role.usesPolicyTemplates ? (role.terms?.policies ?? []) : [],
+    policies: role.usesPolicyTemplates ? renderPolicyNames(role.tokenSettings?.policies ?? [], claims) : [],
+    policyTemplates: role.usesPolicyTemplates ? (role.tokenSettings?.policies ?? []) : [],
   };
 }
 
 /** Builds the login result, from which the server issues a token, using the role's current token settings. */
 export function buildLoginGrant(role: JwtRole, login: JwtLogin): LoginGrant {
-  const terms = parseStoredTokenSettings(role.terms);
+  const tokenSettings = parseStoredTokenSettings(role.tokenSettings);
   // Reject renewal if a policy name template was changed or removed. The JWT's claims are not stored, so new templates
   // cannot be rendered.
-  if (login.policyTemplates.some((template) => !terms.policies.includes(template)))
+  if (login.policyTemplates.some((template) => !tokenSettings.policies.includes(template)))
     throw new LockstepError('failed-precondition', `the policies of role "${role.name}" have changed; log in again`);
   const metadata = Object.fromEntries([...login.metadata.map(({ key, value }) => [key, value]), ['role', role.name]]);
   return {
@@ -35,7 +35,7 @@ export function buildLoginGrant(role: JwtRole, login: JwtLogin): LoginGrant {
     groups: login.groups,
     displayName: login.user,
     metadata,
-    terms: role.usesPolicyTemplates ? { ...terms, policies: login.policies } : terms,
+    tokenSettings: role.usesPolicyTemplates ? { ...tokenSettings, policies: login.policies } : tokenSettings,
     payload: jwtLoginCodec.encode(login),
     allowsAddedPolicies: true,
   };

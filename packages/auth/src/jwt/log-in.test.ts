@@ -202,7 +202,7 @@ describe('a login', () => {
     const held = { payload: grant.payload, issuedMs: mount.call().now, expiresMs: 0, incrementSeconds: 0 };
     expect((await jwt.renew?.(mount.call(), held))?.login).toEqual({
       ...grant,
-      terms: { ...grant.terms, policies: ['web'] },
+      tokenSettings: { ...grant.tokenSettings, policies: ['web'] },
     });
     await mount.request('delete', 'role/a');
     expect(await captureError(Promise.resolve(jwt.renew?.(mount.call(), held)))).toContain('role "a" does not exist');
@@ -264,8 +264,8 @@ describe('a role with templated policy names', () => {
 
   it('substitutes claims into policy names', async () => {
     const mount = await createMount(role);
-    const { terms } = await mount.logIn(await sign({ ...current, repository: 'Shop', org: { env: 'prod' } }));
-    expect(terms.policies).toEqual(['ci', 'env-prod', 'repo-shop']);
+    const { tokenSettings } = await mount.logIn(await sign({ ...current, repository: 'Shop', org: { env: 'prod' } }));
+    expect(tokenSettings.policies).toEqual(['ci', 'env-prod', 'repo-shop']);
   });
 
   it.each([

@@ -9,7 +9,7 @@ import {
   textField,
 } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { tokenSettingFields } from '@lockstep/contract/token-terms';
+import { tokenSettingFields } from '@lockstep/contract/token-settings';
 import { legacyTokenFields } from '../roles/legacy-token-fields.ts';
 import { roleNameField } from '../roles/role-name.ts';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';

@@ -2,7 +2,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { updateTokenSettings, parseStoredTokenSettings, type TokenSettings } from '@lockstep/contract/token-terms';
+import { updateTokenSettings, parseStoredTokenSettings, type TokenSettings } from '@lockstep/contract/token-settings';
 import { type RoleReader, createRoleReader } from '../roles/find-role.ts';
 import {
   listLegacyFieldNamesInUse,
@@ -46,7 +46,9 @@ export function writeRole(call: Call, fields: RoleValues): Decision<JwtFact> {
     callbackMode: fields.callback_mode ?? before.callbackMode,
     pollSeconds: fields.poll_interval ?? before.pollSeconds,
     maxAgeSeconds: fields.max_age ?? before.maxAgeSeconds,
-    terms: resolveTokenTerms(parseStoredTokenSettings(before.terms), fields, { usesPolicyTemplates: fillsInPolicies }),
+    tokenSettings: resolveTokenSettings(parseStoredTokenSettings(before.tokenSettings), fields, {
+      usesPolicyTemplates: fillsInPolicies,
+    }),
     legacyFieldNames: listLegacyFieldNamesInUse(before.legacyFieldNames, fields),
     usesPolicyTemplates: fillsInPolicies,
   };
@@ -64,7 +66,7 @@ const roleDefaults: JwtRole = {
 };
 
 /** Merges the role's token settings. Templated policy names are fully validated at login, after substitution. */
-function resolveTokenTerms(
+function resolveTokenSettings(
   before: TokenSettings,
   fields: FieldValues<typeof roleFields>,
   { usesPolicyTemplates: fillsInPolicies }: Pick<JwtRole, 'usesPolicyTemplates'>,
@@ -85,7 +87,7 @@ function validateConstraints(role: JwtRole): void {
     role.boundAudiences.length > 0 ||
     role.boundSubject !== '' ||
     role.boundClaims !== '' ||
-    (role.terms?.boundCidrs ?? []).length > 0;
+    (role.tokenSettings?.boundCidrs ?? []).length > 0;
   if (role.kind === 'jwt' && !isBound)
     throw new LockstepError('invalid-input', 'must have at least one bound constraint when creating/updating a role');
   if (role.kind === 'oidc' && role.callbackMode !== 'device' && role.redirectUris.length === 0)
@@ -148,7 +150,7 @@ export function formatRole(role: JwtRole): JsonObject {
     oauth2_metadata: null,
     token_policies_template_claims: role.usesPolicyTemplates,
     verbose_oidc_logging: false,
-    ...formatTokenSettingsWithLegacyNames(parseStoredTokenSettings(role.terms), role.legacyFieldNames),
+    ...formatTokenSettingsWithLegacyNames(parseStoredTokenSettings(role.tokenSettings), role.legacyFieldNames),
   };
 }
 

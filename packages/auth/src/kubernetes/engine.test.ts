@@ -52,7 +52,7 @@ describe.each([
       alias: { name: uid, metadata: { service_account_name: 'web' } },
       displayName: 'shop-web',
       metadata: { role: 'web', service_account_namespace: 'shop', service_account_uid: uid },
-      terms: { policies: ['web'] },
+      tokenSettings: { policies: ['web'] },
     });
   });
 
@@ -287,7 +287,7 @@ describe('a role', () => {
         expiresMs: 0,
         incrementSeconds: 0,
       });
-    expect((await renew())?.login?.terms.policies).toEqual(['web']);
+    expect((await renew())?.login?.tokenSettings.policies).toEqual(['web']);
     await mount.request('write', 'role/web', { bound_service_account_names: 'db' });
     expect(await captureError(renew())).toBe('denied: service account name not authorized');
     await mount.request('delete', 'role/web');
@@ -333,7 +333,7 @@ describe('renewal', () => {
     await configure();
     const login = { roleName: 'web', namespace: 'shop', accountName: 'web', accountUid: 'uid', jwt: '' };
     const grant = { payload: kubernetesLoginCodec.encode(login) };
-    expect((await renew(grant))?.login?.terms.policies).toEqual(['web']);
+    expect((await renew(grant))?.login?.tokenSettings.policies).toEqual(['web']);
     await mount.request('write', 'role/web', { bound_service_account_names: 'db' });
     expect(await captureError(renew(grant))).toBe('denied: service account name not authorized');
   });

@@ -1,7 +1,7 @@
 import type { Call, Decision, IssuedLeaseOrToken, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
-import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
+import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
 import { parseIdentityMetadata } from '../identity/validate-fields.ts';
 import { resolveKubernetesCluster } from './cluster.ts';
 import {
@@ -145,7 +145,7 @@ function buildGrant(
     groups: [],
     displayName: `${login.namespace}-${login.accountName}`,
     metadata: { ...metadata, role: role.name },
-    terms: parseStoredTokenSettings(role.terms),
+    tokenSettings: parseStoredTokenSettings(role.tokenSettings),
     payload: kubernetesLoginCodec.encode(login),
     allowsAddedPolicies: true,
   };

@@ -2,7 +2,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { updateTokenSettings, parseStoredTokenSettings, tokenSettingFields } from '@lockstep/contract/token-terms';
+import { updateTokenSettings, parseStoredTokenSettings, tokenSettingFields } from '@lockstep/contract/token-settings';
 import { type RoleReader, createRoleReader } from '../roles/find-role.ts';
 import {
   listLegacyFieldNamesInUse,
@@ -60,7 +60,7 @@ export function writeRole(call: Call, fields: FieldValues<typeof roleFields>): D
     namespaceSelector: fields.bound_service_account_namespace_selector ?? before?.namespaceSelector ?? '',
     audience: fields.audience ?? before?.audience ?? '',
     aliasNameSource: (fields.alias_name_source ?? before?.aliasNameSource ?? '') || 'serviceaccount_uid',
-    terms: updateTokenSettings(parseStoredTokenSettings(before?.terms), resolveLegacyFields(fields)),
+    tokenSettings: updateTokenSettings(parseStoredTokenSettings(before?.tokenSettings), resolveLegacyFields(fields)),
     legacyFieldNames: listLegacyFieldNamesInUse(before?.legacyFieldNames ?? [], fields),
   };
   validateConstraints(role);
@@ -91,6 +91,6 @@ export function formatRole(role: KubernetesRole): JsonObject {
     bound_service_account_names: role.accountNames,
     bound_service_account_namespaces: role.namespaces.length === 0 ? null : role.namespaces,
     bound_service_account_namespace_selector: role.namespaceSelector,
-    ...formatTokenSettingsWithLegacyNames(parseStoredTokenSettings(role.terms), role.legacyFieldNames),
+    ...formatTokenSettingsWithLegacyNames(parseStoredTokenSettings(role.tokenSettings), role.legacyFieldNames),
   };
 }

@@ -8,7 +8,7 @@ import {
   listField,
   textField,
 } from '@lockstep/contract/fields';
-import { tokenSettingFields } from '@lockstep/contract/token-terms';
+import { tokenSettingFields } from '@lockstep/contract/token-settings';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';
 import { caBundleLengthMax } from '@lockstep/x509/untrusted-key';
 import { pageSizeMax, pemLengthMax, serverUrlsMax, ldapFieldLengthMax } from './limits.ts';

@@ -2,7 +2,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser } from '@lockstep/contract/state';
-import { updateTokenSettings, parseStoredTokenSettings, formatTokenSettings } from '@lockstep/contract/token-terms';
+import { updateTokenSettings, parseStoredTokenSettings, formatTokenSettings } from '@lockstep/contract/token-settings';
 import { checkTlsCertificates, checkTlsPrivateKey } from '@lockstep/x509/untrusted-key';
 import type { LdapConfigInput } from './config-fields.ts';
 import { type LdapConfig, ldapConfigCodec, type LdapFact } from './facts.generated.ts';
@@ -63,7 +63,7 @@ export function writeConfig(call: Call, input: LdapConfigInput): Decision<LdapFa
     dereferences: input.dereference_aliases ?? before.dereferences,
     isCaseSensitive: input.case_sensitive_names ?? before.isCaseSensitive,
     usernameAsAlias: input.username_as_alias ?? before.usernameAsAlias,
-    terms: updateTokenSettings(parseStoredTokenSettings(before.terms), input),
+    tokenSettings: updateTokenSettings(parseStoredTokenSettings(before.tokenSettings), input),
   };
   requireConsistent(config);
   return {
@@ -133,7 +133,7 @@ export function readConfig(call: Call): Decision<LdapFact> {
     userdn: config.userDn,
     userfilter: config.userFilter,
     username_as_alias: config.usernameAsAlias,
-    ...formatTokenSettings(parseStoredTokenSettings(config.terms)),
+    ...formatTokenSettings(parseStoredTokenSettings(config.tokenSettings)),
   };
   return { reply: { data } };
 }

@@ -61,7 +61,7 @@ describe('with a real directory', () => {
       alias: { name: 'ann', metadata: { name: 'ann' } },
       metadata: { username: 'ann' },
       groups: ['Ops', 'local'],
-      terms: { policies: ['all', 'friend', 'operator', 'self'] },
+      tokenSettings: { policies: ['all', 'friend', 'operator', 'self'] },
     });
     expect((await tried.logIn('login/bob', { password: 'bob-password' })).groups).toEqual(['web']);
   });
@@ -128,14 +128,14 @@ describe('with a real directory', () => {
     server.applyLdif(
       'dn: uid=dan,ou=people,dc=example,dc=com\nchangetype: add\nobjectClass: inetOrgPerson\nuid: dan\ncn: dan\nsn: d\nuserPassword: dan-password\n',
     );
-    const { payload, terms } = await tried.logIn('login/dan', { password: 'dan-password' });
-    expect(terms.policies).toEqual([]);
+    const { payload, tokenSettings } = await tried.logIn('login/dan', { password: 'dan-password' });
+    expect(tokenSettings.policies).toEqual([]);
     server.applyLdif(
       'dn: cn=staff,ou=groups,dc=example,dc=com\nchangetype: add\nobjectClass: groupOfNames\ncn: staff\nmember: uid=dan,ou=people,dc=example,dc=com\n',
     );
     const held = { payload, issuedMs: tried.call().now, expiresMs: 0, incrementSeconds: 0 };
     const renew = async () => await ldap.renew?.(tried.call(), held);
-    expect((await renew())?.login?.terms.policies).toEqual(['staff']);
+    expect((await renew())?.login?.tokenSettings.policies).toEqual(['staff']);
     server.applyLdif('dn: uid=dan,ou=people,dc=example,dc=com\nchangetype: delete\n');
     await expect(renew()).rejects.toThrow('the user no longer exists in the directory');
     expect(Buffer.from(payload).toString()).not.toContain('dan-password');

@@ -1,6 +1,6 @@
 import type { Call, Decision, IssuedLeaseOrToken, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
+import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
 import { embed, message, type MessageCodec, repeatedText, text } from '@lockstep/contract/wire';
 import {
   buildFailedLoginRecord,
@@ -95,7 +95,7 @@ function buildGrant(
   const user = findUser(call, name);
   const groups = [...new Set([...person.groups, ...(user?.groups ?? [])])];
   const groupPolicies = groups.flatMap((group) => findGroup(call, group)?.policies ?? []);
-  const terms = parseStoredTokenSettings(config.terms);
+  const tokenSettings = parseStoredTokenSettings(config.tokenSettings);
   const username = normalizeName(call, name);
   const metadata = { username };
   return {
@@ -103,9 +103,9 @@ function buildGrant(
     groups,
     displayName: username,
     metadata,
-    terms: {
-      ...terms,
-      policies: [...new Set([...terms.policies, ...(user?.policies ?? []), ...groupPolicies])].sort(),
+    tokenSettings: {
+      ...tokenSettings,
+      policies: [...new Set([...tokenSettings.policies, ...(user?.policies ?? []), ...groupPolicies])].sort(),
     },
     payload: ldapLogin.encode({ name, person }),
   };

@@ -1,6 +1,6 @@
 import { durationField, type FieldSpec, type FieldValues, integerField, listField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { formatTokenSettings, type tokenSettingFields, type TokenSettings } from '@lockstep/contract/token-terms';
+import { formatTokenSettings, type tokenSettingFields, type TokenSettings } from '@lockstep/contract/token-settings';
 import { aliasField } from '@lockstep/contract/canonical';
 
 type TermValues = FieldValues<typeof tokenSettingFields>;
@@ -58,8 +58,8 @@ export function listLegacyFieldNamesInUse(before: readonly string[], given: Term
 }
 
 /** Formats a role's `token_*` fields, repeating them under the legacy names in `used`. */
-export function formatTokenSettingsWithLegacyNames(terms: TokenSettings, used: readonly string[]): JsonObject {
-  const reply = formatTokenSettings(terms);
+export function formatTokenSettingsWithLegacyNames(tokenSettings: TokenSettings, used: readonly string[]): JsonObject {
+  const reply = formatTokenSettings(tokenSettings);
   const old = oldNames.filter((name) => used.includes(name)).map((name) => [name, reply[newNames[name]]]);
   return { ...reply, ...Object.fromEntries(old) };
 }

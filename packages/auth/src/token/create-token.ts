@@ -3,7 +3,7 @@ import { requireCidr } from '@lockstep/contract/cidr';
 import { isSubnet, toHostCidr } from '@lockstep/net/cidr';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
-import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
+import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
 import type { FieldValues } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import type { createTokenFields } from './create-fields.ts';
@@ -184,22 +184,23 @@ function applyRoleSettings(
   const type = request.type === 'default-service' ? 'service' : request.type;
   const bound_cidrs = request.bound_cidrs.map((cidr) => requireCidr('bound_cidrs', cidr));
   if (role === undefined) return { ...request, type, bound_cidrs: restrictToParentCidrs(parent, bound_cidrs) };
-  const terms = parseStoredTokenSettings(role.terms);
-  const defaultType = terms.kind === 'default-batch' ? 'batch' : 'service';
-  const useLimits = [request.num_uses, terms.numUses].filter((uses) => uses > 0);
-  const explicit = [request.explicit_max_ttl, terms.explicitMaxTtlSeconds].filter((seconds) => seconds > 0);
+  const tokenSettings = parseStoredTokenSettings(role.tokenSettings);
+  const defaultType = tokenSettings.kind === 'default-batch' ? 'batch' : 'service';
+  const useLimits = [request.num_uses, tokenSettings.numUses].filter((uses) => uses > 0);
+  const explicit = [request.explicit_max_ttl, tokenSettings.explicitMaxTtlSeconds].filter((seconds) => seconds > 0);
   return {
     ...request,
-    bound_cidrs: terms.bindsToAddress
+    bound_cidrs: tokenSettings.bindsToAddress
       ? [toHostCidr(address)]
-      : terms.boundCidrs.length > 0
-        ? terms.boundCidrs
+      : tokenSettings.boundCidrs.length > 0
+        ? tokenSettings.boundCidrs
         : bound_cidrs,
-    type: terms.kind === 'batch' || terms.kind === 'service' ? terms.kind : (type ?? defaultType),
+    type:
+      tokenSettings.kind === 'batch' || tokenSettings.kind === 'service' ? tokenSettings.kind : (type ?? defaultType),
     no_parent: role.isOrphan,
-    no_default_policy: request.no_default_policy || terms.noDefaultPolicy,
+    no_default_policy: request.no_default_policy || tokenSettings.noDefaultPolicy,
     renewable: request.renewable && role.isRenewable,
-    period: terms.periodSeconds > 0 ? terms.periodSeconds : request.period,
+    period: tokenSettings.periodSeconds > 0 ? tokenSettings.periodSeconds : request.period,
     explicit_max_ttl: explicit.length === 0 ? 0 : Math.min(...explicit),
     num_uses: useLimits.length === 0 ? 0 : Math.min(...useLimits),
   };

@@ -44,9 +44,9 @@ export function issueLoginToken(options: {
   readonly random: Call['random'];
 }): LoginToken {
   const { login, mount, now, random } = options;
-  const { terms } = login;
+  const { tokenSettings } = login;
   requireAllowedAddress(login, options.address);
-  const makesBatch = resolveTokenType(mount, terms) === 'batch';
+  const makesBatch = resolveTokenType(mount, tokenSettings) === 'batch';
   const token = generateToken(random);
   const ttl = calculateTtl(mount, { ...getTtlBounds(login), ageSeconds: 0 });
   if (ttl.seconds === 0)
@@ -64,10 +64,10 @@ export function issueLoginToken(options: {
     createdMs: now,
     expiresMs: now + ttl.seconds * 1_000,
     ttlSeconds: ttl.seconds,
-    explicitMaxTtlSeconds: terms.explicitMaxTtlSeconds,
-    maxTtlSeconds: terms.maxTtlSeconds,
-    periodSeconds: terms.periodSeconds,
-    numUses: terms.numUses,
+    explicitMaxTtlSeconds: tokenSettings.explicitMaxTtlSeconds,
+    maxTtlSeconds: tokenSettings.maxTtlSeconds,
+    periodSeconds: tokenSettings.periodSeconds,
+    numUses: tokenSettings.numUses,
     isRenewable: !makesBatch,
     path: options.path,
     parentId: '',
@@ -77,7 +77,7 @@ export function issueLoginToken(options: {
     namespace: encodeNamespaceId(mount.namespace),
     // Batch tokens cannot be renewed, so omit the auth method's renewal data. That data may contain a credential.
     loginPayload: makesBatch ? tokenDefaults.loginPayload : login.payload,
-    boundCidrs: terms.bindsToAddress ? [toHostCidr(options.address)] : terms.boundCidrs,
+    boundCidrs: tokenSettings.bindsToAddress ? [toHostCidr(options.address)] : tokenSettings.boundCidrs,
     entityId: options.entityId,
   };
   const clientToken = makesBatch ? sealBatchToken(options.host, issued) : token;
@@ -93,8 +93,12 @@ export function issueLoginToken(options: {
   };
 }
 
-function requireAllowedAddress({ terms, allowsAnyLoginAddress }: LoginGrant, address: string): void {
-  if (terms.boundCidrs.length > 0 && allowsAnyLoginAddress !== true && !isAddressInCidrs(terms.boundCidrs, address))
+function requireAllowedAddress({ tokenSettings, allowsAnyLoginAddress }: LoginGrant, address: string): void {
+  if (
+    tokenSettings.boundCidrs.length > 0 &&
+    allowsAnyLoginAddress !== true &&
+    !isAddressInCidrs(tokenSettings.boundCidrs, address)
+  )
     throw new LoginFailedError('denied', 'permission denied', 'the client address is outside token_bound_cidrs');
 }
 
@@ -103,7 +107,7 @@ function requireAllowedAddress({ terms, allowsAnyLoginAddress }: LoginGrant, add
  */
 function resolveTokenType(
   { tokenKind = 'default' }: Pick<MountView, 'tokenKind'>,
-  { kind: roleKind, numUses }: LoginGrant['terms'],
+  { kind: roleKind, numUses }: LoginGrant['tokenSettings'],
 ): 'service' | 'batch' {
   const decisive = tokenKind === 'service' || tokenKind === 'batch' || roleKind === 'default' ? tokenKind : roleKind;
   if (decisive !== 'batch' && decisive !== 'default-batch') return 'service';
@@ -117,23 +121,26 @@ function resolveTokenType(
 }
 
 /** Returns a login's TTL bounds for `calculateTtl`. The role's maximum TTL applies only to non-periodic tokens. */
-export function getTtlBounds({ terms }: Pick<LoginGrant, 'terms'>): {
+export function getTtlBounds({ tokenSettings }: Pick<LoginGrant, 'tokenSettings'>): {
   readonly ttlSeconds: number;
   readonly periodSeconds: number;
   readonly explicitMaxTtlSeconds: number;
 } {
-  const maxima = [terms.explicitMaxTtlSeconds, terms.periodSeconds > 0 ? 0 : terms.maxTtlSeconds];
+  const maxima = [
+    tokenSettings.explicitMaxTtlSeconds,
+    tokenSettings.periodSeconds > 0 ? 0 : tokenSettings.maxTtlSeconds,
+  ];
   const set = maxima.filter((seconds) => seconds > 0);
   return {
-    ttlSeconds: terms.ttlSeconds,
-    periodSeconds: terms.periodSeconds,
+    ttlSeconds: tokenSettings.ttlSeconds,
+    periodSeconds: tokenSettings.periodSeconds,
     explicitMaxTtlSeconds: set.length === 0 ? 0 : Math.min(...set),
   };
 }
 
-function resolveLoginPolicies({ terms }: LoginGrant): readonly string[] {
-  const named = terms.policies.map((name) => name.toLowerCase());
-  const policies = new Set(terms.noDefaultPolicy ? named : [...named, 'default']);
+function resolveLoginPolicies({ tokenSettings }: LoginGrant): readonly string[] {
+  const named = tokenSettings.policies.map((name) => name.toLowerCase());
+  const policies = new Set(tokenSettings.noDefaultPolicy ? named : [...named, 'default']);
   if (policies.has('root')) throw new LockstepError('failed-precondition', 'auth methods cannot create root tokens');
   if (policies.size > policiesPerTokenMax)
     throw new LockstepError('failed-precondition', `a token has at most ${policiesPerTokenMax} policies`);

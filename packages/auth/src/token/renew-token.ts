@@ -1,6 +1,6 @@
 import type { Call, Decision, MountView } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { parseStoredTokenSettings, type TokenSettings } from '@lockstep/contract/token-terms';
+import { parseStoredTokenSettings, type TokenSettings } from '@lockstep/contract/token-settings';
 import { isBatchToken } from './batch-token.ts';
 import type { TokenFact } from './facts.generated.ts';
 import { getTtlBounds } from './issue-login.ts';
@@ -89,5 +89,5 @@ function revalidateRole(call: Call, token: Token): TokenSettings {
   const policies = token.policies.filter((name) => name !== 'default');
   if (hasPolicyRestrictions(role) && policies.length > 0)
     resolveRolePolicies(token, { policies, wantsDefault: false, role });
-  return parseStoredTokenSettings(role.terms);
+  return parseStoredTokenSettings(role.tokenSettings);
 }

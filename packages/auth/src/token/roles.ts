@@ -7,7 +7,7 @@ import {
   parseStoredTokenSettings,
   formatTokenSettings,
   tokenSettingFields,
-} from '@lockstep/contract/token-terms';
+} from '@lockstep/contract/token-settings';
 import { aliasField } from '@lockstep/contract/canonical';
 import { encodeNamespaceId } from '@lockstep/contract/ids';
 import { createTokenFields } from './create-fields.ts';
@@ -19,7 +19,7 @@ import type { TokenEngineHost } from './token-host.ts';
 
 const route = createRouteFactory<TokenFact>();
 const name = textField({ description: 'Name of the role', required: true, max: roleNameLengthMax });
-const { token_ttl: _ttl, token_max_ttl: _max, token_policies: _policies, ...terms } = tokenSettingFields;
+const { token_ttl: _ttl, token_max_ttl: _max, token_policies: _policies, ...tokenSettings } = tokenSettingFields;
 const fields = {
   role_name: name,
   allowed_policies: listField({ description: 'Policies that tokens may have' }),
@@ -38,7 +38,7 @@ const fields = {
     durationField({ description: 'Deprecated: use token_explicit_max_ttl' }),
   ),
   bound_cidrs: aliasField('token_bound_cidrs', listField({ description: 'Deprecated: use token_bound_cidrs' })),
-  ...terms,
+  ...tokenSettings,
 };
 
 /** Returns the named token role, or undefined if it does not exist. */
@@ -77,7 +77,7 @@ function writeRole(call: Call, input: FieldValues<typeof fields>): Decision<Toke
     isRenewable: input.renewable ?? before?.isRenewable ?? true,
     pathSuffix: input.path_suffix ?? before?.pathSuffix ?? '',
     allowedAliases: input.allowed_entity_aliases?.map((alias) => alias.toLowerCase()) ?? before?.allowedAliases ?? [],
-    terms: updateTokenSettings(parseStoredTokenSettings(before?.terms), {
+    tokenSettings: updateTokenSettings(parseStoredTokenSettings(before?.tokenSettings), {
       ...input,
       token_ttl: undefined,
       token_max_ttl: undefined,
@@ -91,7 +91,7 @@ function writeRole(call: Call, input: FieldValues<typeof fields>): Decision<Toke
   return { facts: [{ type: 'roleStored', ...role }], reply: {} };
 }
 
-function validateRole({ pathSuffix, terms: stored, isOrphan, isRenewable }: TokenRole): void {
+function validateRole({ pathSuffix, tokenSettings: stored, isOrphan, isRenewable }: TokenRole): void {
   if (pathSuffix !== '' && !/^\w[\w.-]+\w$/.test(pathSuffix))
     throw new LockstepError(
       'invalid-input',
@@ -112,7 +112,7 @@ function formatRole(role: TokenRole): JsonObject {
     token_max_ttl: _none,
     token_policies: _own,
     ...rest
-  } = formatTokenSettings(parseStoredTokenSettings(role.terms));
+  } = formatTokenSettings(parseStoredTokenSettings(role.tokenSettings));
   return {
     name: role.name,
     allowed_policies: role.allowedPolicies,
@@ -126,7 +126,7 @@ function formatRole(role: TokenRole): JsonObject {
     // Also return the deprecated field names, for clients that use them.
     period: rest['token_period'] ?? 0,
     explicit_max_ttl: rest['token_explicit_max_ttl'] ?? 0,
-    ...(role.terms?.boundCidrs.length === 0 ? {} : { bound_cidrs: role.terms?.boundCidrs }),
+    ...(role.tokenSettings?.boundCidrs.length === 0 ? {} : { bound_cidrs: role.tokenSettings?.boundCidrs }),
     ...rest,
     ...(rest['token_type'] === 'default' ? { token_type: 'default-service' } : {}),
   };

@@ -30,6 +30,6 @@ export interface TokenEngineHost {
 /** The auth method's current token settings, returned when it approves a token renewal. */
 export interface LoginRenewalResult {
   readonly mount: MountView;
-  readonly login: Pick<LoginGrant, 'terms'>;
+  readonly login: Pick<LoginGrant, 'tokenSettings'>;
   readonly warnings: readonly string[];
 }

@@ -18,7 +18,7 @@ const invalidCredentials = { code: 'invalid-input', message: 'invalid username o
 describe('a login', () => {
   it('succeeds with the correct password and a username in any case', async () => {
     const login = await (await createMountWithUser()).logIn('login/Ann', { password: 'right' });
-    expect(login).toMatchObject({ alias: { name: 'ann' }, displayName: 'ann', terms: { policies: ['web'] } });
+    expect(login).toMatchObject({ alias: { name: 'ann' }, displayName: 'ann', tokenSettings: { policies: ['web'] } });
   });
 
   it('returns the same error for an unknown user and a wrong password', async () => {
@@ -74,9 +74,9 @@ describe('a user', () => {
     });
     await tried.request('write', 'users/ann/policies', { token_policies: 'ops', password: 'taken', token_ttl: '9h' });
     const login = await tried.logIn('login/ann', { password: 'next' });
-    expect(login.terms).toMatchObject({ policies: ['ops'], ttlSeconds: 3600 });
+    expect(login.tokenSettings).toMatchObject({ policies: ['ops'], ttlSeconds: 3600 });
     await tried.request('write', 'users/ann/password', { password: 'last', token_policies: 'admin' });
-    expect((await tried.logIn('login/ann', { password: 'last' })).terms.policies).toEqual(['ops']);
+    expect((await tried.logIn('login/ann', { password: 'last' })).tokenSettings.policies).toEqual(['ops']);
   });
 
   it('is read without the password and supports partial updates', async () => {
@@ -86,7 +86,7 @@ describe('a user', () => {
     const { data = {} } = await tried.request('read', 'users/ann');
     expect(data).toMatchObject({ token_policies: ['ops'], token_ttl: 3600 });
     expect(JSON.stringify(data)).not.toMatch(/argon|next/);
-    expect((await tried.logIn('login/ann', { password: 'next' })).terms.policies).toEqual(['ops']);
+    expect((await tried.logIn('login/ann', { password: 'next' })).tokenSettings.policies).toEqual(['ops']);
     await expect(tried.request('write', 'users/bob/password', { password: 'a' })).rejects.toThrow('does not exist');
     await tried.request('delete', 'users/ann');
     await expect(tried.logIn('login/ann', { password: 'next' })).rejects.toMatchObject(invalidCredentials);

@@ -1,6 +1,6 @@
 import type { Call, Decision, IssuedLeaseOrToken, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
+import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
 import {
   buildFailedLoginRecord,
   everyFailureCounts,
@@ -76,14 +76,14 @@ export async function renewLogin(call: Call, held: IssuedLeaseOrToken): Promise<
   return { reply: {}, login: buildGrant(user) };
 }
 
-function buildGrant({ name, uid, terms }: User): LoginGrant {
+function buildGrant({ name, uid, tokenSettings }: User): LoginGrant {
   const metadata = { username: name };
   return {
     alias: { name, metadata },
     groups: [],
     displayName: name,
     metadata,
-    terms: parseStoredTokenSettings(terms),
+    tokenSettings: parseStoredTokenSettings(tokenSettings),
     payload: Buffer.from(`${name}/${uid}`),
   };
 }

@@ -3,7 +3,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, type FieldValues, parseFields, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { updateTokenSettings, parseStoredTokenSettings, tokenSettingFields } from '@lockstep/contract/token-terms';
+import { updateTokenSettings, parseStoredTokenSettings, tokenSettingFields } from '@lockstep/contract/token-settings';
 import { lowerCaseField } from '@lockstep/contract/canonical';
 import { type RoleReader, createRoleReader } from '../roles/find-role.ts';
 import {
@@ -64,7 +64,7 @@ export async function writeUser(call: Call, fields: UserInput): Promise<Decision
     passwordHash,
     importedHashDigest: isImported ? digestHash(passwordHash) : (before?.importedHashDigest ?? ''),
     hasImportedPassword: hasPassword ? isImported : (before?.hasImportedPassword ?? false),
-    terms: updateTokenSettings(parseStoredTokenSettings(before?.terms), resolveLegacyFields(fields)),
+    tokenSettings: updateTokenSettings(parseStoredTokenSettings(before?.tokenSettings), resolveLegacyFields(fields)),
     legacyFieldNames: listLegacyFieldNamesInUse(before?.legacyFieldNames ?? [], fields),
   };
   return { facts: [{ type: 'userStored', ...stored }], reply: {} };
@@ -115,6 +115,8 @@ export function requireBcryptHash(hash: string): string {
 export function readUser(call: Call, name: string): { readonly reply: { readonly data: JsonObject } } {
   const role = users.require(call.state, name);
   return {
-    reply: { data: formatTokenSettingsWithLegacyNames(parseStoredTokenSettings(role.terms), role.legacyFieldNames) },
+    reply: {
+      data: formatTokenSettingsWithLegacyNames(parseStoredTokenSettings(role.tokenSettings), role.legacyFieldNames),
+    },
   };
 }

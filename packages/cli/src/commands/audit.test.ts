@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { openFileSink } from '@lockstep/audit/file/file-sink';
+import { openFileWriter } from '@lockstep/audit/file/file-writer';
 import { AuditTrail } from '@lockstep/audit/trail';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from '../program.ts';
@@ -45,7 +45,7 @@ interface TestRequest {
 
 async function writeRun(name: string, requests: readonly TestRequest[]): Promise<void> {
   let nowMs = day;
-  const trail = new AuditTrail({ sink: await openFileSink(newer), wallMs: () => nowMs, run: name });
+  const trail = new AuditTrail({ writer: await openFileWriter(newer), wallMs: () => nowMs, run: name });
   for (const { id, path, operation, who, entity, error, atMs = day } of requests) {
     nowMs = atMs;
     const auth = { display_name: who, accessor: `hmac-sha256:${who}`, entity_id: entity };

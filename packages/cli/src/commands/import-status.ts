@@ -23,10 +23,10 @@ Set the cluster with LOCKSTEP_ADDR or --address, and its token with LOCKSTEP_TOK
 All namespaces are checked, whichever is selected. Both tokens need sudo. Nothing is changed.
 
 Exit codes:
-  0  the old Vault can be switched off
+  0  the source Vault can be switched off
   1  usage error
   2  a check could not be completed
-  3  the old Vault is still in use`;
+  3  the source Vault is still in use`;
 
 /**
  * Builds the `lockstep import status` command.
@@ -38,7 +38,7 @@ export function buildImportStatusCommand(
   exitWith: (code: number) => void,
   connect: (options: ImportStatusOptions) => Promise<Pick<MigrationContext, 'from' | 'to'>>,
 ): Command {
-  return command('status', 'show the dependencies on the old Vault, and whether it can be switched off', [
+  return command('status', 'show the dependencies on the source Vault, and whether it can be switched off', [
     'lockstep import status',
     'lockstep import status --quiet-period 24h --ignore rabbitmq --json',
   ])

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
-import { type OpenBaoDevServer, startOpenBaoDevServer } from '@lockstep/test/support/old-vault.fixture';
+import { type OpenBaoDevServer, startOpenBaoDevServer } from '@lockstep/test/support/source-vault.fixture';
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from '../program.ts';

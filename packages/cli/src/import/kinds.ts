@@ -45,7 +45,7 @@ export const importableObjectsByAuthType: { readonly [type: string]: readonly Im
       subresource: 'role-id',
       sourceOnlyList: {
         path: 'secret-id',
-        reason: 'secret ids exist only in the old Vault: import them with --raw',
+        reason: 'secret ids exist only in the source Vault: import them with --raw',
       },
     },
   ],

@@ -110,7 +110,7 @@ export async function importKvV2Secret(
       return report.addFinding(
         name,
         'differs',
-        `--overwrite would ${change} version ${numbers.join(', ')}, as in the old Vault`,
+        `--overwrite would ${change} version ${numbers.join(', ')}, as in the source Vault`,
       );
     if (!migration.isDryRun) await to.request('POST', `${mount}${change}/${path}`, { versions: numbers });
   }
@@ -186,21 +186,21 @@ async function findVersionConflict(
   const targetVersions = new Map(parseVersions(target ?? {}).map((version) => [version.number, version]));
   const newestThere = source.at(-1)?.number ?? 0;
   if (Number(target?.['current_version'] ?? 0) > newestThere)
-    return `it has newer versions here than version ${newestThere} in the old Vault`;
+    return `it has newer versions here than version ${newestThere} in the source Vault`;
   // Report a conflict if the source and the target have no version of the secret in common.
   if (
     migration.replaces === true &&
     targetVersions.size > 0 &&
     !source.some(({ number }) => targetVersions.has(number))
   )
-    return 'it has no version in common with the old Vault';
+    return 'it has no version in common with the source Vault';
   for (const version of source) {
     const known = targetVersions.get(version.number);
     if (known === undefined) continue;
     if (Date.parse(known.created) !== Date.parse(version.created))
       return `version ${version.number} was written here too, at another time`;
     if (known.isDestroyed && !version.isDestroyed && !isDeleted(version))
-      return `version ${version.number} is destroyed here, but readable in the old Vault`;
+      return `version ${version.number} is destroyed here, but readable in the source Vault`;
     if (migration.trustsTimestamps || isDeleted(known) || known.isDestroyed || version.isDestroyed) continue;
     const sourceData = await readVersion(migration.from, location, version.number);
     if (sourceData !== undefined && !isJsonEqual(await readVersion(migration.to, location, version.number), sourceData))

@@ -34,7 +34,7 @@ export async function listSourceMounts(
     ...parseMounts(await from.request('GET', 'sys/mounts'), ''),
   ].filter(({ path, type }) => !isBuiltInMountType(type) && (desired === undefined || path === desired));
   if (desired !== undefined && source.length === 0)
-    report.addFinding(desired, 'failed', 'the old Vault has no mount there');
+    report.addFinding(desired, 'failed', 'the source Vault has no mount there');
   return source;
 }
 

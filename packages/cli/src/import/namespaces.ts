@@ -27,7 +27,7 @@ export async function importChildNamespaces(migration: MigrationContext): Promis
   for (const [name, { locked, tainted, custom_metadata: metadata }] of await listChildNamespaces(migration)) {
     if (tainted === true) continue;
     if (locked === true) {
-      report.addFinding(name, 'cannot-move', 'the namespace is locked in the old Vault: unlock it and import again');
+      report.addFinding(name, 'cannot-move', 'the namespace is locked in the source Vault: unlock it and import again');
       continue;
     }
     await runImportStepAndReportFailure(report, name, async () => {

@@ -102,7 +102,7 @@ export async function writeObjectToTarget(
   // The target generates a role id when it creates the role. Always replace it with the source's.
   const isGenerated = path.endsWith('/role-id');
   if (current !== undefined && !migration.overwrites && !isGenerated)
-    return report.addFinding(path, 'differs', `${differing.join(', ')}; --overwrite uses the old Vault's values`);
+    return report.addFinding(path, 'differs', `${differing.join(', ')}; --overwrite uses the source Vault's values`);
   if (!migration.isDryRun) {
     await writeSupportedFields(to, path, { ...desired, ...input });
     const after = await to.request('GET', path);

@@ -83,7 +83,7 @@ export async function reportIneffectiveDenyRules(migration: MigrationContext, lo
         migration.report.addFinding(
           path,
           'cannot-move',
-          `the deny on ${text} needs an id or accessor of the old Vault: rewrite it here`,
+          `the deny on ${text} needs an id or accessor of the source Vault: rewrite it here`,
         );
   });
 }

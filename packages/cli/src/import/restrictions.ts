@@ -98,7 +98,7 @@ async function checkLockedUsers(migration: MigrationContext, { info }: Mount): P
       reportUnenforcedRestriction(
         migration,
         path,
-        'locked users could log in here: wait, or unlock them in the old Vault',
+        'locked users could log in here: wait, or unlock them in the source Vault',
       );
   });
 }
@@ -176,14 +176,14 @@ function compare(
   exempt: readonly string[],
 ): void {
   if (old === undefined)
-    return reportUnenforcedRestriction(migration, path, 'the old Vault does not have it: delete it here');
+    return reportUnenforcedRestriction(migration, path, 'the source Vault does not have it: delete it here');
   const lost = diffFields(local, old).filter(
     ({ field, now, wanted: desired }) => !exempt.includes(field) && !(isEmpty(now) && isEmpty(desired)),
   );
   if (lost.length === 0) return;
   const settings = lost.map(({ field, wanted: desired }) => `${field}=${JSON.stringify(desired)}`);
   const fields = lost.map(({ field }) => field);
-  reportUnenforcedRestriction(migration, path, `set these here as in the old Vault: ${settings.join(' ')}`, fields);
+  reportUnenforcedRestriction(migration, path, `set these here as in the source Vault: ${settings.join(' ')}`, fields);
 }
 
 async function eachObject(

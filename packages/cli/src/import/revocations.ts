@@ -20,7 +20,7 @@ export async function importRevocations(migration: MigrationContext, mount: stri
       if (alreadyRevoked.has(serial)) return report.count(at, 'same');
       const certificate = getStringField(await from.request('GET', path), 'certificate').trim();
       if (certificate === '')
-        return report.addFinding(path, 'failed', 'it is revoked, but the old Vault does not return it');
+        return report.addFinding(path, 'failed', 'it is revoked, but the source Vault does not return it');
       if (issuers.has(certificate) || isExpired(certificate)) return;
       if (!migration.isDryRun) {
         const revoked = await to.request('POST', `${mount}revoke`, { certificate });

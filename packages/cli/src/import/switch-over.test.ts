@@ -1,7 +1,7 @@
 import { parseAddress } from '@lockstep/client/addresses';
 import type { JsonObject } from '@lockstep/client/client';
 import { openHttpNodeConnectionPool } from '@lockstep/client/http-exchange';
-import { type OpenBaoDevServer, startOpenBaoDevServer } from '@lockstep/test/support/old-vault.fixture';
+import { type OpenBaoDevServer, startOpenBaoDevServer } from '@lockstep/test/support/source-vault.fixture';
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { importIdentity } from './identity.ts';

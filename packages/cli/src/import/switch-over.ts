@@ -77,7 +77,7 @@ export async function switchOverMount(
     await journal.end();
     throw error;
   }
-  logProgress(`${mount.path}: checking the old Vault for writes that bypassed this cluster`);
+  logProgress(`${mount.path}: checking the source Vault for writes that bypassed this cluster`);
   if (copier === undefined) return await findBypassingWrites(context, copied);
   // Clients now write here, so merge the source's last changes without overwriting anything.
   await copier.copy({ ...migration, overwrites: false }, { isSwitching: false });
@@ -204,7 +204,7 @@ function requireComplete({ migration: { report }, mount }: SwitchContext): void 
   if (report.isConsistent && report.isAllMoved) return;
   throw new CliError(
     remoteErrorExitCode,
-    `not all of ${mount.path} could be moved; it is still forwarded to the old Vault\n\n${report.asText(false)}`,
+    `not all of ${mount.path} could be moved; it is still forwarded to the source Vault\n\n${report.asText(false)}`,
     'Resolve the findings and switch again. To give up a restriction, add --accept-loss with its path.',
   );
 }
@@ -222,6 +222,6 @@ async function findBypassingWrites({ migration, mount }: SwitchContext, copied: 
       migration.report.addFinding(
         path,
         'differs',
-        'it changed in the old Vault after it was copied; the mount is switched without that change',
+        'it changed in the source Vault after it was copied; the mount is switched without that change',
       );
 }

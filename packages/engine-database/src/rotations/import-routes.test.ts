@@ -33,7 +33,7 @@ test('serves an imported password but never rotates it, even after its settings 
   mount.advance(10_000);
   expect(await mount.runDue()).toEqual([]);
   for (const path of ['rotate-role/billing', 'rotate-root/shop'])
-    await expect(mount.request('write', path)).rejects.toThrow(/rotated by the old Vault/);
+    await expect(mount.request('write', path)).rejects.toThrow(/rotated by the source Vault/);
   expect(await mount.request('read', 'static-creds/billing')).toMatchObject({
     data: { password: 'first' },
     warnings: [expect.stringContaining('may have rotated')],

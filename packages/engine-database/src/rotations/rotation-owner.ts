@@ -12,7 +12,7 @@ export function requireRotatedHere({ name, isRotatedBySource }: ConnectionOrStat
   if (!isRotatedBySource) return;
   throw new LockstepError(
     'failed-precondition',
-    `the password of "${name}" is rotated by the old Vault; stop that server, then write to import/take-over in this mount`,
+    `the password of "${name}" is rotated by the source Vault; stop that server, then write to import/take-over in this mount`,
   );
 }
 

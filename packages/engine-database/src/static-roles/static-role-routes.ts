@@ -218,7 +218,7 @@ async function readCredential(call: Call, { name }: { readonly name: string }): 
     isSecret: true,
     reply: {
       ...(isOverdue
-        ? { warnings: ['the old Vault may have rotated this credential; finish the migration'] }
+        ? { warnings: ['the source Vault may have rotated this credential; finish the migration'] }
         : warnings),
       data: {
         username: current.username,

@@ -13,7 +13,7 @@ import {
 import {
   type ForwardedMount,
   type ForwardingFact,
-  oldVaultCodec,
+  sourceVaultCodec,
   type SourceVaultUse,
   sourceVaultUseCodec,
   storedMountsCodec,
@@ -21,10 +21,10 @@ import {
 
 export function applyForwardingFact(state: WritableState, fact: ForwardingFact): JsonObject | undefined {
   switch (fact.type) {
-    case 'oldVaultConfigured':
-      state.put(sourceVaultStorageKey, oldVaultCodec.encode(fact));
+    case 'sourceVaultConfigured':
+      state.put(sourceVaultStorageKey, sourceVaultCodec.encode(fact));
       return undefined;
-    case 'oldVaultRemoved':
+    case 'sourceVaultRemoved':
       for (const { path } of readForwardedMounts(state)) {
         state.wake(resumeMountWritesJobKey(path), undefined);
         deleteWriteJournal(state, path);

@@ -8,7 +8,7 @@ import { type ForwardingFact, forwardingFacts } from './facts.generated.ts';
  */
 export const forwardingEngine: Engine = defineEngine<ForwardingFact>({
   kind: 'forwarding',
-  description: 'mounts forwarded to the old Vault',
+  description: 'mounts forwarded to the source Vault',
   facts: forwardingFacts,
   routes: [],
   apply: applyForwardingFact,

@@ -2,7 +2,7 @@
 import * as wire from '@lockstep/contract/wire';
 
 /** The Vault or OpenBao server that the cluster migrates from. */
-export interface OldVault {
+export interface SourceVault {
   /** URL of the server, as `https://host:port`. */
   readonly address: string;
   /** PEM CA certificates. Empty to use the system trust store. */
@@ -16,7 +16,7 @@ export interface OldVault {
   /** Whether this cluster accepts tokens issued by the source Vault. */
   readonly isTrusted: boolean;
 }
-export const oldVaultCodec: wire.MessageCodec<OldVault> = wire.message({
+export const sourceVaultCodec: wire.MessageCodec<SourceVault> = wire.message({
   address: wire.text(1),
   ca: wire.text(2),
   token: wire.text(3),
@@ -24,9 +24,9 @@ export const oldVaultCodec: wire.MessageCodec<OldVault> = wire.message({
   isTrusted: wire.bool(5),
 });
 
-export interface OldVaultRemoved {
+export interface SourceVaultRemoved {
 }
-export const oldVaultRemovedCodec: wire.MessageCodec<OldVaultRemoved> = wire.message({
+export const sourceVaultRemovedCodec: wire.MessageCodec<SourceVaultRemoved> = wire.message({
 });
 
 export interface ForwardedMount {
@@ -103,8 +103,8 @@ export const sourceVaultUseCodec: wire.MessageCodec<SourceVaultUse> = wire.messa
 });
 
 export type ForwardingFact =
-  | ({ readonly type: 'oldVaultConfigured' } & OldVault)
-  | ({ readonly type: 'oldVaultRemoved' } & OldVaultRemoved)
+  | ({ readonly type: 'sourceVaultConfigured' } & SourceVault)
+  | ({ readonly type: 'sourceVaultRemoved' } & SourceVaultRemoved)
   | ({ readonly type: 'mountForwarded' } & ForwardedMount)
   | ({ readonly type: 'mountMoved' } & MountMoved)
   | ({ readonly type: 'journalStarted' } & JournalStarted)
@@ -112,8 +112,8 @@ export type ForwardingFact =
   | ({ readonly type: 'journalEnded' } & JournalEnded)
   | ({ readonly type: 'sourceVaultUsed' } & SourceVaultUse);
 export const forwardingFacts: wire.Codec<ForwardingFact> = wire.createFactCodec({
-  oldVaultConfigured: [1, oldVaultCodec],
-  oldVaultRemoved: [2, oldVaultRemovedCodec],
+  sourceVaultConfigured: [1, sourceVaultCodec],
+  sourceVaultRemoved: [2, sourceVaultRemovedCodec],
   mountForwarded: [3, forwardedMountCodec],
   mountMoved: [4, mountMovedCodec],
   journalStarted: [5, journalStartedCodec],

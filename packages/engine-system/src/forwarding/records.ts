@@ -1,8 +1,8 @@
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import {
   type ForwardedMount,
-  type OldVault,
-  oldVaultCodec,
+  type SourceVault,
+  sourceVaultCodec,
   type SourceVaultUse,
   sourceVaultUseCodec,
   storedMountsCodec,
@@ -30,13 +30,13 @@ export function parseResumeMountWritesJobKey(dueKey: string): string | undefined
 type Readable = Pick<ReadableState, 'get'>;
 
 const none: readonly never[] = [];
-const parseVault = memoizeParser((bytes) => oldVaultCodec.decode(bytes));
+const parseVault = memoizeParser((bytes) => sourceVaultCodec.decode(bytes));
 const parseMounts = memoizeParser((bytes) => storedMountsCodec.decode(bytes).mounts);
 
 /**
  * Returns the connection settings for the Vault server being migrated from, or undefined if no migration is configured.
  */
-export function readSourceVaultConfig(state: Readable): OldVault | undefined {
+export function readSourceVaultConfig(state: Readable): SourceVault | undefined {
   const stored = state.get(sourceVaultStorageKey);
   return stored === undefined ? undefined : parseVault(stored);
 }

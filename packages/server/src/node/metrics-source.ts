@@ -36,7 +36,7 @@ export function createMetricsSource(options: MeasuredComponents): MetricsSource 
     waitingWrites: () => pendingWrites.waitingCount,
     statePendingBytes: () => state.pendingBytes,
     auditQueue: () => audit.waitingCount,
-    auditSinkFailures: () => audit.sinkFailures,
+    auditDeviceFailures: () => audit.deviceFailures,
     auditFilesDeleted: options.auditFiles.deletedCount,
     auditSpace: () => options.auditFiles.monitor.space,
     offloadQueue: () => offload.waitingCount,

@@ -86,7 +86,7 @@ export async function openAudit(options: {
 
 function listAuditDirectories({ audit, auditBounds }: Pick<NodeConfig, 'audit' | 'auditBounds'>): readonly string[] {
   const configured = audit.flatMap((device) => {
-    const { target } = prepareAuditDevice(device).sink;
+    const { target } = prepareAuditDevice(device).writer;
     return target.kind === 'file' ? [dirname(target.path)] : [];
   });
   return auditBounds?.directory === undefined ? configured : [...configured, auditBounds.directory];

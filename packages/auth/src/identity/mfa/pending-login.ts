@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import type { AuthReply, Call, Decision, LoginGrant } from '@lockstep/contract/engine';
-import { parseStoredTokenSettings } from '@lockstep/contract/token-terms';
+import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
 import { generateUuid } from '@lockstep/contract/uuid';
 import type { IdentityFact, Pair, PendingLogin } from '../facts.generated.ts';
 import type { MfaConstraint } from './constraints.ts';
@@ -19,9 +19,9 @@ export function suspendLogin(
   constraints: readonly MfaConstraint[],
 ): { readonly fact: IdentityFact; readonly auth: AuthReply } {
   const requestId = generateUuid(random);
-  const { displayName, terms, payload } = login;
+  const { displayName, tokenSettings, payload } = login;
   const metadata = Object.entries(login.metadata).map(([key, value]) => ({ key, value }));
-  const pending = { ...origin, displayName, metadata, terms, payload, expiresMs: now + pendingLoginTtlMs };
+  const pending = { ...origin, displayName, metadata, tokenSettings, payload, expiresMs: now + pendingLoginTtlMs };
   return {
     fact: { type: 'pendingLoginStored', id: derivePendingLoginId(requestId), ...pending, isCompleted: false },
     auth: {
@@ -46,14 +46,14 @@ export function suspendLogin(
 }
 
 /** Rebuilds a suspended login. Its first phase has already checked the client's address. */
-export function resumeLogin({ displayName, metadata, terms, payload, deferred }: PendingLogin): LoginGrant {
+export function resumeLogin({ displayName, metadata, tokenSettings, payload, deferred }: PendingLogin): LoginGrant {
   return {
     alias: deferred && { name: deferred.aliasName, metadata: toRecord(deferred.aliasMetadata) },
     groups: deferred?.groups ?? [],
     allowsAnyLoginAddress: true,
     displayName,
     metadata: toRecord(metadata),
-    terms: parseStoredTokenSettings(terms),
+    tokenSettings: parseStoredTokenSettings(tokenSettings),
     payload,
   };
 }

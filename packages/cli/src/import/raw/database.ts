@@ -63,7 +63,11 @@ async function readStaticRole(mount: RawMount, name: string, source: JsonObject)
     isVolatile: true,
     write: async (migration, path) => {
       if (password === '')
-        return migration.report.addFinding(path, 'failed', 'the old Vault does not know its password: rotate it there');
+        return migration.report.addFinding(
+          path,
+          'failed',
+          'the source Vault does not know its password: rotate it there',
+        );
       // In a dry run, the role's connection may not exist yet.
       if (!migration.isDryRun || (await mount.to.request('GET', path)) !== undefined) {
         const body = { ...wanted, ...credential, replace: migration.replaces === true };
@@ -91,11 +95,15 @@ async function readNextRotationMs(mount: RawMount, name: string): Promise<number
 async function reportImminentRotations(migration: MigrationContext, mount: RawMount): Promise<void> {
   const at = `${mount.path}static-roles`;
   if ((await mount.storage.list('wal/')).length > 0)
-    reportUnenforcedRestriction(migration, at, 'the old Vault has an unfinished rotation: wait until it has finished');
+    reportUnenforcedRestriction(
+      migration,
+      at,
+      'the source Vault has an unfinished rotation: wait until it has finished',
+    );
   await mapConcurrently(await listNames(mount.from, at), mount.parallel, async (name) => {
     const nextMs = await readNextRotationMs(mount, name);
     if (nextMs > Date.now() + staticRotationMarginMs) return;
-    const reason = `the old Vault rotates it at ${new Date(nextMs).toISOString()}, too soon to hand it over: switch after that`;
+    const reason = `the source Vault rotates it at ${new Date(nextMs).toISOString()}, too soon to hand it over: switch after that`;
     reportUnenforcedRestriction(migration, `${at}/${name}`, reason);
   });
 }
@@ -117,8 +125,8 @@ async function takeOverDeleted(
   for (const name of kept) {
     const reason =
       list === 'config'
-        ? 'the old Vault needs the root password to revoke its leases: when they have ended,'
-        : `the old Vault rotates it at ${new Date(await readNextRotationMs(mount, name)).toISOString()}: before then,`;
+        ? 'the source Vault needs the root password to revoke its leases: when they have ended,'
+        : `the source Vault rotates it at ${new Date(await readNextRotationMs(mount, name)).toISOString()}: before then,`;
     migration.report.addFinding(`${at}/${name}`, 'incomplete', `${reason} delete it there and repeat this command`);
   }
 }

@@ -104,7 +104,7 @@ async function writeSecret(migration: MigrationContext, methodId: string, secret
   if (isChanged || conflict !== '') return;
   // The target still has the secret that was destroyed in the source, for example because a phone was lost.
   if (comparesOnly === true)
-    return report.addFinding(path, 'differs', 'it was destroyed in the old Vault: import again');
+    return report.addFinding(path, 'differs', 'it was destroyed in the source Vault: import again');
   if (!isDryRun) await to.request('POST', `${routes}/admin-destroy`, ids);
   report.count(group, 'moved');
 }

@@ -116,7 +116,7 @@ export class RawMountCopier {
         } else if (isSwitching)
           migration.report.addFinding(path, 'differs', 'only this cluster has it; --overwrite deletes it');
         else if (wasCopied)
-          migration.report.addFinding(path, 'differs', 'it was deleted in the old Vault after it was copied');
+          migration.report.addFinding(path, 'differs', 'it was deleted in the source Vault after it was copied');
       },
     });
   }

@@ -4,7 +4,7 @@ import { openHttpNodeConnectionPool } from '@lockstep/client/http-exchange';
 import * as engines from '@lockstep/test/support/migration/engine-scenarios.fixture';
 import * as logins from '@lockstep/test/support/migration/login-scenarios.fixture';
 import { VaultApi } from '@lockstep/test/support/migration/mount-scenario.fixture';
-import { type OpenBaoDevServer, startOpenBaoDevServer } from '@lockstep/test/support/old-vault.fixture';
+import { type OpenBaoDevServer, startOpenBaoDevServer } from '@lockstep/test/support/source-vault.fixture';
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { importIdentity } from '../identity.ts';
@@ -176,16 +176,18 @@ test.concurrent('takes over a database password only after the source has delete
   const soon = 'database/static-roles/soon';
   await source.write(soon, { db_name: 'shop', username: 'soon', rotation_period: '9m' });
   expect(await importMount('database', { isDryRun: true })).toEqual([]);
-  await expect(switchMount('database')).rejects.toThrow(/static-roles\/soon +the old Vault rotates it at .* too soon/);
+  await expect(switchMount('database')).rejects.toThrow(
+    /static-roles\/soon +the source Vault rotates it at .* too soon/,
+  );
   await source.write(soon, { db_name: 'shop', username: 'soon', rotation_period: '1h' });
   await importMount('database', { overwrites: true });
   const { findings } = await switchMount('database', () => work(cluster));
   expect(findings.map(({ path }) => path)).toEqual(['database/static-roles/billing', soon, 'database/config/shop']);
-  await expect(cluster.write('database/rotate-role/soon')).rejects.toThrow(/rotated by the old Vault/);
+  await expect(cluster.write('database/rotate-role/soon')).rejects.toThrow(/rotated by the source Vault/);
   await source.request('DELETE', soon);
   await switchOverMount(createMigration(), 'database', () => {});
   await cluster.write('database/rotate-role/soon');
-  await expect(cluster.write('database/rotate-role/billing')).rejects.toThrow(/rotated by the old Vault/);
+  await expect(cluster.write('database/rotate-role/billing')).rejects.toThrow(/rotated by the source Vault/);
   await verify(cluster);
 });
 

@@ -25,7 +25,7 @@ export async function checkForwarding(context: StatusContext, quietSeconds: numb
   status.findings.push({
     kind: 'afterwards',
     path: 'sys/forwarding',
-    problem: 'the cluster still sends unknown tokens and leases to the old Vault',
+    problem: 'the cluster still sends unknown tokens and leases to the source Vault',
     next: 'Run: lockstep delete sys/forwarding',
   });
   if (quietSeconds > 0) checkQuietPeriod(context, forwarding, quietSeconds);
@@ -60,7 +60,7 @@ function checkQuietPeriod({ status }: StatusContext, forwarding: JsonObject, qui
     // Further uses within the resolution are not recorded.
     const wait = describeWait(Date.parse(time) + Number(forwarding['resolution']) * 1000);
     if (wait === undefined) continue;
-    const use = kind === 'token' ? 'used a token of the old Vault' : 'was forwarded to this auth method';
+    const use = kind === 'token' ? 'used a token of the source Vault' : 'was forwarded to this auth method';
     const next = `Have the client log in to Lockstep, and wait ${wait}`;
     status.findings.push({
       kind: 'in-use',
@@ -113,7 +113,7 @@ export async function checkSeals({ to, status, ignored }: StatusContext): Promis
       status.findings.push({
         kind: 'unchecked',
         path: 'sys/seals',
-        problem: `the transit seal "${getStringField(seal, 'name')}" may unseal the cluster with the old Vault`,
+        problem: `the transit seal "${getStringField(seal, 'name')}" may unseal the cluster with the source Vault`,
         next: 'Replace the seal. If it uses another server, pass --ignore sys/seals.',
       });
 }

@@ -11,9 +11,9 @@ import { type LiveToken, runCheck, type StatusContext } from './migration-status
  * @param uncounted - The reason why a token is no dependency, by accessor.
  */
 export async function checkCredentials(context: StatusContext, uncounted: ReadonlyMap<string, string>): Promise<void> {
-  const forTokens = 'list and sudo on this path, and update on auth/token/lookup-accessor, in the old Vault';
+  const forTokens = 'list and sudo on this path, and update on auth/token/lookup-accessor, in the source Vault';
   await runCheck(context, 'auth/token/accessors', forTokens, () => checkTokens(context, uncounted));
-  await runCheck(context, 'sys/leases/lookup', 'list and sudo below this path in the old Vault', () =>
+  await runCheck(context, 'sys/leases/lookup', 'list and sudo below this path in the source Vault', () =>
     checkLeases(context),
   );
 }
@@ -38,7 +38,7 @@ async function checkTokens(context: StatusContext, uncounted: ReadonlyMap<string
     kind: 'in-use',
     path: `${namespace}auth/token/`,
     problem: `live tokens: ${expiries.length + others}${others > 0 ? '' : describeExpiry(expiries)}`,
-    next: 'Have their clients log in to Lockstep. Then let the tokens expire, or revoke them by accessor in the old Vault.',
+    next: 'Have their clients log in to Lockstep. Then let the tokens expire, or revoke them by accessor in the source Vault.',
   });
 }
 
@@ -91,8 +91,8 @@ async function checkLeases({ from, namespace, status }: StatusContext): Promise<
     status.findings.push({
       kind: 'in-use',
       path: `${namespace}${prefix}`,
-      problem: `leases that only the old Vault can revoke: ${count}`,
-      next: 'Have their clients get new credentials from Lockstep. Then let the leases expire, or revoke this prefix in the old Vault only.',
+      problem: `leases that only the source Vault can revoke: ${count}`,
+      next: 'Have their clients get new credentials from Lockstep. Then let the leases expire, or revoke this prefix in the source Vault only.',
     });
   }
 }

@@ -26,7 +26,7 @@ export async function checkKeys(context: StatusContext, mount: string, type: str
   context.status.findings.push({
     kind: 'in-use',
     path: mount,
-    problem: `keys that only the old Vault has: ${names}`,
+    problem: `keys that only the source Vault has: ${names}`,
     next: `Import the mount with --raw. If they are not needed, delete them there or pass --ignore ${mount.slice(0, -1)}.`,
   });
 }

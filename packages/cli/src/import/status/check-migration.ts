@@ -14,7 +14,7 @@ export async function checkMigration(root: StatusContext, quietSeconds: number):
       uncounted.set(await checkForwarding(root, quietSeconds), 'forwarding token');
     });
     await runCheck(root, 'sys/seals', 'read and sudo on this path in Lockstep', () => checkSeals(root));
-    await runCheck(root, 'auth/token/lookup-self', 'the default policy in the old Vault', async () => {
+    await runCheck(root, 'auth/token/lookup-self', 'the default policy in the source Vault', async () => {
       const own = await readRequired(root.from, 'auth/token/lookup-self');
       uncounted.set(getStringField(own, 'accessor'), "this command's token");
     });
@@ -25,7 +25,7 @@ export async function checkMigration(root: StatusContext, quietSeconds: number):
       await checkMounts(context);
       await checkMfaEnforcements(context);
       await checkCredentials(context, uncounted);
-      await runCheck(context, 'sys/namespaces', 'list on this path in the old Vault', async () => {
+      await runCheck(context, 'sys/namespaces', 'list on this path in the source Vault', async () => {
         namespaces.push(...(await listChildNamespaces(context, namespacesMax - namespaces.length)));
       });
     }
@@ -47,7 +47,7 @@ async function listChildNamespaces(
       kind: 'unchecked',
       path,
       problem: 'the namespace is locked',
-      next: 'Unlock it in the old Vault.',
+      next: 'Unlock it in the source Vault.',
     });
     return [];
   });

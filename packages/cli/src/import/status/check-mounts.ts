@@ -40,7 +40,7 @@ export async function checkMfaEnforcements(context: StatusContext): Promise<void
       const path = `${list}/${name}`;
       if (copied.has(name) || ignored.has(path)) continue;
       const next = `Run a full import with --raw. If it is not needed, pass --ignore ${path}.`;
-      status.findings.push({ kind: 'in-use', path, problem: 'only the old Vault requires this MFA', next });
+      status.findings.push({ kind: 'in-use', path, problem: 'only the source Vault requires this MFA', next });
     }
   });
 }
@@ -58,7 +58,7 @@ function reportMissingMount({ status }: StatusContext, { path, type }: Mount): v
   status.findings.push({
     kind: 'in-use',
     path,
-    problem: `this ${type} mount exists only in the old Vault`,
+    problem: `this ${type} mount exists only in the source Vault`,
     next: `Import it. If it is not needed, pass --ignore ${path.slice(0, -1)}.`,
   });
 }
@@ -79,9 +79,9 @@ async function checkRotations({ from, to, status }: StatusContext, mount: string
       path,
       problem:
         target === undefined
-          ? 'only the old Vault rotates this password'
-          : 'the old Vault rotated this password after the import',
-      next: 'Import the mount again with --raw, or delete the role in the old Vault and create it in Lockstep.',
+          ? 'only the source Vault rotates this password'
+          : 'the source Vault rotated this password after the import',
+      next: 'Import the mount again with --raw, or delete the role in the source Vault and create it in Lockstep.',
     });
   }
   for (const folder of ['config', 'static-roles'])
@@ -91,7 +91,7 @@ async function checkRotations({ from, to, status }: StatusContext, mount: string
       status.findings.push({
         kind: 'afterwards',
         path: mount,
-        problem: 'the old Vault owns the rotation of passwords',
+        problem: 'the source Vault owns the rotation of passwords',
         next,
       });
       return;
@@ -109,7 +109,7 @@ async function checkIssuer({ from, to, status }: StatusContext, mount: string): 
   status.findings.push({
     kind: 'in-use',
     path: mount,
-    problem: 'the auth method fetches its keys from the old Vault',
+    problem: 'the auth method fetches its keys from the source Vault',
     next: `Configure another issuer. If Lockstep takes over that address, pass --ignore ${mount.slice(0, -1)}.`,
   });
 }

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type OpenBaoDevServer, startOpenBaoDevServer } from '@lockstep/test/support/old-vault.fixture';
+import { type OpenBaoDevServer, startOpenBaoDevServer } from '@lockstep/test/support/source-vault.fixture';
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { startStaticRoleDatabase } from '@lockstep/test/support/static-role.fixture';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
@@ -85,7 +85,7 @@ test('a mount blocks until it is switched, and the forwarding and root tokens do
   expect(code).toBe(0);
 });
 
-test('a static role blocks while only the old Vault has its password', async () => {
+test('a static role blocks while only the source Vault has its password', async () => {
   const database = await startStaticRoleDatabase();
   onTestFinished(database.stop);
   await database.configure((path, body) => old.call('POST', path, body));
@@ -100,7 +100,7 @@ test('a static role blocks while only the old Vault has its password', async () 
   await old.call('DELETE', 'sys/mounts/database');
 });
 
-test('a key or an MFA enforcement blocks while only the old Vault has it', async () => {
+test('a key or an MFA enforcement blocks while only the source Vault has it', async () => {
   const mounts = ['pki', 'ssh', 'totp', 'transit'];
   for (const type of mounts) await old.call('POST', `sys/mounts/${type}`, { type });
   await old.call('POST', 'pki/root/generate/internal', { common_name: 'a', key_type: 'ec' });
@@ -164,7 +164,7 @@ test('tokens, leases and mounts of a nested namespace block, whichever namespace
   expect((await readStatus()).blockers).toEqual([]);
 });
 
-test('a JWT method that trusts the identity provider of the old Vault blocks', async () => {
+test('a JWT method that trusts the identity provider of the source Vault blocks', async () => {
   await node.call('POST', 'sys/auth/jwt', { body: { type: 'jwt' } });
   const body = { jwks_url: `${old.address}/v1/identity/oidc/.well-known/keys` };
   await old.call('POST', 'identity/oidc/key/a', { allowed_client_ids: '*' });

@@ -135,7 +135,7 @@ const deviceSchema = createConfigSectionSchema({
 /** Returns the schema of the `audit` setting. Paths are relative to the configuration file `file`. */
 export function createAuditDevicesSchema(file: string): z.ZodType<readonly AuditDeviceConfig[]> {
   return createListSchema(deviceSchema.transform(withConfigErrorsAsZodIssues((device) => readDevice(file, device))))
-    .min(1, 'must name at least one sink: every request must be audited')
+    .min(1, 'must name at least one device: every request must be audited')
     .max(devicesMax, `must name at most ${devicesMax}`)
     .transform(
       withConfigErrorsAsZodIssues((given) => {

@@ -1,6 +1,6 @@
 import { constants, open } from 'node:fs/promises';
 import { basename, dirname, resolve } from 'node:path';
-import type { AuditDeviceDestination } from '@lockstep/audit/sink-kind';
+import type { AuditDeviceDestination } from '@lockstep/audit/device-type';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { AuditApiRestrictions } from './audit-config.ts';
 import type { PreparedAuditDevice } from './prepare-device.ts';
@@ -20,7 +20,7 @@ export async function requireAllowedAuditDevice(
     );
   if (device.prefix !== '' && !restrictions.allowsPrefix)
     throw fieldError('prefix', "is not allowed by audit_by_api in this node's configuration");
-  await requireAllowedTarget(device.sink.target, restrictions);
+  await requireAllowedTarget(device.writer.target, restrictions);
 }
 
 async function requireAllowedTarget(

@@ -8,7 +8,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { DeviceRecord } from '@lockstep/engine-system/audit/facts.generated';
 import { auditDeviceOpenTimeoutMs, auditDeviceOpenRetryMs } from '../../limits.ts';
 import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
-import { AuditDeviceFailureLogger } from './sink-failure-log.ts';
+import { AuditDeviceFailureLogger } from './device-failure-log.ts';
 import type { AuditApiRestrictions, AuditDeviceConfig } from './audit-config.ts';
 import { requireAllowedAuditDevice } from './device-restrictions.ts';
 import { prepareAuditDevice } from './prepare-device.ts';
@@ -208,7 +208,7 @@ class DeviceOpener {
   async open(config: AuditDeviceConfig): Promise<AuditDevice> {
     const { log, wallMs } = this.#options;
     const { name = 'file', rotation } = config;
-    const { sink: prepared, form, prefix } = prepareAuditDevice(config);
+    const { writer: prepared, form, prefix } = prepareAuditDevice(config);
     const onFailure = (error: unknown): void =>
       log.error('audit-not-rotated', { device: name, ...toErrorLogFields(error) });
     const onDeleted = (file: DeletedAuditFile): void => {
@@ -217,9 +217,9 @@ class DeviceOpener {
       // Ignore the error here, because `AuditTrail` reports its own write failures.
       trail.record('response', formatDeletion(name, file)).catch(() => undefined);
     };
-    const sink = await prepared.open({ wallMs, rotation, onFailure, onDeleted });
+    const writer = await prepared.open({ wallMs, rotation, onFailure, onDeleted });
     const trail = new AuditTrail({
-      sink,
+      writer,
       prefix,
       wallMs,
       run: randomUUID(),

@@ -97,8 +97,8 @@ function findFileDevice(
   for (const device of devices) {
     const { name = 'file' } = device;
     if (wanted !== undefined && name !== wanted) continue;
-    const { sink, form } = prepareAuditDevice(device);
-    if (sink.target.kind === 'file') return { name, path: sink.target.path, form };
+    const { writer, form } = prepareAuditDevice(device);
+    if (writer.target.kind === 'file') return { name, path: writer.target.path, form };
   }
   if (wanted !== undefined) throw fieldError('device', 'must be an audit device that is a file');
   throw new LockstepError('failed-precondition', 'the node has no file audit device to search');

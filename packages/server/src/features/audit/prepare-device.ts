@@ -1,16 +1,18 @@
 import { type AuditLineFormat, parseDeviceOptions } from '@lockstep/audit/line-format';
-import type { ValidatedSinkConfig, AuditDeviceType } from '@lockstep/audit/sink-kind';
-import * as sinks from '@lockstep/audit/sinks';
+import type { ValidatedDeviceOptions, AuditDeviceType } from '@lockstep/audit/device-type';
+import * as deviceTypes from '@lockstep/audit/device-types';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { AuditDeviceConfig } from './audit-config.ts';
 
-const kinds: ReadonlyMap<string, AuditDeviceType> = new Map(Object.values(sinks).map((sink) => [sink.kind, sink]));
+const kinds: ReadonlyMap<string, AuditDeviceType> = new Map(
+  Object.values(deviceTypes).map((type) => [type.kind, type]),
+);
 
 export const auditDeviceTypeNames: readonly string[] = [...kinds.keys()].sort();
 
 /** An audit device with validated options, ready to be opened. */
 export interface PreparedAuditDevice {
-  readonly sink: ValidatedSinkConfig;
+  readonly writer: ValidatedDeviceOptions;
   readonly form: AuditLineFormat;
   readonly prefix: string;
   readonly skipsTest: boolean;
@@ -23,7 +25,7 @@ export function prepareAuditDevice(device: AuditDeviceConfig): PreparedAuditDevi
   if (kind === undefined) throw new LockstepError('invalid-input', `unknown backend type: "${device.type}"`);
   const file = device.path === undefined ? {} : { file_path: device.path };
   const { own, ...common } = parseDeviceOptions({ ...device.options, ...device.fromFiles, ...file });
-  return { ...common, sink: kind.prepare(own) };
+  return { ...common, writer: kind.prepare(own) };
 }
 
 /** Returns a device's options as `sys/audit` lists them. */

@@ -51,7 +51,7 @@ export function authorizeForwardedRequest(
   if (vault.token === '')
     throw new LockstepError(
       'failed-precondition',
-      'forwarding to the old Vault needs a token for locally authenticated clients; set one in sys/forwarding',
+      'forwarding to the source Vault needs a token for locally authenticated clients; set one in sys/forwarding',
     );
   return { principal, token: to.token };
 }

@@ -2,7 +2,7 @@ import { derivePendingLoginId } from '@lockstep/auth/identity/mfa/pending-login'
 import { readPendingLogin } from '@lockstep/auth/identity/mfa/records';
 import { readTokenRecordByAccessor } from '@lockstep/auth/token/lookup';
 import { Secret } from '@lockstep/contract/secret';
-import type { ForwardedMount, OldVault } from '@lockstep/engine-system/forwarding/facts.generated';
+import type { ForwardedMount, SourceVault } from '@lockstep/engine-system/forwarding/facts.generated';
 import { readForwardedMounts, readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { type TimeMs, rootNamespace } from '@lockstep/contract/ids';
@@ -15,7 +15,7 @@ import { rootScope } from '../../request/scope.ts';
 
 /** The target and credentials of a forwarded request. */
 export interface ForwardingDestination {
-  readonly vault: OldVault;
+  readonly vault: SourceVault;
   /**
    * The forwarded mount. Undefined if the request concerns a token or lease of the Vault server being migrated from.
    */

@@ -13,7 +13,7 @@ import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
 import type { RequestAuditWriter } from '../../request/audit/request-auditor.ts';
 import type { Host } from '../../request/host.ts';
 import { resolveMount } from '../../request/pipeline/1-resolve/resolve-mount.ts';
-import { fetchFromSourceVault, forwardedRequestHeader } from './fetch-old-vault.ts';
+import { fetchFromSourceVault, forwardedRequestHeader } from './fetch-from-source-vault.ts';
 import { type ForwardingDestination, resolveForwardingDestination } from './destination.ts';
 import { recordForwardedWrite } from './journal.ts';
 import type { ForwardedRequestOrigin } from './forwarding-limiter.ts';
@@ -83,7 +83,7 @@ export async function forwardRequest(
   if (status >= 300 && status < 400)
     throw new LockstepError(
       'unavailable',
-      'the old Vault returned a redirect; configure its active node in sys/forwarding',
+      'the source Vault returned a redirect; configure its active node in sys/forwarding',
     );
   if (status < 300 && revocationPaths.test(request.path)) await cleanUpAfterForwardedRevocation(forwarding, request);
   if (destination.mount !== undefined && changesMount(host, request, destination) && isJournaled(status, client))
@@ -150,7 +150,7 @@ function provesTokenValid({ path }: ApiRequest, { http }: Reply): boolean {
 /** Throws `failed-precondition` if forwarding would loop or could not preserve the request's semantics. */
 function requireForwardable(request: ApiRequest): void {
   const reject = (reason: string): never => {
-    throw new LockstepError('failed-precondition', `cannot forward this request to the old Vault: ${reason}`);
+    throw new LockstepError('failed-precondition', `cannot forward this request to the source Vault: ${reason}`);
   };
   if (request.transport === 'grpc') reject('forwarding works over HTTP only');
   if ((request.headerValues?.(forwardedRequestHeader) ?? []).length > 0) reject('forwarding loop detected');

@@ -1,6 +1,6 @@
 import { legacyTokenFields } from '@lockstep/auth/roles/legacy-token-fields';
 import { RouteTable } from '@lockstep/contract/route-table';
-import { tokenSettingFields } from '@lockstep/contract/token-terms';
+import { tokenSettingFields } from '@lockstep/contract/token-settings';
 import type { ApiRequest } from '../../request/api-request.ts';
 import * as engines from '../../engines.ts';
 import {

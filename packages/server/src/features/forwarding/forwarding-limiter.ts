@@ -29,7 +29,7 @@ export class ForwardingLimiter {
 }
 
 function createLimiter(limits: ConcurrencyLimits): ConcurrencyLimiter {
-  const message = `${limits.inFlightMax} requests to the old Vault are already in flight; nothing was changed`;
+  const message = `${limits.inFlightMax} requests to the source Vault are already in flight; nothing was changed`;
   return new ConcurrencyLimiter(limits, (reason) =>
     reason === 'aborted' ? createClientDisconnectedError() : new LockstepError('unavailable', message),
   );

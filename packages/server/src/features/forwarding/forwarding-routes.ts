@@ -14,7 +14,7 @@ import type { ReadableState } from '@lockstep/contract/state';
 import {
   type ForwardingFact,
   forwardingFacts,
-  type OldVault,
+  type SourceVault,
 } from '@lockstep/engine-system/forwarding/facts.generated';
 import {
   parseResumeMountWritesJobKey,
@@ -26,7 +26,7 @@ import { trimmedField } from '@lockstep/contract/canonical';
 import { requirePathOutsideNamespaces } from '@lockstep/engine-system/mount-path';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import type { Host } from '../../request/host.ts';
-import { fetchFromSourceVault } from './fetch-old-vault.ts';
+import { fetchFromSourceVault } from './fetch-from-source-vault.ts';
 import { migrationJournalRoutes, requireNoForwardedWritesSince } from './journal.ts';
 import {
   forwardedMountsMax,
@@ -44,7 +44,7 @@ const tokenLengthMax = 512;
 export function forwardingRoutes(host: Pick<Host, 'areExternalCallsAllowed'>): Engine {
   return defineEngine<ForwardingFact>({
     kind: 'forwarding',
-    description: 'request forwarding to the old Vault',
+    description: 'request forwarding to the source Vault',
     facts: forwardingFacts,
     routes: [...vaultRoutes(host), ...mountRoutes(), ...migrationJournalRoutes()],
     due: expireHold,
@@ -74,10 +74,10 @@ function vaultRoutes(host: Pick<Host, 'areExternalCallsAllowed'>): readonly Rout
     route({
       operation: 'delete',
       path: 'forwarding',
-      summary: 'Stop forwarding and stop accepting tokens of the old Vault',
+      summary: 'Stop forwarding and stop accepting tokens of the source Vault',
       needsSudo: true,
       fields: {},
-      handle: () => ({ facts: [{ type: 'oldVaultRemoved' }], reply: {} }),
+      handle: () => ({ facts: [{ type: 'sourceVaultRemoved' }], reply: {} }),
     }),
   ];
 }
@@ -90,25 +90,25 @@ function configureRoute(host: Pick<Host, 'areExternalCallsAllowed'>): Route<Forw
     needsSudo: true,
     fields: {
       address: textField({
-        description: 'Address of the old Vault, such as https://vault.example.com:8200',
+        description: 'Address of the source Vault, such as https://vault.example.com:8200',
         required: true,
       }),
       ca_cert: textField({
-        description: 'PEM CA certificates for verifying the old Vault',
+        description: 'PEM CA certificates for verifying the source Vault',
         default: '',
         max: caBundleLengthMax,
       }),
       token: trimmedField(
         textField({
-          description: 'Token used at the old Vault for locally authenticated clients; unchanged if omitted',
+          description: 'Token used at the source Vault for locally authenticated clients; unchanged if omitted',
           max: tokenLengthMax,
         }),
       ),
       timeout: durationField({
-        description: 'Timeout for requests to the old Vault',
+        description: 'Timeout for requests to the source Vault',
         default: defaultForwardingTimeoutSeconds,
       }),
-      honour_tokens: booleanField({ description: 'Accept tokens issued by the old Vault', default: true }),
+      honour_tokens: booleanField({ description: 'Accept tokens issued by the source Vault', default: true }),
     },
     handle: async (call, fields) => {
       if (!host.areExternalCallsAllowed()) throw createExternalCallsPausedError();
@@ -120,7 +120,7 @@ function configureRoute(host: Pick<Host, 'areExternalCallsAllowed'>): Route<Forw
         isTrusted: fields.honour_tokens,
       };
       await requireVault(vault, call.signal);
-      return { facts: [{ type: 'oldVaultConfigured', ...vault }, ...startUsageRecords(call)], reply: {} };
+      return { facts: [{ type: 'sourceVaultConfigured', ...vault }, ...startUsageRecords(call)], reply: {} };
     },
   });
 }
@@ -132,7 +132,7 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
     route({
       operation: 'write',
       path: 'forwarding/mounts/:path*',
-      summary: 'Forward a mount to the old Vault, even if a local mount has the same path',
+      summary: 'Forward a mount to the source Vault, even if a local mount has the same path',
       needsSudo: true,
       fields: {
         path: mountPathField,
@@ -196,7 +196,7 @@ function requireHeld(state: ReadableState, path: string, until: string): void {
   if (mount?.isHeld === true && mount.heldUntilMs === Date.parse(until)) return;
   throw new LockstepError(
     'failed-precondition',
-    `the write hold on ${path} has ended; the old Vault may have newer writes`,
+    `the write hold on ${path} has ended; the source Vault may have newer writes`,
   );
 }
 
@@ -212,7 +212,7 @@ async function expireHold({ state, now }: Call, dueKey: string): Promise<Decisio
   return { facts: [{ type: 'mountForwarded', path: mount.path, isHeld: false, heldUntilMs: 0 }], reply: {} };
 }
 
-function formatConfig(vault: OldVault, mounts: ReturnType<typeof readForwardedMounts>): JsonObject {
+function formatConfig(vault: SourceVault, mounts: ReturnType<typeof readForwardedMounts>): JsonObject {
   return {
     address: vault.address,
     ca_cert: vault.ca,
@@ -227,7 +227,7 @@ function requireConfigured(call: Call): void {
   if (readSourceVaultConfig(call.state) === undefined)
     throw new LockstepError(
       'failed-precondition',
-      'no old Vault is configured; write its address to sys/forwarding first',
+      'no source Vault is configured; write its address to sys/forwarding first',
     );
 }
 
@@ -253,7 +253,7 @@ function parseMountPath(input: string): string {
 }
 
 /** Checks that a Vault server responds at the configured address. Also verifies the token, if one is set. */
-async function requireVault(vault: OldVault, signal: AbortSignal): Promise<void> {
+async function requireVault(vault: SourceVault, signal: AbortSignal): Promise<void> {
   const status = await fetchFromSourceVault(vault, 'sys/seal-status', {}, signal);
   const body: unknown = await status.json().catch(() => undefined);
   if (status.status !== 200 || typeof body !== 'object' || body === null || !('sealed' in body))
@@ -261,5 +261,5 @@ async function requireVault(vault: OldVault, signal: AbortSignal): Promise<void>
   if (vault.token === '') return;
   const headers = { 'x-vault-token': vault.token };
   const { status: lookupStatus } = await fetchFromSourceVault(vault, 'auth/token/lookup-self', { headers }, signal);
-  if (lookupStatus !== 200) throw fieldError('token', 'is not valid at the old Vault');
+  if (lookupStatus !== 200) throw fieldError('token', 'is not valid at the source Vault');
 }

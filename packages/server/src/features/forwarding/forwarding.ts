@@ -13,7 +13,7 @@ import {
   unauthenticatedForwardingQueueMax,
 } from './limits.ts';
 import { ForwardingLimiter } from './forwarding-limiter.ts';
-import { SourceVaultTokenCache } from './old-tokens.ts';
+import { SourceVaultTokenCache } from './source-vault-tokens.ts';
 import { SourceVaultUseRecorder } from './source-usage.ts';
 import { TokenCidrEnforcer } from './token-bindings.ts';
 import { rootScope } from '../../request/scope.ts';

@@ -26,7 +26,7 @@ import type { Host } from '../../request/host.ts';
  * @throws {LockstepError} `outcome-unknown` if the mount may have been migrated without this write.
  */
 export async function recordForwardedWrite(host: Host, mount: string, path: string): Promise<void> {
-  const reason = 'the old Vault took this write, but its mount may have moved without it: read before writing again';
+  const reason = 'the source Vault took this write, but its mount may have moved without it: read before writing again';
   const isSafe = await appendToJournal(host, mount, path).catch((cause: unknown) => {
     throw cause instanceof LockstepError ? new LockstepError('outcome-unknown', reason, { cause }) : cause;
   });

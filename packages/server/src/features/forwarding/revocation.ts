@@ -9,8 +9,8 @@ import type { ApiRequest } from '../../request/api-request.ts';
 import { revokeLeasesOfToken } from '../leases/revoke-leases.ts';
 import { authenticateRequest } from '../../request/pipeline/3-admit/authenticate.ts';
 import type { Host } from '../../request/host.ts';
-import { fetchFromSourceVault } from './fetch-old-vault.ts';
-import { deriveSourceVaultTokenId } from './old-tokens.ts';
+import { fetchFromSourceVault } from './fetch-from-source-vault.ts';
+import { deriveSourceVaultTokenId } from './source-vault-tokens.ts';
 import { sourceVaultTokenIdPrefix } from '../../request/pipeline/3-admit/source-vault-identity.ts';
 import type { ForwardingLimitersAndCaches } from './forwarding.ts';
 import { rootScope } from '../../request/scope.ts';
@@ -52,7 +52,7 @@ export async function forwardPrefixRevocation(
 function unconfirmedError(reason: string): LockstepError {
   return new LockstepError(
     'outcome-unknown',
-    `the prefix is revoked in this cluster, but the old Vault did not confirm (${reason}); revoke it there`,
+    `the prefix is revoked in this cluster, but the source Vault did not confirm (${reason}); revoke it there`,
   );
 }
 
@@ -82,7 +82,7 @@ export function rejectUnmountOfForwardedMount(host: Host, request: ApiRequest, n
     throw new LockstepError('denied', 'permission denied');
   throw new LockstepError(
     'failed-precondition',
-    `mount ${mount} is forwarded; disable it at the old Vault, then delete sys/forwarding/mounts/${mount}`,
+    `mount ${mount} is forwarded; disable it at the source Vault, then delete sys/forwarding/mounts/${mount}`,
   );
 }
 

@@ -7,7 +7,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import {
   type ForwardingFact,
   forwardingFacts,
-  type OldVault,
+  type SourceVault,
   type SourceVaultUse,
 } from '@lockstep/engine-system/forwarding/facts.generated';
 import {
@@ -21,9 +21,9 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
-import { fetchFromSourceVault } from './fetch-old-vault.ts';
+import { fetchFromSourceVault } from './fetch-from-source-vault.ts';
 import { listedSourceVaultUsesMax, sourceVaultUseIntervalMs } from './limits.ts';
-import { parseTokenLookupResponse } from './old-tokens.ts';
+import { parseTokenLookupResponse } from './source-vault-tokens.ts';
 
 const usageFactVersion = 5;
 const startUse = { kind: 'start', mount: '', operation: '', remoteAddress: '' };
@@ -60,7 +60,9 @@ export class SourceVaultUseRecorder {
       .recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs)
       .catch((cause: unknown) => {
         if (!(cause instanceof LockstepError) || cause.code !== 'outcome-unknown') throw cause;
-        throw new LockstepError('unavailable', 'the use of the old Vault could not be recorded; try again', { cause });
+        throw new LockstepError('unavailable', 'the use of the source Vault could not be recorded; try again', {
+          cause,
+        });
       });
   }
 }
@@ -76,7 +78,7 @@ export function createForwardingStatusRoute(host: Pick<Host, 'areExternalCallsAl
   return createRouteFactory<ForwardingFact>()({
     operation: 'read',
     path: 'forwarding/status',
-    summary: 'Read the forwarded mounts and the latest uses of the old Vault by any node',
+    summary: 'Read the forwarded mounts and the latest uses of the source Vault by any node',
     needsSudo: true,
     fields: {},
     handle: async (call) => {
@@ -114,7 +116,7 @@ async function formatUsage({ state, cluster }: Call): Promise<JsonObject> {
 /** Returns the source Vault's cluster ID and the accessor of the forwarding token, or the reason that they are unknown. */
 async function identifySource(
   host: Pick<Host, 'areExternalCallsAllowed'>,
-  vault: OldVault,
+  vault: SourceVault,
   signal: AbortSignal,
 ): Promise<JsonObject> {
   try {

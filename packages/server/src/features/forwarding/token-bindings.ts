@@ -2,11 +2,11 @@ import { hash } from 'node:crypto';
 import { isAddressInCidrs } from '@lockstep/net/cidr';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
-import type { OldVault } from '@lockstep/engine-system/forwarding/facts.generated';
+import type { SourceVault } from '@lockstep/engine-system/forwarding/facts.generated';
 import type { ApiRequest } from '../../request/api-request.ts';
-import { fetchFromSourceVault } from './fetch-old-vault.ts';
+import { fetchFromSourceVault } from './fetch-from-source-vault.ts';
 import { tokenCidrCacheTtlMs, cachedSourceVaultTokensMax } from './limits.ts';
-import { parseBoundCidrs, parseTokenLookupResponse } from './old-tokens.ts';
+import { parseBoundCidrs, parseTokenLookupResponse } from './source-vault-tokens.ts';
 
 /**
  * Paths that take a wrapping token. Such a token has no `bound_cidrs`, and `lookup-self` would consume its only use.
@@ -33,7 +33,7 @@ export class TokenCidrEnforcer {
    *
    * @throws {LockstepError} `denied` if the token is bound to other addresses.
    */
-  async enforce(vault: OldVault, { token, path, remoteAddress, signal }: ApiRequest): Promise<Secret | undefined> {
+  async enforce(vault: SourceVault, { token, path, remoteAddress, signal }: ApiRequest): Promise<Secret | undefined> {
     if (token === undefined) return undefined;
     const key = hash('sha256', token.reveal());
     let binding = this.#cache.get(key);
@@ -53,7 +53,7 @@ export class TokenCidrEnforcer {
 }
 
 async function lookUp(
-  vault: OldVault,
+  vault: SourceVault,
   token: Secret,
   signal: AbortSignal,
 ): ReturnType<typeof parseTokenLookupResponse> {
@@ -66,7 +66,7 @@ async function lookUp(
 }
 
 async function lookUpSelf(
-  vault: OldVault,
+  vault: SourceVault,
   token: Secret,
   signal: AbortSignal,
 ): ReturnType<typeof parseTokenLookupResponse> {

@@ -2,7 +2,11 @@ import type { Operation } from '@lockstep/contract/engine';
 import { errorTable } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { UnaryResponse } from '../../request/api-request.ts';
-import { type ErrorReply, isEmptyReadResult, buildResponseEnvelope } from '../../request/pipeline/5-respond/response-format.ts';
+import {
+  type ErrorReply,
+  isEmptyReadResult,
+  buildResponseEnvelope,
+} from '../../request/pipeline/5-respond/response-format.ts';
 
 /** A buffered HTTP response. An undefined body is sent as empty. */
 export interface HttpReply {

@@ -8,7 +8,7 @@ import {
   formatAuditRequest,
   formatAuditResponse,
 } from '@lockstep/audit/entry';
-import { AuditHasher } from '@lockstep/audit/fingerprint';
+import { AuditHasher } from '@lockstep/audit/audit-hasher';
 import type { AuditLineFormat } from '@lockstep/audit/line-format';
 import { UnauthenticatedAuditLimiter } from '@lockstep/audit/unauthenticated-limiter';
 import { isListOperation } from '@lockstep/contract/operation';
@@ -45,7 +45,7 @@ export type AuditableRequest = Pick<
 };
 
 /**
- * Writes a request's two audit lines: one before handling and one before responding. Each call resolves once a sink has
+ * Writes a request's two audit lines: one before handling and one before responding. Each call resolves once a device has
  * the line.
  */
 export interface RequestAuditWriter {
@@ -104,7 +104,7 @@ export class RequestAuditor {
   }
 
   /** Number of failed writes to audit devices since process start. */
-  get sinkFailures(): { readonly request: number; readonly response: number } {
+  get deviceFailures(): { readonly request: number; readonly response: number } {
     return this.#lines.failures;
   }
 

@@ -11,7 +11,7 @@ export interface MetricsSource {
   readonly waitingWrites: () => number;
   readonly statePendingBytes: () => number;
   readonly auditQueue: () => number;
-  readonly auditSinkFailures: () => { readonly request: number; readonly response: number };
+  readonly auditDeviceFailures: () => { readonly request: number; readonly response: number };
   readonly auditFilesDeleted: () => number;
   /** Returns the space on the fullest audit volume, or undefined if the node writes no audit file. */
   readonly auditSpace: () => Pick<DiskSpace, 'freeBytes' | 'warnBytes'> | undefined;
@@ -73,20 +73,20 @@ export function defineCounters(source: MetricsSource): readonly MetricDefinition
   ];
 }
 
-function auditCounters({ auditSinkFailures, auditFilesDeleted }: MetricsSource): readonly MetricDefinition[] {
-  const sinkFailures = (): number => auditSinkFailures().request + auditSinkFailures().response;
+function auditCounters({ auditDeviceFailures, auditFilesDeleted }: MetricsSource): readonly MetricDefinition[] {
+  const deviceFailures = (): number => auditDeviceFailures().request + auditDeviceFailures().response;
   return [
-    ['lockstep_audit_sink_failures_total', 'Audit lines that a sink failed to write', sinkFailures],
+    ['lockstep_audit_sink_failures_total', 'Audit lines that a device failed to write', deviceFailures],
     ['lockstep_audit_files_deleted_total', 'Rotated audit files deleted by a retention limit', auditFilesDeleted],
     [
       'vault_audit_log_request_failure',
-      'Audit request lines that a sink failed to write',
-      () => auditSinkFailures().request,
+      'Audit request lines that a device failed to write',
+      () => auditDeviceFailures().request,
     ],
     [
       'vault_audit_log_response_failure',
-      'Audit response lines that a sink failed to write',
-      () => auditSinkFailures().response,
+      'Audit response lines that a device failed to write',
+      () => auditDeviceFailures().response,
     ],
   ];
 }

@@ -9,7 +9,7 @@ export interface TraceableRequest extends Pick<TracedRequest, 'requestId' | 'ope
   readonly headerValues?: (name: string) => readonly string[];
 }
 
-/** The steps of the request pipeline in `request.ts`. */
+/** The steps of the request pipeline in `handle-request.ts`. */
 export type TraceStepName = 'confirm-read' | 'admit' | 'audit' | 'handle' | 'record' | 'respond';
 
 export interface TraceStep {

@@ -59,7 +59,10 @@ export function writeWebhook(host: Host, call: Call, values: Values): Decision<W
   // Reject tokens issued by the Vault server being migrated from. Their entities do not exist in this cluster, so deny
   // rules with identity templates could not be enforced.
   if (caller.tokenId.startsWith(sourceVaultTokenIdPrefix))
-    throw new LockstepError('invalid-input', "a token of the old Vault can't write a webhook: log in to this cluster");
+    throw new LockstepError(
+      'invalid-input',
+      "a token of the source Vault can't write a webhook: log in to this cluster",
+    );
   const { name } = values;
   if (!/^[\w.-]+$/.test(name)) throw fieldError('name', 'may contain only letters, digits, "_", "." and "-"');
   const before = readWebhook(state, name);

@@ -33,7 +33,15 @@ import { buildSourceVaultIdentity, type SourceVaultToken } from './source-vault-
 import type { GrantIdentity, VersionedIdentity } from './caller-acl.ts';
 import type { Host } from '../../host.ts';
 import { isPublicWrappingToken } from '../../wrapping/public-wrapping.ts';
-import { rootScope, type Scope, findScope, getRoutingState, isNamespaceLive, isWithin, readScope } from '../../scope.ts';
+import {
+  rootScope,
+  type Scope,
+  findScope,
+  getRoutingState,
+  isNamespaceLive,
+  isWithin,
+  readScope,
+} from '../../scope.ts';
 
 /** The only paths on which a public wrapping token identifies the caller. */
 const unwrapPaths = /^(?:sys\/wrapping\/(?:unwrap|lookup)|cubbyhole\/response)$/;

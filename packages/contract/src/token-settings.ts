@@ -11,7 +11,7 @@ import { requireCidr } from './cidr.ts';
 import { fieldError } from './errors.ts';
 import type { JsonObject } from './json.ts';
 import { parsePolicyName } from './policy-name.ts';
-import type { StoredTokenTerms } from './token-terms.generated.ts';
+import type { StoredTokenSettings } from './token-settings.generated.ts';
 
 /** The type of token that a login issues. `default` uses the mount's setting. */
 export type TokenKind = 'default' | 'service' | 'batch' | 'default-service' | 'default-batch';
@@ -25,7 +25,7 @@ export function parseTokenKind(value: string | undefined): TokenKind {
 /**
  * Token settings shared by the roles of all auth methods. A TTL of 0 uses the mount's value; `numUses` 0 is unlimited.
  */
-export type TokenSettings = Omit<StoredTokenTerms, 'kind'> & { readonly kind: TokenKind };
+export type TokenSettings = Omit<StoredTokenSettings, 'kind'> & { readonly kind: TokenKind };
 
 /** The token settings of a new role. */
 export const defaultTokenSettings: TokenSettings = {
@@ -79,13 +79,13 @@ export const tokenSettingFields: {
  *
  * @throws {LockstepError} `invalid-input` if the settings are malformed, conflict, or include the `root` policy.
  * @example
- * const settings = updateTokenSettings(role?.terms ?? defaultTokenSettings, fields);
+ * const settings = updateTokenSettings(role?.settings ?? defaultTokenSettings, fields);
  */
 export function updateTokenSettings(
   current: TokenSettings,
   given: FieldValues<typeof tokenSettingFields>,
 ): TokenSettings {
-  const terms: TokenSettings = {
+  const tokenSettings: TokenSettings = {
     policies: given.token_policies?.map((name) => parsePolicyName('token_policies', name)) ?? current.policies,
     ttlSeconds: given.token_ttl ?? current.ttlSeconds,
     maxTtlSeconds: given.token_max_ttl ?? current.maxTtlSeconds,
@@ -98,35 +98,35 @@ export function updateTokenSettings(
     bindsToAddress: given.token_strictly_bind_ip ?? current.bindsToAddress,
   };
   // Reject the `root` policy. Otherwise, anyone who can write a role could obtain a root token.
-  if (terms.policies.includes('root'))
+  if (tokenSettings.policies.includes('root'))
     throw fieldError('token_policies', 'cannot have "root": no login gives a root token');
-  if (terms.maxTtlSeconds > 0 && terms.ttlSeconds > terms.maxTtlSeconds)
+  if (tokenSettings.maxTtlSeconds > 0 && tokenSettings.ttlSeconds > tokenSettings.maxTtlSeconds)
     throw fieldError('token_ttl', 'cannot be greater than token_max_ttl');
-  if (terms.kind === 'batch' && terms.periodSeconds > 0)
+  if (tokenSettings.kind === 'batch' && tokenSettings.periodSeconds > 0)
     throw fieldError('token_type', "cannot be 'batch' when token_period is set");
-  if (terms.kind === 'batch' && terms.numUses > 0)
+  if (tokenSettings.kind === 'batch' && tokenSettings.numUses > 0)
     throw fieldError('token_type', "cannot be 'batch' when token_num_uses is set");
-  return terms;
+  return tokenSettings;
 }
 
 /** Formats token settings as the `token_*` fields of a role's read response. */
-export function formatTokenSettings(terms: TokenSettings): JsonObject {
+export function formatTokenSettings(tokenSettings: TokenSettings): JsonObject {
   return {
-    token_bound_cidrs: terms.boundCidrs,
-    token_explicit_max_ttl: terms.explicitMaxTtlSeconds,
-    token_max_ttl: terms.maxTtlSeconds,
-    token_no_default_policy: terms.noDefaultPolicy,
-    token_num_uses: terms.numUses,
-    token_period: terms.periodSeconds,
-    token_policies: terms.policies,
-    token_ttl: terms.ttlSeconds,
-    token_type: terms.kind,
-    token_strictly_bind_ip: terms.bindsToAddress,
+    token_bound_cidrs: tokenSettings.boundCidrs,
+    token_explicit_max_ttl: tokenSettings.explicitMaxTtlSeconds,
+    token_max_ttl: tokenSettings.maxTtlSeconds,
+    token_no_default_policy: tokenSettings.noDefaultPolicy,
+    token_num_uses: tokenSettings.numUses,
+    token_period: tokenSettings.periodSeconds,
+    token_policies: tokenSettings.policies,
+    token_ttl: tokenSettings.ttlSeconds,
+    token_type: tokenSettings.kind,
+    token_strictly_bind_ip: tokenSettings.bindsToAddress,
   };
 }
 
 /** Converts stored token settings to {@link TokenSettings}. Returns the defaults if none are stored. */
-export function parseStoredTokenSettings(stored: StoredTokenTerms | undefined): TokenSettings {
+export function parseStoredTokenSettings(stored: StoredTokenSettings | undefined): TokenSettings {
   if (stored === undefined) return defaultTokenSettings;
   return { ...stored, kind: parseTokenKind(stored.kind) };
 }

@@ -6,34 +6,34 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Writable } from 'node:stream';
-import type { AuditSink } from '@lockstep/contract/audit-sink';
+import type { AuditDeviceWriter } from '@lockstep/contract/audit-device-writer';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { createStdoutSink } from './file/standard-output.ts';
-import { sinkQueueCharsMax } from './limits.ts';
-import type { AuditDeviceType } from './sink-kind.ts';
-import { fileDevice, httpDevice, socketDevice, syslogDevice } from './sinks.ts';
+import { createStdoutWriter } from './file/standard-output.ts';
+import { deviceQueueCharsMax } from './limits.ts';
+import type { AuditDeviceType } from './device-type.ts';
+import { fileDevice, httpDevice, socketDevice, syslogDevice } from './device-types.ts';
 import { createLocalSyslogSender } from './syslog/local-syslog.ts';
 
 let folder: string;
 const cleanups: (() => unknown)[] = [];
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'lockstep-sinks-'));
+  folder = mkdtempSync(join(tmpdir(), 'lockstep-writers-'));
 });
 afterEach(async () => {
   for (const close of cleanups.splice(0).reverse()) await close();
   rmSync(folder, { recursive: true, force: true });
 });
 
-async function open(kind: AuditDeviceType, options: { readonly [name: string]: string }): Promise<AuditSink> {
+async function open(kind: AuditDeviceType, options: { readonly [name: string]: string }): Promise<AuditDeviceWriter> {
   const world = { wallMs: () => 0, rotation: undefined, onFailure: () => undefined };
-  const sink = await kind.prepare(options).open(world);
-  cleanups.push(() => sink.close());
-  return sink;
+  const writer = await kind.prepare(options).open(world);
+  cleanups.push(() => writer.close());
+  return writer;
 }
 
 const lines = ['{"n":1}\n', '{"n":2}\n', '{"n":3}\n'];
-const writeAll = async (sink: AuditSink): Promise<void> =>
-  void (await Promise.all(lines.map((line) => sink.write(line))));
+const writeAll = async (writer: AuditDeviceWriter): Promise<void> =>
+  void (await Promise.all(lines.map((line) => writer.write(line))));
 
 /** Starts a server that records all data it receives. */
 async function startCollector(endpoint: { readonly port: number } | { readonly path: string }): Promise<{
@@ -83,11 +83,11 @@ describe('socket device', () => {
   it.each(['tcp', 'unix'])('delivers lines over %s and reconnects after the peer closes', async (type) => {
     const endpoint = type === 'unix' ? { path: join(folder, 'socket') } : { port: 0 };
     const { received, sockets, address } = await startCollector(endpoint);
-    const sink = await open(socketDevice, { address, socket_type: type });
-    await writeAll(sink);
+    const writer = await open(socketDevice, { address, socket_type: type });
+    await writeAll(writer);
     await vi.waitFor(() => expect(received()).toBe(lines.join('')));
     for (const socket of sockets) await new Promise((resolve) => socket.on('close', resolve).end());
-    await sink.write('{"n":4}\n');
+    await writer.write('{"n":4}\n');
     await vi.waitFor(() => expect(received()).toBe(`${lines.join('')}{"n":4}\n`));
   });
 
@@ -96,37 +96,37 @@ describe('socket device', () => {
     const socket = createSocket('udp4').on('message', (message) => received.push(String(message)));
     await new Promise<void>((resolve) => socket.bind(0, '127.0.0.1', resolve));
     cleanups.push(() => socket.close());
-    const sink = await open(socketDevice, { address: `127.0.0.1:${socket.address().port}`, socket_type: 'udp' });
-    await expect(sink.write('x'.repeat(70_000))).rejects.toThrow(/does not accept lines longer than 65000 bytes/);
-    await writeAll(sink);
+    const writer = await open(socketDevice, { address: `127.0.0.1:${socket.address().port}`, socket_type: 'udp' });
+    await expect(writer.write('x'.repeat(70_000))).rejects.toThrow(/does not accept lines longer than 65000 bytes/);
+    await writeAll(writer);
     await vi.waitFor(() => expect(received).toEqual(lines));
   });
 
   it('times out if the peer stops reading, backs off, then recovers', async () => {
     const { server, address } = await startCollector({ port: 0 });
     server.on('connection', (socket: Socket) => socket.pause());
-    const sink = await open(socketDevice, { address, write_timeout: '1s' });
+    const writer = await open(socketDevice, { address, write_timeout: '1s' });
     const long = `${'x'.repeat(4_000_000)}\n`;
-    const first = sink.write(long);
-    const second = sink.write(long);
-    const failed = await Promise.allSettled([first, second, sink.write(long)]);
+    const first = writer.write(long);
+    const second = writer.write(long);
+    const failed = await Promise.allSettled([first, second, writer.write(long)]);
     expect(failed.at(-1)).toMatchObject({ reason: { message: expect.stringMatching(/not accepted within 1000 ms/) } });
-    await expect(sink.write(long)).rejects.toThrow(/failed recently/);
-    await sink.reopen();
-    await sink.write('{"n":1}\n');
+    await expect(writer.write(long)).rejects.toThrow(/failed recently/);
+    await writer.reopen();
+    await writer.write('{"n":1}\n');
   });
 
   it('reports the cause of a connection failure', async () => {
-    const sink = await open(socketDevice, { address: '127.0.0.1:1' });
-    await expect(sink.write('x\n')).rejects.toThrow(
+    const writer = await open(socketDevice, { address: '127.0.0.1:1' });
+    await expect(writer.write('x\n')).rejects.toThrow(
       /cannot write to audit socket 127\.0\.0\.1:1: connect ECONNREFUSED/,
     );
   });
 
   it('rejects writes when the queue is full', async () => {
-    const sink = await open(socketDevice, { address: '127.0.0.1:1' });
-    const waiting = sink.write('x'.repeat(sinkQueueCharsMax)).catch(() => 'refused');
-    await expect(sink.write('x')).rejects.toThrow(/characters are queued/);
+    const writer = await open(socketDevice, { address: '127.0.0.1:1' });
+    const waiting = writer.write('x'.repeat(deviceQueueCharsMax)).catch(() => 'refused');
+    await expect(writer.write('x')).rejects.toThrow(/characters are queued/);
     expect(await waiting).toBe('refused');
   });
 });
@@ -157,8 +157,8 @@ describe('HTTP device', () => {
   });
 
   it.each([302, 500])('treats status %i as a failure', async (status) => {
-    const sink = await open(httpDevice, { uri: (await startHttpServer(status)).uri });
-    await expect(sink.write('{}\n')).rejects.toThrow(`server returned status ${status}`);
+    const writer = await open(httpDevice, { uri: (await startHttpServer(status)).uri });
+    await expect(writer.write('{}\n')).rejects.toThrow(`server returned status ${status}`);
   });
 });
 
@@ -212,11 +212,11 @@ describe('file device', () => {
 
   it('writes to standard output and rejects lines when its buffer is full', async () => {
     const read = new PassThrough();
-    const sink = createStdoutSink(read);
-    await sink.write('{"n":1}\n');
+    const writer = createStdoutWriter(read);
+    await writer.write('{"n":1}\n');
     expect(String(read.read())).toBe('{"n":1}\n');
-    const stuck = createStdoutSink(new Writable({ write: () => undefined }));
-    void stuck.write('x'.repeat(sinkQueueCharsMax));
+    const stuck = createStdoutWriter(new Writable({ write: () => undefined }));
+    void stuck.write('x'.repeat(deviceQueueCharsMax));
     await expect(stuck.write('x')).rejects.toThrow(/characters are queued/);
   });
 });

@@ -1,5 +1,5 @@
 import type { OutboundRequest } from '@lockstep/contract/outbound-request';
-import type { OldVault } from '@lockstep/engine-system/forwarding/facts.generated';
+import type { SourceVault } from '@lockstep/engine-system/forwarding/facts.generated';
 import { outboundFetch } from '../../outbound-fetch.ts';
 import { forwardedResponseBytesMax } from './limits.ts';
 
@@ -13,7 +13,7 @@ export const forwardedRequestHeader = 'x-lockstep-forwarded';
  * @throws {LockstepError} `unavailable` if there is no response.
  */
 export async function fetchFromSourceVault(
-  vault: Pick<OldVault, 'address' | 'ca' | 'timeoutSeconds'>,
+  vault: Pick<SourceVault, 'address' | 'ca' | 'timeoutSeconds'>,
   target: string,
   request: OutboundRequest,
   signal: AbortSignal,

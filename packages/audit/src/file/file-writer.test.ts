@@ -13,13 +13,13 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { auditFileExistsCheckIntervalMs, fileSinkQueueCharsMax } from '../limits.ts';
-import { openFileSink } from './file-sink.ts';
+import { auditFileExistsCheckIntervalMs, fileDeviceQueueCharsMax } from '../limits.ts';
+import { openFileWriter } from './file-writer.ts';
 
 let folder: string;
 let file: string;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'lockstep-sink-'));
+  folder = mkdtempSync(join(tmpdir(), 'lockstep-writer-'));
   file = join(folder, 'audit.log');
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
@@ -27,107 +27,107 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }));
 const invalidInput = (message: RegExp): unknown =>
   expect.objectContaining({ code: 'invalid-input', message: expect.stringMatching(message) });
 
-describe('a file sink', () => {
+describe('a file device', () => {
   it('rejects a missing directory, a directory, a symbolic link and a FIFO with specific errors', async () => {
-    await expect(openFileSink(join(folder, 'none', 'audit.log'))).rejects.toEqual(
+    await expect(openFileWriter(join(folder, 'none', 'audit.log'))).rejects.toEqual(
       invalidInput(/none.* directory does not exist/),
     );
     mkdirSync(file);
-    await expect(openFileSink(file)).rejects.toEqual(invalidInput(/is not a regular file/));
+    await expect(openFileWriter(file)).rejects.toEqual(invalidInput(/is not a regular file/));
     symlinkSync('/etc/hostname', join(folder, 'link'));
-    await expect(openFileSink(join(folder, 'link'))).rejects.toEqual(invalidInput(/is a symbolic link/));
+    await expect(openFileWriter(join(folder, 'link'))).rejects.toEqual(invalidInput(/is a symbolic link/));
     execFileSync('mkfifo', ['-m', '600', join(folder, 'fifo')]);
-    await expect(openFileSink(join(folder, 'fifo'))).rejects.toEqual(invalidInput(/is not a regular file/));
+    await expect(openFileWriter(join(folder, 'fifo'))).rejects.toEqual(invalidInput(/is not a regular file/));
   });
 
   it.each([0o640, 0o604, 0o700, 0o602])('rejects a file with mode %o', async (mode) => {
     writeFileSync(file, '');
     chmodSync(file, mode);
-    await expect(openFileSink(file)).rejects.toEqual(invalidInput(/accessible only by its owner/));
+    await expect(openFileWriter(file)).rejects.toEqual(invalidInput(/accessible only by its owner/));
   });
 
   it('creates the file with mode 0600 and appends to an existing file', async () => {
     const umask = process.umask(0);
-    const sink = await openFileSink(file).finally(() => process.umask(umask));
+    const writer = await openFileWriter(file).finally(() => process.umask(umask));
     expect(statSync(file).mode & 0o777).toBe(0o600);
-    await sink.write('one\n');
-    await sink.close();
-    const again = await openFileSink(file, { sync: true });
+    await writer.write('one\n');
+    await writer.close();
+    const again = await openFileWriter(file, { sync: true });
     await Promise.all([again.write('two\n'), again.write('three\n')]);
     await again.close();
     expect(readFileSync(file, 'utf8')).toBe('one\ntwo\nthree\n');
   });
 
   it('rejects each write while the disk is full', async () => {
-    const sink = await openFileSink('/dev/full');
-    await expect(sink.write('one\n')).rejects.toMatchObject({ code: 'unavailable' });
-    await expect(sink.write('two\n')).rejects.toMatchObject({ code: 'unavailable' });
-    await sink.close();
+    const writer = await openFileWriter('/dev/full');
+    await expect(writer.write('one\n')).rejects.toMatchObject({ code: 'unavailable' });
+    await expect(writer.write('two\n')).rejects.toMatchObject({ code: 'unavailable' });
+    await writer.close();
   });
 
   it('flushes pending lines on close and rejects later writes', async () => {
-    const sink = await openFileSink(file);
-    const written = sink.write('one\n');
-    await sink.close();
+    const writer = await openFileWriter(file);
+    const written = writer.write('one\n');
+    await writer.close();
     await written;
     expect(readFileSync(file, 'utf8')).toBe('one\n');
-    await expect(sink.write('two\n')).rejects.toMatchObject({ code: 'unavailable' });
+    await expect(writer.write('two\n')).rejects.toMatchObject({ code: 'unavailable' });
   });
 
   it('switches to the new file on reopen without losing lines', async () => {
-    const sink = await openFileSink(file);
-    const before = sink.write('before\n');
+    const writer = await openFileWriter(file);
+    const before = writer.write('before\n');
     renameSync(file, `${file}.1`);
-    await sink.reopen();
-    await sink.write('after\n');
+    await writer.reopen();
+    await writer.write('after\n');
     await before;
     const both = [readFileSync(`${file}.1`, 'utf8'), readFileSync(file, 'utf8')];
     expect(both.join('')).toBe('before\nafter\n');
     const moved = `${folder}-moved`;
     renameSync(folder, moved);
-    await expect(sink.reopen()).rejects.toEqual(invalidInput(/directory does not exist/));
+    await expect(writer.reopen()).rejects.toEqual(invalidInput(/directory does not exist/));
     // After a failed reopen, the previous file stays in use.
-    await sink.write('still\n');
-    await sink.close();
+    await writer.write('still\n');
+    await writer.close();
     expect(readFileSync(join(moved, 'audit.log'), 'utf8')).toContain('still\n');
     rmSync(moved, { recursive: true });
   });
 
   it('rejects writes after its file is deleted, until it can recreate the file', async () => {
     let nowMs = 0;
-    const sink = await openFileSink(file, { nowMs: () => nowMs });
-    await sink.write('one\n');
+    const writer = await openFileWriter(file, { nowMs: () => nowMs });
+    await writer.write('one\n');
     rmSync(folder, { recursive: true });
     nowMs += auditFileExistsCheckIntervalMs - 1;
-    await sink.write('lost\n');
+    await writer.write('lost\n');
     nowMs += 1;
     const refused = { code: 'unavailable', cause: expect.objectContaining({ message: 'the file was removed' }) };
-    await expect(sink.write('two\n')).rejects.toMatchObject(refused);
-    await expect(sink.write('three\n')).rejects.toMatchObject({ cause: invalidInput(/directory does not exist/) });
+    await expect(writer.write('two\n')).rejects.toMatchObject(refused);
+    await expect(writer.write('three\n')).rejects.toMatchObject({ cause: invalidInput(/directory does not exist/) });
     mkdirSync(folder);
-    await sink.write('four\n');
-    await sink.close();
+    await writer.write('four\n');
+    await writer.close();
     expect(readFileSync(file, 'utf8')).toBe('four\n');
   });
 
-  it('rejects writes beyond fileSinkQueueCharsMax pending characters', async () => {
-    const sink = await openFileSink('/dev/null');
-    const half = 'x'.repeat(fileSinkQueueCharsMax / 2);
-    const writes = [sink.write(half), sink.write(half)];
-    await expect(sink.write('x')).rejects.toMatchObject({ code: 'unavailable' });
+  it('rejects writes beyond fileDeviceQueueCharsMax pending characters', async () => {
+    const writer = await openFileWriter('/dev/null');
+    const half = 'x'.repeat(fileDeviceQueueCharsMax / 2);
+    const writes = [writer.write(half), writer.write(half)];
+    await expect(writer.write('x')).rejects.toMatchObject({ code: 'unavailable' });
     await Promise.all(writes);
-    await sink.write('x');
-    await sink.close();
+    await writer.write('x');
+    await writer.close();
   });
 
   it('leaves no partial line after a failed write', () => {
     // A file size limit simulates a full disk: one write is partial, and later writes fail.
     const child = `
-      import { openFileSink } from ${JSON.stringify(new URL('./file-sink.ts', import.meta.url).href)};
-      const sink = await openFileSink(${JSON.stringify(file)});
+      import { openFileWriter } from ${JSON.stringify(new URL('./file-writer.ts', import.meta.url).href)};
+      const writer = await openFileWriter(${JSON.stringify(file)});
       let held = 0;
-      for (let n = 0; n < 200; n++) await sink.write(String(n).padStart(99, '0') + '\\n').then(() => held++, () => undefined);
-      await sink.close();
+      for (let n = 0; n < 200; n++) await writer.write(String(n).padStart(99, '0') + '\\n').then(() => held++, () => undefined);
+      await writer.close();
       console.log(held);`;
     const script = 'ulimit -f 9 && exec "$0" --input-type=module -e "$1"';
     const writtenCount = Number(execFileSync('sh', ['-c', script, process.execPath, child], { encoding: 'utf8' }));

@@ -1,4 +1,4 @@
-import type { AuditSink } from '@lockstep/contract/audit-sink';
+import type { AuditDeviceWriter } from '@lockstep/contract/audit-device-writer';
 import type { Fields, FieldValues } from '@lockstep/contract/fields';
 import { parseFields } from '@lockstep/contract/fields';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -13,7 +13,7 @@ export type AuditDeviceDestination =
   /** A built-in local destination: standard output or the local syslog. */
   | { readonly kind: 'local'; readonly name: string };
 
-export interface AuditSinkDependencies {
+export interface AuditDeviceDependencies {
   readonly wallMs: () => number;
   /** Rotation rules for file devices. If undefined, the file grows until an external tool rotates it. */
   readonly rotation: AuditRotationRules | undefined;
@@ -27,13 +27,13 @@ export interface AuditSinkDependencies {
 export interface AuditDeviceType {
   readonly kind: string;
   /** Validates the type-specific options. Throws `invalid-input`, naming the option, if one is invalid or unknown. */
-  readonly prepare: (options: { readonly [name: string]: string }) => ValidatedSinkConfig;
+  readonly prepare: (options: { readonly [name: string]: string }) => ValidatedDeviceOptions;
 }
 
-export interface ValidatedSinkConfig {
+export interface ValidatedDeviceOptions {
   readonly target: AuditDeviceDestination;
-  /** Opens the sink. Rejects if the destination cannot be opened. */
-  readonly open: (context: AuditSinkDependencies) => Promise<AuditSink>;
+  /** Opens the device. Rejects if the destination cannot be opened. */
+  readonly open: (context: AuditDeviceDependencies) => Promise<AuditDeviceWriter>;
 }
 
 /** Defines an audit device type. Options are declared like route fields. */
@@ -41,7 +41,7 @@ export function defineAuditDeviceType<S extends Fields>(spec: {
   readonly kind: string;
   readonly options: S;
   readonly target: (options: FieldValues<S>) => AuditDeviceDestination;
-  readonly open: (options: FieldValues<S>, context: AuditSinkDependencies) => Promise<AuditSink>;
+  readonly open: (options: FieldValues<S>, context: AuditDeviceDependencies) => Promise<AuditDeviceWriter>;
 }): AuditDeviceType {
   return {
     kind: spec.kind,

@@ -2,7 +2,7 @@
 import * as wire from './wire.ts';
 
 /** Settings for the tokens that a role issues. A TTL of 0 uses the mount's setting, and a count of 0 is unlimited. */
-export interface StoredTokenTerms {
+export interface StoredTokenSettings {
   readonly policies: readonly string[];
   readonly ttlSeconds: number;
   readonly maxTtlSeconds: number;
@@ -17,7 +17,7 @@ export interface StoredTokenTerms {
   /** Whether the token is bound to the IP address that requested it. */
   readonly bindsToAddress: boolean;
 }
-export const storedTokenTermsCodec: wire.MessageCodec<StoredTokenTerms> = wire.message({
+export const storedTokenSettingsCodec: wire.MessageCodec<StoredTokenSettings> = wire.message({
   policies: wire.repeatedText(1),
   ttlSeconds: wire.uint(2),
   maxTtlSeconds: wire.uint(3),

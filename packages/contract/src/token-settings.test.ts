@@ -7,12 +7,12 @@ import {
   formatTokenSettings,
   tokenSettingFields,
   type TokenSettings,
-} from './token-terms.ts';
-import { storedTokenTermsCodec } from './token-terms.generated.ts';
+} from './token-settings.ts';
+import { storedTokenSettingsCodec } from './token-settings.generated.ts';
 
 const parseTermFields = (raw: { readonly [name: string]: unknown }) => parseFields(tokenSettingFields, raw).values;
 
-describe('token terms', () => {
+describe('token settings', () => {
   it('preserves omitted fields', () => {
     const first = updateTokenSettings(
       defaultTokenSettings,
@@ -37,14 +37,16 @@ describe('token terms', () => {
   });
 
   it('round-trips through the stored form', () => {
-    const terms: TokenSettings = {
+    const tokenSettings: TokenSettings = {
       ...defaultTokenSettings,
       policies: ['a'],
       boundCidrs: ['10.0.0.0/8'],
       kind: 'batch',
       numUses: 0,
     };
-    expect(parseStoredTokenSettings(storedTokenTermsCodec.decode(storedTokenTermsCodec.encode(terms)))).toEqual(terms);
+    expect(
+      parseStoredTokenSettings(storedTokenSettingsCodec.decode(storedTokenSettingsCodec.encode(tokenSettings))),
+    ).toEqual(tokenSettings);
     expect(parseStoredTokenSettings(undefined)).toEqual(defaultTokenSettings);
   });
 });

@@ -6,8 +6,8 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
-import type { OldVault } from '@lockstep/engine-system/forwarding/facts.generated';
-import { fetchFromSourceVault } from './fetch-old-vault.ts';
+import type { SourceVault } from '@lockstep/engine-system/forwarding/facts.generated';
+import { fetchFromSourceVault } from './fetch-from-source-vault.ts';
 import {
   recentlyValidTokenTtlMs,
   tokenLookupCacheTtlMs,
@@ -68,7 +68,7 @@ export class SourceVaultTokenCache {
    *
    * @throws {LockstepError} `unavailable` if the source Vault does not respond.
    */
-  async find(vault: OldVault, presented: Secret, context: LookupContext): Promise<Token | undefined> {
+  async find(vault: SourceVault, presented: Secret, context: LookupContext): Promise<Token | undefined> {
     const key = hashToken(presented);
     const cached = this.#cache.get(key);
     if (cached !== undefined && !cached.hasUseLimit && this.#nowMs() - cached.atMs < tokenLookupCacheTtlMs)
@@ -106,7 +106,7 @@ export class SourceVaultTokenCache {
   }
 
   #startSharedLookup(
-    vault: OldVault,
+    vault: SourceVault,
     credential: { readonly presented: Secret; readonly key: string },
     context: LookupContext,
   ): Promise<CachedLookup> {
@@ -120,7 +120,7 @@ export class SourceVaultTokenCache {
   }
 
   async #lookUp(
-    vault: OldVault,
+    vault: SourceVault,
     { presented, key }: { readonly presented: Secret; readonly key: string },
     { now, signal, address, hasPolicy }: LookupContext,
   ): Promise<CachedLookup> {
@@ -170,7 +170,7 @@ export class SourceVaultTokenCache {
  * Throws `denied` if a policy that this cluster lacks exists at the source Vault. Such a policy has not been imported
  * yet, and ignoring it would skip its deny rules.
  */
-async function requireNoOldPolicy(vault: OldVault, name: string, signal: AbortSignal): Promise<void> {
+async function requireNoOldPolicy(vault: SourceVault, name: string, signal: AbortSignal): Promise<void> {
   const headers = { 'x-vault-token': vault.token };
   const response = await fetchFromSourceVault(
     vault,
@@ -191,7 +191,7 @@ async function requireNoOldPolicy(vault: OldVault, name: string, signal: AbortSi
  */
 function requireAvailable({ status }: Response): void {
   if (status === 429 || status > 500)
-    throw new LockstepError('unavailable', `token lookup at the old Vault failed with status ${status}`);
+    throw new LockstepError('unavailable', `token lookup at the source Vault failed with status ${status}`);
 }
 
 /** Returns the `data` of a lookup response, or undefined if the lookup was denied. */

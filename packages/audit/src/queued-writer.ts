@@ -1,8 +1,8 @@
-import type { AuditSink } from '@lockstep/contract/audit-sink';
+import type { AuditDeviceWriter } from '@lockstep/contract/audit-device-writer';
 import { LockstepError } from '@lockstep/contract/errors';
-import { failedDeviceBackoffMs, sinkQueueCharsMax } from './limits.ts';
+import { failedDeviceBackoffMs, deviceQueueCharsMax } from './limits.ts';
 
-export interface QueuedSinkOptions {
+export interface QueuedWriterOptions {
   readonly kind: string;
   /** Device description for error messages, such as `audit socket 10.0.0.1:514`. */
   readonly label: string;
@@ -24,19 +24,19 @@ interface PendingLine {
 }
 
 /**
- * A sink with a bounded queue, for network devices. After a failure it rejects all lines for a backoff period, so that
+ * A device with a bounded queue, for network devices. After a failure it rejects all lines for a backoff period, so that
  * a hung device does not slow down the others.
  */
-export class QueuedSink implements AuditSink {
+export class QueuedWriter implements AuditDeviceWriter {
   readonly kind: string;
-  readonly #options: QueuedSinkOptions;
+  readonly #options: QueuedWriterOptions;
   readonly #nowMs: () => number;
   #waiting: PendingLine[] = [];
   #waitingChars = 0;
   #inFlight: Promise<void> | undefined;
   #backoffUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(options: QueuedSinkOptions) {
+  constructor(options: QueuedWriterOptions) {
     this.kind = options.kind;
     this.#options = options;
     this.#nowMs = options.nowMs ?? (() => performance.now());
@@ -50,9 +50,9 @@ export class QueuedSink implements AuditSink {
       );
     if (this.#nowMs() < this.#backoffUntilMs)
       return Promise.reject(new LockstepError('unavailable', `${label} failed recently and will be retried shortly`));
-    if (this.#waitingChars + line.length > sinkQueueCharsMax)
+    if (this.#waitingChars + line.length > deviceQueueCharsMax)
       return Promise.reject(
-        new LockstepError('unavailable', `more than ${sinkQueueCharsMax} characters are queued for ${label}`),
+        new LockstepError('unavailable', `more than ${deviceQueueCharsMax} characters are queued for ${label}`),
       );
     this.#waitingChars += line.length;
     return new Promise((resolve, reject) => {

@@ -1,11 +1,11 @@
 import type { Stats } from 'node:fs';
 import { constants, type FileHandle, open } from 'node:fs/promises';
-import type { AuditSink } from '@lockstep/contract/audit-sink';
+import type { AuditDeviceWriter } from '@lockstep/contract/audit-device-writer';
 import { LockstepError } from '@lockstep/contract/errors';
-import { auditFileExistsCheckIntervalMs, fileSinkQueueCharsMax, fileWriteBatchCharsMax } from '../limits.ts';
+import { auditFileExistsCheckIntervalMs, fileDeviceQueueCharsMax, fileWriteBatchCharsMax } from '../limits.ts';
 import { FileRotator, type FileRotatorOptions, type AuditRotationRules } from './rotation.ts';
 
-export interface FileSinkOptions {
+export interface FileWriterOptions {
   /** Whether to fsync each batch of lines before acknowledging it. */
   readonly sync?: boolean;
   /** Monotonic clock, in milliseconds. */
@@ -17,7 +17,7 @@ export interface FileSinkOptions {
 }
 
 /**
- * Opens a sink that appends lines to a file. If the file is deleted later, one write fails and the next recreates the
+ * Opens a device that appends lines to a file. If the file is deleted later, one write fails and the next recreates the
  * file.
  *
  * @throws {LockstepError} `invalid-input` in these cases:
@@ -25,14 +25,14 @@ export interface FileSinkOptions {
  * - The path is a symbolic link, or is neither a regular file nor a character device.
  * - No mode is given and the file's permissions exceed 0600.
  */
-export async function openFileSink(path: string, options: FileSinkOptions = {}): Promise<AuditSink> {
+export async function openFileWriter(path: string, options: FileWriterOptions = {}): Promise<AuditDeviceWriter> {
   const target = await openTarget(path, options.mode);
   if (options.rotation !== undefined && !(await target.file.stat()).isFile()) {
-    if (options.rotation.isDefault === true) return new FileSink(path, target, { ...options, rotation: undefined });
+    if (options.rotation.isDefault === true) return new FileWriter(path, target, { ...options, rotation: undefined });
     await target.file.close();
     throw new LockstepError('invalid-input', `audit file ${path}: only a regular file can be rotated`);
   }
-  return new FileSink(path, target, options);
+  return new FileWriter(path, target, options);
 }
 
 interface OpenFile {
@@ -51,7 +51,7 @@ interface PendingLine {
 }
 
 /** Appends to a file, batching the lines that arrive in one event loop iteration or during a write. */
-class FileSink implements AuditSink {
+class FileWriter implements AuditDeviceWriter {
   readonly kind = 'file';
   readonly #path: string;
   readonly #sync: boolean;
@@ -69,7 +69,7 @@ class FileSink implements AuditSink {
   #removalCheckedMs = Number.NEGATIVE_INFINITY;
   #isRemoved = false;
 
-  constructor(path: string, target: OpenFile, options: FileSinkOptions) {
+  constructor(path: string, target: OpenFile, options: FileWriterOptions) {
     this.#path = path;
     this.#target = target;
     this.#sync = options.sync ?? false;
@@ -79,11 +79,11 @@ class FileSink implements AuditSink {
   }
 
   write(line: string): Promise<void> {
-    if (this.#waitingChars + line.length > fileSinkQueueCharsMax)
+    if (this.#waitingChars + line.length > fileDeviceQueueCharsMax)
       return Promise.reject(
         new LockstepError(
           'unavailable',
-          `more than ${fileSinkQueueCharsMax} characters are queued for audit file ${this.#path}`,
+          `more than ${fileDeviceQueueCharsMax} characters are queued for audit file ${this.#path}`,
         ),
       );
     this.#waitingChars += line.length;
