@@ -7,7 +7,7 @@ interface Exception {
 
 export const exceptions: readonly Exception[] = [
   {
-    pattern: /^POST auth\/\S+\/login(?:\/old)?\/ .*OpenBao 400 cannot write to a path ending in '\/'$/,
+    pattern: /^P\w+ auth\/\S+\/login(?:\/old)?\/ .*OpenBao 400 cannot write to a path ending in '\/'$/,
     reason: 'Lockstep ignores a trailing slash, and policies do not apply to a login',
   },
   {
@@ -19,11 +19,19 @@ export const exceptions: readonly Exception[] = [
     reason: '`create` suffices only if the secret does not exist, and the request then does nothing',
   },
   {
-    pattern: /^POST identity\/(?:group-)?alias\S* .*"custom_metadata":\{"\w+":"86413"\}/,
+    pattern: /^P\w+ identity\/(?:group-)?alias\S* .*"custom_metadata":\{"\w+":"86413"\}/,
     reason: 'Lockstep stores custom metadata on every kind of alias, and does not interpret it',
   },
   {
     pattern: /^P\w+ sys\/loggers\/[\w-]+ .*OpenBao 400 .*logger .* not found/,
     reason: 'the servers have different loggers',
+  },
+  {
+    pattern: /^P\w+ sys\/(?:renew|revoke)\S* .*\[(?:everything|only this path.*)\]: .*OpenBao 404 .*unsupported path$/,
+    reason: 'OpenBao has removed the legacy lease paths; a `deny` on `sys/leases` must still bind them',
+  },
+  {
+    pattern: /^POST auth\/(?:jwt|oidc)\/role\/old .*\{"role_type":"oidc"\}.*OpenBao 400 'allowed_redirect_uris'/,
+    reason: "an update without `role_type` keeps the role's type, while OpenBao assumes `oidc`",
   },
 ];
