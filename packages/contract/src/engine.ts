@@ -367,6 +367,14 @@ export interface Route<Fact> {
   readonly exists: ((call: Call, fields: never) => boolean) | undefined;
   /** Returns the token or lease that the request acts on, if it may belong to another namespace. */
   readonly findSubject: ((fields: never) => RequestSubject | undefined) | undefined;
+  /**
+   * Returns the name of the role that a login request selects, or an empty string. Rate limit quotas with a `role` can
+   * be set only on auth methods that have such a route. It runs before the login is verified. `fields` is empty if the
+   * request is invalid.
+   */
+  readonly findLoginRole: ((state: ReadableState, fields: never) => string) | undefined;
+  /** Excludes the route from its engine's {@link EngineSpec.isWorkerSafe}. */
+  readonly needsMainThread: boolean;
   /** Also requires the `sudo` capability. */
   readonly needsSudo: boolean;
   /** Requires no token. */
@@ -410,6 +418,8 @@ export interface RouteDefinition<Fact, S extends Fields> {
   readonly fields: S;
   readonly exists?: (call: Call, fields: FieldValues<S>) => boolean;
   readonly findSubject?: (fields: FieldValues<S>) => RequestSubject | undefined;
+  readonly findLoginRole?: (state: ReadableState, fields: Partial<FieldValues<S>>) => string;
+  readonly needsMainThread?: boolean;
   readonly needsSudo?: boolean;
   readonly isPublic?: boolean;
   readonly onRepeat?: 'replay' | 'supersede';
@@ -449,6 +459,8 @@ export function createRouteFactory<Fact>(): <S extends Fields>(definition: Route
     fields: definition.fields,
     exists: definition.exists,
     findSubject: definition.findSubject,
+    findLoginRole: definition.findLoginRole,
+    needsMainThread: definition.needsMainThread ?? false,
     needsSudo: definition.needsSudo ?? false,
     isPublic: definition.isPublic ?? false,
     onRepeat: definition.onRepeat ?? 'replay',
@@ -498,6 +510,16 @@ export interface EngineSpec<Fact> {
    * before its write commits.
    */
   readonly dependsOnOptions?: boolean;
+  /**
+   * True if the engine's authenticated routes may run in a request worker. They must use only the replicated state, and
+   * not `call.keep` or anything else that one node holds in memory. Defaults to false.
+   */
+  readonly isWorkerSafe?: boolean;
+  /**
+   * Returns the fact that clears a user's failed logins. Declaring it marks an auth method as one with user lockout: its
+   * mounts accept `user_lockout_config`, and `sys/locked-users` lists and unlocks their users.
+   */
+  readonly buildUnlockFact?: (username: string) => Fact;
   /**
    * Applies one fact to the state. Must be deterministic, because every node runs it and must reach the same state. The
    * result is passed to the handler's `reply` function on the requesting node, and is stored for idempotent retries.
@@ -561,7 +583,7 @@ export type Engine = EngineSpec<Uint8Array>;
  * });
  */
 export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { readonly class?: EngineClass }): Engine {
-  const { renew, revoke, due } = spec;
+  const { renew, revoke, due, buildUnlockFact } = spec;
   const encode = (decision: Decision<Fact>): Decision<Uint8Array> => encodeDecision(decision, spec.facts);
   return {
     class: spec.class ?? 'secret',
@@ -569,6 +591,7 @@ export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { rea
     since: spec.since ?? 1,
     description: spec.description,
     dependsOnOptions: spec.dependsOnOptions ?? false,
+    isWorkerSafe: spec.isWorkerSafe ?? false,
     isSelfContained: spec.isSelfContained ?? spec.revoke === undefined,
     externalSystem: spec.externalSystem ?? (() => undefined),
     gauges: spec.gauges ?? [],
@@ -578,6 +601,7 @@ export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { rea
       handle: async (call: Call, fields: never) => encode(await definition.handle(call, fields)),
     })),
     apply: (state, bytes, at) => spec.apply(state, spec.facts.decode(bytes), at),
+    ...(buildUnlockFact === undefined ? {} : { buildUnlockFact: (name) => spec.facts.encode(buildUnlockFact(name)) }),
     ...(renew === undefined ? {} : { renew: async (call, credential) => encode(await renew(call, credential)) }),
     ...(revoke === undefined ? {} : { revoke: async (call, credential) => encode(await revoke(call, credential)) }),
     ...(due === undefined ? {} : { due: async (call, key) => encode(await due(call, key)) }),

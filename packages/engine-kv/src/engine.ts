@@ -226,6 +226,7 @@ const pathHintRoutes: readonly Route<KvFact>[] = (['read', 'write', 'delete', 'l
 export const kv: Engine = defineEngine<KvFact>({
   kind: 'kv',
   description: 'versioned secrets',
+  isWorkerSafe: true,
   facts: kvFacts,
   routes: [...secretRoutes, ...versionRoutes, importRoute, ...metadataRoutes, ...configRoutes, ...pathHintRoutes],
   apply: applyKvFact,

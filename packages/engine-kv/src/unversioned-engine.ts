@@ -50,6 +50,7 @@ function writeSecret(_call: Call, request: { readonly path: string; readonly sec
 export const unversionedKv: Engine = defineEngine<KvFact>({
   kind: 'kv-v1',
   description: 'secrets without versions',
+  isWorkerSafe: true,
   facts: kvFacts,
   // Make writes conditional on unchanged mount options. Otherwise a write racing with an upgrade to KV v2 could
   // overwrite the secret's version history.

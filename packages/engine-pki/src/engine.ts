@@ -218,6 +218,7 @@ const configRoutes: readonly Route<PkiFact>[] = [
 export const pki: Engine = defineEngine<PkiFact>({
   kind: 'pki',
   description: 'certificate authorities',
+  isWorkerSafe: true,
   facts: pkiFacts,
   routes: [
     ...issuanceRoutes,

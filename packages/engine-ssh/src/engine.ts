@@ -254,6 +254,7 @@ const passwords: readonly Route<SshFact>[] = [
 export const ssh: Engine = defineEngine<SshFact>({
   kind: 'ssh',
   description: 'certificates and one-time passwords for SSH',
+  isWorkerSafe: true,
   facts: sshFacts,
   routes: [...caRoutes, ...issuers, ...roles, ...certificates, ...passwords],
   apply: applySshFact,

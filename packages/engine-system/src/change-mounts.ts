@@ -1,4 +1,4 @@
-import type { Call, Decision, Engine, EngineClass } from '@lockstep/contract/engine';
+import type { Call, Decision, EngineClass } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -13,6 +13,7 @@ import { mountsMax, tenantMountTableBytesMax } from './limits.ts';
 import { updateAuditNonHmacKeys } from './mount-audit-keys.ts';
 import { parseMountConfig, validateSettingsForMountType, validateMountTtls } from './mount-config.ts';
 import { pickLockoutSettings } from './mount-lockout.ts';
+import type { MountableEngine } from './mountable-engine.ts';
 import { requireUnusedMountPath, requireMountPath, requirePathOutsideNamespaces } from './mount-path.ts';
 import { readMountTable } from './mount-table.ts';
 
@@ -27,9 +28,6 @@ export interface EnableMountOptions {
   readonly config: JsonObject;
   readonly options: { readonly [key: string]: string };
 }
-
-/** An engine that this build can mount. */
-export type MountableEngine = Pick<Engine, 'class' | 'kind' | 'since'>;
 
 /** Maps version-specific type names to their engine kind. */
 const aliases: { readonly [type: string]: string } = { 'kv-v1': 'kv', 'kv-v2': 'kv' };
@@ -75,7 +73,7 @@ export function enableMount(
     ...config.lockout,
   };
   validateMountTtls(mount);
-  validateSettingsForMountType(mount, config);
+  validateSettingsForMountType(mount, config, available);
   return { facts: [{ type: 'mountEnabled', ...mount }], reply: {} };
 }
 
@@ -153,7 +151,11 @@ export interface TuneMountOptions {
 }
 
 /** Updates a mount's settings. Omitted settings are unchanged. */
-export function tuneMount(call: Call, values: TuneMountOptions): Decision<SystemFact> {
+export function tuneMount(
+  call: Call,
+  values: TuneMountOptions,
+  available: readonly MountableEngine[],
+): Decision<SystemFact> {
   const isToken = values.class === 'auth' && `auth/${values.path}/` === tokenMountRecord.path;
   if (isToken) requireFactVersion(call, 3, 'tuning auth/token');
   const mount = isToken ? readTokenMount(call.state) : requireMount(call, values);
@@ -175,7 +177,7 @@ export function tuneMount(call: Call, values: TuneMountOptions): Decision<System
   validateMountTtls(fact);
   if (mountRecordCodec.encode({ ...mount, ...fact }).length > mountRecordCodec.encode(mount).length)
     requireRoomInMountTable(call);
-  validateSettingsForMountType(mount, config);
+  validateSettingsForMountType(mount, config, available);
   return { facts: [fact], reply: {} };
 }
 

@@ -15,11 +15,12 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { applySystemFact } from './apply.ts';
 import { autopilotRoutes } from './autopilot-routes.ts';
 import { listBuiltInMounts } from './built-in-mounts.ts';
-import type { UnmountWaiter, MountableEngine } from './change-mounts.ts';
+import type { UnmountWaiter } from './change-mounts.ts';
+import type { MountableEngine } from './mountable-engine.ts';
 import { type MountRecord, type SystemFact, systemFacts } from './facts.generated.ts';
 import { formatMount, formatMounts } from './mount-replies.ts';
 import { createMountRoutes } from './mount-routes.ts';
-import { quotaRoutes } from './quotas/routes.ts';
+import { createQuotaRoutes } from './quotas/routes.ts';
 import { keyShareBackupRoutes } from './share-backup.ts';
 import { getMountClass, findMountRecordByPath, readMountTable } from './mount-table.ts';
 import { versionRoutes } from './version-history.ts';
@@ -112,7 +113,7 @@ export function createSystemEngine(
     routes: [
       ...allowInNamespaces([...createMountRoutes(available, waitForUnmount), ...createUiMountRoutes(locate)]),
       ...autopilotRoutes,
-      ...quotaRoutes,
+      ...createQuotaRoutes(available),
       ...keyShareBackupRoutes,
       ...versionRoutes,
     ],

@@ -5,7 +5,8 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { StoredLockoutSettings, CompatibilityOnlyMountSettings } from './facts.ts';
 import type { MountRecord } from './facts.generated.ts';
 import { systemLeaseTtlSeconds, mountHeaderLengthMax, mountHeadersMax } from './limits.ts';
-import { authMethodsWithLockout, parseLockoutConfig } from './mount-lockout.ts';
+import { parseLockoutConfig } from './mount-lockout.ts';
+import { findMountableEngine, type MountableEngine } from './mountable-engine.ts';
 
 export interface MountConfig {
   readonly defaultLeaseTtlSeconds: number | undefined;
@@ -85,13 +86,17 @@ function parseCompatibilitySettings(raw: JsonObject): Partial<CompatibilityOnlyM
 }
 
 /** Throws `invalid-input` if a setting does not apply to this type of mount. */
-export function validateSettingsForMountType(mount: Pick<MountRecord, 'kind' | 'path'>, config: MountConfig): void {
+export function validateSettingsForMountType(
+  mount: Pick<MountRecord, 'kind' | 'path'>,
+  config: MountConfig,
+  available: readonly MountableEngine[],
+): void {
   const isAuth = mount.path.startsWith('auth/');
   if (config.tokenKind !== undefined && !isAuth)
     throw new LockstepError('invalid-input', "'token_type' can only be modified on auth mounts");
   if (mount.kind === 'token' && (config.tokenKind ?? 'default-service') !== 'default-service')
     throw new LockstepError('invalid-input', "'token_type' cannot be set for the token auth mount");
-  if (Object.keys(config.lockout).length > 0 && (!isAuth || !authMethodsWithLockout.includes(mount.kind)))
+  if (Object.keys(config.lockout).length > 0 && findMountableEngine(available, mount)?.buildUnlockFact === undefined)
     throw new LockstepError(
       'invalid-input',
       `tuning of user lockout configuration for auth type "${mount.kind}" not allowed`,

@@ -4,9 +4,6 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { type LockoutSettings, defaultLockout } from '@lockstep/contract/lockout';
 import type { StoredLockoutSettings } from './facts.ts';
 
-/** Auth methods that support user lockout. */
-export const authMethodsWithLockout: readonly string[] = ['ldap', 'userpass'];
-
 const fields = {
   lockout_threshold: integerField({
     description: 'Number of consecutive failed logins that triggers a lockout',

@@ -17,10 +17,10 @@ import {
   enableMount,
   type EnableMountOptions,
   type UnmountWaiter,
-  type MountableEngine,
   requireMount,
   tuneMount,
 } from './change-mounts.ts';
+import type { MountableEngine } from './mountable-engine.ts';
 import type { MountRecord, SystemFact } from './facts.generated.ts';
 import { mountDescriptionLengthMax } from './limits.ts';
 import { remountRoutes } from './move-mount.ts';
@@ -91,7 +91,7 @@ export function createMountRoutes(
   return [
     ...createClassRoutes('secret', available, waitForUnmount),
     ...createClassRoutes('auth', available, waitForUnmount),
-    ...createAuthAliasRoutes(),
+    ...createAuthAliasRoutes(available),
     ...remountRoutes,
   ];
 }
@@ -116,7 +116,7 @@ function createClassRoutes(
         return { reply: { data: formatMounts(mounted.filter((mount) => getMountClass(mount) === engineClass)) } };
       },
     }),
-    ...createSettingsRoutes(engineClass, { prefix: routePath, needsSudo }),
+    ...createSettingsRoutes(engineClass, available, { prefix: routePath, needsSudo }),
     route({
       operation: 'write',
       path: `${routePath}/:path*`,
@@ -144,6 +144,7 @@ function createClassRoutes(
 /** Creates the routes that read a mount, and that read and update its settings. */
 function createSettingsRoutes(
   engineClass: EngineClass,
+  available: readonly MountableEngine[],
   { prefix, needsSudo }: { readonly prefix: string; readonly needsSudo: boolean },
 ): readonly Route<SystemFact>[] {
   const label = engineClass === 'auth' ? 'auth method' : 'engine';
@@ -177,16 +178,16 @@ function createSettingsRoutes(
       handle: (call, { path: mountPath, description, options, ...settings }) => {
         const target = { class: engineClass, path: mountPath };
         if (engineClass !== 'auth') rejectBuiltInMount(call, target, 'tuned');
-        return tuneMount(call, { ...target, description, options, config: omitUndefined(settings) });
+        return tuneMount(call, { ...target, description, options, config: omitUndefined(settings) }, available);
       },
     }),
   ];
 }
 
 /** As in Vault, `mounts/auth/` reads and tunes auth methods without `sudo`, but cannot enable or disable one. */
-function createAuthAliasRoutes(): readonly Route<SystemFact>[] {
+function createAuthAliasRoutes(available: readonly MountableEngine[]): readonly Route<SystemFact>[] {
   return [
-    ...createSettingsRoutes('auth', { prefix: 'mounts/auth', needsSudo: false }).map((alias) => ({
+    ...createSettingsRoutes('auth', available, { prefix: 'mounts/auth', needsSudo: false }).map((alias) => ({
       ...alias,
       // Not the reverse, because a rule for `sys/mounts/*` is about secrets engines and must not restrict `sys/auth`.
       restrictedBy: [alias.path.slice('mounts/'.length)],

@@ -3,7 +3,7 @@ import { createSystemEngine } from './engine.ts';
 
 /** A system engine for tests that can mount kv, pki and approle. */
 export const systemEngine: Engine = createSystemEngine([
-  { class: 'secret', kind: 'kv' },
-  { class: 'secret', kind: 'pki' },
-  { class: 'auth', kind: 'approle' },
+  { class: 'secret', kind: 'kv', routes: [] },
+  { class: 'secret', kind: 'pki', routes: [] },
+  { class: 'auth', kind: 'approle', routes: [] },
 ]);

@@ -17,6 +17,7 @@ const name = { name: nameField };
 export const totp: Engine = defineEngine<TotpFact>({
   kind: 'totp',
   description: 'time-based one-time passwords',
+  isWorkerSafe: true,
   facts: totpFacts,
   routes: [
     route({

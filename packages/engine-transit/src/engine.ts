@@ -290,6 +290,7 @@ function withAlgorithm(base: Route<TransitFact>): readonly Route<TransitFact>[] 
 export const transit: Engine = defineEngine<TransitFact>({
   kind: 'transit',
   description: 'encryption, signatures and MACs for callers that must not hold the keys',
+  isWorkerSafe: true,
   facts: transitFacts,
   routes: [
     ...keys,

@@ -17,7 +17,7 @@ import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { applyAppRoleFact } from './apply.ts';
 import { destroySecretId, purgeSecretIds } from './destroy-secret-ids.ts';
 import { type AppRoleFact, appRoleFacts } from './facts.generated.ts';
-import { appRoles, requireRole } from './find-role.ts';
+import { appRoles, findRoleByRoleId, readSalt, requireRole } from './find-role.ts';
 import { findSecretIdByAccessor, findSecretId, formatSecretId } from './find-secret-id.ts';
 import { importSecretIdsRoute } from './import-secret-ids.ts';
 import { issueSecretId } from './issue-secret-id.ts';
@@ -75,6 +75,10 @@ const login: Route<AppRoleFact> = route({
     secret_id: secretIdField,
   },
   isPublic: true,
+  findLoginRole: (state, { role_id: roleId = '' }) => {
+    const salt = readSalt(state);
+    return salt === undefined ? '' : (findRoleByRoleId(state, { salt, roleId })?.name ?? '');
+  },
   handle: logIn,
 });
 

@@ -50,7 +50,7 @@ const routes: readonly Route<AwsFact>[] = [
   route({ operation: 'write', path: 'role/:role', summary: 'Create or update a role', fields: roleFields, exists: (call, { role }) => awsRoles.find(call.state, role) !== undefined, handle: writeRole }),
   route({ operation: 'read', path: 'role/:role', summary: 'Read a role', fields: nameFields, handle: (call, { role }) => ({ reply: { data: formatRole(awsRoles.require(call.state, role)) } }) }),
   route({ operation: 'delete', path: 'role/:role', summary: 'Delete a role', fields: nameFields, handle: (call, { role }) => buildDeletion(awsRoles.find(call.state, role) === undefined ? [] : [{ type: 'roleDeleted', name: role }]) }),
-  route({ operation: 'write', path: 'login', summary: 'Log in with a signed sts:GetCallerIdentity request', fields: loginFields, isPublic: true, handle: logIn }),
+  route({ operation: 'write', path: 'login', summary: 'Log in with a signed sts:GetCallerIdentity request', fields: loginFields, isPublic: true, findLoginRole: (_state, { role = '' }) => role, handle: logIn }),
 ];
 
 export const aws: Engine = defineEngine<AwsFact>({

@@ -55,6 +55,7 @@ export const cert: Engine = defineEngine<CertFact>({
       summary: "Log in with the connection's client certificate",
       fields: { name: textField({ description: 'Role name; defaults to the first matching role', default: '' }) },
       isPublic: true,
+      findLoginRole: (_state, { name = '' }) => name,
       handle: logIn,
     }),
   ],

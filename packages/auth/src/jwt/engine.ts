@@ -10,7 +10,7 @@ import { tokenLengthMax } from '../signed-token/limits.ts';
 import { applyJwtFact } from './apply.ts';
 import { buildOidcAuthUrl } from './auth-url.ts';
 import { handleCallback } from './callback.ts';
-import { configFields, readConfig, writeConfig } from './config.ts';
+import { configFields, readConfig, writeConfig, readDefaultRole } from './config.ts';
 import { type JwtFact, jwtFacts } from './facts.generated.ts';
 import { renewLogin } from './grant.ts';
 import { urlLengthMax, nameLengthMax } from './limits.ts';
@@ -60,7 +60,7 @@ const routes: readonly Route<JwtFact>[] = [
   route({ operation: 'write', path: 'role/:name', summary: 'Create or update a role', fields: roleFields, exists: (call, { name }) => jwtRoles.find(call.state, name) !== undefined, handle: writeRole }),
   route({ operation: 'read', path: 'role/:name', summary: 'Read a role', fields: nameFields, handle: (call, { name }) => ({ reply: { data: formatRole(jwtRoles.require(call.state, name)) } }) }),
   route({ operation: 'delete', path: 'role/:name', summary: 'Delete a role', fields: nameFields, handle: (call, { name }) => buildDeletion(jwtRoles.find(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }]) }),
-  route({ operation: 'write', path: 'login', summary: 'Log in with a JWT', fields: { role, jwt: jwtField }, isPublic: true, handle: logIn }),
+  route({ operation: 'write', path: 'login', summary: 'Log in with a JWT', fields: { role, jwt: jwtField }, isPublic: true, findLoginRole: (state, fields) => fields.role || readDefaultRole(state), handle: logIn }),
   route({ operation: 'write', path: 'oidc/auth_url', summary: 'Start an OIDC login', fields: authUrlFields, isPublic: true, handle: buildOidcAuthUrl }),
   route({ operation: 'read', path: 'oidc/callback', summary: 'Complete an OIDC login', fields: callbackFields, isPublic: true, handle: handleCallback }),
   route({ operation: 'write', path: 'oidc/callback', summary: 'Complete an OIDC login', fields: callbackFields, isPublic: true, handle: handleCallback }),

@@ -29,7 +29,7 @@ const routes: readonly Route<KubernetesFact>[] = [
   route({ operation: 'write', path: 'role/:name', summary: 'Create or update a role', fields: roleFields, exists: (call, { name }) => kubernetesRoles.find(call.state, name) !== undefined, handle: writeRole }),
   route({ operation: 'read', path: 'role/:name', summary: 'Read a role', fields: nameFields, handle: (call, { name }) => ({ reply: { data: formatRole(kubernetesRoles.require(call.state, name)) } }) }),
   route({ operation: 'delete', path: 'role/:name', summary: 'Delete a role', fields: nameFields, handle: (call, { name }) => buildDeletion(kubernetesRoles.find(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }]) }),
-  route({ operation: 'write', path: 'login', summary: 'Log in with a service account token', fields: loginFields, isPublic: true, handle: logIn }),
+  route({ operation: 'write', path: 'login', summary: 'Log in with a service account token', fields: loginFields, isPublic: true, findLoginRole: (_state, { role = '' }) => role, handle: logIn }),
 ];
 
 export const kubernetes: Engine = defineEngine<KubernetesFact>({

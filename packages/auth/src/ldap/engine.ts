@@ -17,6 +17,7 @@ export const ldap: Engine = defineEngine<LdapFact>({
   kind: 'ldap',
   description: 'Login with LDAP credentials',
   facts: ldapFacts,
+  buildUnlockFact: (name) => ({ type: 'failuresReset', name }),
   routes: [
     route({
       operation: 'write',

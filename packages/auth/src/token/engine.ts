@@ -268,12 +268,14 @@ export function createTokenEngine(host: TokenEngineHost): Engine {
     class: 'auth',
     kind: 'token',
     description: 'Token-based authentication',
+    isWorkerSafe: true,
     facts: tokenFacts,
     routes: [
       ...createRoutes(host),
       ...roleRoutes(host),
       ...lookupRoutes(host),
-      ...renewRoutes(host),
+      // Renewing a token calls its auth method.
+      ...renewRoutes(host).map((renewal) => ({ ...renewal, needsMainThread: true })),
       ...revokeRoutes(host),
       tidyRoute,
     ],

@@ -18,6 +18,7 @@ export const userpass: Engine = defineEngine<UserpassFact>({
   kind: 'userpass',
   description: 'Login with a username and password',
   facts: userpassFacts,
+  buildUnlockFact: (name) => ({ type: 'failuresReset', name }),
   routes: [
     route({
       operation: 'list',

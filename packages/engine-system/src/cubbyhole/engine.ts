@@ -40,6 +40,7 @@ async function listValues(call: Call, folder: string): Promise<readonly string[]
 export const cubbyhole: Engine = defineEngine<CubbyholeFact>({
   kind: 'cubbyhole',
   description: 'per-token private secret storage',
+  isWorkerSafe: true,
   facts: cubbyholeFacts,
   routes: [
     route({

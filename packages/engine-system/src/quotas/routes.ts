@@ -6,6 +6,7 @@ import { buildDeletion } from '@lockstep/contract/read-set';
 import type { Quota, SystemFact } from '../facts.generated.ts';
 import { mountPathLengthMax, quotasMax } from '../limits.ts';
 import { getMountClass, findMountRecordByPath, readMountTable } from '../mount-table.ts';
+import { findMountableEngine, type MountableEngine } from '../mountable-engine.ts';
 import { quotaConfigRoutes } from './config-routes.ts';
 import { readQuotas } from './read-quotas.ts';
 
@@ -29,10 +30,11 @@ const rate: FieldSpec<number> = {
   },
 };
 
-export const quotaRoutes: readonly Route<SystemFact>[] = [
+/** Creates the routes under `sys/quotas`. */
+export const createQuotaRoutes = (available: readonly MountableEngine[]): readonly Route<SystemFact>[] => [
   ...quotaConfigRoutes,
-  ...createQuotaRoutes('rate-limit'),
-  ...createQuotaRoutes('lease-count'),
+  ...createKindRoutes('rate-limit'),
+  ...createKindRoutes('lease-count'),
   route({
     operation: 'write',
     path: 'quotas/rate-limit/:name',
@@ -57,7 +59,7 @@ export const quotaRoutes: readonly Route<SystemFact>[] = [
     handle: (call, fields) => {
       if (fields.rate === 0) throw new LockstepError('invalid-input', "'rate' is invalid: it must be above 0");
       requireMount(call, fields.path);
-      if (fields.role !== '') requireRoleSupport(call, fields.path);
+      if (fields.role !== '') requireRoleSupport(call, fields.path, available);
       if (fields.interval === 0) throw fieldError('interval', 'must be at least 1s');
       return store(call, {
         kind: 'rate-limit',
@@ -112,17 +114,15 @@ function requireMount({ state, cluster }: Call, given: string): void {
     throw new LockstepError('invalid-input', `invalid mount path "${given}"`);
 }
 
-/** Auth methods whose logins use a role. */
-const kindsWithRoles = ['approle', 'aws', 'cert', 'jwt', 'kubernetes', 'oidc'];
-
-function requireRoleSupport({ state }: Call, given: string): void {
+function requireRoleSupport({ state }: Call, given: string, available: readonly MountableEngine[]): void {
   const mount = findMountRecordByPath(state, given);
   if (mount === undefined || getMountClass(mount) !== 'auth')
     throw new LockstepError(
       'invalid-input',
       `Mount path "${given}" is not a valid auth method and therefore unsuitable for use with role-based quotas`,
     );
-  if (!kindsWithRoles.includes(mount.kind))
+  const routes = findMountableEngine(available, mount)?.routes ?? [];
+  if (routes.every(({ findLoginRole }) => findLoginRole === undefined))
     throw new LockstepError('invalid-input', `Mount path "${given}" does not support use with role-based quotas`);
 }
 
@@ -141,7 +141,7 @@ function store(call: Call, quota: Quota): { facts: readonly SystemFact[]; reply:
   return { facts: [{ type: 'quotaStored', ...quota }], reply: {} };
 }
 
-function createQuotaRoutes(kind: 'rate-limit' | 'lease-count'): readonly Route<SystemFact>[] {
+function createKindRoutes(kind: 'rate-limit' | 'lease-count'): readonly Route<SystemFact>[] {
   const find = (call: Call, wanted: string): Quota | undefined =>
     readQuotas(call.state).find((one) => one.kind === kind && one.name === wanted);
   return [

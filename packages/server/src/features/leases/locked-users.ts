@@ -1,11 +1,11 @@
-import { userUnlockEncodersByAuthMethod, listLockedUsers } from '@lockstep/auth/lockout/locked-users';
+import { listLockedUsers } from '@lockstep/auth/lockout/locked-users';
 import { type Call, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { LeaseFact } from '@lockstep/engine-system/leases/facts.generated';
-import { authMethodsWithLockout } from '@lockstep/engine-system/mount-lockout';
 import { type MountEntry, findMountById, readMountTable } from '@lockstep/engine-system/mount-table';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
+import { findEngine } from '../../apply/mount-engines.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import { getCallScope } from '../../request/scope.ts';
@@ -42,10 +42,9 @@ export function lockedUserRoutes(host: Host): readonly Route<LeaseFact>[] {
 function mountsWithLockout(host: Host, call: Call, accessor: string): readonly MountEntry[] {
   const system = host.state(getCallScope(call).mounts.system);
   return readMountTable(system)
-    .mounts.filter(
-      (mount) => authMethodsWithLockout.includes(mount.kind) && (accessor === '' || mount.accessor === accessor),
-    )
-    .flatMap(({ id }) => findMountById(system, id) ?? []);
+    .mounts.filter((mount) => accessor === '' || mount.accessor === accessor)
+    .flatMap(({ id }) => findMountById(system, id) ?? [])
+    .filter((mount) => findEngine(mount)?.buildUnlockFact !== undefined);
 }
 
 async function listLocked(host: Host, call: Call, accessor: string): Promise<JsonObject> {
@@ -68,9 +67,9 @@ async function listLocked(host: Host, call: Call, accessor: string): Promise<Jso
 /** Unlocks a user. As in Vault, an unknown mount or a user who is not locked out is not an error. */
 async function unlock(host: Host, call: Call, accessor: string, name: string): Promise<void> {
   const { factVersion } = host;
-  const facts = mountsWithLockout(host, call, accessor).flatMap(({ kind, view }) => {
-    const fact = userUnlockEncodersByAuthMethod[kind]?.(name);
-    return fact === undefined ? [] : [{ mount: view.id, factVersion, fact }];
+  const facts = mountsWithLockout(host, call, accessor).flatMap((mount) => {
+    const fact = findEngine(mount)?.buildUnlockFact?.(name);
+    return fact === undefined ? [] : [{ mount: mount.view.id, factVersion, fact }];
   });
   await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
 }

@@ -30,7 +30,7 @@ export interface WorkerHostOptions {
   readonly clusterId: string;
 }
 
-/** Creates the `Host` of a request worker. It has only what the routes in `worker-routes.ts` use. */
+/** Creates the `Host` of a request worker. It has only what engines with `isWorkerSafe` use. */
 export function createWorkerHost({ main, replica, keys, clusterId }: WorkerHostOptions): Host {
   const auditState = replica.mountState(clusterMounts.audit);
   const audit = new RequestAuditor({

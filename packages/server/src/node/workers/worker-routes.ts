@@ -5,21 +5,6 @@ import type { Host } from '../../request/host.ts';
 import type { ApiRequest } from '../../request/api-request.ts';
 import type { Resolution } from '../../request/pipeline/1-resolve/resolve-request.ts';
 
-/**
- * The engines whose authenticated routes use only the replicated state. An engine that calls `call.keep`, or that
- * otherwise depends on what one node holds in memory, must not be listed.
- */
-const statelessEngineKinds: ReadonlySet<string> = new Set([
-  'kv',
-  'kv-v1',
-  'pki',
-  'transit',
-  'ssh',
-  'totp',
-  'cubbyhole',
-  'token',
-]);
-
 /** Returns whether a request may run in a worker. All other requests are relayed to the main thread. */
 export function canRunInWorker(host: Host, { token }: ApiRequest, resolution: Resolution): boolean {
   if (token === undefined || resolution.kind !== 'route' || !isWorkerRoute(resolution.mount.engine, resolution.route))
@@ -28,7 +13,7 @@ export function canRunInWorker(host: Host, { token }: ApiRequest, resolution: Re
   return readSourceVaultConfig(host.state(clusterMounts.forwarding)) === undefined;
 }
 
-export function isWorkerRoute({ kind }: Engine, { isPublic, path }: Route<Uint8Array>): boolean {
-  // Public routes share the node's queue for unauthenticated clients. Renewing a token calls its auth method.
-  return statelessEngineKinds.has(kind) && !isPublic && !(kind === 'token' && path.startsWith('renew'));
+export function isWorkerRoute({ isWorkerSafe }: Engine, { isPublic, needsMainThread }: Route<Uint8Array>): boolean {
+  // Public routes share the node's queue for unauthenticated clients.
+  return isWorkerSafe === true && !isPublic && !needsMainThread;
 }

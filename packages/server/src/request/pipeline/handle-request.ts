@@ -5,7 +5,6 @@ import type { Decision, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isEmptyValue } from '@lockstep/contract/unsupported-field';
 import { withWorkBudget } from '@lockstep/contract/work-budget';
-import { authMethodsWithLockout } from '@lockstep/engine-system/mount-lockout';
 import { type AdmittedRequest, admitRequest } from './3-admit/admit-request.ts';
 import type { FactApplyResult } from '../../apply/apply-transaction.ts';
 import type { ApiResponse, ApiRequest } from '../api-request.ts';
@@ -199,7 +198,7 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
  * right guess would succeed while wrong ones cannot be counted, as on a full disk.
  */
 function isGuessableLogin({ engine, call }: AdmittedRequest, { login }: Decision<Uint8Array>): boolean {
-  return login !== undefined && authMethodsWithLockout.includes(engine.kind) && call.mount.lockout?.isOff !== true;
+  return login !== undefined && engine.buildUnlockFact !== undefined && call.mount.lockout?.isOff !== true;
 }
 
 async function runHandler(

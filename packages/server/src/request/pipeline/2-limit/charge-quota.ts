@@ -1,7 +1,4 @@
-import { findRoleByRoleId } from '@lockstep/auth/approle/find-role';
 import { chargeNamespaceRates } from './namespace-quotas.ts';
-import { saltStorageKey } from '@lockstep/auth/approle/keys';
-import { readDefaultRole } from '@lockstep/auth/jwt/config';
 import { rootPolicyName } from '@lockstep/policy/built-in';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { rootNamespace } from '@lockstep/contract/ids';
@@ -48,17 +45,8 @@ function isLockoutRecovery(host: Host, { path, token }: ApiRequest, nowMs: numbe
 }
 
 /** Returns the role of a login request, or an empty string if there is none. */
-function getLoginRole(host: Host, { mount: { view, engine }, route, parse }: ResolvedRoute): string {
-  if (engine.class !== 'auth' || route.path !== 'login') return '';
+function getLoginRole(host: Pick<Host, 'state'>, { mount, route, parse }: ResolvedRoute): string {
+  if (route.findLoginRole === undefined) return '';
   const parsed = parse();
-  const text = (name: string): string => {
-    const value = parsed.kind === 'ok' ? parsed.values[name] : undefined;
-    return typeof value === 'string' ? value : '';
-  };
-  if (engine.kind === 'cert') return text('name');
-  const state = host.state(view.id);
-  if (engine.kind === 'jwt' || engine.kind === 'oidc') return text('role') || readDefaultRole(state);
-  if (engine.kind !== 'approle') return text('role');
-  const salt = state.get(saltStorageKey);
-  return salt === undefined ? '' : (findRoleByRoleId(state, { salt, roleId: text('role_id') })?.name ?? '');
+  return route.findLoginRole(host.state(mount.view.id), (parsed.kind === 'ok' ? parsed.values : {}) as never);
 }
