@@ -1,37 +1,15 @@
 // Generates TypeScript types and binary codecs from the .proto files that define the stored data formats.
-import { writeFileSync } from 'node:fs';
+//
+// A comment line in any file of a proto package can hold a directive for the package:
+//
+//   // lockstep:output PATH          Write the module to PATH, relative to the repository root. See `outputPath`.
+//   // lockstep:snake-case MESSAGE   Keep the message's snake_case field names, to match the HTTP API.
+import { existsSync, globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import protobuf from 'protobufjs';
 import { writeApiFiles } from './generate-api.ts';
 import { loadProtos, listProtoFiles } from './proto-lock.ts';
 import { repositoryRoot } from './source-tree.ts';
-
-/** Output files by proto package. Any other package `lockstep.facts.NAME.v1` belongs to `packages/engine-NAME`. */
-const outputs: { readonly [name: string]: string } = {
-  approle: 'packages/auth/src/approle/facts.generated.ts',
-  audit: 'packages/engine-system/src/audit/facts.generated.ts',
-  aws: 'packages/auth/src/aws/facts.generated.ts',
-  cert: 'packages/auth/src/cert/facts.generated.ts',
-  common: 'packages/contract/src/token-settings.generated.ts',
-  cubbyhole: 'packages/engine-system/src/cubbyhole/facts.generated.ts',
-  forwarding: 'packages/engine-system/src/forwarding/facts.generated.ts',
-  host: 'packages/server/src/apply/facts.generated.ts',
-  identity: 'packages/auth/src/identity/facts.generated.ts',
-  jwt: 'packages/auth/src/jwt/facts.generated.ts',
-  kubernetes: 'packages/auth/src/kubernetes/facts.generated.ts',
-  ldap: 'packages/auth/src/ldap/facts.generated.ts',
-  lease: 'packages/engine-system/src/leases/facts.generated.ts',
-  lockout: 'packages/auth/src/lockout/facts.generated.ts',
-  log: 'packages/contract/src/log.generated.ts',
-  namespace: 'packages/engine-system/src/namespaces/facts.generated.ts',
-  policy: 'packages/policy/src/facts.generated.ts',
-  token: 'packages/auth/src/token/facts.generated.ts',
-  userpass: 'packages/auth/src/userpass/facts.generated.ts',
-  webhook: 'packages/server/src/apply/webhooks/facts.generated.ts',
-};
-
-/** Protobuf messages that keep snake_case field names in TypeScript, to match the HTTP API. */
-const snakeCaseMessages: ReadonlySet<string> = new Set(['.lockstep.facts.pki.v1.Role']);
 
 /** Maps each supported protobuf scalar type to [suffix of its codec function in `wire.ts`, TypeScript type]. */
 const scalars: { readonly [type: string]: readonly [string, string] } = {
@@ -96,8 +74,9 @@ function sortMessages(scope: protobuf.Namespace): readonly protobuf.Type[] {
  * them changes the stored bytes.
  */
 function renderMessage(type: protobuf.Type, addImport: AddImport): string {
+  const isSnakeCase = readDirectives(type, 'snake-case').includes(type.name);
   const fields = type.fieldsArray.map((field) => {
-    const name = snakeCaseMessages.has(type.fullName) ? field.name : camelCase(field.name);
+    const name = isSnakeCase ? field.name : camelCase(field.name);
     const [call, valueType] = describeField(field, addImport);
     return {
       member: `${docComment(field, '  ')}  readonly ${name}: ${valueType};\n`,
@@ -182,8 +161,25 @@ function docComment({ comment }: protobuf.ReflectionObject, indent: string): str
   return ['/**', ...lines.map((line) => ` * ${line}`.trimEnd()), ' */'].map((line) => `${indent}${line}\n`).join('');
 }
 
+/**
+ * Returns the path of the module for a definition's package. Without a directive, `lockstep.facts.NAME.v1` belongs to
+ * the auth method NAME if its folder exists, and otherwise to `packages/engine-NAME`.
+ */
 function outputPath(node: protobuf.ReflectionObject): string {
-  return outputs[packageName(node)] ?? `packages/engine-${packageName(node)}/src/facts.generated.ts`;
+  const name = packageName(node);
+  const authFolder = `packages/auth/src/${name}`;
+  const folder = existsSync(join(repositoryRoot, authFolder)) ? authFolder : `packages/engine-${name}/src`;
+  return readDirectives(node, 'output')[0] ?? `${folder}/facts.generated.ts`;
+}
+
+/** Returns the arguments of the `// lockstep:NAME ARGUMENT` lines in the files of a definition's package. */
+function readDirectives(node: protobuf.ReflectionObject, name: 'output' | 'snake-case'): readonly string[] {
+  const folder = join(repositoryRoot, 'protos', ...node.fullName.replace(/\.v1\b.*$/, '.v1').split('.'));
+  const prefix = `// lockstep:${name} `;
+  return globSync('*.proto', { cwd: folder })
+    .flatMap((file) => readFileSync(join(folder, file), 'utf8').split('\n'))
+    .filter((line) => line.startsWith(prefix))
+    .map((line) => line.slice(prefix.length).trim());
 }
 
 /** Returns the short name of a definition's protobuf package, such as `kv` for `lockstep.facts.kv.v1`. */
