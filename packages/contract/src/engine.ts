@@ -1,5 +1,6 @@
 import type { PasswordPolicy } from './generate-password.ts';
 import type { Fields, FieldValues } from './fields.ts';
+import type { FormHints } from './form-hints.ts';
 import type { TemplateIdentity } from './identity-template.ts';
 import type { LogIndex, MountId, NamespaceId, TimeMs } from './ids.ts';
 import type { ClusterView } from './cluster-view.ts';
@@ -360,6 +361,8 @@ export interface Route<Fact> {
   readonly restrictedBy?: readonly string[] | undefined;
   readonly summary: string;
   readonly fields: Fields;
+  /** Hints for the console's form. Only a write route has them. */
+  readonly form?: FormHints | undefined;
   /**
    * Returns whether the target of a write already exists. If it does, the write requires the `update` capability;
    * otherwise `create`. Routes without this check always require `update`.
@@ -416,6 +419,7 @@ export interface RouteDefinition<Fact, S extends Fields> {
   readonly restrictedBy?: readonly string[] | undefined;
   readonly summary: string;
   readonly fields: S;
+  readonly form?: FormHints | undefined;
   readonly exists?: (call: Call, fields: FieldValues<S>) => boolean;
   readonly findSubject?: (fields: FieldValues<S>) => RequestSubject | undefined;
   readonly findLoginRole?: (state: ReadableState, fields: Partial<FieldValues<S>>) => string;
@@ -457,6 +461,7 @@ export function createRouteFactory<Fact>(): <S extends Fields>(definition: Route
     restrictedBy: definition.restrictedBy,
     summary: definition.summary,
     fields: definition.fields,
+    form: definition.form,
     exists: definition.exists,
     findSubject: definition.findSubject,
     findLoginRole: definition.findLoginRole,

@@ -113,7 +113,7 @@ const withIssuerRef = <S extends Fields>(fields: S): S & typeof issuerPathFields
 
 // biome-ignore format: a table, one row for each route
 const caRoutes: readonly Route<PkiFact>[] = [
-  route({ operation: 'write', path: 'root/generate/:exported', summary: 'Generate a self-signed root CA', fields: generateRootFields, handle: generateRoot }),
+  route({ operation: 'write', path: 'root/generate/:exported', summary: 'Generate a self-signed root CA', fields: generateRootFields, form: { common: ['common_name', 'ttl', 'key_type'] }, handle: generateRoot }),
   route({ operation: 'write', path: 'issuers/generate/root/:exported', aliasOf: 'root/generate/:exported', summary: 'Generate a self-signed root CA', fields: generateRootFields, handle: generateRoot }),
   route({ operation: 'write', path: 'root/rotate/:exported', restrictedBy: ['root/generate/:exported'], summary: 'Generate a successor root CA', fields: generateRootFields, handle: rotateRoot }),
   route({ operation: 'write', path: 'root/replace', restrictedBy: ['config/issuers'], summary: 'Make the successor root the default issuer', fields: configure.replaceRootFields, handle: configure.replaceRoot }),
@@ -188,7 +188,7 @@ const crlRoutes: readonly Route<PkiFact>[] = [
 const roleRoutes: readonly Route<PkiFact>[] = [
   route({ operation: 'list', path: 'roles', summary: 'List roles', fields: pageFields, handle: listRoles }),
   route({ operation: 'read', path: 'roles/:name', summary: 'Read a role', fields: { name }, handle: readRole }),
-  route({ operation: 'write', path: 'roles/:name', summary: 'Create or replace a role, resetting omitted fields', fields: { ...unsupportedRoleFields, ...roleFields, name }, handle: writeRole }),
+  route({ operation: 'write', path: 'roles/:name', summary: 'Create or replace a role, resetting omitted fields', fields: { ...unsupportedRoleFields, ...roleFields, name }, form: { common: ['allowed_domains', 'allow_subdomains', 'allow_bare_domains', 'ttl', 'max_ttl', 'key_type'] }, handle: writeRole }),
   route({ operation: 'patch', path: 'roles/:name', summary: 'Update selected fields of a role', fields: { ...makeFieldsOptional(unsupportedRoleFields), ...makeFieldsOptional(roleFields), name }, handle: patchRole }),
   route({ operation: 'delete', path: 'roles/:name', summary: 'Delete a role', fields: { name }, handle: deleteRole }),
 ];
@@ -204,11 +204,11 @@ const configRoutes: readonly Route<PkiFact>[] = [
   route({ operation: 'read', path: 'config/cluster', summary: 'Read the mount\'s external URLs', fields: {}, handle: configure.readClusterConfig }),
   route({ operation: 'write', path: 'config/cluster', summary: 'Set the mount\'s external URLs', fields: configure.clusterConfigFields, handle: configure.writeClusterConfig }),
   route({ operation: 'read', path: 'config/crl', summary: 'Read the CRL and OCSP configuration', fields: {}, handle: readCrlConfig }),
-  route({ operation: 'write', path: 'config/crl', summary: 'Configure CRLs and OCSP', fields: crlConfigFields, handle: writeCrlConfig }),
+  route({ operation: 'write', path: 'config/crl', summary: 'Configure CRLs and OCSP', fields: crlConfigFields, form: { common: ['expiry', 'auto_rebuild', 'disable', 'ocsp_disable'] }, handle: writeCrlConfig }),
   route({ operation: 'read', path: 'config/expiry-events', summary: 'Read the expiry event configuration', fields: {}, handle: readExpiryEventConfig }),
   route({ operation: 'write', path: 'config/expiry-events', summary: 'Configure events for expiring certificates and issuers', fields: expiryEventConfigFields, handle: writeExpiryEventConfig }),
   route({ operation: 'read', path: 'config/auto-tidy', summary: 'Read the automatic tidy configuration', fields: {}, handle: tidy.readAutoTidy }),
-  route({ operation: 'write', path: 'config/auto-tidy', summary: 'Configure automatic tidy', fields: tidy.autoTidyFields, handle: tidy.writeAutoTidy }),
+  route({ operation: 'write', path: 'config/auto-tidy', summary: 'Configure automatic tidy', fields: tidy.autoTidyFields, form: { common: ['enabled', 'interval_duration', 'tidy_cert_store', 'tidy_revoked_certs', 'safety_buffer'] }, handle: tidy.writeAutoTidy }),
   route({ operation: 'write', path: 'tidy', summary: 'Start deleting expired certificates, issuers or ACME accounts', fields: tidyFields, allowedWhenDiskFull: true, handle: tidy.startTidy }),
   route({ operation: 'write', path: 'tidy-cancel', summary: 'Cancel the running tidy operation', fields: {}, handle: tidy.cancelTidy }),
   route({ operation: 'read', path: 'tidy-status', summary: 'Read the status of the latest tidy operation', fields: {}, handle: tidy.readTidyStatus }),

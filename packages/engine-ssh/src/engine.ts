@@ -53,6 +53,7 @@ const caRoutes: readonly Route<SshFact>[] = [
     aliasOf: 'issuers/import',
     summary: 'Generate or import an issuer and make it the default',
     fields: addIssuerFields,
+    form: { update: 'none', common: ['key_type', 'private_key', 'public_key'] },
     handle: (call, request) => addIssuer(call, request, { isDefault: true }),
   }),
   route({
@@ -170,7 +171,7 @@ const roles: readonly Route<SshFact>[] = [
       return { reply: role === undefined ? {} : { data: formatRole(role) } };
     },
   }),
-  route({ operation: 'write', path: 'roles/:role', summary: 'Write a role', fields: roleFields, handle: writeRole }),
+  route({ operation: 'write', path: 'roles/:role', summary: 'Write a role', fields: roleFields, form: { common: ['key_type', 'allow_user_certificates', 'allow_host_certificates', 'allowed_users', 'default_user', 'ttl'] }, handle: writeRole }),
   route({
     operation: 'delete',
     path: 'roles/:role',

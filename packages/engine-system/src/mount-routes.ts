@@ -12,6 +12,7 @@ import {
 } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';
+import type { FormHints } from '@lockstep/contract/form-hints';
 import {
   disableMount,
   enableMount,
@@ -83,6 +84,12 @@ const enableFields = {
   external_entropy_access: unsupportedField('Lockstep has no external entropy source', false),
 };
 
+const tuneForm: FormHints = {
+  update: 'merge',
+  common: ['description', 'default_lease_ttl', 'max_lease_ttl'],
+  properties: { default_lease_ttl: { format: 'duration' }, max_lease_ttl: { format: 'duration' } },
+};
+
 /** Creates the routes under `sys/mounts`, `sys/auth` and `sys/remount`. */
 export function createMountRoutes(
   available: readonly MountableEngine[],
@@ -123,6 +130,7 @@ function createClassRoutes(
       summary: `Mount an ${label}`,
       needsSudo,
       fields: enableFields,
+      form: { common: ['type'], properties: { type: { enum: listMountTypes(engineClass, available) } } },
       handle: (call, fields) => enableMount(call, toEnableOptions(engineClass, fields), available),
     }),
     route({
@@ -139,6 +147,12 @@ function createClassRoutes(
       },
     }),
   ];
+}
+
+/** Returns the mount types that the console offers. The type `kv` mounts version 1 of the KV engine. */
+function listMountTypes(engineClass: EngineClass, available: readonly MountableEngine[]): readonly string[] {
+  const kinds = available.filter((engine) => engine.class === engineClass).map(({ kind }) => kind);
+  return [...(kinds.includes('kv') ? ['kv-v2', 'kv'] : []), ...kinds.filter((kind) => !['kv', 'kv-v1'].includes(kind))];
 }
 
 /** Creates the routes that read a mount, and that read and update its settings. */
@@ -175,6 +189,7 @@ function createSettingsRoutes(
       summary: `Update an ${label}'s settings`,
       needsSudo,
       fields: tuneFields,
+      form: tuneForm,
       handle: (call, { path: mountPath, description, options, ...settings }) => {
         const target = { class: engineClass, path: mountPath };
         if (engineClass !== 'auth') rejectBuiltInMount(call, target, 'tuned');
@@ -189,6 +204,7 @@ function createAuthAliasRoutes(available: readonly MountableEngine[]): readonly 
   return [
     ...createSettingsRoutes('auth', available, { prefix: 'mounts/auth', needsSudo: false }).map((alias) => ({
       ...alias,
+      form: undefined,
       // Not the reverse, because a rule for `sys/mounts/*` is about secrets engines and must not restrict `sys/auth`.
       restrictedBy: [alias.path.slice('mounts/'.length)],
     })),

@@ -46,6 +46,7 @@ export const totp: Engine = defineEngine<TotpFact>({
       path: 'keys/:name',
       summary: 'Generate or import a key',
       fields: keyFields,
+      form: { update: 'none', common: ['generate', 'issuer', 'account_name', 'url'], actions: [{ title: 'Generate a code', method: 'GET', path: 'code/{name}' }] },
       handle: writeKey,
     }),
     route({

@@ -94,6 +94,7 @@ const keys: readonly Route<TransitFact>[] = [
       context: derivationContextField,
       external_key_ref: externalKeyField,
     },
+    form: { common: ['type', 'auto_rotate_period', 'exportable'], actions: [{ title: 'Rotate the key', method: 'POST', path: 'keys/{name}/rotate' }] },
     handle: createKey,
   }),
   route({
@@ -118,6 +119,7 @@ const keys: readonly Route<TransitFact>[] = [
       }),
       auto_rotate_period: durationField({ description: 'Automatic rotation interval; 0 disables it' }),
     },
+    form: { update: 'merge' },
     handle: configureKey,
   }),
   route({

@@ -166,6 +166,7 @@ export const crlRoutes: readonly Route<CertFact>[] = [
       crl: textField({ description: 'PEM-encoded CRL', default: '', max: 2 * crlBytesMax }),
       url: textField({ description: 'URL from which the CRL is periodically fetched', default: '' }),
     },
+    form: { update: 'none' },
     handle: writeCrl,
   }),
   route({

@@ -9,6 +9,7 @@ import { type CertFact, certFacts } from './facts.generated.ts';
 import { logIn, renewLogin } from './log-in.ts';
 import { configRoutes } from './settings.ts';
 import { certRoles, certRoleFields, formatCertRole, writeCertRole } from './roles.ts';
+import { commonTokenFields } from '../roles/common-token-fields.ts';
 
 const route = createRouteFactory<CertFact>();
 const nameFields = { name: roleNameField };
@@ -33,6 +34,7 @@ export const cert: Engine = defineEngine<CertFact>({
       path: 'certs/:name',
       summary: 'Create or update a role that trusts a CA or a single certificate',
       fields: certRoleFields,
+      form: { noun: 'role', update: 'merge', common: ['certificate', 'allowed_common_names', 'allowed_dns_sans', ...commonTokenFields] },
       handle: writeCertRole,
     }),
     route({

@@ -44,6 +44,7 @@ export const configRoutes: readonly Route<CertFact>[] = [
       }),
       ocsp_cache_size: integerField({ description: 'Number of OCSP responses cached per node' }),
     },
+    form: { update: 'merge' },
     handle: writeConfig,
   }),
   route({

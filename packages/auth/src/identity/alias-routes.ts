@@ -4,6 +4,7 @@ import { mapField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { aliasField } from '@lockstep/contract/canonical';
 import { generateUuid } from '@lockstep/contract/uuid';
+import { type FormHints, offerChoicesFrom } from '@lockstep/contract/form-hints';
 import { parseIdentityMetadata } from './validate-fields.ts';
 import type { Alias, IdentityFact } from './facts.generated.ts';
 import { aliasPrefix, aliasNameIndexKey } from './keys.ts';
@@ -153,7 +154,15 @@ function requireOwner(
   if (!group.isExternal) throw new LockstepError('invalid-input', 'alias can only be set on external groups');
 }
 
-function buildAliasRoutes(basePath: string, isOfGroup: boolean): readonly Route<IdentityFact>[] {
+function buildAliasForm(owner: 'entity' | 'group'): FormHints {
+  return {
+    noun: `${owner} alias`,
+    common: ['name', 'mount_accessor', 'canonical_id'],
+    properties: { mount_accessor: offerChoicesFrom('/sys/auth'), canonical_id: offerChoicesFrom(`/identity/${owner}/id`) },
+  };
+}
+
+function buildAliasRoutes(basePath: string, isOfGroup: boolean, form: FormHints): readonly Route<IdentityFact>[] {
   const findAlias = (call: Call, id: string): Alias | undefined => {
     const alias = readAlias(call.state, id);
     return alias?.isGroupAlias === isOfGroup ? alias : undefined;
@@ -166,6 +175,7 @@ function buildAliasRoutes(basePath: string, isOfGroup: boolean): readonly Route<
         restrictedBy: [`${isOfGroup ? 'group' : 'entity'}-alias/id/:id`],
         summary: 'Create or update an alias',
         fields,
+        form: path === basePath ? undefined : form,
         handle: (call, input) => writeAlias(call, input, isOfGroup),
       }),
     ),
@@ -202,8 +212,8 @@ function buildAliasRoutes(basePath: string, isOfGroup: boolean): readonly Route<
 }
 
 export const aliasRoutes: readonly Route<IdentityFact>[] = [
-  ...buildAliasRoutes('entity-alias', false),
+  ...buildAliasRoutes('entity-alias', false, buildAliasForm('entity')),
   // Legacy path of `entity-alias`, which some clients still use.
-  ...buildAliasRoutes('alias', false).map((legacy) => ({ ...legacy, aliasOf: `entity-${legacy.path}` })),
-  ...buildAliasRoutes('group-alias', true),
+  ...buildAliasRoutes('alias', false, { hidden: true }).map((legacy) => ({ ...legacy, aliasOf: `entity-${legacy.path}` })),
+  ...buildAliasRoutes('group-alias', true, buildAliasForm('group')),
 ];

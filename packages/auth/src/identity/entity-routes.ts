@@ -103,6 +103,7 @@ export const entityRoutes: readonly Route<IdentityFact>[] = [
     path: 'entity/name/:name',
     summary: 'Create or update an entity by name',
     fields: { name, ...settings },
+    form: { noun: 'entity', update: 'merge', common: ['policies', 'metadata', 'disabled'] },
     handle: (call, fields) => writeEntity(call, { ...fields, id: '' }),
   }),
   route({
@@ -111,6 +112,7 @@ export const entityRoutes: readonly Route<IdentityFact>[] = [
     restrictedBy: ['entity/name/:name'],
     summary: 'Update an entity by ID',
     fields: { id, name, ...settings },
+    form: { hidden: true },
     handle: writeEntity,
   }),
   route({

@@ -24,6 +24,7 @@ export const ldap: Engine = defineEngine<LdapFact>({
       path: 'config',
       summary: 'Configure the LDAP connection and searches',
       fields: configFields,
+      form: { update: 'merge', common: ['url', 'binddn', 'bindpass', 'userdn', 'userattr', 'groupdn', 'certificate'] },
       handle: writeConfig,
     }),
     route({

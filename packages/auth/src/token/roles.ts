@@ -141,6 +141,7 @@ export function roleRoutes(host: TokenEngineHost): readonly Route<TokenFact>[] {
       summary: 'Create or update a token role',
       fields,
       exists: (call, input) => readRole(call, input.role_name) !== undefined,
+      form: { update: 'merge', common: ['allowed_policies', 'orphan', 'renewable', 'token_period'] },
       handle: writeRole,
     }),
     route({

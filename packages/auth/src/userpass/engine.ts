@@ -9,6 +9,7 @@ import { importPasswordRoute } from './import-password.ts';
 import { passwordBytesMax } from './limits.ts';
 import { logIn, renewLogin } from './log-in.ts';
 import { updateUser, passwordFields, policyFields, readUser, userFields, users, writeUser } from './users.ts';
+import { commonTokenFields } from '../roles/common-token-fields.ts';
 
 const route = createRouteFactory<UserpassFact>();
 const usernameFields = { username: userFields.username };
@@ -33,6 +34,7 @@ export const userpass: Engine = defineEngine<UserpassFact>({
       summary: 'Create or update a user',
       fields: userFields,
       exists: (call, fields) => users.find(call.state, fields.username) !== undefined,
+      form: { update: 'merge', common: ['password', ...commonTokenFields] },
       handle: writeUser,
     }),
     route({

@@ -9,6 +9,7 @@ import { listNamesUnderPrefix, nameField } from '../names.ts';
 import { formatRotationOwner } from '../rotations/rotation-owner.ts';
 import { hasAutomaticRotation, formatRotationPlan } from '../rotations/rotation-plan.ts';
 import { connectionFields } from './connection-fields.ts';
+import { connectionForm } from './connection-form.ts';
 import { deleteConnection } from './delete-connection.ts';
 import { findConnection, requireConnection } from './find-connection.ts';
 import { findPasswordInUrl } from './password-in-url.ts';
@@ -21,7 +22,7 @@ const named = { name: nameField };
 // biome-ignore format: a table, one row for each route
 export const connectionRoutes: readonly Route<DatabaseFact>[] = [
   route({ operation: 'list', path: 'config', summary: 'List connections', fields: listPageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNamesUnderPrefix(call, connectionStoragePrefix, page) } } }) }),
-  route({ operation: 'write', path: 'config/:name', summary: 'Configure a database connection', fields: connectionFields, exists: (call, fields) => findConnection(call.state, fields.name) !== undefined, handle: writeConnection }),
+  route({ operation: 'write', path: 'config/:name', summary: 'Configure a database connection', fields: connectionFields, exists: (call, fields) => findConnection(call.state, fields.name) !== undefined, form: connectionForm, handle: writeConnection }),
   route({ operation: 'read', path: 'config/:name', summary: 'Read a connection, without its secrets', fields: named, handle: readConnection }),
   route({ operation: 'delete', path: 'config/:name', summary: 'Delete a connection', fields: named, handle: deleteConnection }),
   route({ operation: 'write', path: 'reset/:name', summary: 'Reconnect to the database on every node', fields: named, handle: resetConnection }),

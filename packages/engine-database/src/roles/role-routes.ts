@@ -3,6 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { durationField, type FieldSpec, type FieldValues, mapField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { buildDeletion } from '@lockstep/contract/read-set';
+import { offerChoicesFrom } from '@lockstep/contract/form-hints';
 import { parseCredentialConfig, formatCredentialConfig } from '../credentials/credential-config.ts';
 import type { DatabaseFact, Role } from '../facts.generated.ts';
 import { roleStoragePrefix } from '../keys.ts';
@@ -44,7 +45,7 @@ const roleFields = {
 // biome-ignore format: a table, one row for each route
 export const roleRoutes: readonly Route<DatabaseFact>[] = [
   route({ operation: 'list', path: 'roles', summary: 'List roles', fields: listPageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNamesUnderPrefix(call, roleStoragePrefix, page) } } }) }),
-  route({ operation: 'write', path: 'roles/:name', summary: 'Create or update a role', fields: roleFields, exists: (call, fields) => findRole(call.state, fields.name) !== undefined, handle: writeRole }),
+  route({ operation: 'write', path: 'roles/:name', summary: 'Create or update a role', fields: roleFields, exists: (call, fields) => findRole(call.state, fields.name) !== undefined, form: { update: 'merge', common: ['db_name', 'creation_statements', 'default_ttl', 'max_ttl'], properties: { db_name: offerChoicesFrom('config') } }, handle: writeRole }),
   route({ operation: 'read', path: 'roles/:name', summary: 'Read a role', fields: named, handle: readRole }),
   route({ operation: 'delete', path: 'roles/:name', summary: 'Delete a role; its accounts remain until their leases end', fields: named, handle: deleteRole }),
 ];

@@ -6,6 +6,7 @@ import { listPageFields } from '@lockstep/contract/list-page';
 import { Secret } from '@lockstep/contract/secret';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { buildDeletion, ignoreConflicts } from '@lockstep/contract/read-set';
+import { offerChoicesFrom } from '@lockstep/contract/form-hints';
 import { readStringSetting } from '../connections/detail-fields.ts';
 import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { parseCredentialConfig, formatCredentialConfig } from '../credentials/credential-config.ts';
@@ -69,7 +70,7 @@ export const staticRoleFields: typeof rotationPlanFields &
 // biome-ignore format: a table, one row for each route
 export const staticRoleRoutes: readonly Route<DatabaseFact>[] = [
   route({ operation: 'list', path: 'static-roles', summary: 'List static roles', fields: listPageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNamesUnderPrefix(call, staticRoleStoragePrefix, page) } } }) }),
-  route({ operation: 'write', path: 'static-roles/:name', summary: 'Create or update a static role; creation rotates the password by default', fields: staticRoleFields, exists: (call, fields) => findStaticRole(call.state, fields.name) !== undefined, handle: writeStaticRole }),
+  route({ operation: 'write', path: 'static-roles/:name', summary: 'Create or update a static role; creation rotates the password by default', fields: staticRoleFields, exists: (call, fields) => findStaticRole(call.state, fields.name) !== undefined, form: { update: 'merge', common: ['db_name', 'username', 'rotation_period'], properties: { db_name: offerChoicesFrom('config') }, actions: [{ title: 'Rotate the password', method: 'POST', path: 'rotate-role/{name}' }] }, handle: writeStaticRole }),
   route({ operation: 'read', path: 'static-roles/:name', summary: 'Read a static role', fields: named, handle: readStaticRole }),
   route({ operation: 'delete', path: 'static-roles/:name', summary: 'Delete a static role, leaving the account and its password unchanged', fields: named, handle: deleteStaticRole }),
   route({ operation: 'read', path: 'static-creds/:name', summary: 'Read a static role\'s current credentials', fields: named, handle: readCredential }),

@@ -58,5 +58,5 @@ export const acmeRoutes: readonly Route<PkiFact>[] = [
   route({ operation: 'list', path: 'eab', summary: 'List unused external account binding keys', fields: {}, handle: config.listEabKeys }),
   route({ operation: 'delete', path: 'eab/:key_id', summary: 'Delete an external account binding key', fields: { key_id: id('ID of the binding key') }, handle: config.deleteEabKey }),
   route({ operation: 'read', path: 'config/acme', summary: 'Read the ACME configuration', fields: {}, handle: config.readAcmeConfig }),
-  route({ operation: 'write', path: 'config/acme', summary: 'Configure ACME', fields: config.acmeConfigFields, handle: config.writeAcmeConfig }),
+  route({ operation: 'write', path: 'config/acme', summary: 'Configure ACME', fields: config.acmeConfigFields, form: { common: ['enabled', 'allowed_roles', 'eab_policy'] }, handle: config.writeAcmeConfig }),
 ];

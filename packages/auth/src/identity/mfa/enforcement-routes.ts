@@ -3,6 +3,7 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { generateUuid } from '@lockstep/contract/uuid';
+import { offerChoicesFrom } from '@lockstep/contract/form-hints';
 import type { IdentityFact, MfaEnforcement } from '../facts.generated.ts';
 import { readEntity, readGroup } from '../read-identity.ts';
 import { rejectAncestorMembers } from './ancestor-members.ts';
@@ -60,6 +61,7 @@ export function createEnforcementRoutes(host: MfaEngineHost): readonly Route<Ide
       path,
       summary: 'Create or update a login enforcement',
       fields: enforcementFields,
+      form: { noun: 'MFA enforcement', update: 'merge', properties: { mfa_method_ids: offerChoicesFrom('mfa/method'), auth_method_accessors: offerChoicesFrom('/sys/auth'), identity_group_ids: offerChoicesFrom('/identity/group/id'), identity_entity_ids: offerChoicesFrom('/identity/entity/id') } },
       handle: (call, input) => writeEnforcement(host, call, input),
     }),
     route({

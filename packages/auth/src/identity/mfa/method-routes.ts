@@ -4,6 +4,7 @@ import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { durationField, type FieldValues, integerField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { generateUuid } from '@lockstep/contract/uuid';
+import { readBackFrom } from '@lockstep/contract/form-hints';
 import { barcodePixelsMax, totpNameLengthMax, totpSecretBytesMax } from '@lockstep/otp/limits';
 import type { IdentityFact, MfaMethod } from '../facts.generated.ts';
 import { defaultMfaAttemptsMax, mfaMethodsMax, mfaNameLengthMax } from './limits.ts';
@@ -53,6 +54,7 @@ export function createMethodRoutes(host: MfaEngineHost): readonly Route<Identity
       path: 'mfa/method/totp/:method_id',
       summary: 'Update a TOTP method',
       fields: methodFields,
+      form: { noun: 'MFA method', common: ['issuer', 'method_name'], properties: { method_name: readBackFrom('name') } },
       handle: (call, input) => writeMethod(call, host.readConfigs(call), input),
     }),
     route({

@@ -96,6 +96,7 @@ function writeRoutes(host: Host): readonly Route<NamespaceFact>[] {
           default: {},
         }),
       },
+      form: { properties: { custom_metadata: { additionalProperties: { type: 'string' } } } },
       handle: (call, fields) => {
         const existing = findChild(call, fields.name);
         const metadata = parseNamespaceMetadata(fields.custom_metadata);

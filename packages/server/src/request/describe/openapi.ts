@@ -4,12 +4,12 @@ import { isListOperation } from '@lockstep/contract/operation';
 import type { FieldSpec, FieldType } from '@lockstep/contract/fields';
 import { isJsonObject, type JsonObject } from '@lockstep/contract/json';
 import { chargeWorkBudget, mapYielding } from '@lockstep/contract/work-budget';
-import { describeFieldDisplay, findFormHints } from './form-hints.ts';
+import { describeFieldDisplay } from './field-display.ts';
 
 /** The parts of a route that the API reference shows. */
 export type DocumentedRoute = Pick<
   Route<unknown>,
-  'operation' | 'path' | 'summary' | 'fields' | 'exists' | 'needsSudo' | 'isPublic' | 'isPathHint'
+  'operation' | 'path' | 'summary' | 'fields' | 'form' | 'exists' | 'needsSudo' | 'isPublic' | 'isPathHint'
 >;
 
 export interface DocumentedMount {
@@ -153,7 +153,6 @@ function buildOperation(mountPath: string, route: DocumentedRoute, engine: Docum
   const takesBody = route.operation === 'write' || route.operation === 'patch';
   const words = `${mountPath}${route.operation}/${route.path}`.match(/[A-Za-z0-9]+/g) ?? [];
   const query = takesBody ? [] : fields.map(([name, field]) => ({ name, in: 'query', ...describeField(field) }));
-  const form = route.operation === 'write' ? findFormHints(engine.kind, route.path) : undefined;
   const listing = {
     name: route.operation,
     in: 'query',
@@ -168,7 +167,7 @@ function buildOperation(mountPath: string, route: DocumentedRoute, engine: Docum
     ...(isListOperation(route.operation) ? { 'x-vault-list': true, parameters: [...query, listing] } : {}),
     ...(!isListOperation(route.operation) && query.length > 0 ? { parameters: query } : {}),
     ...(takesBody && fields.length > 0 ? { requestBody: buildRequestBody(engine.kind, fields) } : {}),
-    ...(form === undefined ? {} : { 'x-lockstep-form': form }),
+    ...(route.form === undefined ? {} : { 'x-lockstep-form': route.form }),
     responses:
       route.operation === 'delete' ? { '204': { description: 'empty body' } } : { '200': { description: 'OK' } },
   };

@@ -1,0 +1,35 @@
+import type { JsonObject } from './json.ts';
+
+/**
+ * Hints from which the console generates the form of a write route. The OpenAPI document has them as `x-lockstep-form`.
+ * A route without hints still gets a form. test/console/forms.test.ts checks the hints against the handlers.
+ */
+export type FormHints = {
+  /** Singular noun for the resource, in lower case. */
+  readonly noun?: string;
+  /** Fields to show first, in this order. */
+  readonly common?: readonly string[];
+  /**
+   * The effect of a write on an existing resource. `merge` keeps omitted fields. `replace`, the default, may reset them.
+   * `none` means that the resource cannot be edited.
+   */
+  readonly update?: 'merge' | 'replace' | 'none';
+  /** True if another route manages the same resources. */
+  readonly hidden?: boolean;
+  /** Schemas that extend those of the request body. */
+  readonly properties?: { readonly [field: string]: JsonObject };
+  /** For each write-only field, a readable field that is empty unless it is set. The default is `<field>_set`. */
+  readonly indicators?: { readonly [field: string]: string };
+  /** Related requests. Paths are relative to the mount, and `{name}` stands for the name of the resource. */
+  readonly actions?: readonly { readonly title: string; readonly method: 'GET' | 'POST'; readonly path: string }[];
+};
+
+/** Offers the keys of a list request as a field's values. A path without a leading slash is relative to the mount. */
+export function offerChoicesFrom(path: string): JsonObject {
+  return { 'x-lockstep-choices': path };
+}
+
+/** Names the response field that holds the value of a request field. */
+export function readBackFrom(name: string): JsonObject {
+  return { 'x-lockstep-response-name': name };
+}
