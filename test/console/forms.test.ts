@@ -15,16 +15,18 @@ import {
 } from '@lockstep/console/forms/resources';
 import { type Field, listResourceTypes, readMountDocument, type ResourceType } from '@lockstep/console/forms/schema';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { listMountTypes } from '../support/mount-types.fixture.ts';
 import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
 import { runWithClusterFile } from './apply-cluster-file.ts';
 
-const engines = ['database', 'kv-v2', 'pki', 'ssh', 'totp', 'transit'];
-const methods = ['approle', 'aws', 'cert', 'jwt', 'kubernetes', 'ldap', 'userpass'];
+const engines = listMountTypes('secret');
+// `oidc` has the routes of `jwt`.
+const methods = listMountTypes('auth').filter((type) => type !== 'oidc');
 const mounts = [...engines, 'identity', ...[...methods, 'token'].map((type) => `auth/${type}`)];
 const secret = 'made-up-secret';
 const certificate = rootCertificates[0];
 
-/** The fields without which a resource cannot be created, and its secrets. */
+/** The fields without which a resource cannot be created, and its secrets. Other required fields get arbitrary values. */
 const samples: { readonly [path: string]: JsonObject } = {
   'auth/aws/config/client': {
     access_key: 'AKIAMADEUP',
@@ -82,7 +84,10 @@ beforeAll(async () => {
     .filter((type) => !unsampled.test(`${type.mount}/${type.path}`))
     .map((type) => ({ type, name: type.isCollection ? 'sample' : '' }));
   for (const resource of resources) {
-    const body = samples[`${resource.type.mount}/${resource.type.path}`] ?? {};
+    const required = resource.type.createForm.fields.filter(({ isRequired }) => isRequired);
+    const body =
+      samples[`${resource.type.mount}/${resource.type.path}`] ??
+      Object.fromEntries(required.map((field) => [field.name, pickOtherInput(field, '')]));
     await request(getResourcePath(resource), { method: 'POST', body });
   }
 }, 120_000);

@@ -1,12 +1,11 @@
 import { isObject } from '@lockstep/contract/fields';
+import { listMountTypes } from '../support/mount-types.fixture.ts';
 import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 
 // Checks docs/reference/api.md against a node's OpenAPI document. `npm run generate -- api-docs` regenerates it.
-const engines = ['kv-v1', 'kv-v2', 'pki', 'transit', 'database', 'ssh', 'totp'];
-const logins = ['approle', 'aws', 'cert', 'jwt', 'kubernetes', 'ldap', 'userpass'];
 const timeoutMs = 120_000;
 let node: RealNode;
 
@@ -14,8 +13,8 @@ beforeAll(async () => {
   node = await openRealNode();
   const enable = async (path: string, type: string): Promise<void> =>
     expect((await node.call('POST', path, { body: { type } })).status, path).toBe(204);
-  for (const kind of engines) await enable(`sys/mounts/${kind}`, kind);
-  for (const kind of logins) await enable(`sys/auth/${kind}`, kind);
+  for (const kind of listMountTypes('secret')) await enable(`sys/mounts/${kind}`, kind);
+  for (const kind of listMountTypes('auth')) await enable(`sys/auth/${kind}`, kind);
 }, timeoutMs);
 afterAll(async () => await node?.close(), timeoutMs);
 

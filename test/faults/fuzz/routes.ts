@@ -12,15 +12,15 @@ export interface FuzzRequest {
 }
 
 /**
- * Engines that connect to a configured address. Their config routes are excluded, so that fuzzing causes no outbound
- * traffic.
+ * Engines whose config routes are fuzzed. Those of any other engine are excluded, because they may name an address to
+ * connect to.
  */
-const outboundEngines = new Set(['aws', 'database', 'jwt', 'oidc', 'kubernetes', 'ldap']);
+const configuredEngines = new Set(['cert', 'kv', 'pki', 'ssh', 'transit']);
 
 const mounted = Object.values(engines).map(({ class: kind, kind: type, routes }) => ({
   path: kind === 'auth' ? `auth/${type}` : type,
   type,
-  routes: routes.filter(({ path }) => !outboundEngines.has(type) || !path.startsWith('config')),
+  routes: routes.filter(({ path }) => configuredEngines.has(type) || !path.startsWith('config')),
 }));
 
 /** Setup requests that mount every engine. */

@@ -1,4 +1,5 @@
 import { expect } from 'vitest';
+import { listMountTypes } from '../../support/mount-types.fixture.ts';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 
 /** Opens a node with TLS on its gRPC listener, and with each engine and auth method at the default path of its RPCs. */
@@ -11,9 +12,8 @@ export async function startGrpcTestNode(): Promise<RealNode> {
     }),
   });
   const mounts = [
-    ['mounts/secret', 'kv-v2'],
-    ...['pki', 'database', 'transit', 'ssh'].map((type) => [`mounts/${type}`, type]),
-    ...['approle', 'kubernetes', 'jwt', 'userpass', 'cert', 'ldap', 'aws'].map((type) => [`auth/${type}`, type]),
+    ...listMountTypes('secret').map((type) => [`mounts/${type === 'kv-v2' ? 'secret' : type}`, type]),
+    ...listMountTypes('auth').map((type) => [`auth/${type}`, type]),
   ];
   for (const [path, type] of mounts)
     expect((await node.call('POST', `sys/${path}`, { body: { type } })).status, path).toBe(204);

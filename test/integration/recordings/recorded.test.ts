@@ -1,35 +1,12 @@
 import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Codec, WireError } from '@lockstep/contract/wire';
 import { afterEach, describe, expect, it } from 'vitest';
 import { decodeControlEntry } from '@lockstep/server/apply/control-entry';
 import * as engines from '@lockstep/server/engines';
-import { systemFacts } from '@lockstep/engine-system/facts.generated';
-import { policyFacts } from '@lockstep/policy/facts.generated';
-import { tokenFacts } from '@lockstep/auth/token/facts.generated';
-import { hostFacts } from '@lockstep/server/apply/facts.generated';
-import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
-import { cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts.generated';
-import { identityFacts } from '@lockstep/auth/identity/facts.generated';
-import { auditFacts } from '@lockstep/engine-system/audit/facts.generated';
-import { webhookFacts } from '@lockstep/server/apply/webhooks/facts.generated';
-import { kvFacts } from '@lockstep/engine-kv/facts.generated';
-import { pkiFacts } from '@lockstep/engine-pki/facts.generated';
-import { appRoleFacts } from '@lockstep/auth/approle/facts.generated';
-import { awsFacts } from '@lockstep/auth/aws/facts.generated';
-import { kubernetesFacts } from '@lockstep/auth/kubernetes/facts.generated';
-import { jwtFacts } from '@lockstep/auth/jwt/facts.generated';
-import { transitFacts } from '@lockstep/engine-transit/facts.generated';
-import { sshFacts } from '@lockstep/engine-ssh/facts.generated';
-import { totpFacts } from '@lockstep/engine-totp/facts.generated';
-import { databaseFacts } from '@lockstep/engine-database/facts.generated';
-import { userpassFacts } from '@lockstep/auth/userpass/facts.generated';
-import { ldapFacts } from '@lockstep/auth/ldap/facts.generated';
-import { certFacts } from '@lockstep/auth/cert/facts.generated';
 import { openStateDb, type StateDb } from '@lockstep/storage/state-db';
 import { getSnapshotsDirectory } from '@lockstep/storage/state-directory';
-import { namespaceFacts } from '@lockstep/engine-system/namespaces/facts.generated';
+import { readProtoLock } from '../../../scripts/proto-lock.ts';
 import { takeSnapshot } from './record.fixture.ts';
 import { type LogReplayStartPoint, playRecording } from '../../support/play-recording.fixture.ts';
 import type { RecordReplayNode } from '../../support/recorded-node.fixture.ts';
@@ -161,32 +138,16 @@ describe.each(names)('recording %s', (name) => {
 });
 
 describe('the set of recordings', () => {
-  const codecs: { readonly [kind: string]: Pick<Codec<unknown>, 'decode'> } = {
-    sys: systemFacts,
-    policy: policyFacts,
-    token: tokenFacts,
-    host: hostFacts,
-    lease: leaseFacts,
-    cubbyhole: cubbyholeFacts,
-    identity: identityFacts,
-    audit: auditFacts,
-    event: webhookFacts,
-    namespace: namespaceFacts,
-    kv: kvFacts,
-    pki: pkiFacts,
-    approle: appRoleFacts,
-    aws: awsFacts,
-    kubernetes: kubernetesFacts,
-    jwt: jwtFacts,
-    transit: transitFacts,
-    ssh: sshFacts,
-    totp: totpFacts,
-    oidc: jwtFacts,
-    database: databaseFacts,
-    userpass: userpassFacts,
-    ldap: ldapFacts,
-    cert: certFacts,
-  };
+  const builtInKinds = ['sys', 'policy', 'token', 'host', 'lease', 'cubbyhole', 'identity', 'audit', 'event', 'namespace'];
+  // KV version 1 shares the mount type and facts of `kv`.
+  const registeredKinds = Object.values(engines).flatMap(({ kind }) => (kind === 'kv-v1' ? [] : [kind]));
+  const kinds = [...builtInKinds, ...registeredKinds];
+  /** The proto packages that are not named after the kind. */
+  const protoPackages: { readonly [kind: string]: string } = { sys: 'system', event: 'webhook', oidc: 'jwt' };
+  const listFactNumbers = (kind: string): readonly string[] =>
+    Object.entries(readProtoLock())
+      .filter(([name]) => name.startsWith(`lockstep.facts.${protoPackages[kind] ?? kind}.v1.`))
+      .flatMap(([, members]) => members.flatMap((member) => /^oneof fact: .* = (\d+)$/.exec(member)?.[1] ?? []));
   const transactions = async (): Promise<Awaited<ReturnType<typeof decodeLogTransactions>>> => {
     const each = recordings.map((folder) => {
       const { clusterId } = readRecording(folder);
@@ -194,36 +155,15 @@ describe('the set of recordings', () => {
     });
     return (await Promise.all(each)).flat();
   };
-  /**
-   * Highest protobuf field number to try when listing an engine's log record (fact) types. Well above any number in
-   * use.
-   */
-  const factNumberMax = 200;
-  const isKnown = (codec: Pick<Codec<unknown>, 'decode'>, number: number): boolean => {
-    try {
-      codec.decode(Buffer.from([...varint(number * 8 + 2), 0]));
-      return true;
-    } catch (error) {
-      if (error instanceof WireError && /unknown fact number/.test(error.message)) return false;
-      throw error;
-    }
-  };
-  const varint = (value: number): number[] => (value < 128 ? [value] : [(value % 128) + 128, value >> 7]);
 
-  it('has a fact codec for every engine', () => {
-    // KV version 1 shares the mount type and facts of `kv`.
-    const kinds = Object.values(engines).map(({ kind }) => (kind === 'kv-v1' ? 'kv' : kind));
-    expect(kinds.filter((kind) => !(kind in codecs))).toEqual([]);
+  it('finds the facts of every engine', () => {
+    expect(kinds.filter((kind) => listFactNumbers(kind).length === 0)).toEqual([]);
   });
 
   it('has every kind of fact (add it to scenario.fixture.ts, then: npm run generate -- recording)', async () => {
     const recorded = collectFactKinds(await transactions());
-    const missing = Object.entries(codecs).flatMap(([kind, codec]) =>
-      Array.from({ length: factNumberMax }, (_, at) => at + 1)
-        .filter((number) => isKnown(codec, number) && !recorded.has(`${kind} ${number}`))
-        .map((number) => `${kind} ${number}`),
-    );
-    expect(missing).toEqual([]);
+    const declared = kinds.flatMap((kind) => listFactNumbers(kind).map((number) => `${kind} ${number}`));
+    expect(declared.filter((fact) => !recorded.has(fact))).toEqual([]);
   });
 
   it('covers a restore followed by more transactions', async () => {

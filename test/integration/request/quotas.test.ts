@@ -44,6 +44,27 @@ test('rate-limits logins only for the quota’s role', async () => {
   expect((await node.call('POST', 'auth/approle/login', { token: '', body: { role_id: 123 } })).status).toBe(429);
 });
 
+test.each([
+  ['aws', 'role'],
+  ['cert', 'name'],
+  ['kubernetes', 'role'],
+])('takes the role of a %s login from its %s field', async (type, field) => {
+  await node.call('POST', `sys/auth/${type}`, { body: { type } });
+  const quota = { rate: 1, interval: '1h', path: `auth/${type}/`, role: 'web' };
+  expect((await node.call('POST', `sys/quotas/rate-limit/${type}`, { body: quota })).status).toBe(204);
+  const statuses: number[] = [];
+  for (const role of ['web', 'web', 'other'])
+    statuses.push((await node.call('POST', `auth/${type}/login`, { token: '', body: { [field]: role } })).status);
+  expect(statuses.map((status) => status === 429)).toEqual([false, true, false]);
+});
+
+test('rejects a role quota on an auth method whose logins have no role', async () => {
+  await node.call('POST', 'sys/auth/userpass', { body: { type: 'userpass' } });
+  const body = { rate: 1, path: 'auth/userpass/', role: 'web' };
+  const { status, text } = await node.call('POST', 'sys/quotas/rate-limit/userpass', { body });
+  expect([status, text]).toEqual([400, expect.stringContaining('does not support use with role-based quotas')]);
+});
+
 test('counts logins that use the default role or a different letter case', async () => {
   const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const jwt_validation_pubkeys = [publicKey.export({ type: 'spki', format: 'pem' })];

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import type { JsonObject } from '@lockstep/client/client';
+import { listMountTypes } from '@lockstep/test/support/mount-types.fixture';
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { stringify } from 'yaml';
@@ -84,11 +85,11 @@ const objects: { readonly [path: string]: JsonObject } = {
   'sys/quotas/rate-limit/a': { path: 'totp/', rate: 1000 },
   'totp/keys/a': { url: 'otpauth://totp/Shop:ann?secret=JBSWY3DPEHPK3PXPJBSWY3DPEHPK3PXP&digits=8' },
 };
-const declareMounts = (types: string): object => Object.fromEntries(types.split(' ').map((type) => [type, { type }]));
+const declareMounts = (...types: readonly string[]): object => Object.fromEntries(types.map((type) => [type, { type }]));
 const identity = { 'entities/ann': { aliases: { userpass: 'ann' } }, 'entities/eve': {}, 'groups/admins': {} };
 const cluster = {
-  mounts: declareMounts('pki ssh totp transit database kv-v2'),
-  auth: declareMounts('approle aws cert jwt kubernetes ldap userpass'),
+  mounts: declareMounts(...listMountTypes('secret')),
+  auth: declareMounts(...listMountTypes('auth')),
   pki: { pki: { common_name: 'Test CA', key_type: 'ec' } },
   objects,
   identity,
