@@ -171,7 +171,23 @@ const roles: readonly Route<SshFact>[] = [
       return { reply: role === undefined ? {} : { data: formatRole(role) } };
     },
   }),
-  route({ operation: 'write', path: 'roles/:role', summary: 'Write a role', fields: roleFields, form: { common: ['key_type', 'allow_user_certificates', 'allow_host_certificates', 'allowed_users', 'default_user', 'ttl'] }, handle: writeRole }),
+  route({
+    operation: 'write',
+    path: 'roles/:role',
+    summary: 'Write a role',
+    fields: roleFields,
+    form: {
+      common: [
+        'key_type',
+        'allow_user_certificates',
+        'allow_host_certificates',
+        'allowed_users',
+        'default_user',
+        'ttl',
+      ],
+    },
+    handle: writeRole,
+  }),
   route({
     operation: 'delete',
     path: 'roles/:role',

@@ -46,7 +46,11 @@ export const totp: Engine = defineEngine<TotpFact>({
       path: 'keys/:name',
       summary: 'Generate or import a key',
       fields: keyFields,
-      form: { update: 'none', common: ['generate', 'issuer', 'account_name', 'url'], actions: [{ title: 'Generate a code', method: 'GET', path: 'code/{name}' }] },
+      form: {
+        update: 'none',
+        common: ['generate', 'issuer', 'account_name', 'url'],
+        actions: [{ title: 'Generate a code', method: 'GET', path: 'code/{name}' }],
+      },
       handle: writeKey,
     }),
     route({

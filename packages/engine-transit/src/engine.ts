@@ -94,7 +94,10 @@ const keys: readonly Route<TransitFact>[] = [
       context: derivationContextField,
       external_key_ref: externalKeyField,
     },
-    form: { common: ['type', 'auto_rotate_period', 'exportable'], actions: [{ title: 'Rotate the key', method: 'POST', path: 'keys/{name}/rotate' }] },
+    form: {
+      common: ['type', 'auto_rotate_period', 'exportable'],
+      actions: [{ title: 'Rotate the key', method: 'POST', path: 'keys/{name}/rotate' }],
+    },
     handle: createKey,
   }),
   route({

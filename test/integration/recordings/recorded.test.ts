@@ -138,7 +138,18 @@ describe.each(names)('recording %s', (name) => {
 });
 
 describe('the set of recordings', () => {
-  const builtInKinds = ['sys', 'policy', 'token', 'host', 'lease', 'cubbyhole', 'identity', 'audit', 'event', 'namespace'];
+  const builtInKinds = [
+    'sys',
+    'policy',
+    'token',
+    'host',
+    'lease',
+    'cubbyhole',
+    'identity',
+    'audit',
+    'event',
+    'namespace',
+  ];
   // KV version 1 shares the mount type and facts of `kv`.
   const registeredKinds = Object.values(engines).flatMap(({ kind }) => (kind === 'kv-v1' ? [] : [kind]));
   const kinds = [...builtInKinds, ...registeredKinds];

@@ -34,7 +34,11 @@ export const cert: Engine = defineEngine<CertFact>({
       path: 'certs/:name',
       summary: 'Create or update a role that trusts a CA or a single certificate',
       fields: certRoleFields,
-      form: { noun: 'role', update: 'merge', common: ['certificate', 'allowed_common_names', 'allowed_dns_sans', ...commonTokenFields] },
+      form: {
+        noun: 'role',
+        update: 'merge',
+        common: ['certificate', 'allowed_common_names', 'allowed_dns_sans', ...commonTokenFields],
+      },
       handle: writeCertRole,
     }),
     route({

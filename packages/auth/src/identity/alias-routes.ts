@@ -158,7 +158,10 @@ function buildAliasForm(owner: 'entity' | 'group'): FormHints {
   return {
     noun: `${owner} alias`,
     common: ['name', 'mount_accessor', 'canonical_id'],
-    properties: { mount_accessor: offerChoicesFrom('/sys/auth'), canonical_id: offerChoicesFrom(`/identity/${owner}/id`) },
+    properties: {
+      mount_accessor: offerChoicesFrom('/sys/auth'),
+      canonical_id: offerChoicesFrom(`/identity/${owner}/id`),
+    },
   };
 }
 
@@ -214,6 +217,9 @@ function buildAliasRoutes(basePath: string, isOfGroup: boolean, form: FormHints)
 export const aliasRoutes: readonly Route<IdentityFact>[] = [
   ...buildAliasRoutes('entity-alias', false, buildAliasForm('entity')),
   // Legacy path of `entity-alias`, which some clients still use.
-  ...buildAliasRoutes('alias', false, { hidden: true }).map((legacy) => ({ ...legacy, aliasOf: `entity-${legacy.path}` })),
+  ...buildAliasRoutes('alias', false, { hidden: true }).map((legacy) => ({
+    ...legacy,
+    aliasOf: `entity-${legacy.path}`,
+  })),
   ...buildAliasRoutes('group-alias', true, buildAliasForm('group')),
 ];

@@ -169,7 +169,12 @@ const listRoutes: readonly Route<IdentityFact>[] = (['id', 'name'] as const).map
 export const groupRoutes: readonly Route<IdentityFact>[] = [
   ...[
     { path: 'group', summary: 'Create or update a group', restrictedBy: ['group/id/:id', 'group/name/:name'] },
-    { path: 'group/id/:id', summary: 'Update a group by ID', restrictedBy: ['group/name/:name'], form: { hidden: true } },
+    {
+      path: 'group/id/:id',
+      summary: 'Update a group by ID',
+      restrictedBy: ['group/name/:name'],
+      form: { hidden: true },
+    },
   ].map((names) => route({ operation: 'write', ...names, fields: { id, name, ...settings }, handle: writeGroup })),
   route({
     operation: 'write',
@@ -177,7 +182,15 @@ export const groupRoutes: readonly Route<IdentityFact>[] = [
     summary: 'Create or update a group by name',
     // Do not accept an `id` field here. A caller could use it to update a group other than the one named in the path.
     fields: { name, ...settings },
-    form: { noun: 'group', update: 'merge', common: ['policies', 'member_entity_ids', 'type'], properties: { member_entity_ids: offerChoicesFrom('/identity/entity/id'), member_group_ids: offerChoicesFrom('/identity/group/id') } },
+    form: {
+      noun: 'group',
+      update: 'merge',
+      common: ['policies', 'member_entity_ids', 'type'],
+      properties: {
+        member_entity_ids: offerChoicesFrom('/identity/entity/id'),
+        member_group_ids: offerChoicesFrom('/identity/group/id'),
+      },
+    },
     handle: async (call, fields) => await writeGroup(call, { ...fields, id: '' }),
   }),
   route({

@@ -85,7 +85,8 @@ const objects: { readonly [path: string]: JsonObject } = {
   'sys/quotas/rate-limit/a': { path: 'totp/', rate: 1000 },
   'totp/keys/a': { url: 'otpauth://totp/Shop:ann?secret=JBSWY3DPEHPK3PXPJBSWY3DPEHPK3PXP&digits=8' },
 };
-const declareMounts = (...types: readonly string[]): object => Object.fromEntries(types.map((type) => [type, { type }]));
+const declareMounts = (...types: readonly string[]): object =>
+  Object.fromEntries(types.map((type) => [type, { type }]));
 const identity = { 'entities/ann': { aliases: { userpass: 'ann' } }, 'entities/eve': {}, 'groups/admins': {} };
 const cluster = {
   mounts: declareMounts(...listMountTypes('secret')),

@@ -28,4 +28,9 @@ const connectionSettings = {
 };
 
 export const connectionForm: FormHints = {
-noun: 'connection', update: 'merge', common: ['plugin_name', 'connection_url', 'username', 'password', 'allowed_roles'], properties: connectionSettings, actions: [{ title: 'Rotate the root password', method: 'POST', path: 'rotate-root/{name}' }] };
+  noun: 'connection',
+  update: 'merge',
+  common: ['plugin_name', 'connection_url', 'username', 'password', 'allowed_roles'],
+  properties: connectionSettings,
+  actions: [{ title: 'Rotate the root password', method: 'POST', path: 'rotate-root/{name}' }],
+};

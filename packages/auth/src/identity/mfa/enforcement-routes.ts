@@ -61,7 +61,16 @@ export function createEnforcementRoutes(host: MfaEngineHost): readonly Route<Ide
       path,
       summary: 'Create or update a login enforcement',
       fields: enforcementFields,
-      form: { noun: 'MFA enforcement', update: 'merge', properties: { mfa_method_ids: offerChoicesFrom('mfa/method'), auth_method_accessors: offerChoicesFrom('/sys/auth'), identity_group_ids: offerChoicesFrom('/identity/group/id'), identity_entity_ids: offerChoicesFrom('/identity/entity/id') } },
+      form: {
+        noun: 'MFA enforcement',
+        update: 'merge',
+        properties: {
+          mfa_method_ids: offerChoicesFrom('mfa/method'),
+          auth_method_accessors: offerChoicesFrom('/sys/auth'),
+          identity_group_ids: offerChoicesFrom('/identity/group/id'),
+          identity_entity_ids: offerChoicesFrom('/identity/entity/id'),
+        },
+      },
       handle: (call, input) => writeEnforcement(host, call, input),
     }),
     route({

@@ -54,7 +54,11 @@ export function createMethodRoutes(host: MfaEngineHost): readonly Route<Identity
       path: 'mfa/method/totp/:method_id',
       summary: 'Update a TOTP method',
       fields: methodFields,
-      form: { noun: 'MFA method', common: ['issuer', 'method_name'], properties: { method_name: readBackFrom('name') } },
+      form: {
+        noun: 'MFA method',
+        common: ['issuer', 'method_name'],
+        properties: { method_name: readBackFrom('name') },
+      },
       handle: (call, input) => writeMethod(call, host.readConfigs(call), input),
     }),
     route({
