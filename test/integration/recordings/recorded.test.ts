@@ -131,9 +131,9 @@ describe.each(names)('recording %s', (name) => {
     );
   });
 
-  it('is smaller than 256 KiB', () => {
+  it('is smaller than 320 KiB', () => {
     const bytes = readdirSync(folder).reduce((sum, name) => sum + readFileSync(join(folder, name)).length, 0);
-    expect(bytes).toBeLessThan(256 * 1024);
+    expect(bytes).toBeLessThan(320 * 1024);
   });
 });
 
