@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { type Json, type JsonObject, isRawNumber } from '@lockstep/contract/json';
-import { isSecretField } from '@lockstep/contract/secret-fields';
+import { isSecretField, type SecretDeclarations } from '@lockstep/contract/secret-fields';
 import { replaceTokensWithHmacs } from './fingerprint-tokens.ts';
 import type { AuditHasher } from './audit-hasher.ts';
 import {
@@ -12,7 +12,8 @@ import {
 
 /** The fields that a mount excludes from hashing, in its requests or in its responses. */
 export interface UnhashedAuditFields {
-  readonly mountType: string;
+  /** The mount's engine. Its secret fields are hashed even if `keys` lists them. */
+  readonly engine: SecretDeclarations;
   readonly keys: readonly string[];
 }
 
@@ -64,7 +65,7 @@ export function serializeAsSingleHmac(
 
 function getExposure(nonHmac: UnhashedAuditFields | undefined, name: string): Exposure {
   if (nonHmac === undefined) return 'hashed';
-  if (isSecretField(nonHmac.mountType, name)) return 'secret';
+  if (isSecretField(nonHmac.engine, name)) return 'secret';
   return nonHmac.keys.includes(name) ? 'plain' : 'hashed';
 }
 

@@ -17,6 +17,7 @@ import type { OutboundRequest } from './outbound-request.ts';
 import type { RequestSubject } from './request-subject.ts';
 import type { ScheduledJob } from './scheduled-job.ts';
 import type { Secret } from './secret.ts';
+import { listSecretFieldNames, type SecretDeclarations } from './secret-fields.ts';
 import type { ReadableState, WritableState } from './state.ts';
 import type { TokenKind, TokenSettings } from './token-settings.ts';
 import type { Codec } from './wire.ts';
@@ -498,7 +499,7 @@ export interface FactApplyContext {
 }
 
 /** The definition of a secrets engine or auth method. Pass it to {@link defineEngine}. */
-export interface EngineSpec<Fact> {
+export interface EngineSpec<Fact> extends SecretDeclarations {
   readonly class: EngineClass;
   /** Engine type, such as `kv` or `pki`. It appears as `type` in `sys/mounts`. */
   readonly kind: string;
@@ -600,6 +601,10 @@ export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { rea
     isSelfContained: spec.isSelfContained ?? spec.revoke === undefined,
     externalSystem: spec.externalSystem ?? (() => undefined),
     gauges: spec.gauges ?? [],
+    secretFields: [
+      ...new Set([...(spec.secretFields ?? []), ...spec.routes.flatMap(({ fields }) => listSecretFieldNames(fields))]),
+    ],
+    hasSecretBodies: spec.hasSecretBodies ?? false,
     facts: { encode: (fact) => Buffer.from(fact.buffer, fact.byteOffset, fact.length), decode: (bytes) => bytes },
     routes: spec.routes.map((definition) => ({
       ...definition,

@@ -36,6 +36,8 @@ export interface FieldSpec<T> {
   readonly memberFields?: Fields;
   /** If true, the handler receives JSON numbers exactly as the client wrote them. See {@link withExactNumbers}. */
   readonly hasExactNumbers?: boolean;
+  /** If true, the value is never logged in plain text. Set it with `secretField`. */
+  readonly isSecret?: boolean;
   /** Validates and converts a raw value. Throws `invalid-input`, naming the field and the rule. */
   readonly parse: (name: string, raw: unknown) => T;
 }
@@ -230,7 +232,8 @@ export function objectField(options: BaseOptions): FieldSpec<JsonObject | undefi
 }
 
 /**
- * Declares a list of at most `max` objects, each with the fields `item`. An error names the object's index.
+ * Declares a list of at most `max` objects, each with the fields `item`. An error names the object's index. If one of
+ * the fields is secret, the whole list is secret.
  *
  * @example
  * const users = objectListField({ description: 'Users', max: 100, item: { name: nameField } });
@@ -250,7 +253,8 @@ export function objectListField<S extends Fields>(
       }
     });
   };
-  return { type: 'list', description: options.description, isRequired: false, initial: [], parse };
+  const isSecret = Object.values(options.item).some((spec) => spec.isSecret === true);
+  return { type: 'list', description: options.description, isRequired: false, initial: [], isSecret, parse };
 }
 
 /** Declares a field that receives the whole request body, with any keys. Path parameters are not included. */

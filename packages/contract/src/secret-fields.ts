@@ -1,31 +1,48 @@
-/** Names of fields that hold a credential or a private key in any engine. */
+// Declarations of the fields that hold secrets. The audit log hashes such a field and all values nested in it,
+// regardless of the mount's `audit_non_hmac_*` settings, and the console masks it.
+import type { Fields, FieldSpec } from './fields.ts';
+
+/** The secrets in an engine's requests and responses. */
+export interface SecretDeclarations {
+  /**
+   * Names, or patterns of names, of secret response fields and of secret members of free-form bodies. `defineEngine`
+   * adds the request fields declared with {@link secretField}. A name matches at any depth, in all routes of the engine.
+   */
+  readonly secretFields?: readonly (string | RegExp)[];
+  /** True if every field of a request or response is secret, whatever its name. List responses are exempt. */
+  readonly hasSecretBodies?: boolean;
+}
+
+/**
+ * Declares a request field that holds a credential, a private key or a user's secret data. A response field with the
+ * same name is secret too.
+ *
+ * @example
+ * const apiKey = secretField(textField({ description: 'The API key', required: true }));
+ */
+export function secretField<T>(spec: FieldSpec<T>): FieldSpec<T> {
+  if (spec.type === 'body')
+    throw new TypeError('a body has no name; set hasSecretBodies or secretFields on the engine');
+  return { ...spec, isSecret: true };
+}
+
+/** Names that are secret in every engine. This protects a credential whose declaration is missing. */
 const commonSecretName =
   /(?:^|_)(?:password|password_hash|bindpass|secret|secret_id|token|jwt|private_key|tls_key|pem_bundle|credentials)$/i;
 
-const jwtSecretName = /^(?:code|device_code|user_code|state|nonce|client_nonce|auth_url|provider_config)$/;
+/** Reports whether the request or response field `name` of an engine holds a secret. */
+export function isSecretField({ secretFields = [] }: SecretDeclarations, name: string): boolean {
+  return (
+    commonSecretName.test(name) ||
+    secretFields.some((secret) => (typeof secret === 'string' ? secret === name : name.search(secret) >= 0))
+  );
+}
 
-/** Further secret fields, by mount type. */
-const secretNameByType: ReadonlyMap<string, RegExp> = new Map([
-  // A signed request can be replayed, and its URL or headers can hold a session token.
-  ['aws', /^(?:secret_key|iam_request_(?:url|headers|body)|pkcs7|identity|signature|nonce)$/],
-  // The pattern for database mounts is broad, because plugins define their own connection settings.
-  ['database', /password(?!_policy$|_authentication$)|secret|private|token|key$|^pem_|_json$|_url$/i],
-  ['jwt', jwtSecretName],
-  ['oidc', jwtSecretName],
-  ['kv', /^data$/],
-  ['pki', /^(?:key|pkcs12)$/],
-  ['ssh', /^(?:key|otp)$/],
-  ['token', /^id$/],
-  ['totp', /^(?:key|url|barcode|code)$/],
-  ['transit', /^(?:plaintext|input|backup|key|keys|random_bytes)$/],
-]);
-
-/**
- * Reports whether a request or response field is known to hold a secret. The audit log hashes such a field and all values
- * nested in it, regardless of the mount's `audit_non_hmac_*` settings.
- *
- * @param mountType - Type of the mount, such as `transit` or `approle`.
- */
-export function isSecretField(mountType: string, name: string): boolean {
-  return commonSecretName.test(name) || secretNameByType.get(mountType)?.test(name) === true;
+/** Lists the names of the fields declared with {@link secretField}, including nested fields. */
+export function listSecretFieldNames(fields: Fields): readonly string[] {
+  return Object.entries(fields).flatMap(([name, spec]) => [
+    ...(spec.isSecret === true ? [name] : []),
+    ...listSecretFieldNames(spec.itemFields ?? {}),
+    ...listSecretFieldNames(spec.memberFields ?? {}),
+  ]);
 }

@@ -76,6 +76,8 @@ export const database: Engine = defineEngine<DatabaseFact>({
   kind: 'database',
   description: 'dynamic database credentials',
   facts: databaseFacts,
+  // The pattern is broad, because plugins define their own connection settings.
+  secretFields: [/password(?!_policy$|_authentication$)|secret|private|token|key$|^pem_|_json$|_url$/i],
   routes: [...connectionRoutes, ...roleRoutes, issueRoute, tryRoute, ...staticRoleRoutes, ...importRoutes],
   apply,
   renew: renewLeasedUser,

@@ -10,6 +10,7 @@ import {
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, integerField, objectField, withExactNumbers } from '@lockstep/contract/fields';
 import { withEventOnSuccess } from '@lockstep/contract/engine-event';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { applyKvFact } from './apply.ts';
 import { createSecretEventBuilder, createVersionChangeEventBuilder, createWriteEventBuilder } from './events.ts';
 import { changeVersionDeletionState, deleteLatestVersion, versionsField } from './change-versions.ts';
@@ -29,7 +30,7 @@ const route = createRouteFactory<KvFact>();
 const version = integerField({ description: 'Version to read; 0 is the latest', default: 0 });
 const writeFields = {
   path: pathField,
-  data: withExactNumbers(objectField({ description: 'Secret data' })),
+  data: secretField(withExactNumbers(objectField({ description: 'Secret data' }))),
   options: objectField({
     description: 'Set cas to write only if it matches the current version; 0 writes only if no version exists',
     default: {},

@@ -52,6 +52,7 @@ export const unversionedKv: Engine = defineEngine<KvFact>({
   description: 'secrets without versions',
   isWorkerSafe: true,
   facts: kvFacts,
+  hasSecretBodies: true,
   // Make writes conditional on unchanged mount options. Otherwise a write racing with an upgrade to KV v2 could
   // overwrite the secret's version history.
   dependsOnOptions: true,

@@ -220,6 +220,7 @@ export const pki: Engine = defineEngine<PkiFact>({
   description: 'certificate authorities',
   isWorkerSafe: true,
   facts: pkiFacts,
+  secretFields: ['key', 'pkcs12'],
   routes: [
     ...issuanceRoutes,
     ...certificateRoutes,

@@ -10,6 +10,7 @@ import {
 import { LockstepError } from '@lockstep/contract/errors';
 import { listField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { applySshFact } from './apply.ts';
 import { type SshFact, sshFacts } from './facts.generated.ts';
 import {
@@ -224,7 +225,7 @@ const passwords: readonly Route<SshFact>[] = [
     operation: 'write',
     path: 'verify',
     summary: 'Verify and consume a one-time password',
-    fields: { otp: textField({ description: 'One-time password to verify', default: '' }) },
+    fields: { otp: secretField(textField({ description: 'One-time password to verify', default: '' })) },
     isPublic: true,
     // Never answer a retry from the response cache. Replaying a success would accept the same one-time password twice.
     onRepeat: 'supersede',
@@ -273,6 +274,7 @@ export const ssh: Engine = defineEngine<SshFact>({
   description: 'certificates and one-time passwords for SSH',
   isWorkerSafe: true,
   facts: sshFacts,
+  secretFields: ['key'],
   routes: [...caRoutes, ...issuers, ...roles, ...certificates, ...passwords],
   apply: applySshFact,
   // One-time passwords exist only in this mount's state, so revocation calls no external system.

@@ -8,6 +8,7 @@ import { type PageRequest, slicePage } from '@lockstep/contract/list-page';
 import { generateKey } from '@lockstep/x509/generate-key';
 import { extractPublicKey, loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import { generateUuid } from '@lockstep/contract/uuid';
+import { secretField } from '@lockstep/contract/secret-fields';
 import type { Issuer, SshFact } from './facts.generated.ts';
 import {
   issuersPerMountMax,
@@ -30,11 +31,13 @@ export interface AddIssuerRequest {
   readonly set_default: boolean;
 }
 export const addIssuerFields: FieldSpecs<AddIssuerRequest> = {
-  private_key: textField({
-    description: 'CA private key in PEM, without a passphrase',
-    default: '',
-    max: privateKeyLengthMax,
-  }),
+  private_key: secretField(
+    textField({
+      description: 'CA private key in PEM, without a passphrase',
+      default: '',
+      max: privateKeyLengthMax,
+    }),
+  ),
   public_key: textField({ description: 'Matching public key in OpenSSH format', default: '', max: publicKeyLengthMax }),
   generate_signing_key: booleanField({
     description: 'Generate the CA key; defaults to true unless private_key is set',

@@ -13,7 +13,7 @@ import { mountsMax, tenantMountTableBytesMax } from './limits.ts';
 import { updateAuditNonHmacKeys } from './mount-audit-keys.ts';
 import { parseMountConfig, validateSettingsForMountType, validateMountTtls } from './mount-config.ts';
 import { pickLockoutSettings } from './mount-lockout.ts';
-import type { MountableEngine } from './mountable-engine.ts';
+import { findMountableEngine, type MountableEngine } from './mountable-engine.ts';
 import { requireUnusedMountPath, requireMountPath, requirePathOutsideNamespaces } from './mount-path.ts';
 import { readMountTable } from './mount-table.ts';
 
@@ -68,7 +68,7 @@ export function enableMount(
     isLocal,
     isSealWrapped,
     ...gateCompatibilitySettings(call, { ...mountDefaults, ...config.compatibility }),
-    ...updateAuditNonHmacKeys(call, { ...mountDefaults, kind }, values.config),
+    ...updateAuditNonHmacKeys(call, mountDefaults, findMountableEngine(available, { kind, path }) ?? {}, values.config),
     tokenKind: config.tokenKind ?? '',
     ...config.lockout,
   };
@@ -86,7 +86,9 @@ function requireRoomInMountTable({ namespace, state }: Call): void {
 }
 
 function requireKind(values: EnableMountOptions, available: readonly MountableEngine[]): string {
-  const kinds = available.filter((engine) => engine.class === values.class).map((engine) => engine.kind);
+  const kinds = available
+    .filter((engine) => engine.class === values.class && engine.kind !== tokenMountRecord.kind)
+    .map((engine) => engine.kind);
   const kind = Object.hasOwn(aliases, values.type) ? aliases[values.type] : values.type;
   if (kind !== undefined && kinds.includes(kind)) return kind;
   const availableAliases = Object.keys(aliases).filter((alias) => kinds.includes(aliases[alias] ?? ''));
@@ -170,7 +172,7 @@ export function tuneMount(
     isListed: config.isListed ?? mount.isListed,
     tokenKind: config.tokenKind ?? mount.tokenKind,
     ...gateCompatibilitySettings(call, { ...mount, ...config.compatibility }),
-    ...updateAuditNonHmacKeys(call, mount, values.config),
+    ...updateAuditNonHmacKeys(call, mount, findMountableEngine(available, mount) ?? {}, values.config),
     ...pickLockoutSettings(mount),
     ...config.lockout,
   };

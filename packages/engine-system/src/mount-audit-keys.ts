@@ -3,7 +3,7 @@ import { fieldError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { type FieldSpec, listField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { isSecretField } from '@lockstep/contract/secret-fields';
+import { isSecretField, type SecretDeclarations } from '@lockstep/contract/secret-fields';
 import type { MountAuditSettings } from './facts.ts';
 import { auditNonHmacKeyLengthMax, auditNonHmacKeysMax } from './limits.ts';
 
@@ -21,14 +21,15 @@ export const auditNonHmacKeysField: FieldSpec<readonly string[] | undefined> = l
  */
 export function updateAuditNonHmacKeys(
   call: Pick<Call, 'factVersion'>,
-  mount: MountAuditSettings & { readonly kind: string },
+  mount: MountAuditSettings,
+  engine: SecretDeclarations,
   config: JsonObject,
 ): MountAuditSettings {
   const parse = (name: string): readonly string[] | undefined => {
     if (config[name] === undefined || config[name] === null) return undefined;
     const keys = auditNonHmacKeysField.parse(name, config[name]) ?? [];
     if (keys.length > 0) requireFactVersion(call, 4, name);
-    const secret = keys.find((key) => isSecretField(mount.kind, key));
+    const secret = keys.find((key) => isSecretField(engine, key));
     if (secret !== undefined) throw fieldError(name, `must not include "${secret}", because that field holds a secret`);
     return keys;
   };

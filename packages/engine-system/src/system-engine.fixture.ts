@@ -3,7 +3,8 @@ import { createSystemEngine } from './engine.ts';
 
 /** A system engine for tests that can mount kv, pki and approle. */
 export const systemEngine: Engine = createSystemEngine([
-  { class: 'secret', kind: 'kv', routes: [] },
+  { class: 'secret', kind: 'kv', routes: [], secretFields: ['data'] },
   { class: 'secret', kind: 'pki', routes: [] },
   { class: 'auth', kind: 'approle', routes: [] },
+  { class: 'auth', kind: 'token', routes: [], secretFields: ['id'] },
 ]);

@@ -3,6 +3,7 @@
 import { defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { listPage, listPageFields } from '@lockstep/contract/list-page';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { applyTotpFact } from './apply.ts';
 import { checkCode, generateCurrentCode } from './codes.ts';
 import { type TotpFact, totpFacts } from './facts.generated.ts';
@@ -19,6 +20,7 @@ export const totp: Engine = defineEngine<TotpFact>({
   description: 'time-based one-time passwords',
   isWorkerSafe: true,
   facts: totpFacts,
+  secretFields: ['barcode'],
   routes: [
     route({
       operation: 'list',
@@ -71,7 +73,7 @@ export const totp: Engine = defineEngine<TotpFact>({
       operation: 'write',
       path: 'code/:name',
       summary: 'Validate a code',
-      fields: { ...name, code: textField({ description: 'Code to validate', default: '' }) },
+      fields: { ...name, code: secretField(textField({ description: 'Code to validate', default: '' })) },
       // Validate a retried request again. Replaying the cached response would accept a one-time password twice.
       onRepeat: 'supersede',
       handle: checkCode,

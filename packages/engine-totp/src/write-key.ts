@@ -8,6 +8,7 @@ import {
   integerField,
   textField,
 } from '@lockstep/contract/fields';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { renderQrCodePng } from '@lockstep/otp/barcode';
 import { decodeBase32 } from '@lockstep/otp/base32';
 import {
@@ -48,12 +49,14 @@ export const keyFields: FieldSpecs<WriteTotpKeyRequest> = {
   exported: booleanField({ description: 'Return the URL and QR code of a generated key', default: true }),
   key_size: integerField({ description: 'Size of a generated key in bytes', default: 20, ...anyInteger }),
   qr_size: integerField({ description: 'Size of the QR code in pixels; 0 omits it', default: 200, ...anyInteger }),
-  url: textField({
-    description: 'An otpauth://totp/ URL to import instead of the individual fields',
-    default: '',
-    max: otpauthUrlLengthMax,
-  }),
-  key: textField({ description: 'Base32-encoded key to import', default: '', max: otpauthUrlLengthMax }),
+  url: secretField(
+    textField({
+      description: 'An otpauth://totp/ URL to import instead of the individual fields',
+      default: '',
+      max: otpauthUrlLengthMax,
+    }),
+  ),
+  key: secretField(textField({ description: 'Base32-encoded key to import', default: '', max: otpauthUrlLengthMax })),
   issuer: textField({ description: 'Name of the issuing organization', default: '', max: totpNameLengthMax }),
   account_name: textField({ description: 'Name of the account', default: '', max: totpNameLengthMax }),
   algorithm: textField({ description: 'Hash algorithm: SHA1, SHA256 or SHA512', default: 'SHA1' }),

@@ -2,6 +2,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpecs, textField } from '@lockstep/contract/fields';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { decodeBackup, encodeBackup } from './backup-format.ts';
 import { requireKey } from './configure-key.ts';
 import { requireKeyName } from './create-key.ts';
@@ -41,7 +42,7 @@ export const restoreFields: FieldSpecs<RestoreRequest> = {
     default: '',
     max: keyNameLengthMax,
   }),
-  backup: createBase64InputField('Key backup from Lockstep, Vault or OpenBao'),
+  backup: secretField(createBase64InputField('Key backup from Lockstep, Vault or OpenBao')),
   force: booleanField({ description: 'Overwrite an existing key with the same name', default: false }),
 };
 

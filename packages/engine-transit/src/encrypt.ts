@@ -3,6 +3,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpecs, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { requireBase64 } from './base64.ts';
 import { createBatchFields, buildBatchReply, type BatchRequest, batchItemReferenceField, runBatch } from './batches.ts';
 import { getNonceLength, aeadEncrypt } from './ciphers.ts';
@@ -36,7 +37,7 @@ interface PlaintextItem {
   readonly key_version: number;
 }
 const plaintextFields: FieldSpecs<PlaintextItem> = {
-  plaintext: createBase64InputField('Base64-encoded plaintext'),
+  plaintext: secretField(createBase64InputField('Base64-encoded plaintext')),
   context: derivationContextField,
   associated_data: associatedDataField,
   key_version: keyVersionField,

@@ -297,6 +297,7 @@ export const transit: Engine = defineEngine<TransitFact>({
   description: 'encryption, signatures and MACs for callers that must not hold the keys',
   isWorkerSafe: true,
   facts: transitFacts,
+  secretFields: ['key', 'keys', 'random_bytes'],
   routes: [
     ...keys,
     ...importExportRoutes,

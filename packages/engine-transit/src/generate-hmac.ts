@@ -3,6 +3,7 @@ import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors'
 import { type FieldSpecs, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { aliasField } from '@lockstep/contract/canonical';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { requireBase64 } from './base64.ts';
 import { type Batch, batchItemReferenceField, createBatchInputField, runBatch } from './batches.ts';
 import type { TransitFact } from './facts.generated.ts';
@@ -14,7 +15,7 @@ import { formatVersionPrefixedValue } from './versioned-text.ts';
 interface MacItem {
   readonly input: string | undefined;
 }
-const itemFields: FieldSpecs<MacItem> = { input: createBase64InputField('Base64-encoded input') };
+const itemFields: FieldSpecs<MacItem> = { input: secretField(createBase64InputField('Base64-encoded input')) };
 
 export interface HmacRequest extends MacItem {
   readonly algorithm: string;

@@ -4,6 +4,7 @@ import type { Call, Route } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { type FieldValues, textField } from '@lockstep/contract/fields';
 import { createImportRoute, type ImportDecision, overwriteField, replaceField } from '@lockstep/contract/import-route';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { decodeBackup, type KeyBackup } from './backup-format.ts';
 import { requireKeyName } from './create-key.ts';
 import type { KeySettings, KeyVersion, TransitFact } from './facts.generated.ts';
@@ -16,11 +17,13 @@ import { getKeyType } from './usable-key.ts';
 const fields = {
   name: textField({ description: 'Name of the key', required: true, max: keyNameLengthMax }),
   type: textField({ description: 'Key type that the source Vault reports', required: true }),
-  backup: textField({
-    description: 'Stored policy and archive, in the backup format; auto_rotate_period is not imported',
-    required: true,
-    max: base64InputLengthMax,
-  }),
+  backup: secretField(
+    textField({
+      description: 'Stored policy and archive, in the backup format; auto_rotate_period is not imported',
+      required: true,
+      max: base64InputLengthMax,
+    }),
+  ),
   overwrite: overwriteField,
   replace: replaceField,
 };

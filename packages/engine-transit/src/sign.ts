@@ -4,6 +4,7 @@ import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors'
 import { booleanField, type FieldSpecs, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { aliasField } from '@lockstep/contract/canonical';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { requireBase64 } from './base64.ts';
 import { type Batch, batchItemReferenceField, createBatchInputField, runBatch } from './batches.ts';
 import type { KeyVersion, TransitFact } from './facts.generated.ts';
@@ -50,7 +51,7 @@ interface SignItem {
   readonly context: string;
 }
 const itemFields: FieldSpecs<SignItem> = {
-  input: createBase64InputField('Base64-encoded input to sign'),
+  input: secretField(createBase64InputField('Base64-encoded input to sign')),
   context: derivationContextField,
 };
 

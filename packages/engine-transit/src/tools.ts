@@ -4,6 +4,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpecs, integerField, textField } from '@lockstep/contract/fields';
 import { aliasField } from '@lockstep/contract/canonical';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { requireBase64 } from './base64.ts';
 import { requireHashAlgorithm } from './hashes.ts';
 import { createBase64InputField } from './input-fields.ts';
@@ -16,7 +17,7 @@ export interface HashRequest {
   readonly format: string;
 }
 export const hashFields: FieldSpecs<HashRequest> = {
-  input: createBase64InputField('Base64-encoded input to hash'),
+  input: secretField(createBase64InputField('Base64-encoded input to hash')),
   algorithm: textField({ description: 'Hash algorithm: sha2-… or sha3-…', default: 'sha2-256' }),
   urlalgorithm: aliasField('algorithm', textField({ description: 'Hash algorithm, as a path parameter' })),
   format: textField({ description: 'Output encoding: hex or base64', default: 'hex' }),

@@ -3,6 +3,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors';
 import type { FieldSpecs } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { extractPublicKey } from '@lockstep/x509/stored-key';
 import { decodeBase64Url, requireBase64 } from './base64.ts';
 import { type Batch, batchItemReferenceField, createBatchInputField, runBatch } from './batches.ts';
@@ -37,7 +38,7 @@ interface VerifyItem {
   readonly hmac: string | undefined;
 }
 const itemFields: FieldSpecs<VerifyItem> = {
-  input: createBase64InputField('Base64-encoded input to verify'),
+  input: secretField(createBase64InputField('Base64-encoded input to verify')),
   context: derivationContextField,
   signature: createBase64InputField('Signature returned by the sign endpoint'),
   hmac: createBase64InputField('HMAC returned by the hmac endpoint'),

@@ -3,6 +3,7 @@ import type { Call, Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, integerField, listField, objectListField, textField } from '@lockstep/contract/fields';
 import { createImportRoute, type ImportDecision } from '@lockstep/contract/import-route';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { roleNameField } from '../roles/role-name.ts';
 import type { AppRole, AppRoleFact, IssuedSecretId } from './facts.generated.ts';
 import { requireRole } from './find-role.ts';
@@ -21,17 +22,21 @@ const itemFields = {
 };
 const fields = {
   role_name: roleNameField,
-  hmac_secret: textField({
-    description: "The role's HMAC key in the source Vault",
-    required: true,
-    max: roleOrSecretIdLengthMax,
-  }),
-  credentials: objectListField({
-    description:
-      'Secret IDs, each with hmac, accessor, created_ms, expires_ms, the remaining num_uses, and the fields of secret-id',
-    max: secretIdsPerImportMax,
-    item: itemFields,
-  }),
+  hmac_secret: secretField(
+    textField({
+      description: "The role's HMAC key in the source Vault",
+      required: true,
+      max: roleOrSecretIdLengthMax,
+    }),
+  ),
+  credentials: secretField(
+    objectListField({
+      description:
+        'Secret IDs, each with hmac, accessor, created_ms, expires_ms, the remaining num_uses, and the fields of secret-id',
+      max: secretIdsPerImportMax,
+      item: itemFields,
+    }),
+  ),
   removed_accessors: listField({
     description: 'Accessors that the source Vault does not have; imported secret IDs among them are destroyed',
     default: [],

@@ -9,6 +9,7 @@ import {
   listField,
   textField,
 } from '@lockstep/contract/fields';
+import { secretField } from '@lockstep/contract/secret-fields';
 import type { MetadataPair } from './facts.generated.ts';
 import {
   roleOrSecretIdLengthMax,
@@ -42,12 +43,14 @@ export const secretIdFields: {
 };
 export type SecretIdFieldValues = FieldValues<typeof secretIdFields>;
 
-export const secretIdField: FieldSpec<string> = trimmedField(
-  textField({
-    description: 'Secret ID',
-    default: '',
-    max: roleOrSecretIdLengthMax,
-  }),
+export const secretIdField: FieldSpec<string> = secretField(
+  trimmedField(
+    textField({
+      description: 'Secret ID',
+      default: '',
+      max: roleOrSecretIdLengthMax,
+    }),
+  ),
 );
 export const secretIdAccessorField: FieldSpec<string> = textField({
   description: 'Accessor of the secret ID',

@@ -4,6 +4,7 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpecs, integerField, listField, textField } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { type AwsClientConfig, awsClientConfigCodec, type AwsFact } from './facts.generated.ts';
 import { clientConfigKey } from './keys.ts';
 import { retriesMax, signedRequestHeadersMax } from './limits.ts';
@@ -23,7 +24,7 @@ interface ClientConfigRequest {
 
 export const clientConfigFields: FieldSpecs<ClientConfigRequest> = {
   access_key: textField({ description: "Access key ID for IAM lookups; defaults to the node's AWS credentials" }),
-  secret_key: textField({ description: 'Secret access key for IAM lookups' }),
+  secret_key: secretField(textField({ description: 'Secret access key for IAM lookups' })),
   sts_endpoint: textField({ description: 'URL of STS; defaults to https://sts.amazonaws.com' }),
   sts_region: textField({ description: 'Region of sts_endpoint, for assuming roles in other accounts' }),
   use_sts_region_from_client: booleanField({

@@ -60,6 +60,8 @@ export const aws: Engine = defineEngine<AwsFact>({
   since: 5,
   description: 'Login with AWS IAM credentials',
   facts: awsFacts,
+  // Credentials of Vault's EC2 method. The audit log records them although the login does not use them.
+  secretFields: ['pkcs7', 'identity', 'signature', 'nonce'],
   routes,
   apply: applyAwsFact,
   renew: renewLogin,

@@ -3,6 +3,7 @@ import type { Call, Decision, IssuedLeaseOrToken } from '@lockstep/contract/engi
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, type FieldSpecs, isObject, textField } from '@lockstep/contract/fields';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { limitLogins } from '../roles/limit-logins.ts';
 import { roleNameLengthMax } from '../roles/limits.ts';
 import { formatCanonicalArn, parsePrincipalArn } from './arn.ts';
@@ -20,8 +21,9 @@ interface LoginRequest extends SignedRequestFields {
   readonly role: string;
 }
 
+// A signed request can be replayed, and its URL or headers can hold a session token.
 const signedPartField = (description: string): FieldSpec<string> =>
-  textField({ description, default: '', max: signedRequestPartLengthMax });
+  secretField(textField({ description, default: '', max: signedRequestPartLengthMax }));
 const headersField = signedPartField('Headers of the signed request: a JSON object, which may be in base64');
 
 export const loginFields: FieldSpecs<LoginRequest> = {

@@ -13,6 +13,7 @@ import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';
 import { caBundleLengthMax, checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import { trimmedField } from '@lockstep/contract/canonical';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { tokenLengthMax } from '../signed-token/limits.ts';
 import { supportedAlgorithms, parsePemKeys } from '../signed-token/verify-signature.ts';
 import { type JwtConfig, jwtConfigCodec, type JwtFact } from './facts.generated.ts';
@@ -49,7 +50,9 @@ export const configFields: {
     max: caBundleLengthMax,
   }),
   oidc_client_id: textField({ description: 'OAuth client ID', default: '', max: nameLengthMax }),
-  oidc_client_secret: trimmedField(textField({ description: 'OAuth client secret', default: '', max: tokenLengthMax })),
+  oidc_client_secret: secretField(
+    trimmedField(textField({ description: 'OAuth client secret', default: '', max: tokenLengthMax })),
+  ),
   jwks_url: textField({ description: "URL of the issuer's JSON Web Key Set", default: '', max: urlLengthMax }),
   jwks_ca_pem: textField({
     description: 'CA certificate for the JWKS URL, in PEM',
@@ -76,10 +79,12 @@ export const configFields: {
   }),
   oidc_response_mode: unsupportedField('the authorization code is always returned in the query string', 'query'),
   oidc_response_types: unsupportedField('tokens never pass through the browser', ['code']),
-  provider_config: mapField({
-    description: 'Set to {"provider": "azure"} to fetch groups that Entra ID omits from large tokens',
-    default: {},
-  }),
+  provider_config: secretField(
+    mapField({
+      description: 'Set to {"provider": "azure"} to fetch groups that Entra ID omits from large tokens',
+      default: {},
+    }),
+  ),
   override_allowed_server_names: unsupportedField("the server's certificate must match its host name", []),
 };
 

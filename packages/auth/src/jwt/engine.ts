@@ -4,6 +4,7 @@ import { type Call, defineEngine, type Engine, type Route, createRouteFactory } 
 import { textField } from '@lockstep/contract/fields';
 import { trimmedField } from '@lockstep/contract/canonical';
 import { buildDeletion } from '@lockstep/contract/read-set';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { tokenLengthMax } from '../signed-token/limits.ts';
@@ -23,14 +24,18 @@ import { commonTokenFields } from '../roles/common-token-fields.ts';
 const route = createRouteFactory<JwtFact>();
 const nameFields = { name: roleNameField };
 const role = textField({ description: "Role name; defaults to the mount's default_role", default: '' });
-const clientNonce = textField({
-  description: 'Secret nonce that binds the login to the client that started it',
-  default: '',
-  max: nameLengthMax,
-});
+const clientNonce = secretField(
+  textField({
+    description: 'Secret nonce that binds the login to the client that started it',
+    default: '',
+    max: nameLengthMax,
+  }),
+);
 // This field accepts more than the maximum JWT length, so that an oversized token reaches the JWT parser and gets the
 // parser's error message.
-const jwtField = trimmedField(textField({ description: 'Signed JWT', default: '', max: 2 * tokenLengthMax }));
+const jwtField = secretField(
+  trimmedField(textField({ description: 'Signed JWT', default: '', max: 2 * tokenLengthMax })),
+);
 const authUrlFields = {
   role,
   redirect_uri: textField({
@@ -41,8 +46,8 @@ const authUrlFields = {
   client_nonce: clientNonce,
 };
 const callbackFields = {
-  state: textField({ description: 'OAuth state from auth_url', default: '' }),
-  code: textField({ description: 'Authorization code from the provider', default: '' }),
+  state: secretField(textField({ description: 'OAuth state from auth_url', default: '' })),
+  code: secretField(textField({ description: 'Authorization code from the provider', default: '' })),
   client_nonce: clientNonce,
   error: textField({ description: 'OAuth error code from the provider', default: '' }),
   error_description: textField({ description: 'Ignored, because it is unauthenticated', default: '' }),
@@ -71,6 +76,7 @@ const routes: readonly Route<JwtFact>[] = [
 const common = {
   class: 'auth',
   facts: jwtFacts,
+  secretFields: ['auth_url', 'device_code', 'user_code', 'nonce'],
   routes,
   apply: applyJwtFact,
   renew: renewLogin,

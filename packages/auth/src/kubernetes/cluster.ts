@@ -6,6 +6,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser } from '@lockstep/contract/state';
 import { caBundleLengthMax, checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import { trimmedField } from '@lockstep/contract/canonical';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { tokenLengthMax } from '../signed-token/limits.ts';
 import { parsePemKeys } from '../signed-token/verify-signature.ts';
 import { type KubernetesConfig, kubernetesConfigCodec, type KubernetesFact } from './facts.generated.ts';
@@ -44,13 +45,15 @@ export const configFields: {
     default: '',
     max: caBundleLengthMax,
   }),
-  token_reviewer_jwt: trimmedField(
-    textField({
-      description:
-        "Bearer token for TokenReview requests; defaults to the pod's token if the host may receive it, otherwise the token under review",
-      default: '',
-      max: tokenLengthMax,
-    }),
+  token_reviewer_jwt: secretField(
+    trimmedField(
+      textField({
+        description:
+          "Bearer token for TokenReview requests; defaults to the pod's token if the host may receive it, otherwise the token under review",
+        default: '',
+        max: tokenLengthMax,
+      }),
+    ),
   ),
   pem_keys: listField({ description: 'Public keys in PEM, one of which must have signed each token', default: [] }),
   disable_local_ca_jwt: booleanField({ description: "Do not use the pod's CA certificate and token", default: false }),

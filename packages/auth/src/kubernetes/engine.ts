@@ -3,6 +3,7 @@ import { defineEngine, type Engine, type Route, createRouteFactory } from '@lock
 import { textField } from '@lockstep/contract/fields';
 import { trimmedField } from '@lockstep/contract/canonical';
 import { buildDeletion } from '@lockstep/contract/read-set';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { tokenLengthMax } from '../signed-token/limits.ts';
@@ -19,7 +20,9 @@ const loginFields = {
   role: textField({ description: 'Role name', default: '' }),
   // This field accepts more than the maximum JWT length, so that an oversized token reaches the JWT parser and is
   // reported as an invalid token.
-  jwt: trimmedField(textField({ description: "The service account's token", default: '', max: 2 * tokenLengthMax })),
+  jwt: secretField(
+    trimmedField(textField({ description: "The service account's token", default: '', max: 2 * tokenLengthMax })),
+  ),
 };
 
 // biome-ignore format: a table, one row for each route

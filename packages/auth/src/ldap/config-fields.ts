@@ -10,6 +10,7 @@ import {
 } from '@lockstep/contract/fields';
 import { tokenSettingFields } from '@lockstep/contract/token-settings';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { caBundleLengthMax } from '@lockstep/x509/untrusted-key';
 import { pageSizeMax, pemLengthMax, serverUrlsMax, ldapFieldLengthMax } from './limits.ts';
 
@@ -59,12 +60,12 @@ const ldapFields: FieldSpecs<LdapFields> = {
   groupattr: text('Attribute that holds the group name'),
   groupfilter: text('Group search filter, with {{.UserDN}} and {{.Username}} placeholders'),
   binddn: text('DN to bind as for searches'),
-  bindpass: text('Password for binddn'),
+  bindpass: secretField(text('Password for binddn')),
   discoverdn: flag('Find the user DN with an anonymous search'),
   anonymous_group_search: flag('Search for groups with an anonymous bind'),
   certificate: text('CA certificate of the LDAP server, in PEM', caBundleLengthMax),
   client_tls_cert: text('Client certificate for the LDAP server, in PEM', pemLengthMax),
-  client_tls_key: text('Private key of the client certificate, in PEM', pemLengthMax),
+  client_tls_key: secretField(text('Private key of the client certificate, in PEM', pemLengthMax)),
   starttls: flag('Upgrade ldap:// connections with StartTLS'),
   insecure_tls: flag('Skip server certificate verification, which exposes passwords to interception'),
   tls_min_version: textField({ description: 'Minimum TLS version', oneOf: tlsVersions }),

@@ -1,6 +1,7 @@
 // Routes of the LDAP auth method (RFC 4511). User and group mappings are in policies.ts.
 import { defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { failedLoginsPrefix } from '../lockout/failures.ts';
 import { applyLdapFact } from './apply.ts';
 import { readConfig, writeConfig } from './config.ts';
@@ -41,7 +42,7 @@ export const ldap: Engine = defineEngine<LdapFact>({
       summary: 'Log in with an LDAP username and password',
       fields: {
         username: loginNameField,
-        password: textField({ description: 'The password', default: '', max: ldapFieldLengthMax }),
+        password: secretField(textField({ description: 'The password', default: '', max: ldapFieldLengthMax })),
       },
       isPublic: true,
       handle: logIn,

@@ -1,6 +1,7 @@
 import { booleanField, durationField, integerField, listField, mapField, textField } from '@lockstep/contract/fields';
 import type { FieldSpec } from '@lockstep/contract/fields';
 import { aliasField } from '@lockstep/contract/canonical';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { displayNameLengthMax, tokenUsesMax } from './limits.ts';
 
 /** Request fields of `create` and `create-orphan`, named as in Vault. */
@@ -21,7 +22,9 @@ export const createTokenFields: {
   readonly entity_alias: FieldSpec<string>;
   readonly bound_cidrs: FieldSpec<readonly string[]>;
 } = {
-  id: textField({ description: 'Custom token value instead of a generated one (root or sudo)', default: '' }),
+  id: secretField(
+    textField({ description: 'Custom token value instead of a generated one (root or sudo)', default: '' }),
+  ),
   policies: listField({ description: "Token policies; defaults to the caller's", default: [] }),
   meta: mapField({ description: 'Metadata, shown in the audit log', default: {} }),
   no_parent: booleanField({ description: 'Create an orphan token (root or sudo)', default: false }),

@@ -11,6 +11,7 @@ import {
 import { LockstepError } from '@lockstep/contract/errors';
 import { durationField, integerField, textField } from '@lockstep/contract/fields';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { applyTokenFact } from './apply.ts';
 import { createTokenFields } from './create-fields.ts';
 import { createToken } from './create-token.ts';
@@ -32,7 +33,7 @@ import { roleRoutes } from './roles.ts';
 import { revokeToken } from './revoke-token.ts';
 import type { TokenEngineHost } from './token-host.ts';
 
-const token = trimmedField(textField({ description: 'The token', default: '', max: batchTokenLengthMax }));
+const token = secretField(trimmedField(textField({ description: 'The token', default: '', max: batchTokenLengthMax })));
 const accessor = textField({ description: "The token's accessor", default: '', max: tokenLengthMax });
 const increment = durationField({ description: 'Requested TTL', default: 0 });
 const route = createRouteFactory<TokenFact>();

@@ -1,6 +1,7 @@
 // Routes of the userpass auth method.
 import { defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { applyUserpassFact } from './apply.ts';
@@ -73,7 +74,7 @@ export const userpass: Engine = defineEngine<UserpassFact>({
       summary: 'Log in with a username and password',
       fields: {
         username: roleNameField,
-        password: textField({ description: 'The password', default: '', max: passwordBytesMax }),
+        password: secretField(textField({ description: 'The password', default: '', max: passwordBytesMax })),
       },
       isPublic: true,
       handle: logIn,

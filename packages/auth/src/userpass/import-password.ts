@@ -1,6 +1,7 @@
 import type { Route } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { createImportRoute, type ImportDecision, replaceField } from '@lockstep/contract/import-route';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { roleNameField } from '../roles/role-name.ts';
 import type { UserpassFact } from './facts.generated.ts';
 import { digestHash, requireBcryptHash, users } from './users.ts';
@@ -12,7 +13,7 @@ export const importPasswordRoute: Route<UserpassFact> = createImportRoute({
   summary: "Import a user's password hash from the storage of another Vault",
   fields: {
     username: roleNameField,
-    password_hash: textField({ description: 'bcrypt hash', required: true }),
+    password_hash: secretField(textField({ description: 'bcrypt hash', required: true })),
     replace: replaceField,
   },
   handle: (call, request): ImportDecision<UserpassFact> => {

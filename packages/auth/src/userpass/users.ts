@@ -5,6 +5,7 @@ import { type FieldSpec, type FieldValues, parseFields, textField } from '@locks
 import type { JsonObject } from '@lockstep/contract/json';
 import { updateTokenSettings, parseStoredTokenSettings, tokenSettingFields } from '@lockstep/contract/token-settings';
 import { lowerCaseField } from '@lockstep/contract/canonical';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { type RoleReader, createRoleReader } from '../roles/find-role.ts';
 import {
   listLegacyFieldNamesInUse,
@@ -29,8 +30,10 @@ export const userFields: typeof tokenSettingFields &
   ...tokenSettingFields,
   ...legacyTokenFields,
   username: lowerCaseField(roleNameField),
-  password: textField({ description: 'The password', default: '', max: passwordBytesMax }),
-  password_hash: textField({ description: 'bcrypt hash to use instead of password; needs sudo', default: '' }),
+  password: secretField(textField({ description: 'The password', default: '', max: passwordBytesMax })),
+  password_hash: secretField(
+    textField({ description: 'bcrypt hash to use instead of password; needs sudo', default: '' }),
+  ),
 };
 
 /**

@@ -1,5 +1,4 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { isSecretField } from '@lockstep/contract/secret-fields';
 import { isBuiltInMountType } from '../declarative/list-resources.ts';
 import { importIssuers, importTransitKeys } from './keys.ts';
 import { importableObjectsByAuthType, importableObjectsByEngineType, normalizeAuthType } from './kinds.ts';
@@ -8,6 +7,7 @@ import { type MigrationContext, runImportStepAndReportFailure } from './migratio
 import { importObjects } from './objects.ts';
 import { openRawMountCopier } from './raw/mount-copier.ts';
 import { getStringField } from './migration-client.ts';
+import { selectAuditNonHmacKeys } from './audit-keys.ts';
 
 export interface Mount {
   /** The mount path, with a trailing slash. Auth methods have the `auth/` prefix. */
@@ -93,7 +93,7 @@ export async function ensureTargetMount(
     return false;
   }
   const config = (info['config'] ?? {}) as JsonObject;
-  const auditKeys = selectAuditNonHmacKeys(report, mount, config);
+  const auditKeys = await selectAuditNonHmacKeys(report, mount, config);
   if (isDryRun) return true;
   const { default_lease_ttl, max_lease_ttl } = config;
   await to.request('POST', isLogin ? `sys/${path.slice(0, -1)}` : `sys/mounts/${path.slice(0, -1)}`, {
@@ -103,22 +103,6 @@ export async function ensureTargetMount(
     ...(type === 'kv' ? { options: { version: getKvVersion(mount) } } : {}),
   });
   return true;
-}
-
-/**
- * Returns the mount's `audit_non_hmac_*` settings with the names of secret fields removed. Lists the removed names in
- * the import report.
- */
-function selectAuditNonHmacKeys(report: MigrationContext['report'], mount: Mount, config: JsonObject): JsonObject {
-  const settings = ['audit_non_hmac_request_keys', 'audit_non_hmac_response_keys'].flatMap((name) => {
-    const keys = config[name];
-    if (!Array.isArray(keys)) return [];
-    const secret = keys.map(String).filter((key) => isSecretField(mount.type, key));
-    if (secret.length > 0)
-      report.addFinding(mount.path, 'incomplete', `${name} omits these secret fields: ${secret.join(', ')}`);
-    return [[name, keys.filter((key) => !secret.includes(key))]];
-  });
-  return Object.fromEntries(settings);
 }
 
 export function getKvVersion({ type, info }: Mount): string {

@@ -7,6 +7,7 @@ import { createImportRoute, type ImportDecision, replaceField } from '@lockstep/
 import { Secret } from '@lockstep/contract/secret';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { isSecretSetting } from '@lockstep/database-plugin/secret-settings';
 import { connectionFields } from '../connections/connection-fields.ts';
 import { findConnection } from '../connections/find-connection.ts';
@@ -28,11 +29,13 @@ import { getNextRotationMs } from './rotation-plan.ts';
 const connectionImportFields = { ...connectionFields, replace: replaceField };
 const staticRoleImportFields = {
   ...staticRoleFields,
-  password: textField({
-    description: "The account's current password or private key",
-    required: true,
-    max: importedCredentialLengthMax,
-  }),
+  password: secretField(
+    textField({
+      description: "The account's current password or private key",
+      required: true,
+      max: importedCredentialLengthMax,
+    }),
+  ),
   last_rotation_ms: integerField({ description: 'Time of the last rotation in Unix milliseconds', required: true }),
   replace: replaceField,
 };

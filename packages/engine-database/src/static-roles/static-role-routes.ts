@@ -7,6 +7,7 @@ import { Secret } from '@lockstep/contract/secret';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { buildDeletion, ignoreConflicts } from '@lockstep/contract/read-set';
 import { offerChoicesFrom } from '@lockstep/contract/form-hints';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { readStringSetting } from '../connections/detail-fields.ts';
 import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { parseCredentialConfig, formatCredentialConfig } from '../credentials/credential-config.ts';
@@ -62,8 +63,10 @@ export const staticRoleFields: typeof rotationPlanFields &
   skip_import_rotation: booleanField({
     description: 'On creation, keep the password until the first scheduled rotation; requires password',
   }),
-  password: textField({ description: "The account's current password, for skip_import_rotation", default: '' }),
-  self_managed_password: textField({ description: 'Not supported; must be empty', default: '' }),
+  password: secretField(
+    textField({ description: "The account's current password, for skip_import_rotation", default: '' }),
+  ),
+  self_managed_password: secretField(textField({ description: 'Not supported; must be empty', default: '' })),
   ...credentialFields,
 };
 

@@ -9,6 +9,7 @@ import {
 } from '@lockstep/contract/fields';
 import { csrPemLengthMax } from '@lockstep/x509/limits';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { resourceNameLengthMax } from '../limits.ts';
 import type { RequestedNames } from '../roles/name-rules.ts';
 import { parseIps, parseOtherName } from '../roles/name-rules.ts';
@@ -129,11 +130,13 @@ export const issueFields: { readonly [K in keyof IssueFieldValues]: FieldSpec<Is
     max: 8192,
     description: 'key size, if the role allows any type',
   }),
-  pkcs12_password: textField({
-    default: '',
-    max: 256,
-    description: 'also return the key, certificate and chain as a base64 PKCS #12 file protected by this password',
-  }),
+  pkcs12_password: secretField(
+    textField({
+      default: '',
+      max: 256,
+      description: 'also return the key, certificate and chain as a base64 PKCS #12 file protected by this password',
+    }),
+  ),
 };
 
 type SignFieldValues = LeafFieldValues & { readonly csr: string };

@@ -10,6 +10,7 @@ import type { PublicKey } from '@lockstep/x509/public-key';
 import { aliasField } from '@lockstep/contract/canonical';
 import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { generateUuid } from '@lockstep/contract/uuid';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { defaultKeyIdStorageKey } from '../keys.ts';
 import { pemBundleLengthMax, issuersPerMountMax } from '../limits.ts';
 import type { CaKey, Issuer, PkiFact } from '../facts.generated.ts';
@@ -28,7 +29,9 @@ export interface PemBundleParams {
   readonly certificate: string;
 }
 export const pemBundleFields: { readonly [K in keyof PemBundleParams]: FieldSpec<PemBundleParams[K]> } = {
-  pem_bundle: textField({ default: '', max: pemBundleLengthMax, description: 'certificates and private keys in PEM' }),
+  pem_bundle: secretField(
+    textField({ default: '', max: pemBundleLengthMax, description: 'certificates and private keys in PEM' }),
+  ),
   certificate: aliasField(
     'pem_bundle',
     textField({ default: '', max: pemBundleLengthMax, description: 'alias of pem_bundle, used by set-signed' }),
@@ -204,7 +207,9 @@ export interface KeyImportParams {
   readonly key_name: string;
 }
 export const keyImportFields: { readonly [K in keyof KeyImportParams]: FieldSpec<KeyImportParams[K]> } = {
-  pem_bundle: textField({ required: true, max: pemBundleLengthMax, description: 'one private key in PEM' }),
+  pem_bundle: secretField(
+    textField({ required: true, max: pemBundleLengthMax, description: 'one private key in PEM' }),
+  ),
   key_name: textField({ default: '', max: 128, description: 'name of the key' }),
 };
 

@@ -1,6 +1,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { certificatePemLengthMax } from '@lockstep/x509/limits';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { extractPublicKey } from '@lockstep/x509/stored-key';
@@ -14,11 +15,13 @@ export interface RevokeWithKeyParams extends RevokeParams {
 }
 export const revokeWithKeyFields: { readonly [K in keyof RevokeWithKeyParams]: FieldSpec<RevokeWithKeyParams[K]> } = {
   ...revokeFields,
-  private_key: textField({
-    required: true,
-    max: certificatePemLengthMax,
-    description: "the certificate's PEM-encoded private key, as proof of possession",
-  }),
+  private_key: secretField(
+    textField({
+      required: true,
+      max: certificatePemLengthMax,
+      description: "the certificate's PEM-encoded private key, as proof of possession",
+    }),
+  ),
 };
 
 /**

@@ -42,6 +42,7 @@ export const cubbyhole: Engine = defineEngine<CubbyholeFact>({
   description: 'per-token private secret storage',
   isWorkerSafe: true,
   facts: cubbyholeFacts,
+  hasSecretBodies: true,
   routes: [
     route({
       operation: 'read',

@@ -48,7 +48,7 @@ export function registerFeatures(host: Host, options: FeatureOptions): HostFeatu
   const plugins = new PluginCatalog(options.plugins, () => host.state(clusterMounts.system));
   const leases = leaseRoutes(host, (revocation) => forwardPrefixRevocation(forwarding, revocation));
   const system = createSystemEngine(
-    registeredEngines,
+    [...registeredEngines, host.tokenEngine],
     (call, mount) => waitForUnmount(host, call, mount),
     (call, path) => locateInDescendant(host, call, path),
   );

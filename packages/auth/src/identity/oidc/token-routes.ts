@@ -2,6 +2,7 @@ import { type Call, type Decision, type Reply, type Route, createRouteFactory } 
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { errors, jwtVerify, SignJWT } from 'jose';
@@ -133,7 +134,7 @@ export const tokenRoutes: readonly Route<IdentityFact>[] = [
     path: 'oidc/introspect',
     summary: 'Check whether an identity token is active',
     fields: {
-      token: textField({ description: 'Identity token to check', default: '', max: signedTokenLengthMax }),
+      token: secretField(textField({ description: 'Identity token to check', default: '', max: signedTokenLengthMax })),
       client_id: textField({ description: 'Required audience', default: '', max: nameLengthMax }),
     },
     handle: introspect,

@@ -19,6 +19,7 @@ import type { AuditHeaderConfig } from '@lockstep/engine-system/audit/facts.gene
 import type { Token } from '@lockstep/auth/token/lookup';
 import { encodeNamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import type { ApiResponse, ApiRequest, RejectedRequest } from '../api-request.ts';
+import type { SecretDeclarations } from '@lockstep/contract/secret-fields';
 import { type Denial, DenialIdCodec } from './denials.ts';
 import type { KeyringSource } from '../keyring-sealer.ts';
 import type { LoginFailure } from '../login/login-failures.ts';
@@ -28,7 +29,10 @@ import type { MaybeScopedRequest, Scope } from '../scope.ts';
 export interface AuditedCallerAndMount {
   readonly caller: AuditedCaller | undefined;
   readonly mount:
-    | { readonly engine: { readonly kind: string }; readonly view: Pick<MountView, 'path' | 'auditNonHmacKeys'> }
+    | {
+        readonly engine: SecretDeclarations & { readonly kind: string };
+        readonly view: Pick<MountView, 'path' | 'auditNonHmacKeys'>;
+      }
     | undefined;
 }
 
@@ -283,9 +287,9 @@ function selectNonHmacKeys(
   part: 'request' | 'response' | 'list',
 ): UnhashedAuditFields | undefined {
   const keys = mount?.view.auditNonHmacKeys?.[part === 'request' ? 'request' : 'response'] ?? [];
-  // Always hash the data of a KV version 1 mount, except in list responses, because every field belongs to the secret.
-  if (mount === undefined || keys.length === 0 || (mount.engine.kind === 'kv-v1' && part !== 'list')) return undefined;
-  return { mountType: mount.engine.kind, keys };
+  if (mount === undefined || keys.length === 0 || (mount.engine.hasSecretBodies === true && part !== 'list'))
+    return undefined;
+  return { engine: mount.engine, keys };
 }
 
 function selectHeaders(

@@ -15,7 +15,9 @@ export type DocumentedRoute = Pick<
 export interface DocumentedMount {
   /** Mount path with a trailing slash. */
   readonly path: string;
-  readonly engine: Pick<Engine, 'class' | 'kind' | 'description'> & { readonly routes: readonly DocumentedRoute[] };
+  readonly engine: Pick<Engine, 'class' | 'kind' | 'description' | 'secretFields'> & {
+    readonly routes: readonly DocumentedRoute[];
+  };
 }
 
 const methods: { readonly [operation in Operation]: string } = {
@@ -166,7 +168,7 @@ function buildOperation(mountPath: string, route: DocumentedRoute, engine: Docum
     tags: [engine.class === 'auth' ? 'auth' : mountPath === 'sys/' ? 'system' : 'secrets'],
     ...(isListOperation(route.operation) ? { 'x-vault-list': true, parameters: [...query, listing] } : {}),
     ...(!isListOperation(route.operation) && query.length > 0 ? { parameters: query } : {}),
-    ...(takesBody && fields.length > 0 ? { requestBody: buildRequestBody(engine.kind, fields) } : {}),
+    ...(takesBody && fields.length > 0 ? { requestBody: buildRequestBody(engine, fields) } : {}),
     ...(route.form === undefined ? {} : { 'x-lockstep-form': route.form }),
     responses:
       route.operation === 'delete' ? { '204': { description: 'empty body' } } : { '200': { description: 'OK' } },
@@ -177,7 +179,10 @@ function describeField(field: FieldSpec<unknown>): JsonObject {
   return { description: field.description, required: field.isRequired, schema: schemas[field.type] };
 }
 
-function buildRequestBody(kind: string, fields: readonly (readonly [string, FieldSpec<unknown>])[]): JsonObject {
+function buildRequestBody(
+  engine: DocumentedMount['engine'],
+  fields: readonly (readonly [string, FieldSpec<unknown>])[],
+): JsonObject {
   const required = fields.filter(([, field]) => field.isRequired).map(([name]) => name);
   const properties = Object.fromEntries(
     fields.map(([name, field]) => [
@@ -187,7 +192,7 @@ function buildRequestBody(kind: string, fields: readonly (readonly [string, Fiel
         description: field.description,
         ...describeDefault(field),
         ...(field.oneOf === undefined ? {} : { enum: field.oneOf }),
-        ...describeFieldDisplay(kind, name, field),
+        ...describeFieldDisplay(engine, name, field),
         ...(field.aliasOf === undefined ? {} : { 'x-alias-of': field.aliasOf }),
       },
     ]),
