@@ -167,8 +167,8 @@ export const cliFilesAllowedToImportServer: readonly RegExp[] = [
   /^packages\/cli\/src\/(.*\/)?(server|dev)(-command)?\.ts$/,
   /^packages\/cli\/src\/commands\/(break-glass|snapshot|cluster-bootstrap|cluster-recover)\.ts$/,
   /^packages\/cli\/src\/(snapshots|bootstrap)\//,
-  // The importer reads the engines' declarations of secret fields.
-  /^packages\/cli\/src\/import\/audit-keys\.ts$/,
+  // The importer reads the engines' declarations of secret and unsupported fields.
+  /^packages\/cli\/src\/import\/load-engines\.ts$/,
   // Tests may start a real node.
   /\.test\.ts$/,
 ];

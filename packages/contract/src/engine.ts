@@ -20,6 +20,7 @@ import type { Secret } from './secret.ts';
 import { listSecretFieldNames, type SecretDeclarations } from './secret-fields.ts';
 import type { ReadableState, WritableState } from './state.ts';
 import type { TokenKind, TokenSettings } from './token-settings.ts';
+import type { UndeclaredVaultFieldRule } from './vault-fields.ts';
 import type { Codec } from './wire.ts';
 import type { LoginRoleAndUser } from './login-failure.ts';
 import type { NamespaceView } from './namespace-view.ts';
@@ -511,6 +512,8 @@ export interface EngineSpec<Fact> extends SecretDeclarations {
   readonly description: string;
   readonly facts: Codec<Fact>;
   readonly routes: readonly Route<Fact>[];
+  /** How to treat fields of Vault's API that the routes do not declare. Any other unknown field causes a warning. */
+  readonly vaultFields?: readonly UndeclaredVaultFieldRule[];
   /**
    * True if the engine's writes depend on the mount's options. A handler is then run again if the mount table changes
    * before its write commits.
@@ -604,6 +607,7 @@ export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { rea
     secretFields: [
       ...new Set([...(spec.secretFields ?? []), ...spec.routes.flatMap(({ fields }) => listSecretFieldNames(fields))]),
     ],
+    vaultFields: spec.vaultFields ?? [],
     hasSecretBodies: spec.hasSecretBodies ?? false,
     facts: { encode: (fact) => Buffer.from(fact.buffer, fact.byteOffset, fact.length), decode: (bytes) => bytes },
     routes: spec.routes.map((definition) => ({

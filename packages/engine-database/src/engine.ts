@@ -10,6 +10,7 @@ import {
 } from '@lockstep/contract/engine';
 import type { ScheduledJob } from '@lockstep/contract/scheduled-job';
 import type { ReadableState } from '@lockstep/contract/state';
+import { notImplemented, rejectVaultFields } from '@lockstep/contract/vault-fields';
 import { apply } from './apply.ts';
 import { connectionRoutes } from './connections/connection-routes.ts';
 import { expireDeletedConnection } from './connections/delete-connection.ts';
@@ -76,6 +77,9 @@ export const database: Engine = defineEngine<DatabaseFact>({
   kind: 'database',
   description: 'dynamic database credentials',
   facts: databaseFacts,
+  vaultFields: [
+    rejectVaultFields('static-roles/*', 'password self_managed_password skip_import_rotation', notImplemented),
+  ],
   // The pattern is broad, because plugins define their own connection settings.
   secretFields: [/password(?!_policy$|_authentication$)|secret|private|token|key$|^pem_|_json$|_url$/i],
   routes: [...connectionRoutes, ...roleRoutes, issueRoute, tryRoute, ...staticRoleRoutes, ...importRoutes],

@@ -11,6 +11,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, integerField, objectField, withExactNumbers } from '@lockstep/contract/fields';
 import { withEventOnSuccess } from '@lockstep/contract/engine-event';
 import { secretField } from '@lockstep/contract/secret-fields';
+import { ignoreVaultFields } from '@lockstep/contract/vault-fields';
 import { applyKvFact } from './apply.ts';
 import { createSecretEventBuilder, createVersionChangeEventBuilder, createWriteEventBuilder } from './events.ts';
 import { changeVersionDeletionState, deleteLatestVersion, versionsField } from './change-versions.ts';
@@ -229,6 +230,7 @@ export const kv: Engine = defineEngine<KvFact>({
   description: 'versioned secrets',
   isWorkerSafe: true,
   facts: kvFacts,
+  vaultFields: [ignoreVaultFields('data/.+', 'version'), ignoreVaultFields('metadata/.+', 'after limit')],
   routes: [...secretRoutes, ...versionRoutes, importRoute, ...metadataRoutes, ...configRoutes, ...pathHintRoutes],
   apply: applyKvFact,
 });

@@ -64,6 +64,7 @@ import { withRevocationEvents } from './events/certificate-events.ts';
 import { expiryEventConfigFields, readExpiryEventConfig, writeExpiryEventConfig } from './events/expiry-config.ts';
 import { scanExpiringCertificates } from './events/scan-expiry.ts';
 import { expectedIssuerRefFields, withIssuerRefMismatchCheck } from './issuers/expected-issuer.ts';
+import { vaultFields } from './vault-fields.ts';
 
 const route = createRouteFactory<PkiFact>();
 
@@ -220,6 +221,7 @@ export const pki: Engine = defineEngine<PkiFact>({
   description: 'certificate authorities',
   isWorkerSafe: true,
   facts: pkiFacts,
+  vaultFields,
   secretFields: ['key', 'pkcs12'],
   routes: [
     ...issuanceRoutes,

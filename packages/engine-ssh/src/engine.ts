@@ -11,6 +11,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { listField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { secretField } from '@lockstep/contract/secret-fields';
+import { externalKeyRule, rejectVaultFields } from '@lockstep/contract/vault-fields';
 import { applySshFact } from './apply.ts';
 import { type SshFact, sshFacts } from './facts.generated.ts';
 import {
@@ -274,6 +275,11 @@ export const ssh: Engine = defineEngine<SshFact>({
   description: 'certificates and one-time passwords for SSH',
   isWorkerSafe: true,
   facts: sshFacts,
+  vaultFields: [
+    externalKeyRule,
+    rejectVaultFields('roles/*', 'admin_user install_script key key_option_specs', 'dynamic keys are not implemented'),
+    rejectVaultFields('roles/*', 'key_bits', 'dynamic keys are not implemented', 1024),
+  ],
   secretFields: ['key'],
   routes: [...caRoutes, ...issuers, ...roles, ...certificates, ...passwords],
   apply: applySshFact,

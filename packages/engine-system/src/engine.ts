@@ -12,6 +12,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { filterYielding } from '@lockstep/contract/work-budget';
 import type { ReadableState } from '@lockstep/contract/state';
+import { notImplemented, rejectVaultFields } from '@lockstep/contract/vault-fields';
 import { applySystemFact } from './apply.ts';
 import { autopilotRoutes } from './autopilot-routes.ts';
 import { listBuiltInMounts } from './built-in-mounts.ts';
@@ -110,6 +111,9 @@ export function createSystemEngine(
     kind: 'system',
     description: 'mounts and cluster configuration',
     facts: systemFacts,
+    vaultFields: [
+      rejectVaultFields('tune', 'allowed_managed_keys delegated_auth_accessors identity_token_key', notImplemented),
+    ],
     routes: [
       ...allowInNamespaces([...createMountRoutes(available, waitForUnmount), ...createUiMountRoutes(locate)]),
       ...autopilotRoutes,

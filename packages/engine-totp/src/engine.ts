@@ -4,6 +4,7 @@ import { defineEngine, type Engine, createRouteFactory } from '@lockstep/contrac
 import { textField } from '@lockstep/contract/fields';
 import { listPage, listPageFields } from '@lockstep/contract/list-page';
 import { secretField } from '@lockstep/contract/secret-fields';
+import { ignoreVaultFields } from '@lockstep/contract/vault-fields';
 import { applyTotpFact } from './apply.ts';
 import { checkCode, generateCurrentCode } from './codes.ts';
 import { type TotpFact, totpFacts } from './facts.generated.ts';
@@ -20,6 +21,7 @@ export const totp: Engine = defineEngine<TotpFact>({
   description: 'time-based one-time passwords',
   isWorkerSafe: true,
   facts: totpFacts,
+  vaultFields: [ignoreVaultFields('code/*', 'expire_time generated period')],
   secretFields: ['barcode'],
   routes: [
     route({

@@ -47,6 +47,7 @@ import { readKeySettings } from './records.ts';
 import { sign, signFields } from './sign.ts';
 import { generateRandomBytes, hashFields, hashInput, randomFields } from './tools.ts';
 import { verify, verifyFields } from './verify.ts';
+import { vaultFields } from './vault-fields.ts';
 
 const route = createRouteFactory<TransitFact>();
 
@@ -297,6 +298,7 @@ export const transit: Engine = defineEngine<TransitFact>({
   description: 'encryption, signatures and MACs for callers that must not hold the keys',
   isWorkerSafe: true,
   facts: transitFacts,
+  vaultFields,
   secretFields: ['key', 'keys', 'random_bytes'],
   routes: [
     ...keys,

@@ -1,15 +1,22 @@
 import { validateUndeclaredFields } from '@lockstep/contract/vault-fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import type { Host } from '@lockstep/server/request/host';
+import { listMountedEngines } from '@lockstep/server/request/pipeline/1-resolve/resolve-mount';
+import { rootScope } from '@lockstep/server/request/scope';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { observeHost } from '../namespaces/tenants.fixture.ts';
 import { extractRequestFields, type RequestFieldsByOperation, readOpenBaoFields } from './request-fields.fixture.ts';
 
 let node: RealNode;
+let host: Host;
 const write = (path: string, body: JsonObject): ReturnType<RealNode['call']> => node.call('POST', path, { body });
 
 beforeAll(async () => {
+  const observed = observeHost();
   node = await openRealNode();
   await write('sys/mounts/secret', { type: 'kv-v2' });
+  host = observed.host();
   for (const type of ['pki', 'transit', 'database', 'ssh', 'totp']) await write(`sys/mounts/${type}`, { type });
   for (const type of ['approle', 'cert', 'jwt', 'kubernetes', 'ldap', 'userpass'])
     await write(`sys/auth/${type}`, { type });
@@ -30,17 +37,19 @@ function findDeclaredFields(routes: RequestFieldsByOperation, operation: string)
   return best === undefined ? undefined : [...(routes.get(best) ?? []), ...(best.match(/(?<=\{)\w+/g) ?? [])];
 }
 
-it('every OpenBao field of a routed operation is declared or has a rule in vault-fields.ts', async () => {
+it('every OpenBao field of a routed operation is declared or has a rule in its engine', async () => {
   const routes = extractRequestFields((await node.call('GET', 'sys/internal/specs/openapi')).body);
+  const mounted = listMountedEngines(host, rootScope);
   const missing: string[] = [];
   let checked = 0;
   for (const [operation, fields] of readOpenBaoFields()) {
     const declared = findDeclaredFields(routes, operation);
     // Skip operations that have no route, because openbao-paths.test.ts covers them.
     if (declared === undefined || declared.includes('*')) continue;
-    const [, mount = '', path = ''] = / (?:auth\/)?([^/]+)\/(.*)/.exec(operation) ?? [];
+    const [, mount = '', path = ''] = / ((?:auth\/)?[^/]+\/)(.*)/.exec(operation) ?? [];
     const undeclared = fields.filter((name) => !declared.includes(name));
-    const unknown = validateUndeclaredFields(mount === 'secret' ? 'kv' : mount, { path, data: {} }, undeclared);
+    const rules = mounted.flatMap((one) => (one.path === mount ? (one.engine.vaultFields ?? []) : []));
+    const unknown = validateUndeclaredFields(rules, { path, data: {} }, undeclared);
     missing.push(...unknown.map((name) => `${operation} ${name}`));
     checked += fields.length;
   }
@@ -54,6 +63,7 @@ it.each([
   ['transit/keys/external', 'managed_key_name', {}],
   ['ssh/roles/dynamic', 'admin_user', otpRole],
   ['auth/approle/role/annotated', 'alias_metadata', {}],
+  ['sys/namespaces/sealed', 'seal', {}],
 ])('%s rejects %s and changes nothing', async (path, field, body) => {
   const response = await write(path, { ...body, [field]: 'x' });
   expect([response.status, response.text]).toEqual([400, expect.stringContaining(`${field} must be`)]);

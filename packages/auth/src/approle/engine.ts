@@ -11,6 +11,7 @@ import {
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { trimmedField } from '@lockstep/contract/canonical';
+import { aliasMetadataRule, ignoreVaultFields } from '@lockstep/contract/vault-fields';
 import type { IssuedSecretId } from './facts.generated.ts';
 import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
@@ -131,6 +132,7 @@ export const approle: Engine = defineEngine<AppRoleFact>({
   kind: 'approle',
   description: 'Application login with a role ID and secret ID',
   facts: appRoleFacts,
+  vaultFields: [ignoreVaultFields('secret-id', 'after limit'), aliasMetadataRule],
   routes: [...roles, ...roleSettingRoutes, ...secretIds, importSecretIdsRoute, login],
   apply: applyAppRoleFact,
   renew: renewLogin,

@@ -26,6 +26,7 @@ import { accountRolePrefix, clientConfigKey } from './keys.ts';
 import { logIn, loginFields, renewLogin } from './log-in.ts';
 import { awsRoles, formatRole, roleFields, writeRole } from './roles.ts';
 import { commonTokenFields } from '../roles/common-token-fields.ts';
+import { vaultFields } from './vault-fields.ts';
 
 const route = createRouteFactory<AwsFact>();
 const nameFields = { role: roleNameField };
@@ -60,6 +61,7 @@ export const aws: Engine = defineEngine<AwsFact>({
   since: 5,
   description: 'Login with AWS IAM credentials',
   facts: awsFacts,
+  vaultFields,
   // Credentials of Vault's EC2 method. The audit log records them although the login does not use them.
   secretFields: ['pkcs7', 'identity', 'signature', 'nonce'],
   routes,

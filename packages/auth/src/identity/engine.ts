@@ -2,6 +2,7 @@
 import { type Call, defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
+import { ignoreVaultFields } from '@lockstep/contract/vault-fields';
 import { aliasRoutes } from './alias-routes.ts';
 import { applyIdentityFact } from './apply.ts';
 import { entityRoutes } from './entity-routes.ts';
@@ -55,6 +56,11 @@ export const identity: Engine = defineEngine<IdentityFact>({
   kind: 'identity',
   description: 'identity store',
   facts: identityFacts,
+  vaultFields: [
+    // Ignore identifying fields in the body, which clients send when they write back an object that they read. Only the
+    // path may select the record, because policies check only the path.
+    ignoreVaultFields('(entity|group)/name/*', 'id'),
+  ],
   routes: [
     ...entityRoutes,
     ...aliasRoutes,

@@ -20,6 +20,7 @@ import { deleteExpiredOidcLogin, pollOidcLogin } from './poll.ts';
 import { roleFields } from './role-fields.ts';
 import { formatRole, jwtRoles, writeRole } from './write-role.ts';
 import { commonTokenFields } from '../roles/common-token-fields.ts';
+import { vaultFields } from './vault-fields.ts';
 
 const route = createRouteFactory<JwtFact>();
 const nameFields = { name: roleNameField };
@@ -76,6 +77,7 @@ const routes: readonly Route<JwtFact>[] = [
 const common = {
   class: 'auth',
   facts: jwtFacts,
+  vaultFields,
   secretFields: ['auth_url', 'device_code', 'user_code', 'nonce'],
   routes,
   apply: applyJwtFact,

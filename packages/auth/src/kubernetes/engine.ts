@@ -4,6 +4,7 @@ import { textField } from '@lockstep/contract/fields';
 import { trimmedField } from '@lockstep/contract/canonical';
 import { buildDeletion } from '@lockstep/contract/read-set';
 import { secretField } from '@lockstep/contract/secret-fields';
+import { aliasMetadataRule } from '@lockstep/contract/vault-fields';
 import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { tokenLengthMax } from '../signed-token/limits.ts';
@@ -41,6 +42,7 @@ export const kubernetes: Engine = defineEngine<KubernetesFact>({
   kind: 'kubernetes',
   description: 'Login with a Kubernetes service account token',
   facts: kubernetesFacts,
+  vaultFields: [aliasMetadataRule],
   routes,
   apply: applyKubernetesFact,
   renew: renewLogin,

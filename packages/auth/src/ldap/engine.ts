@@ -2,6 +2,7 @@
 import { defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { secretField } from '@lockstep/contract/secret-fields';
+import { aliasMetadataRule, notImplemented, rejectVaultFields } from '@lockstep/contract/vault-fields';
 import { failedLoginsPrefix } from '../lockout/failures.ts';
 import { applyLdapFact } from './apply.ts';
 import { readConfig, writeConfig } from './config.ts';
@@ -18,6 +19,15 @@ export const ldap: Engine = defineEngine<LdapFact>({
   kind: 'ldap',
   description: 'Login with LDAP credentials',
   facts: ldapFacts,
+  vaultFields: [
+    aliasMetadataRule,
+    rejectVaultFields(
+      'config',
+      'enable_samaccountname_login rotation_period rotation_schedule rotation_window',
+      notImplemented,
+    ),
+    rejectVaultFields('config', 'schema', notImplemented, 'openldap'),
+  ],
   buildUnlockFact: (name) => ({ type: 'failuresReset', name }),
   routes: [
     route({

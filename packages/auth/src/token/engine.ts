@@ -12,6 +12,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { durationField, integerField, textField } from '@lockstep/contract/fields';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { secretField } from '@lockstep/contract/secret-fields';
+import { ignoreVaultFields } from '@lockstep/contract/vault-fields';
 import { applyTokenFact } from './apply.ts';
 import { createTokenFields } from './create-fields.ts';
 import { createToken } from './create-token.ts';
@@ -269,6 +270,7 @@ export function createTokenEngine(host: TokenEngineHost): Engine {
     class: 'auth',
     kind: 'token',
     description: 'Token-based authentication',
+    vaultFields: [ignoreVaultFields('(lookup|renew)-self', 'token')],
     isWorkerSafe: true,
     facts: tokenFacts,
     routes: [

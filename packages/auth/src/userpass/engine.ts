@@ -2,6 +2,7 @@
 import { defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
 import { secretField } from '@lockstep/contract/secret-fields';
+import { aliasMetadataRule } from '@lockstep/contract/vault-fields';
 import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { applyUserpassFact } from './apply.ts';
@@ -20,6 +21,7 @@ export const userpass: Engine = defineEngine<UserpassFact>({
   kind: 'userpass',
   description: 'Login with a username and password',
   facts: userpassFacts,
+  vaultFields: [aliasMetadataRule],
   buildUnlockFact: (name) => ({ type: 'failuresReset', name }),
   routes: [
     route({

@@ -1,5 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { isSecretField } from '@lockstep/contract/secret-fields';
+import { loadEngines } from './load-engines.ts';
 import type { MigrationContext } from './migration.ts';
 
 /**
@@ -13,8 +14,7 @@ export async function selectAuditNonHmacKeys(
 ): Promise<JsonObject> {
   const names = ['audit_non_hmac_request_keys', 'audit_non_hmac_response_keys'].filter((name) => name in config);
   if (names.length === 0) return {};
-  // The target's OpenAPI document cannot describe a mount that does not exist yet, so use this build's engines.
-  const engines = Object.values(await import('@lockstep/server/engines'));
+  const engines = await loadEngines();
   const engineClass = mount.path.startsWith('auth/') ? 'auth' : 'secret';
   const engine = engines.find((one) => one.class === engineClass && one.kind === mount.type) ?? {};
   const settings = names.flatMap((name) => {

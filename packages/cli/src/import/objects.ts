@@ -1,8 +1,9 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { undeclaredVaultFieldRules } from '@lockstep/contract/vault-fields';
+import type { UndeclaredVaultFieldRule } from '@lockstep/contract/vault-fields';
 import { diffFields, withLegacyFieldNames } from '../declarative/compare.ts';
 import { formatValue } from '../output.ts';
 import type { ImportableObjectKind } from './kinds.ts';
+import { loadEngines } from './load-engines.ts';
 import {
   forEachConcurrently,
   type MigrationContext,
@@ -90,7 +91,7 @@ export async function writeObjectToTarget(
   if (current !== undefined && differing.length === 0) {
     if (migration.rewrites === true && !migration.isDryRun)
       await writeSupportedFields(to, path, { ...desired, ...input });
-    reportUnknownFields(migration, path, current, desired);
+    await reportUnknownFields(migration, path, current, desired);
     return report.count(group, 'same');
   }
   if (migration.comparesOnly === true)
@@ -107,7 +108,7 @@ export async function writeObjectToTarget(
     await writeSupportedFields(to, path, { ...desired, ...input });
     const after = await to.request('GET', path);
     const stored = after === undefined ? {} : asRead(after);
-    if (after !== undefined) reportUnknownFields(migration, path, stored, desired);
+    if (after !== undefined) await reportUnknownFields(migration, path, stored, desired);
     const others = findChangedFields(stored, desired);
     if (after === undefined || others.length > 0)
       return report.addFinding(path, 'failed', `these fields differ when read back: ${others.join(', ')}`);
@@ -121,7 +122,7 @@ async function writeSupportedFields(to: MigrationClient, path: string, body: Jso
     await to.request('POST', path, body);
   } catch (error) {
     if (!(error instanceof ResponseError) || error.status !== 400) throw error;
-    const rules = undeclaredVaultFieldRules.filter((rule) => rule.rejection !== undefined && rule.path.test(path));
+    const rules = await listRejectionRules(path);
     const supported = Object.entries(body).filter(([name]) => !rules.some(({ fields }) => fields.includes(name)));
     if (supported.length === Object.keys(body).length) throw error;
     await to.request('POST', path, Object.fromEntries(supported));
@@ -132,11 +133,17 @@ async function writeSupportedFields(to: MigrationClient, path: string, body: Jso
  * Reports unsupported fields that might restrict access on the source Vault. A field is reported if it is non-empty, or
  * if it is an `allow_…` field set to false, unless it has Vault's default value.
  */
-function reportUnknownFields(migration: MigrationContext, path: string, stored: JsonObject, desired: JsonObject): void {
+async function reportUnknownFields(
+  migration: MigrationContext,
+  path: string,
+  stored: JsonObject,
+  desired: JsonObject,
+): Promise<void> {
+  const rules = await listRejectionRules(path);
   const known = withLegacyFieldNames(stored);
   const unknown = Object.entries(desired)
     .filter(([field, value]) => !isEmpty(value) || (value === false && field.startsWith('allow_')))
-    .filter(([field, value]) => !isVaultDefault(path, field, value))
+    .filter(([field, value]) => !isVaultDefault(rules, field, value))
     .map(([field]) => field)
     .filter((field) => !Object.hasOwn(known, field));
   if (unknown.length > 0)
@@ -144,10 +151,14 @@ function reportUnknownFields(migration: MigrationContext, path: string, stored: 
 }
 
 /** Reports whether an unsupported field has Vault's default value, which Lockstep accepts. */
-function isVaultDefault(path: string, field: string, value: unknown): boolean {
-  return undeclaredVaultFieldRules.some(
-    (rule) => rule.path.test(path) && rule.fields.includes(field) && rule.rejection?.defaultValue === value,
-  );
+function isVaultDefault(rules: readonly UndeclaredVaultFieldRule[], field: string, value: unknown): boolean {
+  return rules.some((rule) => rule.fields.includes(field) && rule.rejection?.defaultValue === value);
+}
+
+/** Lists the rules by which any engine rejects Vault's fields at `path`. */
+async function listRejectionRules(path: string): Promise<readonly UndeclaredVaultFieldRule[]> {
+  const rules = (await loadEngines()).flatMap(({ vaultFields = [] }) => vaultFields);
+  return rules.filter((rule) => rule.rejection !== undefined && rule.path.test(path));
 }
 
 /** Returns the differing fields among those that both servers support. */

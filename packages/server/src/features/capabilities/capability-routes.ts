@@ -20,6 +20,7 @@ import { aliasField } from '@lockstep/contract/canonical';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { Acl } from '@lockstep/policy/acl';
 import { NamespaceId } from '@lockstep/contract/ids';
+import { notImplemented, rejectVaultFields } from '@lockstep/contract/vault-fields';
 import { apiDescriptionRoutes } from '../../request/describe/describe-routes.ts';
 import { explainDenial } from './explain-denial.ts';
 import { denialIdLengthMax } from '../../request/audit/denials.ts';
@@ -41,6 +42,7 @@ export function capabilityRoutes(host: Host): Engine {
   return defineEngine<never>({
     kind: 'capabilities',
     description: 'token capabilities',
+    vaultFields: [rejectVaultFields('specs/openapi', 'context', notImplemented)],
     facts: { encode: () => Buffer.alloc(0), decode: neverRecorded },
     routes: [
       ...allowInNamespaces([

@@ -16,6 +16,7 @@ import {
   listDescendantNamespaces,
 } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { listPageFields } from '@lockstep/contract/list-page';
+import { rejectVaultFields } from '@lockstep/contract/vault-fields';
 import { listedNamespaceMetadataLengthMax, namespacesPerListMax } from '@lockstep/engine-system/namespaces/limits';
 import { requireNamespaceName } from '@lockstep/engine-system/namespaces/namespace-name';
 import { type Namespace, type NamespaceFact, namespaceFacts } from '@lockstep/engine-system/namespaces/facts.generated';
@@ -37,6 +38,13 @@ export function namespaceRoutes(host: Host): Engine {
     kind: 'namespace',
     description: 'namespaces',
     facts: namespaceFacts,
+    vaultFields: [
+      rejectVaultFields(
+        'namespaces/*',
+        'pgp_keys seal',
+        'namespaces have no seals of their own; lock a namespace instead',
+      ),
+    ],
     // A new namespace must not overlap a mount that is enabled concurrently.
     dependsOnOptions: true,
     routes: [

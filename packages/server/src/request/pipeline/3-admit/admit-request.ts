@@ -97,7 +97,6 @@ function admit(
   if (parsed.kind === 'refused') throw parsed.error;
   dependOnNamespaceNames(host, request, mount);
   const mountExpects = mount.engine.dependsOnOptions === true ? [mountsUnchanged] : [];
-  const engineKind = mount.view.path === 'sys/' ? 'sys' : mount.engine.kind;
   return {
     scope,
     caller,
@@ -107,7 +106,7 @@ function admit(
     route,
     fields: parsed.values,
     call,
-    unknownFields: validateUndeclaredFields(engineKind, request, parsed.unknown),
+    unknownFields: validateUndeclaredFields(mount.engine.vaultFields ?? [], request, parsed.unknown),
     expects: [...reads.take(principal?.expects ?? []), ...mountExpects],
     reads,
     restoredIndex,
