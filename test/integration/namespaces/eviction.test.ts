@@ -6,7 +6,7 @@ import { Secret } from '@lockstep/contract/secret';
 import { parseLeaseIdSuffix } from '@lockstep/engine-system/leases/keys';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import type { Host } from '@lockstep/server/request/host';
-import { listMountedEngines } from '@lockstep/server/request/pipeline/1-resolve/resolve-mount';
+import { listMountedEngines } from '@lockstep/server/request/resolve-mount';
 import { readScope } from '@lockstep/server/request/scope';
 import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';

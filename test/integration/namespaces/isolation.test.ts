@@ -13,7 +13,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { describeNodeLocalRoutes } from '@lockstep/server/request/describe/node-paths';
 import type { DocumentedRoute } from '@lockstep/server/request/describe/openapi';
-import { listMountedEngines } from '@lockstep/server/request/pipeline/1-resolve/resolve-mount';
+import { listMountedEngines } from '@lockstep/server/request/resolve-mount';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { readScope, rootScope } from '@lockstep/server/request/scope';
 import { readTokenRecord } from '@lockstep/auth/token/lookup';

@@ -7,7 +7,7 @@ import { getRequestDeadline } from '../apply/wait.ts';
 import { breakGlassFields, consumeBreakGlassProof } from '../features/seals/break-glass.ts';
 import { generateRootRequestsPerMinute } from '../limits.ts';
 import type { ApiRequest } from '../request/api-request.ts';
-import { authenticateRequest } from '../request/pipeline/3-admit/authenticate.ts';
+import { authenticateRequest } from '../request/authenticate.ts';
 import { canonicalizeNodeRequestTarget } from '../request/pipeline/1-resolve/canonicalize.ts';
 import { type NodeRouteDescription, needsSudo } from '../request/node-route.ts';
 import { requireAllowedByPolicy } from '../request/pipeline/3-admit/require-allowed.ts';

@@ -11,7 +11,7 @@ import { getRequestDeadline } from '../apply/wait.ts';
 import type { NodeCall, NodeRoute } from '../request/node-route.ts';
 import { authorizeNodeRequest } from './authorize-node-request.ts';
 import { matchNodeRoute } from './node-routes.ts';
-import { authenticatesConnection } from '../request/pipeline/3-admit/authenticate.ts';
+import { authenticatesConnection } from '../request/authenticate.ts';
 import { handleRequest } from '../request/pipeline/handle-request.ts';
 import { tooManyRequests } from '../request/pipeline/5-respond/response-format.ts';
 import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';

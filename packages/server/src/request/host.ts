@@ -22,7 +22,7 @@ import type { ReplicatedLog } from './replicated-log.ts';
 import { createTokenEngineHost } from './token-host.ts';
 import { revokeUndeliveredLease } from './pipeline/4-commit/revoke-undelivered-lease.ts';
 import type { RequestAuditor } from './audit/request-auditor.ts';
-import { AclCache } from './pipeline/3-admit/caller-acl.ts';
+import { AclCache } from './caller-acl.ts';
 import type { ApiResponse, ApiRequest } from './api-request.ts';
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
 import { jobDeadlineMs } from '../limits.ts';

@@ -7,7 +7,7 @@ import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import { renewLoginToken } from './login/renew-login.ts';
 import { ClientHeldValueEncryptor, type KeyringSource } from './keyring-sealer.ts';
 import { findOrCreateLoginEntity } from './login/login.ts';
-import { listIdentityPolicies, readIdentity } from './pipeline/3-admit/authenticate.ts';
+import { listIdentityPolicies, readIdentity } from './authenticate.ts';
 import type { Host } from './host.ts';
 
 /** Creates the node services that the token engine depends on. */

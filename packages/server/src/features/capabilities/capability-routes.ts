@@ -24,7 +24,7 @@ import { notImplemented, rejectVaultFields } from '@lockstep/contract/vault-fiel
 import { apiDescriptionRoutes } from '../../request/describe/describe-routes.ts';
 import { explainDenial } from './explain-denial.ts';
 import { denialIdLengthMax } from '../../request/audit/denials.ts';
-import { resolvePermissions, findValidToken } from '../../request/pipeline/3-admit/authenticate.ts';
+import { resolvePermissions, findValidToken } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
 import { readOnlySysRoutes } from './read-only-sys-routes.ts';
 import { canonicalizePath } from '../../request/pipeline/1-resolve/canonicalize.ts';

@@ -8,11 +8,11 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { emptyIdentity } from '@lockstep/contract/identity-template';
 import { findTokenByAccessor } from '@lockstep/auth/token/lookup';
 import { type Denial, createInvalidDenialIdError } from '../../request/audit/denials.ts';
-import { type NamespaceGrant, resolvePermissions } from '../../request/pipeline/3-admit/authenticate.ts';
+import { type NamespaceGrant, resolvePermissions } from '../../request/authenticate.ts';
 import { type Scope, findScope, isWithin, rootScope } from '../../request/scope.ts';
 import type { Host } from '../../request/host.ts';
 import { canonicalizePath } from '../../request/pipeline/1-resolve/canonicalize.ts';
-import { toTemplateIdentity } from '../../request/pipeline/3-admit/caller-acl.ts';
+import { toTemplateIdentity } from '../../request/caller-acl.ts';
 
 /**
  * Explains the denial with the given id by re-evaluating the request against the current policies. The denied token must

@@ -5,7 +5,7 @@ import { hostFacts, type IssuanceLimitSet } from '../../apply/facts.generated.ts
 import { isTokenIssuanceGroup } from '../../apply/issuance-limits.ts';
 import { expiryLagMsMax, expirySweepTimeoutMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
-import { findMountedEngine } from '../../request/pipeline/1-resolve/resolve-mount.ts';
+import { findMountedEngine } from '../../request/resolve-mount.ts';
 import { findScope } from '../../request/scope.ts';
 import type { Logger } from '../../telemetry/log.ts';
 

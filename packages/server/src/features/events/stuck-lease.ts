@@ -3,7 +3,7 @@ import { MountId, getMountNamespace } from '@lockstep/contract/ids';
 import { getSiblingMounts } from '@lockstep/storage/mounts';
 import type { FactRecord } from '../../apply/transaction.ts';
 import type { Host } from '../../request/host.ts';
-import { findMountedEngine } from '../../request/pipeline/1-resolve/resolve-mount.ts';
+import { findMountedEngine } from '../../request/resolve-mount.ts';
 import { buildEventFacts } from '../../apply/event-facts.ts';
 import { stuckLeaseFailureThreshold } from './limits.ts';
 

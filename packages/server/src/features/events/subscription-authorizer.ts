@@ -6,7 +6,7 @@ import { mountsKey } from '@lockstep/engine-system/keys';
 import type { Acl } from '@lockstep/policy/acl';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import type { TransactionExpectation } from '../../apply/transaction.ts';
-import { authenticateRequest, resolvePermissions } from '../../request/pipeline/3-admit/authenticate.ts';
+import { authenticateRequest, resolvePermissions } from '../../request/authenticate.ts';
 import { canonicalizeNodeRequestTarget } from '../../request/pipeline/1-resolve/canonicalize.ts';
 import type { Host } from '../../request/host.ts';
 import { requireAllowedByPolicy } from '../../request/pipeline/3-admit/require-allowed.ts';

@@ -2,7 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import type { ApiRequest } from '../../request/api-request.ts';
-import { type Principal, authenticateRequest } from '../../request/pipeline/3-admit/authenticate.ts';
+import { type Principal, authenticateRequest } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
 import { requireAllowedByPolicy } from '../../request/pipeline/3-admit/require-allowed.ts';
 import { type ForwardingDestination, leasePathPattern } from './destination.ts';

@@ -9,7 +9,7 @@ import { type TimeMs, rootNamespace } from '@lockstep/contract/ids';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from '../../request/api-request.ts';
 import { findAnyTokenByLeaseId } from '../leases/token-leases.ts';
-import { findAnyToken, findValidToken } from '../../request/pipeline/3-admit/authenticate.ts';
+import { findAnyToken, findValidToken } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
 import { rootScope } from '../../request/scope.ts';
 

@@ -12,7 +12,7 @@ import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
 import type { RequestAuditWriter } from '../../request/audit/request-auditor.ts';
 import type { Host } from '../../request/host.ts';
-import { resolveMount } from '../../request/pipeline/1-resolve/resolve-mount.ts';
+import { resolveMount } from '../../request/resolve-mount.ts';
 import { fetchFromSourceVault, forwardedRequestHeader } from './fetch-from-source-vault.ts';
 import { type ForwardingDestination, resolveForwardingDestination } from './destination.ts';
 import { recordForwardedWrite } from './journal.ts';

@@ -9,7 +9,7 @@ import {
   getUnnormalizedRequestTarget,
 } from '../../request/pipeline/1-resolve/canonicalize.ts';
 import type { Host } from '../../request/host.ts';
-import { resolveMount } from '../../request/pipeline/1-resolve/resolve-mount.ts';
+import { resolveMount } from '../../request/resolve-mount.ts';
 import { rootScope } from '../../request/scope.ts';
 
 /**

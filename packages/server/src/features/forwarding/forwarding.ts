@@ -4,7 +4,7 @@ import type { TimeMs } from '@lockstep/contract/ids';
 import { readPolicy } from '@lockstep/policy/read-policy';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from '../../request/api-request.ts';
-import { findValidToken } from '../../request/pipeline/3-admit/authenticate.ts';
+import { findValidToken } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
 import {
   forwardedRequestsInFlightMax,

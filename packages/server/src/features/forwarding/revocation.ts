@@ -7,11 +7,11 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import type { ApiRequest } from '../../request/api-request.ts';
 import { revokeLeasesOfToken } from '../leases/revoke-leases.ts';
-import { authenticateRequest } from '../../request/pipeline/3-admit/authenticate.ts';
+import { authenticateRequest } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
 import { fetchFromSourceVault } from './fetch-from-source-vault.ts';
 import { deriveSourceVaultTokenId } from './source-vault-tokens.ts';
-import { sourceVaultTokenIdPrefix } from '../../request/pipeline/3-admit/source-vault-identity.ts';
+import { sourceVaultTokenIdPrefix } from '../../request/source-vault-identity.ts';
 import type { ForwardingLimitersAndCaches } from './forwarding.ts';
 import { rootScope } from '../../request/scope.ts';
 

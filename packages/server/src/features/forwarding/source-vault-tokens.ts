@@ -23,7 +23,7 @@ import {
   type SourceVaultToken,
   getStringField,
   sourceVaultTokenIdPrefix,
-} from '../../request/pipeline/3-admit/source-vault-identity.ts';
+} from '../../request/source-vault-identity.ts';
 
 interface CachedLookup {
   readonly token: SourceVaultToken | undefined;

@@ -9,7 +9,7 @@ import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
-import { findMountedEngine } from '../../request/pipeline/1-resolve/resolve-mount.ts';
+import { findMountedEngine } from '../../request/resolve-mount.ts';
 import type { LeaseCall } from './lease-routes.ts';
 import { requireLease } from './read-routes.ts';
 import { findTokenByLeaseId } from './token-leases.ts';

@@ -6,7 +6,7 @@ import type { FactRecord } from '../../apply/transaction.ts';
 import { buildEventFacts } from '../../apply/event-facts.ts';
 import { disabledMountPurgeDelayMs } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
-import { findMountedEngine } from '../../request/pipeline/1-resolve/resolve-mount.ts';
+import { findMountedEngine } from '../../request/resolve-mount.ts';
 
 /**
  * Revokes a lease's credential through the issuing engine and returns the facts to record. Throws if the external

@@ -21,7 +21,7 @@ import {
   requireAvailableScope,
 } from '../../request/scope.ts';
 import { descendByPath } from '../../request/pipeline/1-resolve/resolve-scope.ts';
-import { findValidToken, resolvePermissions, type Permissions } from '../../request/pipeline/3-admit/authenticate.ts';
+import { findValidToken, resolvePermissions, type Permissions } from '../../request/authenticate.ts';
 import { groupLookupsPerNamespaceListMax } from '../../limits.ts';
 
 const route = createRouteFactory<NamespaceFact>();

@@ -20,7 +20,7 @@ import {
 } from '../../limits.ts';
 import type { Host } from '../../request/host.ts';
 import { internalMountId, getSiblingMounts } from '@lockstep/storage/mounts';
-import { findEngineForScheduledJob, findMountedEngine } from '../../request/pipeline/1-resolve/resolve-mount.ts';
+import { findEngineForScheduledJob, findMountedEngine } from '../../request/resolve-mount.ts';
 import { runEffectSteps } from '../../request/pipeline/4-commit/run-effects.ts';
 import { buildEventFacts } from '../../apply/event-facts.ts';
 import { buildStuckLeaseEventFacts } from '../events/stuck-lease.ts';

@@ -14,7 +14,7 @@ import {
 import { bodyField, textField, withExactNumbers } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import { cubbyholePrefix, wrappedResponsePath } from '@lockstep/engine-system/cubbyhole/keys';
-import { findValidToken } from '../../request/pipeline/3-admit/authenticate.ts';
+import { findValidToken } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
 import { createInvalidWrappingTokenError } from '../../request/wrapping/invalid-token-error.ts';
 import { getPublicWrappingOrigin, isPublicWrappingToken } from '../../request/wrapping/public-wrapping.ts';

@@ -8,7 +8,7 @@ import { RecordSealer } from '@lockstep/seal/record-sealer';
 import { StateReplica } from '@lockstep/storage/state-replica';
 import { requestsInFlightMax } from '../../limits.ts';
 import type { ApiRequest, ApiResponse, RejectedRequest } from '../../request/api-request.ts';
-import { authenticatesConnection } from '../../request/pipeline/3-admit/authenticate.ts';
+import { authenticatesConnection } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
 import type { KeyringSource } from '../../request/keyring-sealer.ts';
 import { handleRequest } from '../../request/pipeline/handle-request.ts';

@@ -6,7 +6,7 @@ import { RouteTable } from '@lockstep/contract/route-table';
 import { filterYielding } from '@lockstep/contract/work-budget';
 import { version } from '../../version.ts';
 import type { Host } from '../host.ts';
-import { listMountedEngines } from '../pipeline/1-resolve/resolve-mount.ts';
+import { listMountedEngines } from '../resolve-mount.ts';
 import { type DocumentedMount, buildOpenApiDocument, serializeOpenApi } from './openapi.ts';
 import { formatMountHelp, formatPathHelp } from './path-help.ts';
 import { findUnsupportedRequests } from './unsupported-requests.ts';

@@ -2,7 +2,7 @@ import type { Operation } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { RouteTable } from '@lockstep/contract/route-table';
 import type { Host } from '../host.ts';
-import { listMountedEngines } from '../pipeline/1-resolve/resolve-mount.ts';
+import { listMountedEngines } from '../resolve-mount.ts';
 import { describeNodeLocalRoutes } from './node-paths.ts';
 import type { DocumentedMount, DocumentedRoute } from './openapi.ts';
 import { findEngine } from '../../apply/mount-engines.ts';

@@ -9,7 +9,7 @@ import {
 } from '../../telemetry/limits.ts';
 import { type Logger, toErrorLogFields } from '../../telemetry/log.ts';
 import { LogRateLimiter } from '../../telemetry/log-rate-limiter.ts';
-import type { AdmittedRequest } from '../pipeline/3-admit/admit-request.ts';
+import type { AdmittedRequest } from '../admitted-request.ts';
 import type { ApiRequest } from '../api-request.ts';
 
 /** A failed login as operators see it. It omits the request path, which may contain a password typed as a username. */

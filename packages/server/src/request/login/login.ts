@@ -14,7 +14,7 @@ import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
 import type { ApiRequest } from '../api-request.ts';
-import { listIdentityPolicies, readIdentity } from '../pipeline/3-admit/authenticate.ts';
+import { listIdentityPolicies, readIdentity } from '../authenticate.ts';
 import { listCurrentMethodFacts, requireCurrentGroups } from './deferred-login.ts';
 import type { Host } from '../host.ts';
 import { type AcceptedLogin, checkLoginMfa, type LoginOrigin, toIdentityRecords } from './login-mfa.ts';

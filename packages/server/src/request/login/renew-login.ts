@@ -9,7 +9,7 @@ import { TimeMs, MountId } from '@lockstep/contract/ids';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Host } from '../host.ts';
-import { findMountedEngine } from '../pipeline/1-resolve/resolve-mount.ts';
+import { findMountedEngine } from '../resolve-mount.ts';
 import { getCallScope, getRoutingState } from '../scope.ts';
 
 /**

@@ -5,7 +5,8 @@ import type { Decision, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isEmptyValue } from '@lockstep/contract/unsupported-field';
 import { withWorkBudget } from '@lockstep/contract/work-budget';
-import { type AdmittedRequest, admitRequest } from './3-admit/admit-request.ts';
+import type { AdmittedRequest } from '../admitted-request.ts';
+import { admitRequest } from './3-admit/admit-request.ts';
 import type { FactApplyResult } from '../../apply/apply-transaction.ts';
 import type { ApiResponse, ApiRequest } from '../api-request.ts';
 import {
@@ -24,7 +25,7 @@ import type { WriteOutcome } from '../../apply/pending-writes.ts';
 import { buildEventFacts } from '../../apply/event-facts.ts';
 import { chargeIssuanceLimit } from './4-commit/charge-issuance.ts';
 import { chargeRateLimitQuota } from './2-limit/charge-quota.ts';
-import { expectWithinQuotas } from './2-limit/namespace-quotas.ts';
+import { expectWithinQuotas } from '../namespace-quotas.ts';
 import { isUnauthenticated } from '../wrapping/public-wrapping.ts';
 import { requireWrappable } from '../wrapping/wrapping-token.ts';
 import { runEffects } from './4-commit/run-effects.ts';

@@ -16,7 +16,7 @@ import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
 import { clusterMounts, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
 import { publicWrappingSlotsPerClient, publicWrappingSlotsPerPool } from '../../limits.ts';
-import type { AdmittedRequest } from '../pipeline/3-admit/admit-request.ts';
+import type { AdmittedRequest } from '../admitted-request.ts';
 import type { Host } from '../host.ts';
 import { getTenantId, type Scope } from '../scope.ts';
 

@@ -13,11 +13,11 @@ import { responseWrappingPolicyName } from '@lockstep/policy/built-in';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
 import { publicWrappingBytesMax, publicWrappingTtlSecondsMax } from '../../limits.ts';
-import type { AdmittedRequest } from '../pipeline/3-admit/admit-request.ts';
+import type { AdmittedRequest } from '../admitted-request.ts';
 import type { ApiRequest } from '../api-request.ts';
 import type { Host } from '../host.ts';
 import { isLoginRoute } from '../login/login-failures.ts';
-import { requireRoomForWrapping } from '../pipeline/2-limit/namespace-quotas.ts';
+import { requireRoomForWrapping } from '../namespace-quotas.ts';
 import {
   findFreePublicWrappingSlot,
   getPublicWrappingFields,

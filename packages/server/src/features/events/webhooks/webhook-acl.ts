@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Acl } from '@lockstep/policy/acl';
-import { resolvePermissions } from '../../../request/pipeline/3-admit/authenticate.ts';
+import { resolvePermissions } from '../../../request/authenticate.ts';
 import type { Host } from '../../../request/host.ts';
 import type { Webhook } from '../../../apply/webhooks/facts.generated.ts';
 import { rootScope } from '../../../request/scope.ts';

@@ -10,7 +10,7 @@ import type { Webhook, WebhookFact } from '../../../apply/webhooks/facts.generat
 import * as limits from './limits.ts';
 import { readWebhookNames, readWebhook } from '../../../apply/webhooks/records.ts';
 import { resolveWebhookAcl } from './webhook-acl.ts';
-import { sourceVaultTokenIdPrefix } from '../../../request/pipeline/3-admit/source-vault-identity.ts';
+import { sourceVaultTokenIdPrefix } from '../../../request/source-vault-identity.ts';
 
 interface Values {
   readonly name: string;

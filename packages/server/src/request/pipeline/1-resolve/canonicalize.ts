@@ -7,7 +7,7 @@ import type { AclRequestPath, EquivalentPath } from '@lockstep/policy/policy-pat
 import type { ApiRequest } from '../../api-request.ts';
 import type { Host } from '../../host.ts';
 import { findNodeRoute } from '../../node-route.ts';
-import { resolveMount } from './resolve-mount.ts';
+import { resolveMount } from '../../resolve-mount.ts';
 import { requestPathBytesMax, requestPathSegmentsMax } from '../../../limits.ts';
 import type { Scope } from '../../scope.ts';
 

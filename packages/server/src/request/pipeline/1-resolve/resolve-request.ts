@@ -11,11 +11,11 @@ import { responseWrappingPolicyName } from '@lockstep/policy/built-in';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { TransactionExpectation } from '../../../apply/transaction.ts';
 import type { ApiRequest } from '../../api-request.ts';
-import { findAnyToken, findValidToken } from '../3-admit/authenticate.ts';
+import { findAnyToken, findValidToken } from '../../authenticate.ts';
 import { type CanonicalRequestTarget, canonicalizeRequestTarget } from './canonicalize.ts';
 import type { Host } from '../../host.ts';
 import { isPublicWrappingToken } from '../../wrapping/public-wrapping.ts';
-import { type ResolvedMount, resolveMount } from './resolve-mount.ts';
+import { type ResolvedMount, resolveMount } from '../../resolve-mount.ts';
 import { resolveRequestScope } from './resolve-scope.ts';
 import { type Scope, type ScopedRequest, findScope, getRoutingState, isWithin } from '../../scope.ts';
 

@@ -1,9 +1,9 @@
-import { chargeNamespaceRates } from './namespace-quotas.ts';
+import { chargeNamespaceRates } from '../../namespace-quotas.ts';
 import { rootPolicyName } from '@lockstep/policy/built-in';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { rootNamespace } from '@lockstep/contract/ids';
 import type { ApiRequest } from '../../api-request.ts';
-import { findValidToken } from '../3-admit/authenticate.ts';
+import { findValidToken } from '../../authenticate.ts';
 import { canonicalizeNodeRequestTarget } from '../1-resolve/canonicalize.ts';
 import type { Host } from '../../host.ts';
 import type { Resolution, ResolvedRoute } from '../1-resolve/resolve-request.ts';

@@ -1,6 +1,6 @@
 import { isBatchToken } from '@lockstep/auth/token/batch-token';
-import { type Token, getTokenNamespace } from '@lockstep/auth/token/lookup';
-import type { Call, Caller, RequestNetworkOrigin, Capability, Engine, Route } from '@lockstep/contract/engine';
+import { getTokenNamespace } from '@lockstep/auth/token/lookup';
+import type { Call, Caller, RequestNetworkOrigin, Capability, Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { emptyIdentity } from '@lockstep/contract/identity-template';
 import { type TimeMs, rootNamespace } from '@lockstep/contract/ids';
@@ -9,41 +9,18 @@ import { ReadSet, ignoreUpdates } from '@lockstep/contract/read-set';
 import { listRequiredAclChecks, type AclRequestPath } from '@lockstep/policy/policy-path';
 import { childNameCountKey } from '@lockstep/engine-system/namespaces/keys';
 import { clusterMounts } from '@lockstep/storage/mounts';
+import type { AdmittedRequest } from '../../admitted-request.ts';
 import type { ApiRequest } from '../../api-request.ts';
-import { toTemplateIdentity } from './caller-acl.ts';
+import { toTemplateIdentity } from '../../caller-acl.ts';
 import { findNodeRoute } from '../../node-route.ts';
-import { type Principal, authenticateRequest } from './authenticate.ts';
+import { type Principal, authenticateRequest } from '../../authenticate.ts';
 import { enforceNamespaceLocks } from './namespace-lock.ts';
 import type { Host } from '../../host.ts';
 import { requireAllowedByPolicy } from './require-allowed.ts';
-import type { ResolvedMount } from '../1-resolve/resolve-mount.ts';
+import type { ResolvedMount } from '../../resolve-mount.ts';
 import type { Resolution } from '../1-resolve/resolve-request.ts';
-import type { TransactionExpectation } from '../../../apply/transaction.ts';
 import { createInvalidWrappingTokenError } from '../../wrapping/invalid-token-error.ts';
 import { type Scope, type ScopedRequest, createRootOnlyError } from '../../scope.ts';
-
-/** A request that has passed authentication, authorization, routing and field validation. */
-export interface AdmittedRequest {
-  readonly scope: Scope;
-  readonly caller: Caller | undefined;
-  readonly token: Token | undefined;
-  readonly mount: ResolvedMount;
-  readonly engine: Engine;
-  readonly route: Route<Uint8Array>;
-  /** The canonical path. See `CanonicalRequestTarget.storedPath`. */
-  readonly storedPath: string;
-  readonly fields: { readonly [name: string]: unknown };
-  readonly call: Call;
-  readonly unknownFields: readonly string[];
-  /** The token is valid, and the policies, identity and namespaces that admitted the request are unchanged. */
-  readonly expects: readonly TransactionExpectation[];
-  /** Collects the reads of the later steps. `call.state` records in it. */
-  readonly reads: ReadSet;
-  /** Log index of the last snapshot restore at the time that the request was authorized, or 0 if there was none. */
-  readonly restoredIndex: number;
-  /** Precondition that the mount table is unchanged. Needed when issuing a lease, whose id contains the mount path. */
-  readonly mountsUnchanged: TransactionExpectation;
-}
 
 /**
  * Authenticates, authorizes and validates a resolved request. Errors are reported in the order token, policy, route,

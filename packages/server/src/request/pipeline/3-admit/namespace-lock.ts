@@ -3,7 +3,7 @@ import type { LockExemption } from '@lockstep/contract/engine';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { combineNamespaceAcls } from '@lockstep/policy/namespace-acl';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import type { Principal } from './authenticate.ts';
+import type { Principal } from '../../authenticate.ts';
 import type { Host } from '../../host.ts';
 import { type Scope, requireAvailableScope } from '../../scope.ts';
 

@@ -11,7 +11,7 @@ import {
   isTokenIssuanceGroup,
 } from '../../../apply/issuance-limits.ts';
 import type { FactRecord, TransactionExpectation } from '../../../apply/transaction.ts';
-import type { AdmittedRequest } from '../3-admit/admit-request.ts';
+import type { AdmittedRequest } from '../../admitted-request.ts';
 import type { IssuedCredentialFacts } from './issued-credentials.ts';
 import type { Host } from '../../host.ts';
 import { getTenantId } from '../../scope.ts';

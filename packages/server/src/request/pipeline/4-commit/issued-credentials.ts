@@ -21,7 +21,7 @@ import { ignoreConflicts } from '@lockstep/contract/read-set';
 import type { FactRecord, TransactionExpectation } from '../../../apply/transaction.ts';
 import { createExternalCallsPausedError } from '../../../apply/external-calls.ts';
 import type { ApiRequest } from '../../api-request.ts';
-import type { AdmittedRequest } from '../3-admit/admit-request.ts';
+import type { AdmittedRequest } from '../../admitted-request.ts';
 import type { MethodCompletion } from '../../login/deferred-login.ts';
 import type { Host } from '../../host.ts';
 import type { Scope } from '../../scope.ts';

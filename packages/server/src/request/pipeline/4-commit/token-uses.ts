@@ -3,7 +3,7 @@ import { isAddressInCidrs } from '@lockstep/net/cidr';
 import { errorTable, LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { encodeTransaction, type TransactionExpectation } from '../../../apply/transaction.ts';
-import { findValidToken } from '../3-admit/authenticate.ts';
+import { findValidToken } from '../../authenticate.ts';
 import type { Host } from '../../host.ts';
 import type { MaybeScopedRequest } from '../../scope.ts';
 

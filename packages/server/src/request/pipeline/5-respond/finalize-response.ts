@@ -5,9 +5,9 @@ import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import type { ApiRequest } from '../../api-request.ts';
 import { recheckIssuedCredentialsAfterMs } from '../../../limits.ts';
-import type { AdmittedRequest } from '../3-admit/admit-request.ts';
+import type { AdmittedRequest } from '../../admitted-request.ts';
 import type { RequestAuditWriter } from '../../audit/request-auditor.ts';
-import { findValidToken } from '../3-admit/authenticate.ts';
+import { findValidToken } from '../../authenticate.ts';
 import type { Host } from '../../host.ts';
 
 export interface RequestContext {

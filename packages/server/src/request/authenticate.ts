@@ -27,12 +27,12 @@ import { type NamespaceAcl, combineNamespaceAcls, keepDenyRules } from '@lockste
 import { aliasStorageKey } from '@lockstep/auth/identity/keys';
 import { isAnyGroupEnforced } from '@lockstep/auth/identity/mfa/ancestor-members';
 import { rootPolicyName } from '@lockstep/policy/built-in';
-import type { TransactionExpectation } from '../../../apply/transaction.ts';
-import type { ApiRequest } from '../../api-request.ts';
+import type { TransactionExpectation } from '../apply/transaction.ts';
+import type { ApiRequest } from './api-request.ts';
 import { buildSourceVaultIdentity, type SourceVaultToken } from './source-vault-identity.ts';
 import type { GrantIdentity, VersionedIdentity } from './caller-acl.ts';
-import type { Host } from '../../host.ts';
-import { isPublicWrappingToken } from '../../wrapping/public-wrapping.ts';
+import type { Host } from './host.ts';
+import { isPublicWrappingToken } from './wrapping/public-wrapping.ts';
 import {
   rootScope,
   type Scope,
@@ -41,7 +41,7 @@ import {
   isNamespaceLive,
   isWithin,
   readScope,
-} from '../../scope.ts';
+} from './scope.ts';
 
 /** The only paths on which a public wrapping token identifies the caller. */
 const unwrapPaths = /^(?:sys\/wrapping\/(?:unwrap|lookup)|cubbyhole\/response)$/;

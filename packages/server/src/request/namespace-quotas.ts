@@ -6,12 +6,12 @@ import { describeExceededQuota, readUsage } from '@lockstep/engine-system/namesp
 import { isAddressInCidrs } from '@lockstep/net/cidr';
 import { responseWrappingPolicyName } from '@lockstep/policy/built-in';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import type { TransactionExpectation } from '../../../apply/transaction.ts';
-import { unauthenticatedRateMultiplier } from '../../../limits.ts';
-import type { ApiRequest } from '../../api-request.ts';
-import { findValidToken, resolvePermissions } from '../3-admit/authenticate.ts';
-import type { Host } from '../../host.ts';
-import { type Scope, isWithin, readScope } from '../../scope.ts';
+import type { TransactionExpectation } from '../apply/transaction.ts';
+import { unauthenticatedRateMultiplier } from '../limits.ts';
+import type { ApiRequest } from './api-request.ts';
+import { findValidToken, resolvePermissions } from './authenticate.ts';
+import type { Host } from './host.ts';
+import { type Scope, isWithin, readScope } from './scope.ts';
 
 /** Takes the place of the address in a counter that all addresses share. */
 const allAddresses = 'all addresses';

@@ -14,10 +14,10 @@ import {
 } from '@lockstep/engine-system/mount-table';
 import { getMountInNamespace, getSiblingMounts } from '@lockstep/storage/mounts';
 import { rootNamespace, splitMountId } from '@lockstep/contract/ids';
-import type { Host } from '../../host.ts';
-import { findEngine } from '../../../apply/mount-engines.ts';
-import type { FixedPathEngineMount } from '../../host-features.ts';
-import { type Scope, getRoutingState, isNamespaceLive, readScope } from '../../scope.ts';
+import type { Host } from './host.ts';
+import { findEngine } from '../apply/mount-engines.ts';
+import type { FixedPathEngineMount } from './host-features.ts';
+import { type Scope, getRoutingState, isNamespaceLive, readScope } from './scope.ts';
 
 /** The mount, engine and route table that serve a request path. */
 export interface ResolvedMount {

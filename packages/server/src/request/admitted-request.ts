@@ -1,0 +1,29 @@
+import type { Token } from '@lockstep/auth/token/lookup';
+import type { Call, Caller, Engine, Route } from '@lockstep/contract/engine';
+import type { ReadSet } from '@lockstep/contract/read-set';
+import type { TransactionExpectation } from '../apply/transaction.ts';
+import type { ResolvedMount } from './resolve-mount.ts';
+import type { Scope } from './scope.ts';
+
+/** A request that has passed authentication, authorization, routing and field validation. */
+export interface AdmittedRequest {
+  readonly scope: Scope;
+  readonly caller: Caller | undefined;
+  readonly token: Token | undefined;
+  readonly mount: ResolvedMount;
+  readonly engine: Engine;
+  readonly route: Route<Uint8Array>;
+  /** The canonical path. See `CanonicalRequestTarget.storedPath`. */
+  readonly storedPath: string;
+  readonly fields: { readonly [name: string]: unknown };
+  readonly call: Call;
+  readonly unknownFields: readonly string[];
+  /** The token is valid, and the policies, identity and namespaces that admitted the request are unchanged. */
+  readonly expects: readonly TransactionExpectation[];
+  /** Collects the reads of the later steps. `call.state` records in it. */
+  readonly reads: ReadSet;
+  /** Log index of the last snapshot restore at the time that the request was authorized, or 0 if there was none. */
+  readonly restoredIndex: number;
+  /** Precondition that the mount table is unchanged. Needed when issuing a lease, whose id contains the mount path. */
+  readonly mountsUnchanged: TransactionExpectation;
+}
