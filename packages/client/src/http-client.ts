@@ -101,7 +101,12 @@ export function buildListQuery(operation: Operation): JsonObject {
 
 /** Builds `/v1/<path>?<query>`, percent-encoding each path segment and query parameter. */
 export function buildRequestTarget(path: string, query: JsonObject): string {
-  const encoded = path.split('/').map(encodeURIComponent).join('/');
+  // The server refuses a change at a path with a trailing slash. A list is selected by its query.
+  const encoded = path
+    .replace(/(?<!\/)\/+$/, '')
+    .split('/')
+    .map(encodeURIComponent)
+    .join('/');
   const pairs = Object.entries(query).flatMap(([name, value]) =>
     (Array.isArray(value) ? value : [value])
       .filter((item) => item !== undefined && item !== null)

@@ -7,10 +7,6 @@ interface Exception {
 
 export const exceptions: readonly Exception[] = [
   {
-    pattern: /^P\w+ auth\/\S+\/login(?:\/old)?\/ .*OpenBao 400 cannot write to a path ending in '\/'$/,
-    reason: 'Lockstep ignores a trailing slash, and policies do not apply to a login',
-  },
-  {
     pattern: /^\w+ auth\/approle\/role\/\S+\/bind-secret-id\b.* \[(?:everything|only this path.*)\]:/,
     reason: 'OpenBao documents this route, but does not serve it',
   },

@@ -86,8 +86,11 @@ function listPolicies(
   if (!isShared) return [denyAll];
   if (disruptivePaths.test(path)) return [withoutSudo, denyAll];
   const denyOwnPath = { name: `deny on ${ownPath}`, rules: { '*': grantExcept(), [ownPath]: deny } };
-  // Lockstep ignores a trailing slash, which OpenBao refuses. A rule for the path must then bind both spellings.
-  if (path === `${ownPath}/`) return [denyOwnPath];
+  // A read ignores a trailing slash, unlike in OpenBao. A rule for the path must then bind both spellings.
+  if (path === `${ownPath}/`)
+    return method === 'GET' || method === 'LIST'
+      ? [denyOwnPath]
+      : [denyOwnPath, { name: 'everything', rules: { '*': grantExcept() } }];
   if (!isExhaustive && (path !== ownPath || method === 'PUT')) return [denyOwnPath];
   return [
     { name: 'everything', rules: { '*': grantExcept() } },

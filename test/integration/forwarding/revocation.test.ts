@@ -47,7 +47,6 @@ async function issue(server: Server, policies = ['admin'], role: Body = {}) {
 
 const routes: { readonly [name: string]: (target: Awaited<ReturnType<typeof issue>>) => readonly [string, Body] } = {
   token: ({ token }) => ['auth/token/revoke', { token }],
-  'token, trailing slash': ({ token }) => ['auth/token/revoke/', { token }],
   orphan: ({ token }) => ['auth/token/revoke-orphan', { token }],
   accessor: ({ accessor }) => ['auth/token/revoke-accessor', { accessor }],
   'lease in the body': ({ lease }) => ['sys/leases/revoke', { lease_id: lease }],

@@ -132,7 +132,7 @@ describe('aliases and batch forms', () => {
     ['auth/token/revoke', 'POST auth/token/revoke-orphan'],
     ['sys/leases/revoke/db/*', 'POST sys/leases/revoke-prefix/db/creds/a/1'],
     ['sys/leases/revoke/db/*', 'POST sys/revoke-force/db'],
-    ['sys/leases/revoke-prefix/db/*', 'POST sys/leases/revoke-prefix/db/'],
+    ['sys/leases/revoke-prefix/db/*', 'POST sys/leases/revoke-prefix/db'],
     ['sys/leases/revoke-prefix/db', 'POST sys/leases/revoke-force/db'],
     ['sys/policies/acl/*', 'GET sys/policy'],
     ['sys/step-down', 'POST sys/cluster/transfer'],
@@ -275,4 +275,19 @@ test('a revocation finds a token that was read from a file with its final newlin
   const created = String((await write('auth/token/create', { policies: ['default'] }))['client_token']);
   await write('auth/token/revoke', { token: `${created}\n` });
   expect((await node.call('GET', 'auth/token/lookup-self', { token: created })).status).toBe(403);
+});
+
+// OpenBao 2.7.2 changes nothing in the refused cases either.
+test.each([
+  ['POST', 'kv-v2/data/slash/', 400],
+  ['POST', 'kv-v2/data/slash%2F', 400],
+  ['DELETE', 'kv-v2/metadata/slash/', 400],
+  ['DELETE', 'sys/policies/acl/slash/', 400],
+  ['GET', 'kv-v2/data/slash/', 200],
+  ['DELETE', 'sys/mounts/absent/', 204],
+])('%s %s, with a trailing slash, returns %i', async (method, path, status) => {
+  await write('kv-v2/data/slash', { data: { a: '1' } });
+  const body = method === 'POST' ? { body: { data: { a: '2' } } } : {};
+  expect((await node.call(method, path, body)).status).toBe(status);
+  expect(await read('kv-v2/data/slash')).toMatchObject({ data: { a: '1' } });
 });

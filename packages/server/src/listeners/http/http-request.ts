@@ -47,6 +47,7 @@ export function parseRequestHead(request: IncomingMessage, origin: RequestOrigin
   const parameters = at < 0 ? {} : parseQuery(target.slice(at + 1));
   const { path, operation, query } = parseOperation(getRequestMethod(request), sentPath, parameters);
   rejectUnsupportedHeaders(request.headers);
+  if (/(?:\/|%2f)$/i.test(at < 0 ? target : target.slice(0, at))) rejectChangeOfFolder(operation, path);
   const takesBody = operation === 'write' || operation === 'patch';
   if (takesBody && Object.keys(query).length > 0)
     throw new LockstepError('invalid-input', 'a write does not accept query parameters; send them in the body');
@@ -77,6 +78,18 @@ export function parseRequestHead(request: IncomingMessage, origin: RequestOrigin
     isForm: takesBody && checkContentType(operation, request.headers['content-type']),
     isRaw: takesBody && rawTypes.has(parseMediaType(request.headers['content-type'])),
   };
+}
+
+/** Paths that end in the path of a mount, audit device or namespace, which listings show with a trailing slash. */
+const folderPaths = /(?:^|\/)sys\/(?:mounts|auth|audit|namespaces)\//;
+
+/** Refuses a change at a path with a trailing slash. In Vault it has no effect, so `DELETE app/` must not delete `app`. */
+function rejectChangeOfFolder(operation: ApiRequest['operation'], path: string): void {
+  if (path.startsWith('sys/forwarding/')) return;
+  if (operation === 'write' || operation === 'patch')
+    throw new LockstepError('invalid-input', "cannot write to a path ending in '/'");
+  if (operation === 'delete' && !folderPaths.test(path))
+    throw new LockstepError('invalid-input', "cannot delete a path ending in '/'");
 }
 
 /** Describes a request with an invalid request line or headers, for the audit log. Never throws. */
