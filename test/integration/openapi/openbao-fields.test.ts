@@ -1,7 +1,7 @@
 import { validateUndeclaredFields } from '@lockstep/contract/vault-fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Host } from '@lockstep/server/request/host';
-import { listMountedEngines } from '@lockstep/server/request/pipeline/1-resolve/resolve-mount';
+import { listMountedEngines } from '@lockstep/server/request/resolve-mount';
 import { rootScope } from '@lockstep/server/request/scope';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';

@@ -1,5 +1,5 @@
 import { readinessCheckIntervalMs, readinessGraceMs, healthCheckWaitForReadyMs, requestDeadlineMs } from '../limits.ts';
-import type { Host } from '../request/host.ts';
+import type { LogWriter } from '../request/host-interfaces.ts';
 import type { SealController } from '../apply/seal-controller.ts';
 
 /**
@@ -9,7 +9,7 @@ import type { SealController } from '../apply/seal-controller.ts';
  * receive its responses.
  */
 export class ReadinessMonitor implements Disposable {
-  readonly #host: Pick<Host, 'confirmRead'>;
+  readonly #host: Pick<LogWriter, 'confirmRead'>;
   readonly #sealController: Pick<SealController, 'isSealed'>;
   #timer: NodeJS.Timeout | undefined;
   #prepare: (() => Promise<void>) | undefined;
@@ -19,7 +19,7 @@ export class ReadinessMonitor implements Disposable {
    */
   #confirmedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(host: Pick<Host, 'confirmRead'>, sealController: Pick<SealController, 'isSealed'>) {
+  constructor(host: Pick<LogWriter, 'confirmRead'>, sealController: Pick<SealController, 'isSealed'>) {
     this.#host = host;
     this.#sealController = sealController;
   }

@@ -27,6 +27,7 @@ import { wrappingRoutes } from '../features/wrapping/wrapping-routes.ts';
 import { requestDeadlineMs } from '../limits.ts';
 import { capabilityRoutes } from '../features/capabilities/capability-routes.ts';
 import type { Host } from '../request/host.ts';
+import type { LogWriter } from '../request/host-interfaces.ts';
 import type { HostFeatures } from '../request/host-features.ts';
 import { createMfaEngineHost } from '../request/login/login-mfa.ts';
 import { locateInDescendant } from '../features/namespaces/visible-namespaces.ts';
@@ -91,7 +92,7 @@ export function registerFeatures(host: Host, options: FeatureOptions): HostFeatu
   };
 }
 
-function clusterRoutes(host: Host, { consensus, members }: FeatureOptions): Engine {
+function clusterRoutes(host: LogWriter, { consensus, members }: FeatureOptions): Engine {
   const mount = clusterMounts.system;
   return memberRoutes({
     ...members,

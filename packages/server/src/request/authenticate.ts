@@ -31,17 +31,9 @@ import type { TransactionExpectation } from '../apply/transaction.ts';
 import type { ApiRequest } from './api-request.ts';
 import { buildSourceVaultIdentity, type SourceVaultToken } from './source-vault-identity.ts';
 import type { GrantIdentity, VersionedIdentity } from './caller-acl.ts';
-import type { Host } from './host.ts';
+import type { Authorizer, StateReader, TokenVerifier } from './host-interfaces.ts';
 import { isPublicWrappingToken } from './wrapping/public-wrapping.ts';
-import {
-  rootScope,
-  type Scope,
-  findScope,
-  getRoutingState,
-  isNamespaceLive,
-  isWithin,
-  readScope,
-} from './scope.ts';
+import { rootScope, type Scope, findScope, getRoutingState, isNamespaceLive, isWithin, readScope } from './scope.ts';
 
 /** The only paths on which a public wrapping token identifies the caller. */
 const unwrapPaths = /^(?:sys\/wrapping\/(?:unwrap|lookup)|cubbyhole\/response)$/;
@@ -81,7 +73,12 @@ export interface NamespaceGrant {
  *
  * @returns Undefined if the token is missing, invalid or bound to other addresses. The reason is not disclosed.
  */
-export function authenticateRequest(host: Host, request: ApiRequest, scope: Scope, now: TimeMs): Principal | undefined {
+export function authenticateRequest(
+  host: Authorizer,
+  request: ApiRequest,
+  scope: Scope,
+  now: TimeMs,
+): Principal | undefined {
   if (request.token === undefined) return undefined;
   const tokens = ignoreConflicts(host.state(clusterMounts.token), '`token-alive` checks the token and its ancestors');
   const token =
@@ -95,14 +92,14 @@ export function authenticateRequest(host: Host, request: ApiRequest, scope: Scop
 }
 
 /** Reports whether a token exempts its connection from the limits for unauthenticated clients. */
-export function authenticatesConnection(host: Host, presented: Secret, nowMs: number): boolean {
+export function authenticatesConnection(host: TokenVerifier, presented: Secret, nowMs: number): boolean {
   const token = findValidToken(host, presented, nowMs);
   return token !== undefined && !isPublicWrappingToken(token);
 }
 
 /** Returns the service or batch token for a presented secret, if it is valid. */
 export function findValidToken(
-  host: Host,
+  host: TokenVerifier,
   presented: Secret,
   nowMs: number,
   state: ReadableState = host.state(clusterMounts.token),
@@ -121,7 +118,7 @@ export function findValidToken(
  * Returns the token for a secret that a request acts on, even if it cannot authenticate. A revocation must reach such a
  * token: it may become valid again, and its leases may still be active.
  */
-export function findAnyToken(host: Host, presented: Secret, nowMs: number): Token | undefined {
+export function findAnyToken(host: TokenVerifier, presented: Secret, nowMs: number): Token | undefined {
   const state = host.state(clusterMounts.token);
   const token = openBatchToken(host.tokens, state, { presented, nowMs }) ?? readTokenRecordByValue(state, presented);
   // The deletion of a namespace revokes all its tokens.
@@ -131,13 +128,13 @@ export function findAnyToken(host: Host, presented: Secret, nowMs: number): Toke
 /**
  * Returns true if the token's auth method is disabled. Such a token is invalid at once, although it is deleted later.
  */
-function isAuthMethodDisabled(host: Host, { loginMount }: Token): boolean {
+function isAuthMethodDisabled(host: StateReader, { loginMount }: Token): boolean {
   if (loginMount === '') return false;
   return readMountTable(getRoutingState(host, getSiblingMounts(loginMount))).byId.get(loginMount)?.isClosing !== false;
 }
 
 /** Reports whether a token's entity is deleted or disabled. Its children in other namespaces do not inherit the entity. */
-function hasInvalidEntity(host: Host, token: Token): boolean {
+function hasInvalidEntity(host: StateReader, token: Token): boolean {
   if (token.entityId === '') return false;
   const { identity } = getNamespaceMounts(getTokenNamespace(token));
   return readEntity(host.state(identity), token.entityId)?.isDisabled !== false;
@@ -159,7 +156,7 @@ function expectTokenValid(token: Token): readonly TransactionExpectation[] {
  * disabled. Does not require that the token still exists.
  */
 export function resolvePermissions(
-  host: Host,
+  host: TokenVerifier,
   token: Pick<SourceVaultToken, 'policies' | 'entityId' | 'oldEntity' | 'namespace'>,
   scope: Scope,
 ): Permissions | undefined {
@@ -184,7 +181,7 @@ export function resolvePermissions(
 }
 
 function buildGrant(
-  host: Host,
+  host: TokenVerifier,
   scope: Scope,
   named: readonly string[],
   owner: VersionedIdentity | undefined,
@@ -199,7 +196,7 @@ function buildGrant(
 
 /** Returns the grants of the groups that list an entity in each namespace below `home`, down to `scope`. */
 function resolveGroupGrants(
-  host: Host,
+  host: TokenVerifier,
   owner: VersionedIdentity,
   { home, scope }: { readonly home: Scope; readonly scope: Scope },
 ): readonly NamespaceGrant[] {
@@ -223,7 +220,7 @@ function resolveGroupGrants(
   });
 }
 
-function withOldEntity(host: Host, baseAcl: Acl, entity: SourceVaultToken['oldEntity']): Acl {
+function withOldEntity(host: StateReader, baseAcl: Acl, entity: SourceVaultToken['oldEntity']): Acl {
   if (entity === undefined) return baseAcl;
   const { byPath } = readMountTable(getRoutingState(host, rootScope.mounts));
   return baseAcl.forIdentity(buildSourceVaultIdentity(entity, (path) => byPath.get(path)?.accessor));
@@ -231,7 +228,7 @@ function withOldEntity(host: Host, baseAcl: Acl, entity: SourceVaultToken['oldEn
 
 /** Returns the token's identity, undefined if it has no entity, or `invalid-entity` if the entity is deleted or disabled. */
 function readTokenIdentity(
-  host: Host,
+  host: StateReader,
   scope: Scope,
   { entityId }: Pick<Token, 'entityId'>,
 ): VersionedIdentity | 'invalid-entity' | undefined {
@@ -257,7 +254,7 @@ function requireGroupsWithinLimit(count: number): void {
 
 /** Reads an entity with its current groups. Returns undefined if the entity does not exist. */
 export function readIdentity(
-  host: Pick<Host, 'state'>,
+  host: Pick<StateReader, 'state'>,
   scope: Pick<Scope, 'mounts'>,
   entityId: string,
   state: Pick<ReadableState, 'get'> = host.state(scope.mounts.identity),
@@ -269,7 +266,7 @@ export function readIdentity(
   );
 }
 
-function readVersions(host: Host, mount: MountId, keys: readonly string[]): readonly number[] {
+function readVersions(host: StateReader, mount: MountId, keys: readonly string[]): readonly number[] {
   const state = host.state(mount);
   return keys.map((key) => state.version(key));
 }

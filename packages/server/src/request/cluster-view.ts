@@ -5,13 +5,13 @@ import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-tab
 import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
 import { findChildIgnoringCase } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { readEntity, readGroup } from '@lockstep/auth/identity/read-identity';
-import type { Host } from './host.ts';
+import type { StateReader } from './host-interfaces.ts';
 import type { ReplicatedLog } from './replicated-log.ts';
 import type { Scope } from './scope.ts';
 
 /** Returns the read-only cluster information that engines may access. */
 export function createClusterView(
-  host: Pick<Host, 'state' | 'rollback'>,
+  host: Pick<StateReader, 'state' | 'rollback'>,
   scope: Scope,
   log: Pick<ReplicatedLog, 'listMembers'>,
 ): ClusterView {

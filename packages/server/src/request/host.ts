@@ -35,6 +35,7 @@ import { UnauthenticatedQueue } from '../offload/unauthenticated-queue.ts';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { encodeTransaction, type FactRecord, type TransactionExpectation } from '../apply/transaction.ts';
 import { createClusterView } from './cluster-view.ts';
+import type { Authorizer, EngineRunner } from './host-interfaces.ts';
 import type { HostFeatures } from './host-features.ts';
 import type { LoginFailureLog } from './login/login-failures.ts';
 import { getTenantId, readScope } from './scope.ts';
@@ -57,11 +58,12 @@ export interface HostOptions {
 }
 
 /**
- * The services that all requests on a node share: state reads, transaction recording and auditing.
+ * The services that all requests on a node share: state reads, transaction recording and auditing. Most functions
+ * take one of the parts in `host-interfaces.ts` instead, which also documents the members.
  *
  * Each request worker has a `Host` of its own, so a counter or limit that must exist once per node does not belong here.
  */
-export class Host {
+export class Host implements Authorizer, EngineRunner {
   readonly audit: RequestAuditor;
   readonly loginFailures: LoginFailureLog;
   readonly acls: AclCache = new AclCache();
@@ -95,18 +97,15 @@ export class Host {
     this.features = options.features(this);
   }
 
-  /** Returns a mount's state. Inside `trackReads`, the view records its reads. */
   state(mount: MountId): ReadableState {
     const state = this.#options.state.mountState(mount);
     return this.#tracking.getStore()?.reads?.track(mount, state) ?? state;
   }
 
-  /** Runs synchronous `work`, and adds every key that it reads through this host, in any mount, to `reads`. */
   trackReads<T>(reads: ReadSet, work: () => T): T {
     return this.#tracking.run({ reads }, work);
   }
 
-  /** Like `trackReads`, until `work` settles. A timer or connection that outlives `work` then reads without tracking. */
   async trackReadsAsync<T>(reads: ReadSet, work: () => T | Promise<T>): Promise<T> {
     const tracking: { reads: ReadSet | undefined } = { reads };
     try {
@@ -121,34 +120,24 @@ export class Host {
     return this.#tracking.getStore() === undefined ? work() : this.#tracking.run(undefined, work);
   }
 
-  /** The most recent event that may have discarded writes: a snapshot restore or a forced recovery. */
   get rollback(): StateRollback {
     // Not tracked: a restore invalidates transactions through `restoredIndex`, and a recovery restarts the node.
     const { state } = this.#options;
     return readLastRestoreOrRecovery(state.mountState(internalMountId), state.restored);
   }
 
-  /** Timestamp of the log entry that recorded the last snapshot restore, or 0 if there was none. */
   get restoredMs(): number {
     return this.#options.state.restored?.timeMs ?? 0;
   }
 
-  /** Log index of the last snapshot restore, or 0 if there was none. */
   get restoredIndex(): number {
     return this.#options.state.restored?.index ?? 0;
   }
 
-  /**
-   * Waits until the local state includes every write acknowledged before this call (Raft ReadIndex).
-   *
-   * @param deadline - Milliseconds on the `performance.now()` clock.
-   * @returns The current cluster time, as reported by the leader.
-   */
   async confirmRead(deadline: number): Promise<TimeMs> {
     return await this.#withoutTracking(() => this.#options.replicatedLog.confirmRead(deadline));
   }
 
-  /** Proposes an encoded transaction to the leader and waits until this node has applied it. */
   record(
     transaction: Uint8Array,
     deadline: number,
@@ -157,12 +146,6 @@ export class Host {
     return this.#withoutTracking(() => this.#options.replicatedLog.record(transaction, deadline, requestOptions));
   }
 
-  /**
-   * Records facts in their own transaction, for background work or an intermediate step of a request. Only `expects` is
-   * checked. If the facts depend on the state, build them in `trackReads` and pass the result of `ReadSet.take`.
-   *
-   * @throws {LockstepError} `contended` on a conflict, or `outcome-unknown` if the result is uncertain.
-   */
   async recordFacts(
     changes: { readonly facts: readonly FactRecord[]; readonly expects: readonly TransactionExpectation[] },
     deadline: number,
@@ -182,7 +165,6 @@ export class Host {
     );
   }
 
-  /** Returns true if all of the preconditions hold in the current local state. */
   areExpectationsMet(expects: readonly TransactionExpectation[], now: TimeMs): boolean {
     const { state } = this.#options;
     const reader = {
@@ -199,7 +181,6 @@ export class Host {
     );
   }
 
-  /** Returns true if engines may change external systems. See `apply/external-calls.ts`. */
   areExternalCallsAllowed(): boolean {
     const { clusterId } = this.#options;
     return areExternalCallsAllowed(this.state(internalMountId), { rollbackIndex: this.rollback.index, clusterId });
@@ -214,7 +195,6 @@ export class Host {
     return this.#options.clusterId;
   }
 
-  /** The cluster's active fact version, which all members support. */
   get factVersion(): number {
     // Not tracked: the version only grows, and each fact carries the version for which it was built.
     return readFactVersion(this.#options.state.mountState(clusterMounts.system));
@@ -283,7 +263,6 @@ export class Host {
     );
   }
 
-  /** Creates the context for an engine call that the server makes on its own behalf, such as a lease revocation. */
   createInternalCall(view: MountView, now: TimeMs, signal: AbortSignal, from?: RequestNetworkOrigin): Call {
     const deadline = performance.now() + jobDeadlineMs;
     return this.createCall({

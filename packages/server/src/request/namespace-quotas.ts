@@ -11,6 +11,7 @@ import { unauthenticatedRateMultiplier } from '../limits.ts';
 import type { ApiRequest } from './api-request.ts';
 import { findValidToken, resolvePermissions } from './authenticate.ts';
 import type { Host } from './host.ts';
+import type { StateReader, TokenVerifier } from './host-interfaces.ts';
 import { type Scope, isWithin, readScope } from './scope.ts';
 
 /** Takes the place of the address in a counter that all addresses share. */
@@ -60,7 +61,7 @@ export function chargeNamespaceRates(
  * some access to `scope`. A wrapping token does not qualify, because anyone can obtain one from a public route.
  */
 function findClientNamespace(
-  host: Host,
+  host: TokenVerifier,
   request: Pick<ApiRequest, 'token' | 'remoteAddress'>,
   scope: Scope,
   nowMs: number,
@@ -84,7 +85,7 @@ export function expectWithinQuotas(
 }
 
 /** Throws `rate-limited` unless the namespace has room for a wrapped response. */
-export function requireRoomForWrapping(host: Pick<Host, 'state'>, scope: Scope): void {
+export function requireRoomForWrapping(host: Pick<StateReader, 'state'>, scope: Scope): void {
   const state = host.state(clusterMounts.namespace);
   for (const id of listEnclosingTenants(scope)) {
     const { path = '', quota } = readNamespace(state, id) ?? {};

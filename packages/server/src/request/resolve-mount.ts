@@ -14,7 +14,7 @@ import {
 } from '@lockstep/engine-system/mount-table';
 import { getMountInNamespace, getSiblingMounts } from '@lockstep/storage/mounts';
 import { rootNamespace, splitMountId } from '@lockstep/contract/ids';
-import type { Host } from './host.ts';
+import type { MountRouter } from './host-interfaces.ts';
 import { findEngine } from '../apply/mount-engines.ts';
 import type { FixedPathEngineMount } from './host-features.ts';
 import { type Scope, getRoutingState, isNamespaceLive, readScope } from './scope.ts';
@@ -38,7 +38,12 @@ function getRouteTable(engine: Engine): RouteTable<Route<Uint8Array>> {
 }
 
 /** Returns the mount with the longest matching path, or undefined if there is none. */
-export function resolveMount(host: Host, scope: Scope, operation: Operation, path: string): ResolvedMount | undefined {
+export function resolveMount(
+  host: MountRouter,
+  scope: Scope,
+  operation: Operation,
+  path: string,
+): ResolvedMount | undefined {
   const target = `${path}/`;
   const candidates = host.features.mounts.filter((mount) => target.startsWith(mount.path));
   const first = (kind: 'found' | 'other-operations'): FixedPathEngineMount | undefined =>
@@ -59,7 +64,7 @@ export function resolveMount(host: Host, scope: Scope, operation: Operation, pat
 
 /** Lists a namespace's mounts with the routes that it may use. Engines that share a path appear in routing order. */
 export function listMountedEngines(
-  host: Host,
+  host: MountRouter,
   scope: Scope,
 ): readonly { readonly path: string; readonly engine: Engine }[] {
   const mounted = readMountTable(host.state(scope.mounts.system)).mounts.map((mount) => ({
@@ -76,7 +81,7 @@ export function listMountedEngines(
   return [...builtIn, ...mounted].flatMap(({ path, engine }) => (engine === undefined ? [] : [{ path, engine }]));
 }
 
-function createBuiltInView(host: Host, scope: Scope, mount: FixedPathEngineMount): MountView {
+function createBuiltInView(host: MountRouter, scope: Scope, mount: FixedPathEngineMount): MountView {
   const token = mount.engine === host.tokenEngine ? readTokenMount(getRoutingState(host, scope.mounts)) : undefined;
   return {
     id: getMountInNamespace(mount.id, scope.id),
@@ -118,7 +123,7 @@ export function findMountedEngine(
  * with a job handler.
  */
 export function findEngineForScheduledJob(
-  host: Host,
+  host: MountRouter,
   id: string,
 ): { readonly view: MountView; readonly engine: Engine; readonly leftMs?: number } | undefined {
   const { namespace, localId } = splitMountId(id);

@@ -8,7 +8,7 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import type { Namespace } from '@lockstep/engine-system/namespaces/facts.generated';
 import type { ApiRequest } from './api-request.ts';
-import type { Host } from './host.ts';
+import type { StateReader } from './host-interfaces.ts';
 
 /** The namespace in which a request or job runs. A scope is plain data and holds no resources. */
 export interface Scope extends NamespaceView {
@@ -25,7 +25,7 @@ export interface ScopedRequest extends ApiRequest {
 /** A request to a node-local route. Without `scope`, it is in the root namespace: the dispatcher has checked that. */
 export type MaybeScopedRequest = ApiRequest & { readonly scope?: Scope };
 
-type HostState = Pick<Host, 'state'>;
+type HostState = Pick<StateReader, 'state'>;
 
 /** Returns the scope of a namespace, even while it is locked or being deleted. Returns undefined once it is removed. */
 export function findScope(host: HostState, id: NamespaceId): Scope | undefined {

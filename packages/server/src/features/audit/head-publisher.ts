@@ -2,12 +2,12 @@ import { auditFacts, type ChainHead } from '@lockstep/engine-system/audit/facts.
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { encodeTransaction } from '../../apply/transaction.ts';
 import { auditHashPublishIntervalMs, requestDeadlineMs } from '../../limits.ts';
-import type { Host } from '../../request/host.ts';
+import type { LogWriter } from '../../request/host-interfaces.ts';
 import type { NodeAuditDevices } from './node-devices.ts';
 
 export interface AuditChainHeadPublisherOptions {
   readonly devices: Pick<NodeAuditDevices, 'heads' | 'sync'>;
-  readonly host: Pick<Host, 'record' | 'factVersion' | 'restoredIndex'>;
+  readonly host: Pick<LogWriter, 'record' | 'factVersion' | 'restoredIndex'>;
   /** This node's id. */
   readonly node: number;
   readonly nodeName: string;

@@ -25,7 +25,7 @@ import { apiDescriptionRoutes } from '../../request/describe/describe-routes.ts'
 import { explainDenial } from './explain-denial.ts';
 import { denialIdLengthMax } from '../../request/audit/denials.ts';
 import { resolvePermissions, findValidToken } from '../../request/authenticate.ts';
-import type { Host } from '../../request/host.ts';
+import type { Authorizer, TokenVerifier } from '../../request/host-interfaces.ts';
 import { readOnlySysRoutes } from './read-only-sys-routes.ts';
 import { canonicalizePath } from '../../request/pipeline/1-resolve/canonicalize.ts';
 import { descendByPath } from '../../request/pipeline/1-resolve/resolve-scope.ts';
@@ -38,7 +38,7 @@ const pathFields = {
 type Paths = { readonly paths: readonly string[]; readonly path: readonly string[] };
 
 /** Returns the read-only routes that report a token's capabilities and explain denied requests. */
-export function capabilityRoutes(host: Host): Engine {
+export function capabilityRoutes(host: Authorizer): Engine {
   return defineEngine<never>({
     kind: 'capabilities',
     description: 'token capabilities',
@@ -58,7 +58,7 @@ export function capabilityRoutes(host: Host): Engine {
 
 const route = createRouteFactory<never>();
 
-function capabilityQueryRoutes(host: Host): readonly Route<never>[] {
+function capabilityQueryRoutes(host: Authorizer): readonly Route<never>[] {
   return [
     route({
       operation: 'write',
@@ -105,7 +105,7 @@ function capabilityQueryRoutes(host: Host): readonly Route<never>[] {
   ];
 }
 
-function aclInspectionRoutes(host: Host): readonly Route<never>[] {
+function aclInspectionRoutes(host: Authorizer): readonly Route<never>[] {
   return [
     route({
       operation: 'read',
@@ -136,14 +136,19 @@ function neverRecorded(): never {
   throw new Error('the capability routes record no facts');
 }
 
-function requireCallerToken(host: Host, call: Call): Token {
+function requireCallerToken(host: TokenVerifier, call: Call): Token {
   const found = call.presentedToken && findValidToken(host, call.presentedToken, call.now);
   if (found === undefined) throw new LockstepError('denied', 'missing client token');
   return found;
 }
 
 /** Returns capabilities by path. For older clients, a single path's result is also returned as `capabilities`. */
-async function buildCapabilitiesReply(host: Host, call: Call, token: Token, { paths, path }: Paths): Promise<Reply> {
+async function buildCapabilitiesReply(
+  host: Authorizer,
+  call: Call,
+  token: Token,
+  { paths, path }: Paths,
+): Promise<Reply> {
   const requested = paths.length > 0 ? paths : path;
   if (requested.length === 0) throw new LockstepError('invalid-input', 'paths must be supplied');
   const from = getCallScope(call);

@@ -10,7 +10,7 @@ import { findTokenByAccessor } from '@lockstep/auth/token/lookup';
 import { type Denial, createInvalidDenialIdError } from '../../request/audit/denials.ts';
 import { type NamespaceGrant, resolvePermissions } from '../../request/authenticate.ts';
 import { type Scope, findScope, isWithin, rootScope } from '../../request/scope.ts';
-import type { Host } from '../../request/host.ts';
+import type { Authorizer, MountRouter } from '../../request/host-interfaces.ts';
 import { canonicalizePath } from '../../request/pipeline/1-resolve/canonicalize.ts';
 import { toTemplateIdentity } from '../../request/caller-acl.ts';
 
@@ -18,7 +18,7 @@ import { toTemplateIdentity } from '../../request/caller-acl.ts';
  * Explains the denial with the given id by re-evaluating the request against the current policies. The denied token must
  * belong to the call's namespace or a descendant, because the explanation shows the policies of the token's namespace.
  */
-export function explainDenial(host: Host, id: string, call: Pick<Call, 'now' | 'namespace'>): JsonObject {
+export function explainDenial(host: Authorizer, id: string, call: Pick<Call, 'now' | 'namespace'>): JsonObject {
   const denial = host.audit.denials.open(id);
   const home = findScope(host, decodeNamespaceId(denial.tokenNamespace));
   if (!isWithin(home ?? rootScope, call.namespace.id)) throw createInvalidDenialIdError();
@@ -63,7 +63,7 @@ const missingMfaExplanation = {
 
 /** Explains each namespace's policies separately, and reports the reason of the namespace that decides. */
 function explainGrants(
-  host: Host,
+  host: MountRouter,
   { denial, scope }: { readonly denial: Denial; readonly scope: Scope },
   grants: readonly [Grant, ...Grant[]],
 ): JsonObject {

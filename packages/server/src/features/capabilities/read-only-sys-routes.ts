@@ -6,7 +6,7 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { accessorPrefix } from '@lockstep/auth/token/keys';
 import { keysPerUsageCountBatch } from '../../limits.ts';
-import type { Host } from '../../request/host.ts';
+import type { StateReader } from '../../request/host-interfaces.ts';
 import { type Scope, getCallScope } from '../../request/scope.ts';
 
 const route = createRouteFactory<never>();
@@ -25,7 +25,7 @@ const counters = [
 ] as const;
 
 /** Returns read-only `sys/` routes that metrics exporters, consoles and operator scripts call. */
-export function readOnlySysRoutes(host: Host): readonly Route<never>[] {
+export function readOnlySysRoutes(host: StateReader): readonly Route<never>[] {
   return [
     ...counters.map(({ path, name, locate }) =>
       route({

@@ -4,7 +4,7 @@ import { getSiblingMounts, internalMountId } from '@lockstep/storage/mounts';
 import { hostFacts, type IssuanceLimitSet } from '../../apply/facts.generated.ts';
 import { isTokenIssuanceGroup } from '../../apply/issuance-limits.ts';
 import { expiryLagMsMax, expirySweepTimeoutMs } from '../../limits.ts';
-import type { Host } from '../../request/host.ts';
+import type { LogWriter, StateReader } from '../../request/host-interfaces.ts';
 import { findMountedEngine } from '../../request/resolve-mount.ts';
 import { findScope } from '../../request/scope.ts';
 import type { Logger } from '../../telemetry/log.ts';
@@ -61,7 +61,7 @@ function exemptLightTokenGroups(allowances: ReadonlyMap<string, number>): Readon
   return new Map([...allowances].filter(([group, allowance]) => !isTokenIssuanceGroup(group) || allowance >= mean));
 }
 
-type BackpressureHost = Pick<Host, 'confirmRead' | 'factVersion' | 'recordFacts' | 'state'>;
+type BackpressureHost = Pick<LogWriter, 'confirmRead' | 'factVersion' | 'recordFacts' | 'state'>;
 
 /** Records issuance limits on the leader, so that an expiry backlog cannot grow without bound. */
 export class ExpiryBackpressure {
@@ -109,7 +109,7 @@ export class ExpiryBackpressure {
 }
 
 /** Returns the log fields of a group. Operators know mounts and namespaces by path, not by the ids in `group`. */
-function describeGroup(host: Pick<Host, 'state'>, group: string): { readonly [name: string]: string } {
+function describeGroup(host: Pick<StateReader, 'state'>, group: string): { readonly [name: string]: string } {
   const [id = '', ...rest] = group.split('/');
   const name = rest.join('/');
   if (isTokenIssuanceGroup(group)) {

@@ -22,14 +22,14 @@ import {
   namespaceFacts,
 } from '@lockstep/engine-system/namespaces/facts.generated';
 import { type ConditionalBatch, hasMountCleanupWork, toHostFactRecord } from './sweep-mounts.ts';
-import type { Host } from '../../request/host.ts';
+import type { StateReader } from '../../request/host-interfaces.ts';
 import type { Scope } from '../../request/scope.ts';
 import { keysPerExpirySweepMax, mountsClosedPerSweepMax } from '../../limits.ts';
 import type { FactRecord } from '../../apply/transaction.ts';
 
 /** Builds the next batch of steps 1 to 3. It has no facts while the deletion waits. */
 export async function buildClosingBatch(
-  host: Host,
+  host: StateReader,
   scope: Scope,
   deletion: NamespaceDeletion,
 ): Promise<ConditionalBatch> {
@@ -57,7 +57,7 @@ export async function buildClosingBatch(
 }
 
 /** Builds the next batch of step 4. No fact can add a key any more, so an empty scan is final. */
-export async function buildPurgeBatch(host: Host, scope: Scope): Promise<ConditionalBatch> {
+export async function buildPurgeBatch(host: StateReader, scope: Scope): Promise<ConditionalBatch> {
   const others = [...(await buildTokenStoreFacts(host, scope)), ...(await buildJobCancellationFacts(host, scope))];
   if (others.length > 0) return toBatch(others);
   for (const mount of Object.values(scope.mounts)) {
@@ -68,12 +68,12 @@ export async function buildPurgeBatch(host: Host, scope: Scope): Promise<Conditi
   return toBatch([toNamespaceFactRecord(host, { type: 'namespaceRemoved', id: scope.id })]);
 }
 
-export function toNamespaceFactRecord(host: Host, fact: NamespaceFact): FactRecord {
+export function toNamespaceFactRecord(host: StateReader, fact: NamespaceFact): FactRecord {
   return { mount: clusterMounts.namespace, factVersion: host.factVersion, fact: namespaceFacts.encode(fact) };
 }
 
 /** Builds the facts that remove the namespace's tokens, token roles and index entries from the cluster's token store. */
-async function buildTokenStoreFacts(host: Host, { id: namespace }: Scope): Promise<readonly FactRecord[]> {
+async function buildTokenStoreFacts(host: StateReader, { id: namespace }: Scope): Promise<readonly FactRecord[]> {
   const mount = clusterMounts.token;
   const state = host.state(mount);
   const keys = await state.keys({ prefix: namespaceTokenKeysPrefix(namespace), limit: keysPerExpirySweepMax });
@@ -87,7 +87,7 @@ async function buildTokenStoreFacts(host: Host, { id: namespace }: Scope): Promi
   return keys.map((key) => ({ mount, factVersion: host.factVersion, fact: tokenFacts.encode(toFact(key)) }));
 }
 
-async function buildAbandonedLeaseFacts(host: Host, { mounts }: Scope): Promise<readonly FactRecord[]> {
+async function buildAbandonedLeaseFacts(host: StateReader, { mounts }: Scope): Promise<readonly FactRecord[]> {
   const ids = await listLeaseIds(host.state(mounts.lease), { prefix: '', limit: keysPerExpirySweepMax });
   if (ids.length === 0) return [];
   return [
@@ -96,7 +96,7 @@ async function buildAbandonedLeaseFacts(host: Host, { mounts }: Scope): Promise<
 }
 
 /** Builds the facts that remove the namespace's jobs and their retry records from the cluster's schedule. */
-async function buildJobCancellationFacts(host: Host, scope: Scope): Promise<readonly FactRecord[]> {
+async function buildJobCancellationFacts(host: StateReader, scope: Scope): Promise<readonly FactRecord[]> {
   const state = host.state(internalMountId);
   const facts: FactRecord[] = [];
   for (const prefix of [jobRunTimeStoragePrefix, jobRetryStoragePrefix]) {

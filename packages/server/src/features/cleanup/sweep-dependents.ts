@@ -15,7 +15,7 @@ import {
 import { clusterMounts, getSiblingMounts } from '@lockstep/storage/mounts';
 import * as engines from '../../engines.ts';
 import { disabledMountPurgeDelayMs, keysPerExpirySweepMax, mountsClosedPerSweepMax } from '../../limits.ts';
-import type { Host } from '../../request/host.ts';
+import type { StateReader } from '../../request/host-interfaces.ts';
 
 import type { FactRecord } from '../../apply/transaction.ts';
 import type { Scope } from '../../request/scope.ts';
@@ -32,7 +32,7 @@ export interface CleanupBatch {
  * @param cursors - Lease scan position by mount id. Updated in place.
  */
 export async function sweepMountsBeingDisabled(
-  host: Host,
+  host: StateReader,
   scope: Scope,
   cursors: Map<string, string>,
 ): Promise<CleanupBatch> {
@@ -54,7 +54,7 @@ export async function sweepMountsBeingDisabled(
 
 /** Builds the next cleanup batch for a mount that is being disabled. Pass the previous batch's `next` as `after`. */
 export async function sweepMountBeingDisabled(
-  host: Host,
+  host: StateReader,
   closing: Pick<MountRecord, 'id' | 'path'>,
   after: string,
 ): Promise<CleanupBatch & { readonly next: string }> {
@@ -105,7 +105,11 @@ function hasExternalEffects(mount: MountEntry): boolean {
  * Builds the facts that permanently remove unmounted engines. An engine is removed once its grace period has passed and
  * it has no leases.
  */
-export async function buildFactsToPurgeDisabledMounts(host: Host, scope: Scope, now: number): Promise<CleanupBatch> {
+export async function buildFactsToPurgeDisabledMounts(
+  host: StateReader,
+  scope: Scope,
+  now: number,
+): Promise<CleanupBatch> {
   const system = host.state(scope.mounts.system);
   const keys = await system.keys({ prefix: recentlyDisabledMountPrefix, limit: keysPerExpirySweepMax });
   const expired = keys
@@ -123,7 +127,11 @@ export async function buildFactsToPurgeDisabledMounts(host: Host, scope: Scope, 
   };
 }
 
-export function buildLeaseRevocationFacts(host: Host, mount: MountId, ids: readonly string[]): readonly FactRecord[] {
+export function buildLeaseRevocationFacts(
+  host: StateReader,
+  mount: MountId,
+  ids: readonly string[],
+): readonly FactRecord[] {
   if (ids.length === 0) return [];
   const fact = leaseFacts.encode({ type: 'leaseRevocationsStarted', ids });
   return [{ mount, factVersion: host.factVersion, fact }];

@@ -3,7 +3,7 @@ import { internalMountId } from '@lockstep/storage/mounts';
 import { mountPendingDeletionPrefix, recentlyDisabledMountPrefix } from '@lockstep/engine-system/keys';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { type CleanupBatch, buildFactsToPurgeDisabledMounts, sweepMountsBeingDisabled } from './sweep-dependents.ts';
-import type { Host } from '../../request/host.ts';
+import type { StateReader } from '../../request/host-interfaces.ts';
 import { type HostFact, hostFacts } from '../../apply/facts.generated.ts';
 import type { Scope } from '../../request/scope.ts';
 import type { SweepCursor } from './sweep.ts';
@@ -20,7 +20,7 @@ export interface ConditionalBatch extends CleanupBatch {
 
 /** Builds the next cleanup batches for the mounts of a namespace that were disabled or moved. */
 export async function buildMountCleanupBatches(
-  host: Host,
+  host: StateReader,
   scope: Scope,
   { cursor, now }: { readonly cursor: Pick<SweepCursor, 'closing' | 'moved'>; readonly now: number },
 ): Promise<readonly ConditionalBatch[]> {
@@ -39,7 +39,7 @@ export async function buildMountCleanupBatches(
 }
 
 /** Reports whether a namespace has a mount that is closing or moving, or whose data is not yet deleted. */
-export async function hasMountCleanupWork(host: Host, scope: Scope): Promise<boolean> {
+export async function hasMountCleanupWork(host: StateReader, scope: Scope): Promise<boolean> {
   const system = host.state(scope.mounts.system);
   if (readMountTable(system).all.some(({ isClosing, isMoving }) => isClosing || isMoving)) return true;
   // A mount passes through these states in this order, so a concurrent step cannot hide it.
@@ -49,7 +49,7 @@ export async function hasMountCleanupWork(host: Host, scope: Scope): Promise<boo
 }
 
 /** Builds the facts that delete the next batch of keys of the first disabled mount. */
-async function sweepDisabledMount(host: Host, scope: Scope): Promise<ConditionalBatch> {
+async function sweepDisabledMount(host: StateReader, scope: Scope): Promise<ConditionalBatch> {
   const system = host.state(scope.mounts.system);
   const [first] = await system.keys({ prefix: mountPendingDeletionPrefix, limit: mountsPurgedPerCleanupMax });
   if (first === undefined) return { facts: [], expects: [], keys: 0 };
@@ -62,6 +62,6 @@ async function sweepDisabledMount(host: Host, scope: Scope): Promise<Conditional
   return { facts, expects: [], keys: keys.length + purged.length };
 }
 
-export function toHostFactRecord(host: Host, fact: HostFact): FactRecord {
+export function toHostFactRecord(host: StateReader, fact: HostFact): FactRecord {
   return { mount: internalMountId, factVersion: host.factVersion, fact: hostFacts.encode(fact) };
 }

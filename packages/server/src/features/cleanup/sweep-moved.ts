@@ -7,7 +7,7 @@ import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-lea
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { clusterMounts, getSiblingMounts } from '@lockstep/storage/mounts';
 import { keysPerExpirySweepMax } from '../../limits.ts';
-import type { Host } from '../../request/host.ts';
+import type { StateReader } from '../../request/host-interfaces.ts';
 import { buildLeaseRevocationFacts, type CleanupBatch } from './sweep-dependents.ts';
 import type { Scope } from '../../request/scope.ts';
 
@@ -19,7 +19,7 @@ type Step = CleanupBatch & { readonly next: string };
  *
  * @param after - Storage key at which the previous batch stopped.
  */
-export async function sweepRemountedLeases(host: Host, scope: Scope, after: string): Promise<Step> {
+export async function sweepRemountedLeases(host: StateReader, scope: Scope, after: string): Promise<Step> {
   const moved = readMountTable(host.state(scope.mounts.system)).all.find((mount) => mount.isMoving);
   if (moved === undefined) return { facts: [], keys: 0, next: '' };
   return after.startsWith(leasePrefix)
@@ -27,7 +27,7 @@ export async function sweepRemountedLeases(host: Host, scope: Scope, after: stri
     : await sweepOldPathTokens(host, moved, after);
 }
 
-async function sweepOldPathTokens(host: Host, moved: MountRecord, after: string): Promise<Step> {
+async function sweepOldPathTokens(host: StateReader, moved: MountRecord, after: string): Promise<Step> {
   const tokens = host.state(clusterMounts.token);
   const prefix = tokensByAuthMountPrefix(moved.id);
   const from = after.startsWith(prefix) ? `${after}\0` : prefix;
@@ -47,7 +47,7 @@ async function sweepOldPathTokens(host: Host, moved: MountRecord, after: string)
   };
 }
 
-async function sweepOldPathLeases(host: Host, moved: MountRecord, after: string): Promise<Step> {
+async function sweepOldPathLeases(host: StateReader, moved: MountRecord, after: string): Promise<Step> {
   const mounts = getSiblingMounts(moved.id);
   const leases = host.state(mounts.lease);
   const cursor = after.slice(leasePrefix.length);

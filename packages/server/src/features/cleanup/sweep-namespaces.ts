@@ -3,7 +3,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { namespaceSweepPrefix } from '@lockstep/engine-system/namespaces/keys';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { type ConditionalBatch, buildMountCleanupBatches, hasMountCleanupWork } from './sweep-mounts.ts';
-import type { Host } from '../../request/host.ts';
+import type { StateReader } from '../../request/host-interfaces.ts';
 import type { SweepCursor } from './sweep.ts';
 import { buildClosingBatch, buildPurgeBatch, toNamespaceFactRecord } from './delete-namespace.ts';
 import { getRecordScope } from '../../request/scope.ts';
@@ -20,7 +20,7 @@ interface NamespaceSweep {
  * Takes one cleanup step in each of the next few namespaces that are marked as having work. Other namespaces are not
  * read. Returns the number of keys cleaned up.
  */
-export async function sweepNamespaces(host: Host, sweep: NamespaceSweep): Promise<number> {
+export async function sweepNamespaces(host: StateReader, sweep: NamespaceSweep): Promise<number> {
   const { cursor } = sweep;
   const prefix = namespaceSweepPrefix;
   const range = { prefix, from: cursor.namespaces || prefix, limit: namespacesPerSweepMax };
@@ -32,7 +32,7 @@ export async function sweepNamespaces(host: Host, sweep: NamespaceSweep): Promis
   return counts.reduce((sum, count) => sum + count, 0);
 }
 
-async function sweepNamespace(host: Host, id: NamespaceId, sweep: NamespaceSweep): Promise<number> {
+async function sweepNamespace(host: StateReader, id: NamespaceId, sweep: NamespaceSweep): Promise<number> {
   const mount = clusterMounts.namespace;
   const record = readNamespace(host.state(mount), id);
   if (record === undefined) return 0;

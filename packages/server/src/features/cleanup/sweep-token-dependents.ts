@@ -8,7 +8,7 @@ import { MountId, rootNamespace, splitMountId } from '@lockstep/contract/ids';
 import { namespaceCountKey } from '@lockstep/engine-system/namespaces/keys';
 import type { FactRecord } from '../../apply/transaction.ts';
 import { keysPerExpirySweepMax, dependentsPrefetchedPerTokenMax, revokedTokensPerCleanupMax } from '../../limits.ts';
-import type { Host } from '../../request/host.ts';
+import type { StateReader } from '../../request/host-interfaces.ts';
 import { buildLeaseRevocationFacts, type CleanupBatch } from './sweep-dependents.ts';
 import { isNamespaceLive } from '../../request/scope.ts';
 
@@ -54,7 +54,7 @@ interface DependentsBatch extends CleanupBatch {
  * @param cursor - The `next` of the last batch that was applied. Undefined means the start of the index.
  */
 export async function sweepTokenChildrenAndLeases(
-  host: Host,
+  host: StateReader,
   cursor: TokenCleanupCursor | undefined,
 ): Promise<DependentsBatch & { readonly next: TokenCleanupCursor | undefined }> {
   const state = host.state(clusterMounts.token);
@@ -89,7 +89,7 @@ export async function sweepTokenChildrenAndLeases(
 
 /** Lists up to `limit` dependents of each kind. */
 async function listDependents(
-  host: Host,
+  host: StateReader,
   { key, afterLeaseId }: TokenCleanupCursor,
   limit: number,
 ): Promise<Dependents> {
@@ -118,7 +118,7 @@ function countDependents({ namespaces, childIds, leaseIds, cubbyholeKeys }: Depe
   return namespaces.length + childIds.length + leaseIds.length + cubbyholeKeys.length;
 }
 
-function buildBatch(host: Host, batch: readonly Dependents[]): DependentsBatch {
+function buildBatch(host: StateReader, batch: readonly Dependents[]): DependentsBatch {
   const { factVersion } = host;
   const finished = batch.filter(({ isComplete }) => isComplete).map(({ cleanupId }) => cleanupId);
   const tokens = [
@@ -149,7 +149,7 @@ function buildBatch(host: Host, batch: readonly Dependents[]): DependentsBatch {
   };
 }
 
-function buildCubbyholeClearFacts(host: Host, mount: MountId, keys: readonly string[]): readonly FactRecord[] {
+function buildCubbyholeClearFacts(host: StateReader, mount: MountId, keys: readonly string[]): readonly FactRecord[] {
   if (keys.length === 0) return [];
   const fact = cubbyholeFacts.encode({ type: 'cubbyholesCleared', keys });
   return [{ mount, factVersion: host.factVersion, fact }];

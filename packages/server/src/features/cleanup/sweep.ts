@@ -1,7 +1,7 @@
 import { findInvalidatedTokens, type TokenSweepBatch, findExpiredTokens } from '@lockstep/auth/token/sweep-tokens';
 import { getTokenNamespace, readTokenRecord } from '@lockstep/auth/token/lookup';
 import { rootNamespace } from '@lockstep/contract/ids';
-import type { Host } from '../../request/host.ts';
+import type { LogWriter, StateReader } from '../../request/host-interfaces.ts';
 import { listExpiredIdempotencyKeys } from '../../apply/idempotency.ts';
 import { keysPerExpirySweepMax, tokensScannedPerCleanupMax } from '../../limits.ts';
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
@@ -54,7 +54,7 @@ export function newSweepCursor(): SweepCursor {
  * @throws {LockstepError} If no leader is available.
  */
 export async function sweepExpiredRecords(
-  host: Host,
+  host: LogWriter,
   deadline: number,
   cursor: SweepCursor = newSweepCursor(),
   onRemoved?: RemovalListener,
@@ -108,7 +108,7 @@ export async function sweepExpiredRecords(
   return { keys: rootKeys + namespaceKeys, isMore };
 }
 
-function groupByIssuanceGroup(host: Host, tokenIds: readonly string[]): ReadonlyMap<string, readonly string[]> {
+function groupByIssuanceGroup(host: StateReader, tokenIds: readonly string[]): ReadonlyMap<string, readonly string[]> {
   return Map.groupBy(tokenIds, (id) => {
     const token = readTokenRecord(host.state(clusterMounts.token), id);
     return getTokenIssuanceGroup(token === undefined ? rootNamespace : findTenantId(host, getTokenNamespace(token)));
@@ -117,7 +117,7 @@ function groupByIssuanceGroup(host: Host, tokenIds: readonly string[]): Readonly
 
 /** Records each batch in its own transaction. Returns the number of keys that the applied batches cleaned up. */
 async function recordBatches(
-  host: Host,
+  host: LogWriter,
   batches: readonly ConditionalBatch[],
   { restoredIndex, deadline }: { readonly restoredIndex: number; readonly deadline: number },
 ): Promise<number> {
@@ -135,7 +135,7 @@ async function recordBatches(
   return keys;
 }
 
-async function sweepIdempotencyRecords(host: Host, now: number): Promise<ConditionalBatch> {
+async function sweepIdempotencyRecords(host: StateReader, now: number): Promise<ConditionalBatch> {
   const dueKeys = await listExpiredIdempotencyKeys(host.state(internalMountId), now, keysPerExpirySweepMax);
   return {
     facts: dueKeys.length === 0 ? [] : [toHostFactRecord(host, { type: 'idempotencyRecordsExpired', dueKeys })],
@@ -144,7 +144,7 @@ async function sweepIdempotencyRecords(host: Host, now: number): Promise<Conditi
   };
 }
 
-function toTokenBatch(host: Host, { facts, expects }: TokenSweepBatch): ConditionalBatch {
+function toTokenBatch(host: StateReader, { facts, expects }: TokenSweepBatch): ConditionalBatch {
   return {
     facts: facts.map((fact) => ({ mount: clusterMounts.token, factVersion: host.factVersion, fact })),
     expects: expects.map((expect) => ({ ...expect, mount: clusterMounts.token })),

@@ -2,7 +2,7 @@ import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { MountId, getMountNamespace } from '@lockstep/contract/ids';
 import { getSiblingMounts } from '@lockstep/storage/mounts';
 import type { FactRecord } from '../../apply/transaction.ts';
-import type { Host } from '../../request/host.ts';
+import type { StateReader } from '../../request/host-interfaces.ts';
 import { findMountedEngine } from '../../request/resolve-mount.ts';
 import { buildEventFacts } from '../../apply/event-facts.ts';
 import { stuckLeaseFailureThreshold } from './limits.ts';
@@ -11,7 +11,7 @@ import { stuckLeaseFailureThreshold } from './limits.ts';
  * Builds the `lease/stuck` event, once per lease. It omits the revocation error, because reading that requires sudo.
  */
 export function buildStuckLeaseEventFacts(
-  host: Host,
+  host: StateReader,
   mount: MountId,
   id: string,
   attempts: number,

@@ -8,13 +8,13 @@ import type { ApiRequest } from '../../request/api-request.ts';
 import type { EventPosition } from '../../apply/event-history.ts';
 import { eventPathFilterLengthMax, eventTypeFilterLengthMax, eventNamespacePatternsMax } from './limits.ts';
 import { parseEventPosition } from './published-event.ts';
-import type { Host } from '../../request/host.ts';
+import type { Authorizer } from '../../request/host-interfaces.ts';
 import { createNodeRouteFactory, type NodeRoute, type NodeCall, type NodeReply } from '../../request/node-route.ts';
 import type { PendingWrites } from '../../apply/pending-writes.ts';
 import type { Subscriptions } from './subscriptions.ts';
 
 interface SubscribeContext {
-  readonly host: Host;
+  readonly host: Authorizer;
   readonly pendingWrites: PendingWrites;
   readonly subscriptions: Subscriptions;
 }

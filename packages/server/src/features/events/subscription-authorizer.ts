@@ -8,7 +8,7 @@ import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import type { TransactionExpectation } from '../../apply/transaction.ts';
 import { authenticateRequest, resolvePermissions } from '../../request/authenticate.ts';
 import { canonicalizeNodeRequestTarget } from '../../request/pipeline/1-resolve/canonicalize.ts';
-import type { Host } from '../../request/host.ts';
+import type { Authorizer } from '../../request/host-interfaces.ts';
 import { requireAllowedByPolicy } from '../../request/pipeline/3-admit/require-allowed.ts';
 import { rootScope, type MaybeScopedRequest, type Scope, requireAvailableScope } from '../../request/scope.ts';
 import type { EventRecord } from '../../apply/facts.generated.ts';
@@ -23,11 +23,11 @@ interface Authorization {
 
 /** Caches a subscriber's authorization, and re-evaluates it whenever the state that it depends on changes. */
 export class SubscriptionAuthorizer {
-  readonly #host: Host;
+  readonly #host: Authorizer;
   readonly #request: MaybeScopedRequest;
   #cached: Authorization | undefined;
 
-  constructor(host: Host, request: MaybeScopedRequest) {
+  constructor(host: Authorizer, request: MaybeScopedRequest) {
     this.#host = host;
     this.#request = request;
   }

@@ -6,7 +6,7 @@ import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { type NamespaceId, decodeNamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import type { EventRecord } from '../../apply/facts.generated.ts';
-import type { Host } from '../../request/host.ts';
+import type { Authorizer, LogWriter, StateReader } from '../../request/host-interfaces.ts';
 import type { EventNotifier } from '../../apply/event-notifier.ts';
 import { findEventBlockAfter, type EventPosition } from '../../apply/event-history.ts';
 import { SubscriptionAuthorizer } from './subscription-authorizer.ts';
@@ -37,7 +37,7 @@ interface SubscriptionFilter extends EventFilter {
 }
 
 export interface SubscriptionDependencies {
-  readonly host: Host;
+  readonly host: Authorizer & LogWriter;
   readonly notifier: EventNotifier;
   readonly source: string;
   /** Throws if this node cannot currently read its state. */
@@ -175,7 +175,7 @@ interface Subscriber {
   readonly tenantId: NamespaceId;
 }
 
-function identifySubscriber(host: Host, token: Token): Subscriber {
+function identifySubscriber(host: StateReader, token: Token): Subscriber {
   const top = getTokenLineage(host.state(clusterMounts.token), token).at(-1) ?? token;
   const tenantId = findTenantId(host, getTokenNamespace(token));
   // A token that an ancestor gave to a tenant must not use up the ancestor's share.
@@ -193,7 +193,7 @@ interface SubscriptionState {
 
 /** Returns the namespace of an event, if it is the subscription's own or a descendant that the filter selects. */
 function findSelectedOrigin(
-  host: Host,
+  host: StateReader,
   scope: Scope,
   { namespaces }: SubscriptionFilter,
   event: EventRecord,

@@ -3,7 +3,7 @@ import type { TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import type { ApiRequest } from '../../request/api-request.ts';
 import { type Principal, authenticateRequest } from '../../request/authenticate.ts';
-import type { Host } from '../../request/host.ts';
+import type { Authorizer } from '../../request/host-interfaces.ts';
 import { requireAllowedByPolicy } from '../../request/pipeline/3-admit/require-allowed.ts';
 import { type ForwardingDestination, leasePathPattern } from './destination.ts';
 import { canonicalizeForwardedRequest } from './forwarded-target.ts';
@@ -20,7 +20,7 @@ const anonymousReads = /^(?:(?:ca|ca_chain|cert|crl|ocsp|public_key)(?:\/|$)|iss
  * @returns The authenticated client, and the Vault token to send, if any.
  */
 export function authorizeForwardedRequest(
-  host: Host,
+  host: Authorizer,
   request: ApiRequest,
   { to, now }: { readonly to: ForwardingDestination; readonly now: TimeMs },
 ): { readonly principal: Principal; readonly token: Secret | undefined } {
@@ -60,7 +60,7 @@ export function authorizeForwardedRequest(
  * Throws `denied` unless the caller has sudo on `sys/forwarding`. Bypassing forwarding exposes a partly migrated mount,
  * which only the operator may access.
  */
-export function requireSudoToBypassForwarding(host: Host, request: ApiRequest, now: TimeMs): void {
+export function requireSudoToBypassForwarding(host: Authorizer, request: ApiRequest, now: TimeMs): void {
   if (authenticateRequest(host, request, rootScope, now)?.acl.allowsSudo('sys/forwarding') === true) return;
   throw new LockstepError('denied', 'permission denied', {
     hint: 'this mount is forwarded: X-Vault-No-Request-Forwarding needs sudo on sys/forwarding',

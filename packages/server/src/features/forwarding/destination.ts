@@ -10,7 +10,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from '../../request/api-request.ts';
 import { findAnyTokenByLeaseId } from '../leases/token-leases.ts';
 import { findAnyToken, findValidToken } from '../../request/authenticate.ts';
-import type { Host } from '../../request/host.ts';
+import type { StateReader, TokenVerifier } from '../../request/host-interfaces.ts';
 import { rootScope } from '../../request/scope.ts';
 
 /** The target and credentials of a forwarded request. */
@@ -36,7 +36,7 @@ const tokenScopedPaths = /^(?:auth\/token|cubbyhole|sys\/wrapping)\//;
 
 /** Returns where to forward a request, or undefined if this cluster serves it or no source Vault is configured. */
 export function resolveForwardingDestination(
-  host: Host,
+  host: TokenVerifier,
   request: ApiRequest,
   now: TimeMs,
 ): ForwardingDestination | undefined {
@@ -71,7 +71,7 @@ export function resolveForwardingDestination(
 }
 
 /** Returns whether an MFA request ID may come from a login that was forwarded to the source Vault. */
-function continuesForwardedLogin(host: Host, { operation, transport, data }: ApiRequest): boolean {
+function continuesForwardedLogin(host: StateReader, { operation, transport, data }: ApiRequest): boolean {
   const requestId = data['mfa_request_id'];
   return (
     operation === 'write' &&
@@ -91,7 +91,11 @@ function findForwardedMount(mounts: readonly ForwardedMount[], path: string): Fo
 }
 
 /** Returns which server issued the token or lease that a request acts on, or undefined if the request names none. */
-function findTargetIssuer(host: Host, { operation, path, data }: ApiRequest, now: TimeMs): 'local' | 'old' | undefined {
+function findTargetIssuer(
+  host: TokenVerifier,
+  { operation, path, data }: ApiRequest,
+  now: TimeMs,
+): 'local' | 'old' | undefined {
   if (operation !== 'write') return undefined;
   const locate = (id: unknown, find: (id: string) => object | undefined) => {
     if ((id ?? '') === '') return undefined;

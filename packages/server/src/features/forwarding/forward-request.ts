@@ -11,7 +11,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
 import type { RequestAuditWriter } from '../../request/audit/request-auditor.ts';
-import type { Host } from '../../request/host.ts';
+import type { MountRouter } from '../../request/host-interfaces.ts';
 import { resolveMount } from '../../request/resolve-mount.ts';
 import { fetchFromSourceVault, forwardedRequestHeader } from './fetch-from-source-vault.ts';
 import { type ForwardingDestination, resolveForwardingDestination } from './destination.ts';
@@ -164,7 +164,7 @@ function requireForwardable(request: ApiRequest): void {
  */
 const oldCaller = { accessor: '', displayName: 'known to the old Vault', policies: [] };
 
-function isPublic(host: Host, { operation, path }: ApiRequest): boolean {
+function isPublic(host: MountRouter, { operation, path }: ApiRequest): boolean {
   const mount = resolveMount(host, rootScope, operation, path);
   const found = mount?.routes.find(operation, mount.relativePath);
   return found?.kind === 'found' && found.match.route.isPublic;
@@ -178,7 +178,7 @@ function isWrite({ operation }: ApiRequest): boolean {
  * Returns whether the request changes data that a migration must copy. Logins and unauthenticated requests do not,
  * except for ACME revocations, and AppRole logins, which can use up a secret ID.
  */
-function changesMount(host: Host, request: ApiRequest, destination: ForwardingDestination): boolean {
+function changesMount(host: MountRouter, request: ApiRequest, destination: ForwardingDestination): boolean {
   if (!isWrite(request)) return false;
   if (isForwardedLogin(request, destination)) return request.data['secret_id'] !== undefined;
   return request.path.endsWith('/revoke-cert') || !isPublic(host, request);

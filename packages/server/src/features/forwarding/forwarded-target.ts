@@ -8,7 +8,7 @@ import {
   type CanonicalRequestTarget,
   getUnnormalizedRequestTarget,
 } from '../../request/pipeline/1-resolve/canonicalize.ts';
-import type { Host } from '../../request/host.ts';
+import type { MountRouter } from '../../request/host-interfaces.ts';
 import { resolveMount } from '../../request/resolve-mount.ts';
 import { rootScope } from '../../request/scope.ts';
 
@@ -27,7 +27,7 @@ const tables = Object.values(engines).map((engine) => ({
  * that has a matching route.
  */
 export function canonicalizeForwardedRequest(
-  host: Host,
+  host: MountRouter,
   request: ApiRequest,
   mountPath: string,
 ): CanonicalRequestTarget {

@@ -25,7 +25,7 @@ import { caBundleLengthMax, checkTlsCertificates } from '@lockstep/x509/untruste
 import { trimmedField } from '@lockstep/contract/canonical';
 import { requirePathOutsideNamespaces } from '@lockstep/engine-system/mount-path';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
-import type { Host } from '../../request/host.ts';
+import type { StateReader } from '../../request/host-interfaces.ts';
 import { fetchFromSourceVault } from './fetch-from-source-vault.ts';
 import { migrationJournalRoutes, requireNoForwardedWritesSince } from './journal.ts';
 import {
@@ -41,7 +41,7 @@ const route = createRouteFactory<ForwardingFact>();
 const tokenLengthMax = 512;
 
 /** Returns the `sys/forwarding` routes, which configure the Vault to migrate from and its forwarded mounts. */
-export function forwardingRoutes(host: Pick<Host, 'areExternalCallsAllowed'>): Engine {
+export function forwardingRoutes(host: Pick<StateReader, 'areExternalCallsAllowed'>): Engine {
   return defineEngine<ForwardingFact>({
     kind: 'forwarding',
     description: 'request forwarding to the source Vault',
@@ -56,7 +56,7 @@ export function forwardingRoutes(host: Pick<Host, 'areExternalCallsAllowed'>): E
   });
 }
 
-function vaultRoutes(host: Pick<Host, 'areExternalCallsAllowed'>): readonly Route<ForwardingFact>[] {
+function vaultRoutes(host: Pick<StateReader, 'areExternalCallsAllowed'>): readonly Route<ForwardingFact>[] {
   return [
     route({
       operation: 'read',
@@ -82,7 +82,7 @@ function vaultRoutes(host: Pick<Host, 'areExternalCallsAllowed'>): readonly Rout
   ];
 }
 
-function configureRoute(host: Pick<Host, 'areExternalCallsAllowed'>): Route<ForwardingFact> {
+function configureRoute(host: Pick<StateReader, 'areExternalCallsAllowed'>): Route<ForwardingFact> {
   return route({
     operation: 'write',
     path: 'forwarding',

@@ -13,7 +13,7 @@ import {
 } from '@lockstep/engine-system/forwarding/facts.generated';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { requestDeadlineMs } from '../../limits.ts';
-import type { Host } from '../../request/host.ts';
+import type { LogWriter } from '../../request/host-interfaces.ts';
 
 // While the importer copies a mount, clients keep writing to the source Vault through this cluster. The migration
 // journal lists those writes so that none is lost. Once the journal has started, a write is acknowledged only after it
@@ -25,7 +25,7 @@ import type { Host } from '../../request/host.ts';
  *
  * @throws {LockstepError} `outcome-unknown` if the mount may have been migrated without this write.
  */
-export async function recordForwardedWrite(host: Host, mount: string, path: string): Promise<void> {
+export async function recordForwardedWrite(host: LogWriter, mount: string, path: string): Promise<void> {
   const reason = 'the source Vault took this write, but its mount may have moved without it: read before writing again';
   const isSafe = await appendToJournal(host, mount, path).catch((cause: unknown) => {
     throw cause instanceof LockstepError ? new LockstepError('outcome-unknown', reason, { cause }) : cause;
@@ -33,7 +33,7 @@ export async function recordForwardedWrite(host: Host, mount: string, path: stri
   if (!isSafe) throw new LockstepError('outcome-unknown', reason);
 }
 
-async function appendToJournal(host: Host, mount: string, path: string): Promise<boolean> {
+async function appendToJournal(host: LogWriter, mount: string, path: string): Promise<boolean> {
   const deadline = performance.now() + requestDeadlineMs;
   await host.confirmRead(deadline);
   const state = host.state(clusterMounts.forwarding);

@@ -8,7 +8,7 @@ import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import type { ApiRequest } from '../../request/api-request.ts';
 import { revokeLeasesOfToken } from '../leases/revoke-leases.ts';
 import { authenticateRequest } from '../../request/authenticate.ts';
-import type { Host } from '../../request/host.ts';
+import type { Authorizer } from '../../request/host-interfaces.ts';
 import { fetchFromSourceVault } from './fetch-from-source-vault.ts';
 import { deriveSourceVaultTokenId } from './source-vault-tokens.ts';
 import { sourceVaultTokenIdPrefix } from '../../request/source-vault-identity.ts';
@@ -73,7 +73,7 @@ export async function cleanUpAfterForwardedRevocation(
 }
 
 /** Rejects disabling or moving a forwarded mount. That would affect only the local copy, and revoke none of the mount's leases. */
-export function rejectUnmountOfForwardedMount(host: Host, request: ApiRequest, now: TimeMs): void {
+export function rejectUnmountOfForwardedMount(host: Authorizer, request: ApiRequest, now: TimeMs): void {
   const target = getUnmountPath(request);
   if (typeof target !== 'string') return;
   const mount = `${target.trim().split('/').filter(Boolean).join('/')}/`;

@@ -20,7 +20,7 @@ import {
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import { requestDeadlineMs } from '../../limits.ts';
-import type { Host } from '../../request/host.ts';
+import type { LogWriter, StateReader } from '../../request/host-interfaces.ts';
 import { fetchFromSourceVault } from './fetch-from-source-vault.ts';
 import { listedSourceVaultUsesMax, sourceVaultUseIntervalMs } from './limits.ts';
 import { parseTokenLookupResponse } from './source-vault-tokens.ts';
@@ -30,10 +30,10 @@ const startUse = { kind: 'start', mount: '', operation: '', remoteAddress: '' };
 
 /** Records the latest use of the source Vault for each mount, and for its tokens, at most once per interval. */
 export class SourceVaultUseRecorder {
-  readonly #host: Pick<Host, 'factVersion' | 'recordFacts' | 'state'>;
+  readonly #host: Pick<LogWriter, 'factVersion' | 'recordFacts' | 'state'>;
   readonly #inFlight = new Map<string, Promise<unknown>>();
 
-  constructor(host: Pick<Host, 'factVersion' | 'recordFacts' | 'state'>) {
+  constructor(host: Pick<LogWriter, 'factVersion' | 'recordFacts' | 'state'>) {
     this.#host = host;
   }
 
@@ -74,7 +74,7 @@ export function startUsageRecords({ state, factVersion, now }: Call): readonly F
 }
 
 /** Returns the `sys/forwarding/status` route. */
-export function createForwardingStatusRoute(host: Pick<Host, 'areExternalCallsAllowed'>): Route<ForwardingFact> {
+export function createForwardingStatusRoute(host: Pick<StateReader, 'areExternalCallsAllowed'>): Route<ForwardingFact> {
   return createRouteFactory<ForwardingFact>()({
     operation: 'read',
     path: 'forwarding/status',
@@ -115,7 +115,7 @@ async function formatUsage({ state, cluster }: Call): Promise<JsonObject> {
 
 /** Returns the source Vault's cluster ID and the accessor of the forwarding token, or the reason that they are unknown. */
 async function identifySource(
-  host: Pick<Host, 'areExternalCallsAllowed'>,
+  host: Pick<StateReader, 'areExternalCallsAllowed'>,
   vault: SourceVault,
   signal: AbortSignal,
 ): Promise<JsonObject> {

@@ -13,7 +13,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, integerField, textField } from '@lockstep/contract/fields';
 import { type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { aliasField } from '@lockstep/contract/canonical';
-import type { Host } from '../../request/host.ts';
+import type { EngineRunner, StateReader } from '../../request/host-interfaces.ts';
 import { leasesPerListOrRevokeBatchMax } from '../../limits.ts';
 import { lockedUserRoutes } from './locked-users.ts';
 import { listLeases, describeLease } from './read-routes.ts';
@@ -37,7 +37,7 @@ type PrefixRevocationHook = (
  * Returns the `sys/leases` routes and their legacy aliases. They are part of the server because they call the engine
  * that issued each lease.
  */
-export function leaseRoutes(host: Host, onPrefixRevoked: PrefixRevocationHook): Engine {
+export function leaseRoutes(host: EngineRunner, onPrefixRevoked: PrefixRevocationHook): Engine {
   return defineEngine<LeaseFact>({
     kind: 'lease',
     description: 'lease lookup, renewal and revocation',
@@ -57,7 +57,7 @@ export function leaseRoutes(host: Host, onPrefixRevoked: PrefixRevocationHook): 
   });
 }
 
-function lookupRoutes(host: Host): readonly Route<LeaseFact>[] {
+function lookupRoutes(host: StateReader): readonly Route<LeaseFact>[] {
   return [
     route({
       operation: 'write',
@@ -92,7 +92,7 @@ function lookupRoutes(host: Host): readonly Route<LeaseFact>[] {
   ];
 }
 
-function renewalRoutes(host: Host): readonly Route<LeaseFact>[] {
+function renewalRoutes(host: EngineRunner): readonly Route<LeaseFact>[] {
   return withAliases(
     route({
       operation: 'write',
@@ -110,7 +110,7 @@ function renewalRoutes(host: Host): readonly Route<LeaseFact>[] {
   );
 }
 
-function revocationRoutes(host: Host, onPrefixRevoked: PrefixRevocationHook): readonly Route<LeaseFact>[] {
+function revocationRoutes(host: EngineRunner, onPrefixRevoked: PrefixRevocationHook): readonly Route<LeaseFact>[] {
   const singleRoutes = withAliases(
     route({
       operation: 'write',

@@ -7,13 +7,13 @@ import { type MountEntry, findMountById, readMountTable } from '@lockstep/engine
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { findEngine } from '../../apply/mount-engines.ts';
 import { requestDeadlineMs } from '../../limits.ts';
-import type { Host } from '../../request/host.ts';
+import type { LogWriter, StateReader } from '../../request/host-interfaces.ts';
 import { getCallScope } from '../../request/scope.ts';
 
 const route = createRouteFactory<LeaseFact>();
 
 /** Returns the routes that list and unlock users who are locked out of password logins. */
-export function lockedUserRoutes(host: Host): readonly Route<LeaseFact>[] {
+export function lockedUserRoutes(host: LogWriter): readonly Route<LeaseFact>[] {
   const accessor = textField({ description: 'Accessor of the mount', default: '' });
   return [
     route({
@@ -39,7 +39,7 @@ export function lockedUserRoutes(host: Host): readonly Route<LeaseFact>[] {
   ];
 }
 
-function mountsWithLockout(host: Host, call: Call, accessor: string): readonly MountEntry[] {
+function mountsWithLockout(host: StateReader, call: Call, accessor: string): readonly MountEntry[] {
   const system = host.state(getCallScope(call).mounts.system);
   return readMountTable(system)
     .mounts.filter((mount) => accessor === '' || mount.accessor === accessor)
@@ -47,7 +47,7 @@ function mountsWithLockout(host: Host, call: Call, accessor: string): readonly M
     .filter((mount) => findEngine(mount)?.buildUnlockFact !== undefined);
 }
 
-async function listLocked(host: Host, call: Call, accessor: string): Promise<JsonObject> {
+async function listLocked(host: StateReader, call: Call, accessor: string): Promise<JsonObject> {
   const locked = [];
   for (const { view: mount } of mountsWithLockout(host, call, accessor)) {
     const names = await listLockedUsers({ mount, now: call.now, state: host.state(mount.id) });
@@ -65,7 +65,7 @@ async function listLocked(host: Host, call: Call, accessor: string): Promise<Jso
 }
 
 /** Unlocks a user. As in Vault, an unknown mount or a user who is not locked out is not an error. */
-async function unlock(host: Host, call: Call, accessor: string, name: string): Promise<void> {
+async function unlock(host: LogWriter, call: Call, accessor: string, name: string): Promise<void> {
   const { factVersion } = host;
   const facts = mountsWithLockout(host, call, accessor).flatMap((mount) => {
     const fact = findEngine(mount)?.buildUnlockFact?.(name);

@@ -9,14 +9,14 @@ import type { LeaseFact } from '@lockstep/engine-system/leases/facts.generated';
 import { jobDeferredCodec, hostFacts } from '../../apply/facts.generated.ts';
 import { jobRetryStoragePrefix, listDueJobs } from '@lockstep/storage/schedule-index';
 import { failingMountsPerListMax, leasesPerListOrRevokeBatchMax, requestDeadlineMs } from '../../limits.ts';
-import type { Host } from '../../request/host.ts';
+import type { LogWriter, StateReader } from '../../request/host-interfaces.ts';
 import { internalMountId, getSiblingMounts } from '@lockstep/storage/mounts';
 import { type Scope, findScope, getCallScope } from '../../request/scope.ts';
 
 const route = createRouteFactory<LeaseFact>();
 
 /** Returns the routes that list irrevocable leases, count leases and resume external calls after a restore. */
-export function leaseMaintenanceRoutes(host: Host): readonly Route<LeaseFact>[] {
+export function leaseMaintenanceRoutes(host: LogWriter): readonly Route<LeaseFact>[] {
   const type = textField({
     description: 'Set to irrevocable to include only leases whose revocation failed',
     default: '',
@@ -81,7 +81,7 @@ const tidyRoute = route({
   }),
 });
 
-function resumeRoute(host: Host): Route<LeaseFact> {
+function resumeRoute(host: LogWriter): Route<LeaseFact> {
   return route({
     operation: 'write',
     path: 'leases/resume',
@@ -111,7 +111,7 @@ function resumeRoute(host: Host): Route<LeaseFact> {
 
 /** Lists the leases whose revocation has failed. Those of descendants come last, and have a `namespace` path. */
 export async function listIrrevocableLeases(
-  host: Host,
+  host: StateReader,
   scope: Scope,
   { includesDescendants = false }: { readonly includesDescendants?: boolean } = {},
 ): Promise<{ readonly lease_count: number; readonly leases: readonly JsonObject[] }> {
@@ -126,7 +126,7 @@ export async function listIrrevocableLeases(
 }
 
 /** Reads one key of each mount that has a failed job, so the cost does not depend on the number of namespaces. */
-async function* findDescendantsWithFailedRevocations(host: Host, scope: Scope): AsyncGenerator<Scope> {
+async function* findDescendantsWithFailedRevocations(host: StateReader, scope: Scope): AsyncGenerator<Scope> {
   const prefix = jobRetryStoragePrefix;
   let from = prefix;
   for (let visited = 0; visited < failingMountsPerListMax; visited++) {
@@ -140,7 +140,7 @@ async function* findDescendantsWithFailedRevocations(host: Host, scope: Scope): 
   }
 }
 
-async function listFailedRevocations(host: Host, scope: Scope, limit: number): Promise<JsonObject[]> {
+async function listFailedRevocations(host: StateReader, scope: Scope, limit: number): Promise<JsonObject[]> {
   const state = host.state(internalMountId);
   const keys = await state.keys({ prefix: `${jobRetryStoragePrefix}${scope.mounts.lease}/`, limit });
   return keys.flatMap((key) => {

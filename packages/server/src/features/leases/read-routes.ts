@@ -2,13 +2,13 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
-import type { Host } from '../../request/host.ts';
+import type { StateReader } from '../../request/host-interfaces.ts';
 import { listTokenLeasesInFolder, findTokenByLeaseId } from './token-leases.ts';
 import type { LeaseCall } from './lease-routes.ts';
 import { getCallScope } from '../../request/scope.ts';
 
 /** Returns a lease. Throws `invalid-input`, with the message that Vault clients expect, if it does not exist. */
-export function requireLease(host: Host, call: LeaseCall, id: string): Lease {
+export function requireLease(host: StateReader, call: LeaseCall, id: string): Lease {
   if (id === '') throw new LockstepError('invalid-input', 'lease_id must be specified');
   const lease = readLease(host.state(getCallScope(call).mounts.lease), id);
   if (lease === undefined) throw new LockstepError('invalid-input', 'invalid lease');
@@ -16,7 +16,7 @@ export function requireLease(host: Host, call: LeaseCall, id: string): Lease {
 }
 
 /** Returns the lookup response for a secret's or a token's lease. */
-export function describeLease(host: Host, call: LeaseCall, id: string): JsonObject {
+export function describeLease(host: StateReader, call: LeaseCall, id: string): JsonObject {
   const token = findTokenByLeaseId(host, id, call);
   const lease = token ?? requireLease(host, call, id);
   const issuedMs = 'createdMs' in lease ? lease.createdMs : lease.issuedMs;
@@ -35,7 +35,7 @@ export function describeLease(host: Host, call: LeaseCall, id: string): JsonObje
 
 /** Lists the direct children of `prefix`: lease ids, and folders with a trailing slash. */
 export async function listLeases(
-  host: Host,
+  host: StateReader,
   call: LeaseCall,
   { prefix, after, limit }: { readonly prefix: string; readonly after: string; readonly limit: number },
 ): Promise<readonly string[]> {

@@ -8,7 +8,7 @@ import type { TransactionExpectation } from '../../apply/transaction.ts';
 import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import { requestDeadlineMs } from '../../limits.ts';
-import type { Host } from '../../request/host.ts';
+import type { EngineRunner } from '../../request/host-interfaces.ts';
 import { findMountedEngine } from '../../request/resolve-mount.ts';
 import type { LeaseCall } from './lease-routes.ts';
 import { requireLease } from './read-routes.ts';
@@ -19,7 +19,7 @@ import { getCallScope, getRoutingState } from '../../request/scope.ts';
  * Renews a credential in the external system, then records the lease's new expiry. This order ensures that the lease
  * never outlives the credential. If recording fails, the credential is revoked at the old expiry.
  */
-export async function renewLease(host: Host, options: Renewal): Promise<Reply> {
+export async function renewLease(host: EngineRunner, options: Renewal): Promise<Reply> {
   const reads = new ReadSet();
   return await host.trackReadsAsync(reads, () => renew(host, reads, options));
 }
@@ -30,7 +30,7 @@ interface Renewal {
   readonly incrementSeconds: number;
 }
 
-async function renew(host: Host, reads: ReadSet, options: Renewal): Promise<Reply> {
+async function renew(host: EngineRunner, reads: ReadSet, options: Renewal): Promise<Reply> {
   const { call, incrementSeconds } = options;
   const { mounts } = getCallScope(call);
   if (findTokenByLeaseId(host, options.id, call) !== undefined)

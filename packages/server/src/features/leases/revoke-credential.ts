@@ -5,7 +5,7 @@ import { getSiblingMounts } from '@lockstep/storage/mounts';
 import type { FactRecord } from '../../apply/transaction.ts';
 import { buildEventFacts } from '../../apply/event-facts.ts';
 import { disabledMountPurgeDelayMs } from '../../limits.ts';
-import type { Host } from '../../request/host.ts';
+import type { EngineRunner } from '../../request/host-interfaces.ts';
 import { findMountedEngine } from '../../request/resolve-mount.ts';
 
 /**
@@ -13,7 +13,7 @@ import { findMountedEngine } from '../../request/resolve-mount.ts';
  * system does not confirm the revocation. The lease then remains for a retry.
  */
 export async function revokeCredential(
-  host: Host,
+  host: EngineRunner,
   options: { readonly lease: Lease; readonly now: TimeMs; readonly signal: AbortSignal },
 ): Promise<readonly FactRecord[]> {
   const { lease, now, signal } = options;

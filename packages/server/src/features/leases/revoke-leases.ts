@@ -6,7 +6,7 @@ import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-lea
 import { MountId } from '@lockstep/contract/ids';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import { leasesPerListOrRevokeBatchMax, requestDeadlineMs } from '../../limits.ts';
-import type { Host } from '../../request/host.ts';
+import type { EngineRunner, LogWriter, StateReader } from '../../request/host-interfaces.ts';
 import type { LeaseCall } from './lease-routes.ts';
 import { revokeCredential } from './revoke-credential.ts';
 import { revokeTokens, revokeTokensByPrefix, findAnyTokenByLeaseId } from './token-leases.ts';
@@ -17,7 +17,7 @@ import { rootScope, getCallScope } from '../../request/scope.ts';
  * the error is thrown only if `isSync` is set. As in Vault, an unknown lease is not an error.
  */
 export async function revokeLease(
-  host: Host,
+  host: EngineRunner,
   options: { readonly call: LeaseCall; readonly id: string; readonly isSync: boolean },
 ): Promise<Reply> {
   const token = findAnyTokenByLeaseId(host, options.id, options.call);
@@ -49,7 +49,7 @@ export async function revokeLease(
  * credentials.
  */
 export async function revokeLeasesByPrefix(
-  host: Host,
+  host: EngineRunner,
   options: {
     readonly call: LeaseCall;
     readonly prefix: string;
@@ -78,7 +78,7 @@ export async function revokeLeasesByPrefix(
  * Marks a token's leases for revocation, which the leader completes in the background. Used for tokens issued by the
  * Vault server being migrated from.
  */
-export async function revokeLeasesOfToken(host: Host, tokenId: string): Promise<void> {
+export async function revokeLeasesOfToken(host: LogWriter, tokenId: string): Promise<void> {
   const prefix = tokenLeasesPrefix(tokenId);
   const mount = rootScope.mounts.lease;
   for (let from = prefix; ; ) {
@@ -90,7 +90,7 @@ export async function revokeLeasesOfToken(host: Host, tokenId: string): Promise<
   }
 }
 
-async function* leasePages(host: Host, prefix: string, call: LeaseCall): AsyncGenerator<readonly string[]> {
+async function* leasePages(host: StateReader, prefix: string, call: LeaseCall): AsyncGenerator<readonly string[]> {
   for (let after = ''; ; ) {
     const ids = await listLeaseIds(host.state(getCallScope(call).mounts.lease), {
       prefix,
@@ -105,7 +105,7 @@ async function* leasePages(host: Host, prefix: string, call: LeaseCall): AsyncGe
   }
 }
 
-async function record(host: Host, mount: MountId, facts: readonly LeaseFact[]): Promise<void> {
+async function record(host: LogWriter, mount: MountId, facts: readonly LeaseFact[]): Promise<void> {
   const { factVersion } = host;
   const records = facts.map((fact) => ({ mount, factVersion, fact: leaseFacts.encode(fact) }));
   await host.recordFacts({ facts: records, expects: [] }, performance.now() + requestDeadlineMs);

@@ -6,7 +6,7 @@ import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-tab
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { getLeaseIdSuffix } from '@lockstep/engine-system/leases/keys';
 import { listedTokensMax, requestDeadlineMs, keysPerExpirySweepMax } from '../../limits.ts';
-import type { Host } from '../../request/host.ts';
+import type { LogWriter, StateReader } from '../../request/host-interfaces.ts';
 import type { LeaseCall } from './lease-routes.ts';
 import { getCallScope } from '../../request/scope.ts';
 
@@ -15,7 +15,7 @@ import { getCallScope } from '../../request/scope.ts';
 
 /** Returns the valid token of the call's namespace that a lease id refers to, if any. */
 export function findTokenByLeaseId(
-  host: Host,
+  host: StateReader,
   leaseId: string,
   call: Pick<LeaseCall, 'now' | 'namespace'>,
 ): Token | undefined {
@@ -24,7 +24,7 @@ export function findTokenByLeaseId(
 
 /** Like {@link findTokenByLeaseId}, but also returns a token that is invalid and not yet deleted. */
 export function findAnyTokenByLeaseId(
-  host: Host,
+  host: StateReader,
   leaseId: string,
   call: Pick<LeaseCall, 'namespace'>,
 ): Token | undefined {
@@ -48,7 +48,7 @@ interface TokenSource {
   readonly isOwn: (token: Token) => boolean;
 }
 
-function listTokenSources(host: Host, folder: string, call: LeaseCall): readonly TokenSource[] {
+function listTokenSources(host: StateReader, folder: string, call: LeaseCall): readonly TokenSource[] {
   const state = host.state(clusterMounts.token);
   const logins = readMountTable(host.state(getCallScope(call).mounts.system)).mounts.filter(
     (mount) => getMountClass(mount) === 'auth',
@@ -70,7 +70,7 @@ function listTokenSources(host: Host, folder: string, call: LeaseCall): readonly
 
 /** Yields pages of expiring tokens, valid or not, issued under `folder`, which is empty or ends with a slash. */
 async function* scanTokens(
-  host: Host,
+  host: StateReader,
   { keys: prefix, readId, isOwn }: TokenSource,
   folder: string,
 ): AsyncGenerator<{ readonly scanned: number; readonly tokens: readonly Token[] }> {
@@ -90,7 +90,7 @@ async function* scanTokens(
 
 /** Lists the direct children of `folder`: token lease ids, and subfolders with a trailing slash. */
 export async function listTokenLeasesInFolder(
-  host: Host,
+  host: StateReader,
   folder: string,
   call: LeaseCall,
 ): Promise<ReadonlySet<string>> {
@@ -122,7 +122,7 @@ function getChildName(id: string, folder: string): string {
 }
 
 /** Revokes all expiring tokens issued under a path, in batches. */
-export async function revokeTokensByPrefix(host: Host, folder: string, call: LeaseCall): Promise<void> {
+export async function revokeTokensByPrefix(host: LogWriter, folder: string, call: LeaseCall): Promise<void> {
   for (const source of listTokenSources(host, folder, call)) {
     for await (const { tokens } of scanTokens(host, source, folder)) {
       await revokeTokens(
@@ -134,7 +134,7 @@ export async function revokeTokensByPrefix(host: Host, folder: string, call: Lea
   }
 }
 
-export async function revokeTokens(host: Host, ids: readonly string[]): Promise<void> {
+export async function revokeTokens(host: LogWriter, ids: readonly string[]): Promise<void> {
   const { factVersion } = host;
   const facts = ids.map((id) => ({
     mount: clusterMounts.token,

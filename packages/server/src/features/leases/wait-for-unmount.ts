@@ -8,7 +8,7 @@ import { getSiblingMounts } from '@lockstep/storage/mounts';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import { sweepMountBeingDisabled } from '../cleanup/sweep-dependents.ts';
 import { requestDeadlineMs, unmountPollIntervalMs, unmountWaitMs } from '../../limits.ts';
-import type { Host } from '../../request/host.ts';
+import type { LogWriter, StateReader } from '../../request/host-interfaces.ts';
 
 /**
  * Revokes the tokens and leases of a mount that is being disabled, and waits until the mount is removed.
@@ -17,7 +17,7 @@ import type { Host } from '../../request/host.ts';
  * background.
  */
 export async function waitForUnmount(
-  host: Host,
+  host: LogWriter,
   { signal }: Pick<Call, 'signal'>,
   mount: Pick<MountRecord, 'id' | 'path'>,
 ): Promise<void> {
@@ -35,7 +35,7 @@ export async function waitForUnmount(
   }
 }
 
-function unmountPendingError(host: Host, { id, path }: Pick<MountRecord, 'id' | 'path'>): LockstepError {
+function unmountPendingError(host: StateReader, { id, path }: Pick<MountRecord, 'id' | 'path'>): LockstepError {
   const remaining = countLeases(host.state(getSiblingMounts(id).lease), id);
   const hint = host.areExternalCallsAllowed()
     ? 'disable the mount again to keep waiting; `lockstep lease stuck` lists failed revocations'

@@ -19,13 +19,13 @@ import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { rootNamespace } from '@lockstep/contract/ids';
 import { type Namespace, type NamespaceFact, namespaceCodec } from '@lockstep/engine-system/namespaces/facts.generated';
-import type { Host } from '../../request/host.ts';
+import type { StateReader } from '../../request/host-interfaces.ts';
 import { formatNamespace } from './format-namespace.ts';
 import { getCallScope } from '../../request/scope.ts';
 
 /** Creates a child of the call's namespace. It needs no other state: its built-in mounts start empty. */
 export function createNamespace(
-  host: Host,
+  host: StateReader,
   call: Call,
   name: string,
   customMetadata: Namespace['customMetadata'],
@@ -68,7 +68,7 @@ export function createNamespace(
 }
 
 /** Names are compared case-insensitively, like mount paths and `deny` rules. */
-function requireUnusedName(host: Host, call: Call, name: string): void {
+function requireUnusedName(host: StateReader, call: Call, name: string): void {
   const scope = getCallScope(call);
   const sibling = findChildIgnoringCase(call.state, scope.id, name);
   if (sibling !== undefined)

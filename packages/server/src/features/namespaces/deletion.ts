@@ -8,7 +8,7 @@ import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { childNameCountKey } from '@lockstep/engine-system/namespaces/keys';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { Namespace, NamespaceFact } from '@lockstep/engine-system/namespaces/facts.generated';
-import type { Host } from '../../request/host.ts';
+import type { StateReader } from '../../request/host-interfaces.ts';
 import { getRecordScope } from '../../request/scope.ts';
 import { leasesPerListOrRevokeBatchMax } from '../../limits.ts';
 import { listIrrevocableLeases } from '../leases/maintenance-routes.ts';
@@ -25,7 +25,11 @@ export function startDeletion(call: Call, { id, deletion }: Namespace): Decision
 }
 
 /** Lets a deletion drop its remaining leases. The reply lists them, because their credentials may still work. */
-export async function forceDeletion(host: Host, call: Call, record: Namespace): Promise<Decision<NamespaceFact>> {
+export async function forceDeletion(
+  host: StateReader,
+  call: Call,
+  record: Namespace,
+): Promise<Decision<NamespaceFact>> {
   if (call.caller?.hasSudo !== true)
     throw new LockstepError('denied', 'permission denied', { hint: 'a forced deletion needs the sudo capability' });
   if (record.deletion === undefined)
@@ -43,7 +47,7 @@ export async function forceDeletion(host: Host, call: Call, record: Namespace): 
 }
 
 /** Returns the `deletion` field of a namespace that is being deleted. As on `sys/leases`, revocation errors need sudo. */
-export async function describeDeletion(host: Host, call: Call, record: Namespace): Promise<JsonObject> {
+export async function describeDeletion(host: StateReader, call: Call, record: Namespace): Promise<JsonObject> {
   if (record.deletion === undefined) return {};
   const scope = getRecordScope(record);
   const deletion = {

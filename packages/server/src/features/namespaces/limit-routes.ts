@@ -17,7 +17,7 @@ import { accessListLengthMax } from '@lockstep/engine-system/namespaces/limits';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { readUsage, resourceNames, resources } from '@lockstep/engine-system/namespaces/usage';
 import { parseAddressRule } from '@lockstep/net/address-rules';
-import type { Host } from '../../request/host.ts';
+import type { StateReader } from '../../request/host-interfaces.ts';
 import { descendByPath } from '../../request/pipeline/1-resolve/resolve-scope.ts';
 import { getCallScope, type Scope } from '../../request/scope.ts';
 
@@ -36,7 +36,7 @@ const quotaFields = {
 };
 
 /** Returns the routes with which a namespace sets the quotas of its descendants, and reads its own. */
-export function quotaRoutes(host: Pick<Host, 'state'>): readonly Route<NamespaceFact>[] {
+export function quotaRoutes(host: Pick<StateReader, 'state'>): readonly Route<NamespaceFact>[] {
   const path = 'quotas/namespace/:path*';
   const target = {
     path: textField({ description: "Path of a descendant of the request's namespace", required: true }),
@@ -159,7 +159,7 @@ const accessFields = {
 };
 
 /** Returns the root-only routes that set the addresses and plugins that namespaces may use. */
-export function accessRoutes(host: Pick<Host, 'state'>): readonly Route<NamespaceFact>[] {
+export function accessRoutes(host: Pick<StateReader, 'state'>): readonly Route<NamespaceFact>[] {
   const common = { path: 'config/namespace-access/:path*', needsSudo: true };
   const target = { path: textField({ description: 'Path of the namespace; omit it for the default', default: '' }) };
   return [
@@ -214,7 +214,7 @@ function setAccess(call: Call, { id }: Scope, access: NamespaceAccess | undefine
 }
 
 /** Returns the namespace at a path that is relative to the request's namespace. It may be locked or being deleted. */
-function requireNamespace(host: Pick<Host, 'state'>, call: Call, path: string): Scope {
+function requireNamespace(host: Pick<StateReader, 'state'>, call: Call, path: string): Scope {
   const { scope, path: rest } = descendByPath(host, getCallScope(call), path);
   if (rest !== '') throw new LockstepError('not-found', `namespace "${path}" does not exist`);
   return scope;

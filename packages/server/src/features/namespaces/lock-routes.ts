@@ -6,7 +6,7 @@ import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { textField } from '@lockstep/contract/fields';
 import type { Namespace, NamespaceFact, NamespaceLock } from '@lockstep/engine-system/namespaces/facts.generated';
-import type { Host } from '../../request/host.ts';
+import type { StateReader, TokenVerifier } from '../../request/host-interfaces.ts';
 import { type Scope, getCallScope, isWithin, readScope, requireAvailableScope } from '../../request/scope.ts';
 import { descendByPath } from '../../request/pipeline/1-resolve/resolve-scope.ts';
 import { resolveCallerPermissions } from './visible-namespaces.ts';
@@ -15,7 +15,7 @@ const route = createRouteFactory<NamespaceFact>();
 const path = textField({ description: "Path of a descendant; defaults to the request's namespace", default: '' });
 
 /** Returns the routes that lock and unlock a namespace. A locked namespace and its descendants refuse all requests. */
-export function lockRoutes(host: Host): readonly Route<NamespaceFact>[] {
+export function lockRoutes(host: TokenVerifier): readonly Route<NamespaceFact>[] {
   return [
     route({
       operation: 'write',
@@ -43,7 +43,7 @@ export function lockRoutes(host: Host): readonly Route<NamespaceFact>[] {
   ];
 }
 
-function lock(host: Host, call: Call, targetPath: string): Decision<NamespaceFact> {
+function lock(host: TokenVerifier, call: Call, targetPath: string): Decision<NamespaceFact> {
   const record = requireTarget(host, call, targetPath);
   const grantor = findHighestGrantor(host, call, `api-lock/lock/${targetPath}`, 'update');
   const lockedBy = grantor?.id ?? call.namespace.id;
@@ -64,7 +64,7 @@ function lock(host: Host, call: Call, targetPath: string): Decision<NamespaceFac
   };
 }
 
-function unlock(host: Host, call: Call, targetPath: string, key: string): Decision<NamespaceFact> {
+function unlock(host: TokenVerifier, call: Call, targetPath: string, key: string): Decision<NamespaceFact> {
   // A locked namespace serves only its own unlock.
   if (targetPath !== '') requireAvailableScope(host, call.namespace);
   const record = requireTarget(host, call, targetPath);
@@ -86,7 +86,7 @@ function unlock(host: Host, call: Call, targetPath: string, key: string): Decisi
 }
 
 /** Stops a tenant from removing a lock that was placed from above with a policy that the tenant wrote itself. */
-function requireSudoOverLock(host: Host, call: Call, targetPath: string, placed: NamespaceLock): void {
+function requireSudoOverLock(host: TokenVerifier, call: Call, targetPath: string, placed: NamespaceLock): void {
   if (call.caller?.hasSudo !== true) throw fieldError('unlock_key', 'is required without the sudo capability');
   if (!outranksLock(host, findHighestGrantor(host, call, `api-lock/unlock/${targetPath}`, 'sudo'), placed))
     throw fieldError('unlock_key', 'is required, because an administrator of an ancestor namespace placed the lock');
@@ -98,7 +98,7 @@ function requireSudoOverLock(host: Host, call: Call, targetPath: string, placed:
  * @throws {LockstepError} `failed-precondition` unless the namespace that placed the lock, or an ancestor of it, gives
  * the caller `delete` on the child's path.
  */
-export function requireDeletionOverLock(host: Host, call: Call, child: Namespace): void {
+export function requireDeletionOverLock(host: TokenVerifier, call: Call, child: Namespace): void {
   if (child.lock === undefined || outranksLock(host, findHighestGrantor(host, call, child.name, 'delete'), child.lock))
     return;
   throw new LockstepError(
@@ -107,19 +107,19 @@ export function requireDeletionOverLock(host: Host, call: Call, child: Namespace
   );
 }
 
-function outranksLock(host: Host, grantor: Scope | undefined, { lockedBy }: NamespaceLock): boolean {
+function outranksLock(host: StateReader, grantor: Scope | undefined, { lockedBy }: NamespaceLock): boolean {
   return grantor !== undefined && isWithin(readScope(host, NamespaceId(lockedBy)), grantor.id);
 }
 
 /** Returns the highest namespace whose own policies give the caller a capability on a path below `sys/namespaces/`. */
-function findHighestGrantor(host: Host, call: Call, below: string, capability: Capability): Scope | undefined {
+function findHighestGrantor(host: TokenVerifier, call: Call, below: string, capability: Capability): Scope | undefined {
   const fullPath = `${call.namespace.path}sys/namespaces/${below}`.replace(/\/$/, '');
   return resolveCallerPermissions(host, call, getCallScope(call))?.grants.find(({ scope, acl }) =>
     acl.capabilities(fullPath.slice(scope.path.length)).some((name) => name === capability || name === 'root'),
   )?.scope;
 }
 
-function requireTarget(host: Host, call: Call, targetPath: string): Namespace {
+function requireTarget(host: StateReader, call: Call, targetPath: string): Namespace {
   const { scope, path: rest } = descendByPath(host, getCallScope(call), targetPath);
   if (rest === '' && scope.id === rootNamespace)
     throw new LockstepError('invalid-input', 'root namespace cannot be locked/unlocked');

@@ -20,7 +20,7 @@ import { rejectVaultFields } from '@lockstep/contract/vault-fields';
 import { listedNamespaceMetadataLengthMax, namespacesPerListMax } from '@lockstep/engine-system/namespaces/limits';
 import { requireNamespaceName } from '@lockstep/engine-system/namespaces/namespace-name';
 import { type Namespace, type NamespaceFact, namespaceFacts } from '@lockstep/engine-system/namespaces/facts.generated';
-import type { Host } from '../../request/host.ts';
+import type { StateReader, TokenVerifier } from '../../request/host-interfaces.ts';
 import { createNamespace } from './create-namespace.ts';
 import { describeDeletion, forceDeletion, startDeletion } from './deletion.ts';
 import { formatMetadata, formatNamespace, getMetadataLength, parseNamespaceMetadata } from './format-namespace.ts';
@@ -33,7 +33,7 @@ const name = textField({ description: "Name of a direct child of the request's n
 const path = 'namespaces/:name*';
 
 /** Returns the routes of `sys/namespaces`. Each acts only on descendants of the request's namespace. */
-export function namespaceRoutes(host: Host): Engine {
+export function namespaceRoutes(host: TokenVerifier): Engine {
   return defineEngine<NamespaceFact>({
     kind: 'namespace',
     description: 'namespaces',
@@ -91,7 +91,7 @@ const listRoutes: readonly Route<NamespaceFact>[] = [
   }),
 ];
 
-function writeRoutes(host: Host): readonly Route<NamespaceFact>[] {
+function writeRoutes(host: StateReader): readonly Route<NamespaceFact>[] {
   return [
     route({
       operation: 'write',
@@ -131,7 +131,7 @@ function writeRoutes(host: Host): readonly Route<NamespaceFact>[] {
   ];
 }
 
-function childRoutes(host: Host): readonly Route<NamespaceFact>[] {
+function childRoutes(host: TokenVerifier): readonly Route<NamespaceFact>[] {
   return [
     route({
       operation: 'read',

@@ -11,7 +11,7 @@ import {
 import { listDirectGroups } from '@lockstep/auth/identity/read-identity';
 import { namespacesPerListMax } from '@lockstep/engine-system/namespaces/limits';
 import type { Namespace, NamespaceFact } from '@lockstep/engine-system/namespaces/facts.generated';
-import type { Host } from '../../request/host.ts';
+import type { StateReader, TokenVerifier } from '../../request/host-interfaces.ts';
 import {
   type Scope,
   getCallScope,
@@ -27,7 +27,7 @@ import { groupLookupsPerNamespaceListMax } from '../../limits.ts';
 const route = createRouteFactory<NamespaceFact>();
 
 /** Returns the route with which a user interface fills its namespace picker. It needs a token, but no policy. */
-export function visibleNamespacesRoute(host: Host): Route<NamespaceFact> {
+export function visibleNamespacesRoute(host: TokenVerifier): Route<NamespaceFact> {
   return route({
     operation: 'read',
     path: 'internal/ui/namespaces',
@@ -44,7 +44,7 @@ export function visibleNamespacesRoute(host: Host): Route<NamespaceFact> {
 }
 
 /** Resolves a path that starts with the name of a child namespace, for `sys/internal/ui/mounts/:path`. */
-export function locateInDescendant(host: Host, call: Call, path: string): LocatedPath | undefined {
+export function locateInDescendant(host: TokenVerifier, call: Call, path: string): LocatedPath | undefined {
   const { scope } = descendByPath(host, getCallScope(call), path);
   if (scope.id === call.namespace.id) return undefined;
   requireAvailableScope(host, scope);
@@ -57,16 +57,16 @@ export function locateInDescendant(host: Host, call: Call, path: string): Locate
 }
 
 /** Returns the permissions of the caller's token in `scope`, or undefined if the call has no token of this cluster. */
-export function resolveCallerPermissions(host: Host, call: Call, scope: Scope): Permissions | undefined {
+export function resolveCallerPermissions(host: TokenVerifier, call: Call, scope: Scope): Permissions | undefined {
   const token = findCallerToken(host, call);
   return token === undefined ? undefined : resolvePermissions(host, token, scope);
 }
 
-function findCallerToken(host: Host, { presentedToken, now }: Call): Token | undefined {
+function findCallerToken(host: TokenVerifier, { presentedToken, now }: Call): Token | undefined {
   return presentedToken === undefined ? undefined : findValidToken(host, presentedToken, now);
 }
 
-async function listVisibleChildren(host: Host, call: Call, token: Token): Promise<readonly Namespace[]> {
+async function listVisibleChildren(host: TokenVerifier, call: Call, token: Token): Promise<readonly Namespace[]> {
   const scope = getCallScope(call);
   const home = readScope(host, getTokenNamespace(token));
   const depth = scope.ancestors.length + 1;
@@ -89,7 +89,7 @@ async function listVisibleChildren(host: Host, call: Call, token: Token): Promis
 
 /** Lists the descendants with a group that contains the caller. The search is bounded, and starts with the children. */
 async function listNamespacesWithCallerGroups(
-  host: Host,
+  host: StateReader,
   call: Call,
   { identity, grants }: Permissions,
 ): Promise<readonly Namespace[]> {

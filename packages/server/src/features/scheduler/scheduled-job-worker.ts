@@ -18,7 +18,7 @@ import {
   jobsPerExternalSystemMax,
   sharedExternalJobSlots,
 } from '../../limits.ts';
-import type { Host } from '../../request/host.ts';
+import type { EngineRunner } from '../../request/host-interfaces.ts';
 import { internalMountId, getSiblingMounts } from '@lockstep/storage/mounts';
 import { findEngineForScheduledJob, findMountedEngine } from '../../request/resolve-mount.ts';
 import { runEffectSteps } from '../../request/pipeline/4-commit/run-effects.ts';
@@ -39,7 +39,7 @@ import type { Logger } from '../../telemetry/log.ts';
  * exponential backoff.
  */
 export class ScheduledJobWorker {
-  readonly #host: Host;
+  readonly #host: EngineRunner;
   readonly #shouldRun: () => boolean;
   readonly #onFault: (error: unknown) => void;
   readonly #onRemoved: RemovalListener;
@@ -64,7 +64,7 @@ export class ScheduledJobWorker {
   #failedCount = 0;
 
   constructor(options: {
-    readonly host: Host;
+    readonly host: EngineRunner;
     /** Returns true if this node is the leader and is unsealed. */
     readonly shouldRun: () => boolean;
     readonly onFault: (error: unknown) => void;

@@ -7,9 +7,9 @@ import type { Secret } from '@lockstep/contract/secret';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { encodeTransaction } from '../../apply/transaction.ts';
 import { requestDeadlineMs } from '../../limits.ts';
-import type { Host } from '../../request/host.ts';
+import type { LogWriter } from '../../request/host-interfaces.ts';
 
-export type TransactionWriter = Pick<Host, 'state' | 'record' | 'factVersion' | 'restoredIndex'>;
+export type TransactionWriter = Pick<LogWriter, 'state' | 'record' | 'factVersion' | 'restoredIndex'>;
 
 /** Creates and stores a root token. The caller must have authorized the request. */
 export async function recordRootToken(

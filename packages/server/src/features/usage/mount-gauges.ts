@@ -4,13 +4,13 @@ import { MountId } from '@lockstep/contract/ids';
 import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
 import { Gauge, type Registry } from 'prom-client';
 import * as engines from '../../engines.ts';
-import type { Host } from '../../request/host.ts';
+import type { StateReader } from '../../request/host-interfaces.ts';
 import { rootScope } from '../../request/scope.ts';
 
 export interface GaugeDependencies {
   /** A sealed node cannot read the state, so it omits these gauges. */
   readonly sealController: { readonly isSealed: boolean };
-  readonly host: Pick<Host, 'state'>;
+  readonly host: Pick<StateReader, 'state'>;
   readonly wallMs: () => number;
 }
 

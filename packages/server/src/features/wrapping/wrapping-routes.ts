@@ -15,7 +15,7 @@ import { bodyField, textField, withExactNumbers } from '@lockstep/contract/field
 import { Secret } from '@lockstep/contract/secret';
 import { cubbyholePrefix, wrappedResponsePath } from '@lockstep/engine-system/cubbyhole/keys';
 import { findValidToken } from '../../request/authenticate.ts';
-import type { Host } from '../../request/host.ts';
+import type { TokenVerifier } from '../../request/host-interfaces.ts';
 import { createInvalidWrappingTokenError } from '../../request/wrapping/invalid-token-error.ts';
 import { getPublicWrappingOrigin, isPublicWrappingToken } from '../../request/wrapping/public-wrapping.ts';
 import { findScope, isWithin, readScope, requireAvailableScope, type Scope } from '../../request/scope.ts';
@@ -28,7 +28,7 @@ const token = textField({
 const route = createRouteFactory<TokenFact>();
 
 /** Returns the `sys/wrapping` routes. They write to the token store's state, because unwrapping revokes a token. */
-export function wrappingRoutes(host: Host): Engine {
+export function wrappingRoutes(host: TokenVerifier): Engine {
   return defineEngine<TokenFact>({
     kind: 'wrapping',
     description: 'response wrapping',
@@ -70,7 +70,7 @@ export function wrappingRoutes(host: Host): Engine {
   });
 }
 
-function lookupRoutes(host: Host): readonly Route<TokenFact>[] {
+function lookupRoutes(host: TokenVerifier): readonly Route<TokenFact>[] {
   return (['read', 'write'] as const).map((operation) =>
     route({
       operation,
@@ -110,7 +110,7 @@ interface WrappedResponse {
   readonly reply: Reply;
 }
 
-function requireWrapping(host: Host, call: Call, tokenText: string): WrappedResponse {
+function requireWrapping(host: TokenVerifier, call: Call, tokenText: string): WrappedResponse {
   const presented = tokenText === '' ? call.presentedToken : Secret.fromText(tokenText);
   const found = presented === undefined ? undefined : findValidToken(host, presented, call.now);
   if (found?.numUses !== 1) throw createInvalidWrappingTokenError();

@@ -5,7 +5,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { RouteTable } from '@lockstep/contract/route-table';
 import { filterYielding } from '@lockstep/contract/work-budget';
 import { version } from '../../version.ts';
-import type { Host } from '../host.ts';
+import type { MountRouter } from '../host-interfaces.ts';
 import { listMountedEngines } from '../resolve-mount.ts';
 import { type DocumentedMount, buildOpenApiDocument, serializeOpenApi } from './openapi.ts';
 import { formatMountHelp, formatPathHelp } from './path-help.ts';
@@ -20,7 +20,7 @@ const operations = ['read', 'list', 'scan', 'write', 'patch', 'delete'] as const
  * Returns the routes for `sys/internal/specs/openapi` and for path help. The listener redirects `?help=1` requests
  * here.
  */
-export function apiDescriptionRoutes(host: Host): readonly Route<never>[] {
+export function apiDescriptionRoutes(host: MountRouter): readonly Route<never>[] {
   return [
     ...(['read', 'write'] as const).map((operation) =>
       route({
@@ -69,7 +69,7 @@ export function apiDescriptionRoutes(host: Host): readonly Route<never>[] {
   ];
 }
 
-function listVisibleMounts(host: Host, call: Call): Promise<readonly DocumentedMount[]> {
+function listVisibleMounts(host: MountRouter, call: Call): Promise<readonly DocumentedMount[]> {
   return filterYielding(
     [describeNodeLocalRoutes(host, call.namespace.id), ...listMountedEngines(host, getCallScope(call))],
     ({ path }) => call.caller?.hasAccessUnder(path) === true,

@@ -1,10 +1,10 @@
 import { type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
-import type { Host } from '../host.ts';
+import type { MountRouter } from '../host-interfaces.ts';
 import { needsSudo } from '../node-route.ts';
 import type { DocumentedMount } from './openapi.ts';
 
 /** Describes the node-local routes that are available in a namespace. */
-export function describeNodeLocalRoutes(host: Host, namespace: NamespaceId): DocumentedMount {
+export function describeNodeLocalRoutes(host: MountRouter, namespace: NamespaceId): DocumentedMount {
   const routes = host.features.nodeRoutes.routes
     .filter(({ namespaces }) => namespace === rootNamespace || namespaces !== undefined)
     .map((route) => ({

@@ -1,7 +1,7 @@
 import type { Operation } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { RouteTable } from '@lockstep/contract/route-table';
-import type { Host } from '../host.ts';
+import type { MountRouter } from '../host-interfaces.ts';
 import { listMountedEngines } from '../resolve-mount.ts';
 import { describeNodeLocalRoutes } from './node-paths.ts';
 import type { DocumentedMount, DocumentedRoute } from './openapi.ts';
@@ -19,7 +19,7 @@ const builtInMounts = /^(?:sys|identity|cubbyhole|auth\/token)\/$/;
  *
  * @param requests - Strings of the form `operation type mount/ path`, such as `read database db/ creds/app`.
  */
-export function findUnsupportedRequests(host: Host, requests: readonly string[]): readonly string[] {
+export function findUnsupportedRequests(host: MountRouter, requests: readonly string[]): readonly string[] {
   const nodeLocal = describeNodeLocalRoutes(host, rootScope.id);
   const tables = new Map<DescribedEngine, RouteTable<DocumentedRoute>>();
   const serves = (engine: DescribedEngine, operation: Operation, path: string): boolean => {

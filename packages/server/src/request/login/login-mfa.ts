@@ -20,7 +20,7 @@ import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import type { FactRecord } from '../../apply/transaction.ts';
 import type { ApiRequest } from '../api-request.ts';
 import { deferLoginChanges, type MethodCompletion } from './deferred-login.ts';
-import type { Host } from '../host.ts';
+import type { StateReader } from '../host-interfaces.ts';
 import { getCallScope } from '../scope.ts';
 
 /** The auth mount, path and client address of a login. For `sys/mfa/validate`, these are of the first phase. */
@@ -61,7 +61,7 @@ export type MfaOutcome = {
  * Call it after all other checks. An error that is thrown only for a correct passcode would reveal that the passcode is
  * correct, without the commit that limits concurrent guesses.
  */
-export function checkLoginMfa(host: Host, login: AcceptedLogin): MfaOutcome {
+export function checkLoginMfa(host: StateReader, login: AcceptedLogin): MfaOutcome {
   const { call, origin, identity, validation } = login;
   const passcodes = validation?.passcodes ?? parseMfaHeader(login.request.headerValues?.(mfaHeader) ?? []);
   const { mounts } = getCallScope(call);
@@ -83,7 +83,7 @@ export function checkLoginMfa(host: Host, login: AcceptedLogin): MfaOutcome {
     : checkPasscodes(host, login, { entityId, constraints, passcodes });
 }
 
-function suspend(host: Host, login: AcceptedLogin, constraints: readonly MfaConstraint[]): MfaOutcome {
+function suspend(host: StateReader, login: AcceptedLogin, constraints: readonly MfaConstraint[]): MfaOutcome {
   const { call, grant, entity } = login;
   const { mount, path, address } = login.origin;
   const entityId = entity.isNew ? derivePlaceholderEntityId(mount.accessor, grant.alias?.name ?? '') : entity.entityId;
@@ -99,7 +99,7 @@ function suspend(host: Host, login: AcceptedLogin, constraints: readonly MfaCons
 }
 
 function checkPasscodes(
-  host: Host,
+  host: StateReader,
   { call, validation, isRetry }: AcceptedLogin,
   {
     entityId,
@@ -132,7 +132,7 @@ function checkPasscodes(
  * single-use credential, so it could otherwise obtain a second token.
  */
 export function replacePendingLogin(
-  host: Host,
+  host: StateReader,
   call: Call,
   results: readonly (JsonObject | undefined)[],
 ): readonly FactRecord[] {
@@ -148,7 +148,7 @@ export function replacePendingLogin(
 }
 
 /** Creates the node services that the routes of `identity/mfa/` depend on. */
-export function createMfaEngineHost(host: Host): MfaEngineHost {
+export function createMfaEngineHost(host: StateReader): MfaEngineHost {
   return {
     readConfigs: (call) => readMfaConfigs(host, call),
     hasAuthType: (call, type) =>
@@ -159,7 +159,7 @@ export function createMfaEngineHost(host: Host): MfaEngineHost {
   };
 }
 
-function readMfaConfigs(host: Host, { namespace }: Call): MfaConfigChain {
+function readMfaConfigs(host: StateReader, { namespace }: Call): MfaConfigChain {
   const read = (namespaceId: NamespaceId, namespacePath: string): NamespaceMfaConfig => ({
     ...readMfaConfig(host.state(getNamespaceMounts(namespaceId).identity)),
     namespaceId,

@@ -17,6 +17,7 @@ import type { ApiRequest } from '../api-request.ts';
 import { listIdentityPolicies, readIdentity } from '../authenticate.ts';
 import { listCurrentMethodFacts, requireCurrentGroups } from './deferred-login.ts';
 import type { Host } from '../host.ts';
+import type { StateReader } from '../host-interfaces.ts';
 import { type AcceptedLogin, checkLoginMfa, type LoginOrigin, toIdentityRecords } from './login-mfa.ts';
 import { getCallScope, type Scope } from '../scope.ts';
 
@@ -104,7 +105,7 @@ function decideLogin(host: Host, accepted: LoginRequest): LoginFacts {
   };
 }
 
-function beginLogin(host: Host, { request, path, call, grant, completion }: LoginRequest): LoginChanges {
+function beginLogin(host: StateReader, { request, path, call, grant, completion }: LoginRequest): LoginChanges {
   return {
     ...findOrCreateLoginEntity(host, call, call.mount, grant),
     origin: { mount: call.mount, path, address: request.remoteAddress },
@@ -113,7 +114,7 @@ function beginLogin(host: Host, { request, path, call, grant, completion }: Logi
 }
 
 /** Rebuilds the changes that the first phase of a login has deferred. */
-function continueLogin(host: Host, { call, grant }: LoginRequest, validation: MfaValidation): LoginChanges {
+function continueLogin(host: StateReader, { call, grant }: LoginRequest, validation: MfaValidation): LoginChanges {
   const scope = getCallScope(call);
   const origin = findOrigin(host, scope, validation);
   const identities = host.state(scope.mounts.identity);
@@ -131,7 +132,7 @@ function continueLogin(host: Host, { call, grant }: LoginRequest, validation: Mf
 
 /** Finds the entity for a login, or builds the facts that create it. `identity` includes the effect of the facts. */
 export function findOrCreateLoginEntity(
-  host: Host,
+  host: StateReader,
   call: Call,
   { accessor: mountAccessor }: MountView,
   login: Pick<LoginGrant, 'alias' | 'groups'>,
@@ -143,14 +144,14 @@ export function findOrCreateLoginEntity(
   return { entity, identity: readIdentity(host, scope, entity.entityId, preview) };
 }
 
-function findOrigin(host: Host, scope: Scope, { mountId, path, address }: MfaValidation): LoginOrigin {
+function findOrigin(host: StateReader, scope: Scope, { mountId, path, address }: MfaValidation): LoginOrigin {
   const mount = findMountByPath(host.state(scope.mounts.system), path)?.view;
   if (mount?.id !== mountId)
     throw new LockstepError('failed-precondition', 'the auth method of this login was disabled or moved; log in again');
   return { mount, path, address };
 }
 
-function requireEnabledEntity(host: Host, scope: Scope, entityId: string): LoginEntity {
+function requireEnabledEntity(host: StateReader, scope: Scope, entityId: string): LoginEntity {
   const identity = readIdentity(host, scope, entityId, host.state(scope.mounts.identity));
   if (identity === undefined || identity.entity.isDisabled)
     throw new LoginFailedError('denied', 'permission denied', `the entity ${entityId} was disabled or deleted`);

@@ -8,7 +8,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs, MountId } from '@lockstep/contract/ids';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { requestDeadlineMs } from '../../limits.ts';
-import type { Host } from '../host.ts';
+import type { EngineRunner, LogWriter } from '../host-interfaces.ts';
 import { findMountedEngine } from '../resolve-mount.ts';
 import { getCallScope, getRoutingState } from '../scope.ts';
 
@@ -17,7 +17,7 @@ import { getCallScope, getRoutingState } from '../scope.ts';
  * The check is made here so that no auth method can omit it.
  */
 export async function renewLoginToken(
-  host: Host,
+  host: EngineRunner,
   options: { readonly call: Call; readonly token: Token; readonly seconds: number },
 ): Promise<LoginRenewalResult> {
   const { call, token, seconds } = options;
@@ -49,7 +49,7 @@ export async function renewLoginToken(
  * token renewal fails. Never adds groups, because some auth methods report stale groups from the original login.
  */
 async function leaveGroups(
-  host: Host,
+  host: LogWriter,
   mount: MountId,
   reported: Parameters<typeof diffExternalGroupMemberships>[1],
 ): Promise<void> {

@@ -17,6 +17,7 @@ import {
   addCredentialsToReply,
 } from './4-commit/issued-credentials.ts';
 import type { Host } from '../host.ts';
+import type { LogWriter, StateReader } from '../host-interfaces.ts';
 import type { HostFeatures } from '../host-features.ts';
 import { type IdempotentOutcome, readIdempotencyRecord, idempotencyRecordStorageKey } from '../../apply/idempotency.ts';
 import { transactionAttemptsMax, idempotencyReplyBytesMax, clientDisconnectCheckDelayMs } from '../../limits.ts';
@@ -232,7 +233,7 @@ interface RefusedGrant {
  * guesses would bypass the lockout.
  */
 async function refuseGrant(
-  host: Host,
+  host: LogWriter,
   { admitted, deadline }: Attempt,
   { decision, error, bookkeeping, expects }: RefusedGrant,
 ): Promise<Outcome> {
@@ -256,7 +257,7 @@ async function refuseGrant(
  * log.
  */
 function completeWithoutWrite(
-  host: Host,
+  host: StateReader,
   admitted: AdmittedRequest,
   decision: Decision<Uint8Array>,
   expects: readonly TransactionExpectation[],
@@ -335,7 +336,7 @@ interface IdempotencyRecord {
 }
 
 function findIdempotencyRecord(
-  host: Host,
+  host: StateReader,
   request: ApiRequest,
   admitted: AdmittedRequest,
 ): IdempotencyRecord | undefined {

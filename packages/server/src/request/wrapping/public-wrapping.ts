@@ -17,7 +17,7 @@ import { clusterMounts, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
 import { publicWrappingSlotsPerClient, publicWrappingSlotsPerPool } from '../../limits.ts';
 import type { AdmittedRequest } from '../admitted-request.ts';
-import type { Host } from '../host.ts';
+import type { StateReader } from '../host-interfaces.ts';
 import { getTenantId, type Scope } from '../scope.ts';
 
 /** Marks the token. A token that a client creates has a display name that starts with `token`. */
@@ -54,7 +54,7 @@ export function getPublicWrappingOrigin({ meta }: Token): NamespaceId {
  * @throws {LockstepError} `rate-limited` if the client has no free slot.
  */
 export function occupyPublicWrappingSlot(
-  host: Host,
+  host: StateReader,
   admitted: AdmittedRequest,
   { tokenId, reply }: { readonly tokenId: string; readonly reply: Reply },
 ): { readonly facts: readonly FactRecord[]; readonly expects: readonly TransactionExpectation[] } {
@@ -83,7 +83,7 @@ export function occupyPublicWrappingSlot(
  * @throws {LockstepError} `rate-limited` if the client has none.
  */
 export function findFreePublicWrappingSlot(
-  host: Host,
+  host: StateReader,
   admitted: AdmittedRequest,
   reply: Reply = {},
 ): { readonly path: string; readonly previousId: string } {
@@ -107,7 +107,7 @@ export function findFreePublicWrappingSlot(
  * Returns the slots that a client may occupy. Clients with a token or a first factor have a separate pool, which an
  * anonymous flood cannot fill. A tenant can create any number of tokens and users, so it is one client in that pool.
  */
-function listClientSlots(host: Host, admitted: AdmittedRequest, reply: Reply): readonly string[] {
+function listClientSlots(host: StateReader, admitted: AdmittedRequest, reply: Reply): readonly string[] {
   const { scope, token, call } = admitted;
   const isAnonymous = isUnauthenticated(admitted) && reply.auth === undefined;
   const tenant = getTenantId(scope);

@@ -15,7 +15,7 @@ import type { FactRecord, TransactionExpectation } from '../../apply/transaction
 import { publicWrappingBytesMax, publicWrappingTtlSecondsMax } from '../../limits.ts';
 import type { AdmittedRequest } from '../admitted-request.ts';
 import type { ApiRequest } from '../api-request.ts';
-import type { Host } from '../host.ts';
+import type { StateReader } from '../host-interfaces.ts';
 import { isLoginRoute } from '../login/login-failures.ts';
 import { requireRoomForWrapping } from '../namespace-quotas.ts';
 import {
@@ -38,7 +38,7 @@ export interface WrappingTokenFacts {
  * detect interception.
  */
 export function buildWrappingToken(
-  host: Host,
+  host: StateReader,
   admitted: AdmittedRequest,
   reply: Reply,
   { path, isPublic, ttlSeconds: requestedSeconds }: WrappingTerms,
@@ -115,7 +115,7 @@ export function isPublicReply({ route, token }: AdmittedRequest, { auth }: Reply
  * Throws if the request's wrapping TTL is invalid, or if there is no room for its wrapping token. Call it before the
  * handler runs, because a later refusal would lose the result of a write.
  */
-export function requireWrappable(host: Host, request: ApiRequest, admitted: AdmittedRequest): void {
+export function requireWrappable(host: StateReader, request: ApiRequest, admitted: AdmittedRequest): void {
   if (parseWrapTtl(request) === undefined) return;
   if (isPublicReply(admitted, {}) && !isLoginRoute(admitted)) findFreePublicWrappingSlot(host, admitted);
   else requireRoomForWrapping(host, admitted.scope);

@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { requestDeadlineMs } from '../../../limits.ts';
-import type { Host } from '../../../request/host.ts';
+import type { LogWriter, TokenVerifier } from '../../../request/host-interfaces.ts';
 import { findEventBlockAfter, isEventPositionBefore, getOldestEventPosition } from '../../../apply/event-history.ts';
 import { matchesEventFilter } from '../subscriptions.ts';
 import { getEventDataPath, toPublishedEvent } from '../published-event.ts';
@@ -15,7 +15,7 @@ import { resolveWebhookAcl } from './webhook-acl.ts';
 import type { PublishedEvent } from '../../../request/subscription.ts';
 
 export interface WebhookDeliveryDependencies {
-  readonly host: Host;
+  readonly host: LogWriter & TokenVerifier;
   /** Value of the CloudEvents `source` field, which identifies this cluster. */
   readonly source: string;
   /** Whether this node is the leader, and unsealed. */
@@ -65,7 +65,7 @@ export async function deliverPendingWebhookEvents(
   return isOutOfTime;
 }
 
-function hasWork(host: Host, progress: Progress): boolean {
+function hasWork(host: LogWriter & TokenVerifier, progress: Progress): boolean {
   return skipGap(host, progress) !== progress || findNextBlock(host, progress) !== undefined;
 }
 
@@ -73,14 +73,14 @@ function hasWork(host: Host, progress: Progress): boolean {
  * Advances a webhook's delivery position past events that are no longer stored. Returns `progress` itself if no events
  * are missing.
  */
-function skipGap(host: Host, progress: Progress): Progress {
+function skipGap(host: LogWriter & TokenVerifier, progress: Progress): Progress {
   const { restoredMs } = host;
   const oldest = getOldestEventPosition(host.state(clusterMounts.event), host);
   if (progress.restoredMs === restoredMs && !isEventPositionBefore(progress, oldest)) return progress;
   return { ...progress, ...oldest, restoredMs, gaps: progress.gaps + 1 };
 }
 
-function findNextBlock(host: Host, progress: Progress): EventBlock | undefined {
+function findNextBlock(host: LogWriter & TokenVerifier, progress: Progress): EventBlock | undefined {
   return findEventBlockAfter(host.state(clusterMounts.event), progress, host);
 }
 

@@ -1,7 +1,7 @@
 import { defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import { buildDeletion } from '@lockstep/contract/read-set';
-import type { Host } from '../../../request/host.ts';
+import type { TokenVerifier } from '../../../request/host-interfaces.ts';
 import { formatEventPosition } from '../published-event.ts';
 import type { Progress, Webhook, WebhookFact } from '../../../apply/webhooks/facts.generated.ts';
 import { readWebhookNames, readWebhookProgress, readWebhook } from '../../../apply/webhooks/records.ts';
@@ -12,11 +12,11 @@ import { webhookEngineSpec } from '../../../apply/webhooks/engine.ts';
 const route = createRouteFactory<WebhookFact>();
 
 /** Creates the routes under `sys/events/webhooks`. */
-export function createWebhookRoutes(host: Host): Engine {
+export function createWebhookRoutes(host: TokenVerifier): Engine {
   return defineEngine<WebhookFact>({ ...webhookEngineSpec, routes: buildRoutes(host) });
 }
 
-function buildRoutes(host: Host): readonly Route<WebhookFact>[] {
+function buildRoutes(host: TokenVerifier): readonly Route<WebhookFact>[] {
   const itemRoute = { path: 'events/webhooks/:name', needsSudo: true, fields: { name: webhookFields.name } };
   return [
     route({
@@ -56,7 +56,7 @@ function buildRoutes(host: Host): readonly Route<WebhookFact>[] {
   ];
 }
 
-function formatWebhook(host: Host, webhook: Webhook, progress: Progress): JsonObject {
+function formatWebhook(host: TokenVerifier, webhook: Webhook, progress: Progress): JsonObject {
   const time = (ms: number): string | null => (ms === 0 ? null : new Date(ms).toISOString());
   return {
     url: webhook.url,
@@ -80,7 +80,7 @@ function formatWebhook(host: Host, webhook: Webhook, progress: Progress): JsonOb
   };
 }
 
-function getDeliveryState(host: Host, webhook: Webhook, progress: Progress): string {
+function getDeliveryState(host: TokenVerifier, webhook: Webhook, progress: Progress): string {
   if (!host.areExternalCallsAllowed()) return 'paused';
   if (resolveWebhookAcl(host, webhook) === undefined) return 'denied';
   return progress.retryAtMs === 0 ? 'active' : 'failing';

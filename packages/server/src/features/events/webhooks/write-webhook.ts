@@ -4,7 +4,7 @@ import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { durationField, type FieldSpecs, integerField, textField } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import { caBundleLengthMax, checkTlsCertificates } from '@lockstep/x509/untrusted-key';
-import type { Host } from '../../../request/host.ts';
+import type { TokenVerifier } from '../../../request/host-interfaces.ts';
 import { eventPathFilterLengthMax, eventTypeFilterLengthMax } from '../limits.ts';
 import type { Webhook, WebhookFact } from '../../../apply/webhooks/facts.generated.ts';
 import * as limits from './limits.ts';
@@ -52,7 +52,7 @@ const defaults = {
 };
 
 /** Creates or changes a webhook. Omitted fields keep their values. */
-export function writeWebhook(host: Host, call: Call, values: Values): Decision<WebhookFact> {
+export function writeWebhook(host: TokenVerifier, call: Call, values: Values): Decision<WebhookFact> {
   requireFactVersion(call, 3, 'a webhook');
   const { state, caller } = call;
   assert(caller !== undefined, 'a route that needs sudo has a caller');

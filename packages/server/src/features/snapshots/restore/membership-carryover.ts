@@ -9,13 +9,13 @@ import { clusterCaStorageKey, desiredMemberRoleStorageKey } from '@lockstep/engi
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { decodeTransaction, encodeTransaction } from '../../../apply/transaction.ts';
 import { requestDeadlineMs } from '../../../limits.ts';
-import type { Host } from '../../../request/host.ts';
+import type { LogWriter } from '../../../request/host-interfaces.ts';
 import { partialFileSuffix, writeNewFileAtomically } from '../stores/directory-store.ts';
 import { restoreRetryMs } from './limits.ts';
 
 export interface MembershipPreserverOptions {
   readonly dataDirectory: string;
-  readonly host: Host;
+  readonly host: LogWriter;
   readonly isSealed: () => boolean;
   readonly listMembers: () => readonly NodeId[];
   /** Returns the cluster CA if it is still on this node's disk and not yet in the state. */
@@ -109,7 +109,7 @@ export class MembershipPreserver {
     await writeNewFileAtomically(this.#file, (write) => write(bytes));
   }
 
-  #buildChanges(facts: readonly CarriedFact[]): Parameters<Host['recordFacts']>[0] {
+  #buildChanges(facts: readonly CarriedFact[]): Parameters<LogWriter['recordFacts']>[0] {
     const { factVersion } = this.#options.host;
     return {
       facts: facts.map((fact) => ({ mount: clusterMounts.system, factVersion, fact: systemFacts.encode(fact) })),

@@ -5,7 +5,7 @@ import { isListOperation } from '@lockstep/contract/operation';
 import type { RouteMatch } from '@lockstep/contract/route-table';
 import type { AclRequestPath, EquivalentPath } from '@lockstep/policy/policy-path';
 import type { ApiRequest } from '../../api-request.ts';
-import type { Host } from '../../host.ts';
+import type { MountRouter } from '../../host-interfaces.ts';
 import { findNodeRoute } from '../../node-route.ts';
 import { resolveMount } from '../../resolve-mount.ts';
 import { requestPathBytesMax, requestPathSegmentsMax } from '../../../limits.ts';
@@ -100,7 +100,7 @@ function fillPattern(mountPath: string, pattern: string, values: PathParameters)
 }
 
 /** Returns the target of a request to a node-local route. */
-export function canonicalizeNodeRequestTarget(host: Host, request: Requested): CanonicalRequestTarget {
+export function canonicalizeNodeRequestTarget(host: MountRouter, request: Requested): CanonicalRequestTarget {
   const found = findNodeRoute(host.features.nodeRoutes, request);
   return found.kind === 'found'
     ? canonicalizeRequestTarget(request, 'sys/', found.match)
@@ -113,7 +113,7 @@ export function getUnnormalizedRequestTarget(request: Requested): CanonicalReque
 }
 
 /** Normalizes a path for a capability query or a policy explanation. A trailing slash means a list request. */
-export function canonicalizePath(host: Host, scope: Scope, path: string): AclRequestPath {
+export function canonicalizePath(host: MountRouter, scope: Scope, path: string): AclRequestPath {
   // Skip the expensive route lookup for a path that is too long to be requested.
   if (path.length > requestPathBytesMax + 1 || path.split('/').length > requestPathSegmentsMax + 1) return { path };
   const operations: readonly [Operation, ...Operation[]] = path.endsWith('/') ? ['list'] : ['write', 'read', 'delete'];

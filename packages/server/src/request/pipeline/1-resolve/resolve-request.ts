@@ -13,7 +13,7 @@ import type { TransactionExpectation } from '../../../apply/transaction.ts';
 import type { ApiRequest } from '../../api-request.ts';
 import { findAnyToken, findValidToken } from '../../authenticate.ts';
 import { type CanonicalRequestTarget, canonicalizeRequestTarget } from './canonicalize.ts';
-import type { Host } from '../../host.ts';
+import type { Authorizer, MountRouter, TokenVerifier } from '../../host-interfaces.ts';
 import { isPublicWrappingToken } from '../../wrapping/public-wrapping.ts';
 import { type ResolvedMount, resolveMount } from '../../resolve-mount.ts';
 import { resolveRequestScope } from './resolve-scope.ts';
@@ -49,7 +49,7 @@ export type ParseResult =
  * @throws {LockstepError} `not-found` if the namespace header names no namespace.
  */
 export function resolveRequest(
-  host: Host,
+  host: Authorizer,
   received: ApiRequest,
   now: TimeMs,
 ): { readonly request: ScopedRequest; readonly resolution: Resolution } {
@@ -62,7 +62,7 @@ export function resolveRequest(
 }
 
 /** Resolves a request within its namespace. A retry calls it again, because the mount table may have changed. */
-export function resolveRoute(host: Host, request: ScopedRequest): Resolution {
+export function resolveRoute(host: MountRouter, request: ScopedRequest): Resolution {
   // Capture this before reading any state, so that a concurrent restore invalidates the request.
   const { restoredIndex } = host;
   const { scope, operation } = request;
@@ -100,7 +100,12 @@ function tryParseFields({ data, readExactData }: ApiRequest, target: CanonicalRe
 }
 
 /** Ignores a namespace that the caller's token cannot reach. The token or lease then looks unknown. */
-function findOwnerScope(host: Host, request: ScopedRequest, resolved: ResolvedRoute, now: TimeMs): Scope | undefined {
+function findOwnerScope(
+  host: TokenVerifier,
+  request: ScopedRequest,
+  resolved: ResolvedRoute,
+  now: TimeMs,
+): Scope | undefined {
   const { token } = request;
   if (token === undefined || resolved.route.findSubject === undefined) return undefined;
   if (host.state(clusterMounts.namespace).get(namespaceCountKey) === undefined) return undefined;
@@ -112,7 +117,7 @@ function findOwnerScope(host: Host, request: ScopedRequest, resolved: ResolvedRo
 }
 
 function findOwnerNamespace(
-  host: Host,
+  host: TokenVerifier,
   callerToken: Secret,
   { route, parse }: ResolvedRoute,
   now: TimeMs,

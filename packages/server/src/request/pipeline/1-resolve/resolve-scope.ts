@@ -3,7 +3,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { findChildNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { namespaceCountKey } from '@lockstep/engine-system/namespaces/keys';
 import type { ApiRequest } from '../../api-request.ts';
-import type { Host } from '../../host.ts';
+import type { StateReader } from '../../host-interfaces.ts';
 import { type Scope, type ScopedRequest, getRecordScope, rootScope } from '../../scope.ts';
 
 /** The listener rewrites `PATH?help=1` to this prefix followed by `PATH`, which may start with a namespace. */
@@ -15,7 +15,7 @@ const helpPrefix = 'sys/internal/help/';
  *
  * @throws {LockstepError} `not-found` if the header names no namespace.
  */
-export function resolveRequestScope(host: Host, request: ApiRequest): ScopedRequest {
+export function resolveRequestScope(host: StateReader, request: ApiRequest): ScopedRequest {
   const selected = resolveHeader(host, request.namespace);
   if (host.state(clusterMounts.namespace).get(namespaceCountKey) === undefined) return { ...request, scope: selected };
   const kept = request.path.startsWith(helpPrefix) ? helpPrefix : '';
@@ -35,7 +35,7 @@ export function isRootNamespaceHeader(header: string | undefined): boolean {
 
 /** Follows the first segments of `path` for as long as they name child namespaces. Returns the rest of the path. */
 export function descendByPath(
-  host: Pick<Host, 'state'>,
+  host: Pick<StateReader, 'state'>,
   from: Scope,
   path: string,
 ): { readonly scope: Scope; readonly path: string } {
@@ -46,7 +46,7 @@ export function descendByPath(
     : descendByPath(host, getRecordScope(child), path.slice(name.length + 1));
 }
 
-function resolveHeader(host: Host, header = ''): Scope {
+function resolveHeader(host: StateReader, header = ''): Scope {
   if (isRootNamespaceHeader(header)) return rootScope;
   const { scope, path } = descendByPath(
     host,

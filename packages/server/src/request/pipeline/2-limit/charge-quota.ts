@@ -6,6 +6,7 @@ import type { ApiRequest } from '../../api-request.ts';
 import { findValidToken } from '../../authenticate.ts';
 import { canonicalizeNodeRequestTarget } from '../1-resolve/canonicalize.ts';
 import type { Host } from '../../host.ts';
+import type { StateReader, TokenVerifier } from '../../host-interfaces.ts';
 import type { Resolution, ResolvedRoute } from '../1-resolve/resolve-request.ts';
 import { rootScope, type MaybeScopedRequest } from '../../scope.ts';
 
@@ -39,13 +40,13 @@ export function chargeRateLimitQuota(
  * Returns true if the request is exempt from rate limits, so that an operator can always remove a quota that blocks all
  * requests. This covers `sys/quotas/` with a root token.
  */
-function isLockoutRecovery(host: Host, { path, token }: ApiRequest, nowMs: number | undefined): boolean {
+function isLockoutRecovery(host: TokenVerifier, { path, token }: ApiRequest, nowMs: number | undefined): boolean {
   if (!path.startsWith('sys/quotas/') || token === undefined || nowMs === undefined) return false;
   return findValidToken(host, token, nowMs)?.policies.includes(rootPolicyName) === true;
 }
 
 /** Returns the role of a login request, or an empty string if there is none. */
-function getLoginRole(host: Pick<Host, 'state'>, { mount, route, parse }: ResolvedRoute): string {
+function getLoginRole(host: Pick<StateReader, 'state'>, { mount, route, parse }: ResolvedRoute): string {
   if (route.findLoginRole === undefined) return '';
   const parsed = parse();
   return route.findLoginRole(host.state(mount.view.id), (parsed.kind === 'ok' ? parsed.values : {}) as never);

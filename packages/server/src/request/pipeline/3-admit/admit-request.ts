@@ -16,6 +16,7 @@ import { findNodeRoute } from '../../node-route.ts';
 import { type Principal, authenticateRequest } from '../../authenticate.ts';
 import { enforceNamespaceLocks } from './namespace-lock.ts';
 import type { Host } from '../../host.ts';
+import type { Authorizer, MountRouter, StateReader } from '../../host-interfaces.ts';
 import { requireAllowedByPolicy } from './require-allowed.ts';
 import type { ResolvedMount } from '../../resolve-mount.ts';
 import type { Resolution } from '../1-resolve/resolve-request.ts';
@@ -112,7 +113,7 @@ function createRequestCall(
 
 /** Throws the error for a request that matches no route. Only a caller whose policies allow the path learns that. */
 function refuseUnroutedRequest(
-  host: Host,
+  host: Authorizer,
   request: ScopedRequest,
   lookup: Resolution['kind'],
   { acl, now }: { readonly acl: Principal['acl'] | undefined; readonly now: TimeMs },
@@ -124,7 +125,7 @@ function refuseUnroutedRequest(
 }
 
 /** Adds to the read set of a request that may change the mount table. */
-function dependOnNamespaceNames(host: Host, { scope, operation }: ScopedRequest, { view }: ResolvedMount): void {
+function dependOnNamespaceNames(host: StateReader, { scope, operation }: ScopedRequest, { view }: ResolvedMount): void {
   // A new mount must not overlap a namespace that is created concurrently.
   if (operation === 'write' && view.id === scope.mounts.system)
     host.state(clusterMounts.namespace).version(childNameCountKey(scope.id));
@@ -146,7 +147,7 @@ function requireExpectedMount({ expectedMount }: ApiRequest, { view, engine }: R
 /**
  * Builds a routing error with Vault's wording, because clients detect missing features by "unsupported path".
  */
-function noRouteError(host: Host, { operation, path }: ApiRequest, lookup: Resolution['kind']): LockstepError {
+function noRouteError(host: MountRouter, { operation, path }: ApiRequest, lookup: Resolution['kind']): LockstepError {
   if (lookup === 'no-mount')
     return new LockstepError('not-found', `no handler for route "${path}". route entry not found.`);
   return lookup === 'no-operation' ||

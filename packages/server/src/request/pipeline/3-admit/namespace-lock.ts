@@ -4,7 +4,7 @@ import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespace
 import { combineNamespaceAcls } from '@lockstep/policy/namespace-acl';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { Principal } from '../../authenticate.ts';
-import type { Host } from '../../host.ts';
+import type { StateReader } from '../../host-interfaces.ts';
 import { type Scope, requireAvailableScope } from '../../scope.ts';
 
 /**
@@ -14,7 +14,7 @@ import { type Scope, requireAvailableScope } from '../../scope.ts';
  * @throws {LockstepError} As {@link requireAvailableScope}.
  */
 export function enforceNamespaceLocks(
-  host: Pick<Host, 'state'>,
+  host: Pick<StateReader, 'state'>,
   scope: Scope,
   principal: Principal | undefined,
   exemption: LockExemption | undefined,

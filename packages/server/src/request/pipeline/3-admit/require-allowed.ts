@@ -7,7 +7,7 @@ import type { Acl } from '@lockstep/policy/acl';
 import { findConstraintViolation, type AclRequestInput } from '@lockstep/policy/constraints';
 import { findEquivalentPathRefusal, listRequiredAclChecks } from '@lockstep/policy/policy-path';
 import type { ApiRequest } from '../../api-request.ts';
-import type { Host } from '../../host.ts';
+import type { Authorizer } from '../../host-interfaces.ts';
 import { type CanonicalRequestTarget, getUnnormalizedRequestTarget } from '../1-resolve/canonicalize.ts';
 
 /** The capabilities that a request requires, and the caller's ACL. */
@@ -27,11 +27,11 @@ export interface AccessCheck {
  * Throws `denied` unless the caller's policies allow the request. The error includes an id for `lockstep policy
  * explain`.
  */
-export function requireAllowedByPolicy(host: Host, request: ApiRequest, access: AccessCheck): void {
+export function requireAllowedByPolicy(host: Authorizer, request: ApiRequest, access: AccessCheck): void {
   withWorkBudgetSync(() => checkPolicies(host, request, access));
 }
 
-function checkPolicies(host: Host, request: ApiRequest, access: AccessCheck): void {
+function checkPolicies(host: Authorizer, request: ApiRequest, access: AccessCheck): void {
   const { acl, now, anyOf, needsSudo, target = getUnnormalizedRequestTarget(request) } = access;
   const { path } = target;
   const given = { ...getPolicyInput(request, access), fields: target.fields, pathParameters: target.pathParameters };

@@ -13,7 +13,7 @@ import {
 import type { FactRecord, TransactionExpectation } from '../../../apply/transaction.ts';
 import type { AdmittedRequest } from '../../admitted-request.ts';
 import type { IssuedCredentialFacts } from './issued-credentials.ts';
-import type { Host } from '../../host.ts';
+import type { StateReader } from '../../host-interfaces.ts';
 import { getTenantId } from '../../scope.ts';
 
 /** The changes that count a credential against an issuance limit, or the error if the limit is reached. */
@@ -25,7 +25,7 @@ export interface IssuanceCharge {
 
 /** Counts the token or lease that a request stores against the issuance limit, if expiry lags and there is one. */
 export function chargeIssuanceLimit(
-  host: Pick<Host, 'state'>,
+  host: Pick<StateReader, 'state'>,
   admitted: AdmittedRequest,
   issued: { readonly decision: Decision<Uint8Array>; readonly grants: IssuedCredentialFacts },
 ): IssuanceCharge {
@@ -50,7 +50,7 @@ export function chargeIssuanceLimit(
 }
 
 function getIssuanceGroup(
-  host: Pick<Host, 'state'>,
+  host: Pick<StateReader, 'state'>,
   { mount, engine, scope }: AdmittedRequest,
   { decision, grants }: { readonly decision: Decision<Uint8Array>; readonly grants: IssuedCredentialFacts },
 ): string | undefined {

@@ -24,6 +24,7 @@ import type { ApiRequest } from '../../api-request.ts';
 import type { AdmittedRequest } from '../../admitted-request.ts';
 import type { MethodCompletion } from '../../login/deferred-login.ts';
 import type { Host } from '../../host.ts';
+import type { StateReader } from '../../host-interfaces.ts';
 import type { Scope } from '../../scope.ts';
 import { buildLoginFacts, type LoginFacts } from '../../login/login.ts';
 import { replacePendingLogin } from '../../login/login-mfa.ts';
@@ -116,7 +117,7 @@ function getMethodCompletion({ admitted, decision, expects }: DecidedRequest): M
   return { methodFacts, methodReads };
 }
 
-function toTokenFactRecord(host: Host, { fact }: { readonly fact: Uint8Array }): FactRecord {
+function toTokenFactRecord(host: StateReader, { fact }: { readonly fact: Uint8Array }): FactRecord {
   return { mount: clusterMounts.token, factVersion: host.factVersion, fact };
 }
 
@@ -159,7 +160,7 @@ function buildLease(
  * Enforces the per-mount and global lease count quotas. Returns preconditions that stop concurrent requests from
  * exceeding a quota.
  */
-function checkLeaseQuotas(host: Host, { id, path }: MountView): readonly TransactionExpectation[] {
+function checkLeaseQuotas(host: StateReader, { id, path }: MountView): readonly TransactionExpectation[] {
   const mounts = getSiblingMounts(id);
   const quotas = readQuotas(host.state(mounts.system)).filter(
     (quota) => quota.kind === 'lease-count' && (quota.path === '' || quota.path === path),
@@ -172,7 +173,7 @@ function checkLeaseQuotas(host: Host, { id, path }: MountView): readonly Transac
   });
 }
 
-function buildLeaseFacts(host: Host, newLease: Lease): readonly FactRecord[] {
+function buildLeaseFacts(host: StateReader, newLease: Lease): readonly FactRecord[] {
   const { factVersion } = host;
   const record = {
     mount: getSiblingMounts(newLease.mount).lease,
@@ -183,7 +184,7 @@ function buildLeaseFacts(host: Host, newLease: Lease): readonly FactRecord[] {
 }
 
 /** Marks a token as owning leases or cubbyhole data, so that they are cleaned up when it expires or is revoked. */
-function markHasDependents(host: Host, tokenId: string, namespace: NamespaceId): readonly FactRecord[] {
+function markHasDependents(host: StateReader, tokenId: string, namespace: NamespaceId): readonly FactRecord[] {
   if (isBatchToken({ id: tokenId })) return [];
   const key =
     namespace === rootNamespace
@@ -196,7 +197,7 @@ function markHasDependents(host: Host, tokenId: string, namespace: NamespaceId):
 }
 
 /** If the request writes to the caller's cubbyhole, marks the token so that the cubbyhole is deleted with it. */
-function markCubbyholeOwner(host: Host, { route, caller, scope }: AdmittedRequest): readonly FactRecord[] {
+function markCubbyholeOwner(host: StateReader, { route, caller, scope }: AdmittedRequest): readonly FactRecord[] {
   return route.operation === 'write' && caller !== undefined && !isBatchToken({ id: caller.tokenId })
     ? markHasDependents(host, caller.tokenId, scope.id)
     : [];
@@ -222,7 +223,7 @@ export function addCredentialsToReply(
 
 /** Builds the facts that revoke the tokens and leases of an earlier request with the same idempotency key. */
 export function buildCredentialRevocationFacts(
-  host: Host,
+  host: StateReader,
   scope: Scope,
   results: readonly (JsonObject | undefined)[] | undefined,
 ): readonly FactRecord[] {
@@ -246,7 +247,7 @@ export function buildCredentialRevocationFacts(
  * @returns Preconditions that repeat this check when the transaction is applied.
  */
 export function requireTokensReplaceableOnRetry(
-  host: Host,
+  host: StateReader,
   results: readonly (JsonObject | undefined)[],
   nowMs: number,
 ): readonly TransactionExpectation[] {

@@ -6,13 +6,13 @@ import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { getSiblingMounts } from '@lockstep/storage/mounts';
 import type { TransactionExpectation } from '../../../apply/transaction.ts';
 import { leaseRevocationRetryDelayMs, requestDeadlineMs } from '../../../limits.ts';
-import type { Host } from '../../host.ts';
+import type { LogWriter } from '../../host-interfaces.ts';
 
 /**
  * Ends a lease whose credential was never delivered, so that the leader revokes it immediately. If this cannot be
  * recorded, the lease still expires normally.
  */
-export async function revokeUndeliveredLease(host: Host, lease: Lease): Promise<void> {
+export async function revokeUndeliveredLease(host: LogWriter, lease: Lease): Promise<void> {
   const deadline = performance.now() + requestDeadlineMs;
   for (;;) {
     try {
@@ -25,7 +25,7 @@ export async function revokeUndeliveredLease(host: Host, lease: Lease): Promise<
   }
 }
 
-async function recordAbandoned(host: Host, lease: Lease, deadline: number): Promise<void> {
+async function recordAbandoned(host: LogWriter, lease: Lease, deadline: number): Promise<void> {
   const record = async (fact: LeaseFact, expects: readonly TransactionExpectation[]): Promise<void> => {
     const facts = [
       { mount: getSiblingMounts(lease.mount).lease, factVersion: host.factVersion, fact: leaseFacts.encode(fact) },

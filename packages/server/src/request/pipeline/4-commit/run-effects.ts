@@ -6,6 +6,7 @@ import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { stepsPerExternalOperationMax } from '../../../limits.ts';
 import { buildEventFacts } from '../../../apply/event-facts.ts';
 import type { Host } from '../../host.ts';
+import type { LogWriter } from '../../host-interfaces.ts';
 import { type RequestContext, revalidateRequest } from '../5-respond/finalize-response.ts';
 
 /**
@@ -39,7 +40,7 @@ export async function runEffects(
  * depends only on the keys that it reads itself. Returns the last reply.
  */
 export async function runEffectSteps(
-  host: Host,
+  host: LogWriter,
   context: {
     readonly call: Call;
     readonly reads: ReadSet;

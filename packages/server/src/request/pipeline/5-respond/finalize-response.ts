@@ -9,6 +9,7 @@ import type { AdmittedRequest } from '../../admitted-request.ts';
 import type { RequestAuditWriter } from '../../audit/request-auditor.ts';
 import { findValidToken } from '../../authenticate.ts';
 import type { Host } from '../../host.ts';
+import type { LogWriter } from '../../host-interfaces.ts';
 
 export interface RequestContext {
   readonly request: ApiRequest;
@@ -45,7 +46,7 @@ export async function finalizeResponse(
  * valid.
  */
 export async function revalidateRequest(
-  host: Host,
+  host: LogWriter,
   { request, admitted, deadline }: RequestContext,
   leaseId: string | undefined,
 ): Promise<void> {
