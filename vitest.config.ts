@@ -39,12 +39,12 @@ export default defineConfig({
     testTimeout: 20_000,
     // Hooks start real nodes and databases, which is slow on a busy machine.
     hookTimeout: 60_000,
-    // The AWS SDK would otherwise query the instance metadata service when it finds no credentials.
-    env: { AWS_EC2_METADATA_DISABLED: 'true' },
+    // Unlike a setup file, a preloaded module also applies to worker threads.
+    execArgv: [`--import=${new URL('scripts/loopback-only.mjs', import.meta.url).href}`],
     pool: 'forks',
     maxWorkers: 2,
     server: { deps: { external: native } },
-    setupFiles: ['test/support/flush-compile-cache.fixture.ts', 'test/support/loopback-only.fixture.ts'],
+    setupFiles: ['test/support/flush-compile-cache.fixture.ts'],
     coverage: {
       include: ['packages/*/src/**/*.ts'],
       exclude: ['**/*.{fixture,generated,d}.ts'],
