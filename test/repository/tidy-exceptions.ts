@@ -58,6 +58,11 @@ export const tidyExceptions: readonly TidyException[] = [
     because: 'test workers read their ID from the environment',
   },
   {
+    rule: 'environment',
+    path: 'test/simulator/etcd-cases/main.ts',
+    because: 'a variable names the folder of the cases, which does not affect a simulation',
+  },
+  {
     rule: 'module-state',
     path: 'packages/dev-cluster/src/free-ports.ts',
     because: 'port allocation is process-wide, so that no port is returned twice',

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { runProgram } from '../run-program.fixture.ts';
 
 let folder = '';
@@ -13,6 +13,7 @@ beforeAll(() => {
   writeFileSync(join(folder, 'bad', 'change.txt'), '# one voter\nsimple\nv1\n----\nvoters=(2)\n');
   writeFileSync(join(folder, 'bad', 'deep', 'strange.txt'), 'fly 1\n----\nok\n');
 });
+beforeEach(() => void vi.stubEnv('LOCKSTEP_ETCD_RAFT_TESTDATA', undefined));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const etcdCases = (...args: readonly string[]): ReturnType<typeof runProgram> => runProgram('etcd-cases/main.ts', args);
@@ -31,6 +32,12 @@ test('rejects a folder without test cases', async () => {
 test('reports a passing case and ignores other files', async () => {
   const { code, stdout } = await etcdCases(join(folder, 'good'));
   expect([code, stdout]).toEqual([0, 'vote.txt: passed, 1 directives\n1 passed, 0 failed\n']);
+});
+
+test('reads the folder from LOCKSTEP_ETCD_RAFT_TESTDATA, unless an argument names one', async () => {
+  vi.stubEnv('LOCKSTEP_ETCD_RAFT_TESTDATA', join(folder, 'good'));
+  expect((await etcdCases()).code).toBe(0);
+  expect((await etcdCases(join(folder, 'bad'))).code).toBe(1);
 });
 
 test('reports state mismatches by line and unknown commands by name', async () => {

@@ -2,11 +2,11 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type CaseFileResult, runCaseFile } from './run-file.ts';
 
-const usage = `usage: npm run test:system -- etcd-cases FOLDER
+const usage = `usage: npm run test:system -- etcd-cases [FOLDER]
 
 Runs every file of etcd-raft's data-driven cases (*.txt) below FOLDER against the consensus core, and compares states: interactions of
 whole nodes, changes of membership, quorums. Prints a line for each file. Exits with 1 if a state differs or a directive is
-unknown, and with 2 if the folder is missing or has no cases.
+unknown, and with 2 if the folder is missing or has no cases. FOLDER defaults to $LOCKSTEP_ETCD_RAFT_TESTDATA.
 `;
 
 function describe(result: CaseFileResult): string {
@@ -28,12 +28,13 @@ function reportUsageError(reason: string): number {
 }
 
 function main(args: readonly string[]): number {
-  const [folder, ...rest] = args;
+  const [folder = process.env['LOCKSTEP_ETCD_RAFT_TESTDATA'], ...rest] = args;
   if (folder === '--help' || folder === '-h') {
     process.stdout.write(usage);
     return 0;
   }
-  if (folder === undefined || rest.length > 0) return reportUsageError('expected exactly one folder');
+  if (folder === undefined || rest.length > 0)
+    return reportUsageError('expected exactly one folder, as an argument or in LOCKSTEP_ETCD_RAFT_TESTDATA');
   if (!(statSync(folder, { throwIfNoEntry: false })?.isDirectory() ?? false))
     return reportUsageError(`"${folder}" is not a folder`);
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.txt'));
