@@ -21,10 +21,6 @@ export const systemTests: Tasks = {
   docs: suiteTask(['docs'], 'Run the commands in the documentation'),
   console: suiteTask(['console'], 'Test the web console (needs Chromium)'),
   harnesses: suiteTask(['harnesses'], 'Test the simulator, the fault injectors and the benchmarks'),
-  suites: suiteTask(
-    ['cluster', 'external', 'console', 'harnesses'],
-    'Run the cluster, external, console and harnesses suites',
-  ),
   kubernetes: {
     file: 'scripts/test.ts',
     args: ['--suite=kubernetes', 'test/kubernetes/'],
@@ -32,7 +28,10 @@ export const systemTests: Tasks = {
   },
   mysql: suiteTask(['mysql'], "Test the database engine against MySQL 8 (needs MySQL's mysqld on the PATH)"),
   mutants: { file: 'test/simulator/mutants/main.ts', summary: 'Check that the simulator detects deliberate bugs' },
-  'etcd-cases': { file: 'test/simulator/etcd-cases/main.ts', summary: "Run etcd's Raft test cases from a folder" },
+  'etcd-cases': {
+    file: 'test/simulator/etcd-cases/main.ts',
+    summary: "Run etcd's Raft test cases (see test/README.md)",
+  },
   chaos: { file: 'test/faults/chaos/main.ts', summary: 'Inject network, process, clock and disk faults under load' },
   'power-cuts': {
     file: 'test/faults/power-cuts/main.ts',

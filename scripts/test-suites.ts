@@ -79,11 +79,8 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
   console: ['test/console'],
   harnesses: ['benchmarks', 'test/faults', 'test/simulator'],
   install: ['test/install'],
-  // The Kubernetes tests are too slow for CI, except the login test, which belongs to the `external` suite.
   kubernetes: ['test/kubernetes'],
-  // The credential rotation tests are too slow for CI. CI runs shorter ones from test/integration/client.
   rotation: ['test/rotation'],
-  // CI skips this suite, because it installs MariaDB but not MySQL.
   mysql: ['packages/engine-database/src/mysql/mysql-server.test.ts'],
 };
 
@@ -99,8 +96,6 @@ export const allowedSkipCountsByFile: { readonly [file: string]: number } = {
   'test/integration/telemetry/traces.test.ts': 1,
   // An npm registry mirror may not support `npm audit`.
   'test/install/install.test.ts': 1,
-  // etcd's test data is not part of this repository.
-  'test/simulator/etcd-cases/cases.test.ts': 1,
   // Listening on ports 80 and 443 requires root.
   'test/integration/node/acme-clients.test.ts': isRoot ? 0 : 2,
   // Mounting a file system requires root.

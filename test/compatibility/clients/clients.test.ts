@@ -18,10 +18,10 @@ test.each<[string, Command, number, number]>([
   expect([result.passed.length, result.failed.length, result.skipped.length]).toEqual([passed, failed, 0]);
 });
 
-test('the page has one row for each client, and says which ones CI runs', () => {
+test('the page has one row for each client, and says which ones run by default', () => {
   const page = readFileSync(join(repositoryRoot, 'docs/reference/clients.md'), 'utf8');
   const rows = [...page.matchAll(/^\| \[`([\w-]+)`\].* \| (yes|no) \| /gm)];
-  expect(rows.map(([, name, inCi]) => [name, inCi === 'yes'])).toEqual(
+  expect(rows.map(([, name, isDefault]) => [name, isDefault === 'yes'])).toEqual(
     clientSuites.map((one) => [one.name, one.isQuick]),
   );
 });

@@ -14,7 +14,7 @@ import type { Command } from './run-program.ts';
 
 export interface ClientSuite {
   readonly name: string;
-  /** Whether the client is in the default set, which CI runs. */
+  /** Whether the client is in the default set. */
   readonly isQuick: boolean;
   readonly needs?: ClientInstallation;
   readonly command: Command;
