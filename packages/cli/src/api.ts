@@ -11,7 +11,7 @@ import {
 import { subscribeToEvents, type SubscriptionResult } from '@lockstep/client/http-events';
 import { download, type StreamRequest, upload } from '@lockstep/client/http-streams';
 import { isRawNumber, parseExactJson } from '@lockstep/contract/json';
-import { remoteErrorExitCode, CliError, CliTlsError, createLocalError } from './failure.ts';
+import { remoteErrorExitCode, CliConnectionError, CliError, CliTlsError, createLocalError } from './failure.ts';
 import { resolveNamespacePath } from './namespace-path.ts';
 import type { ClientSettings } from './settings.ts';
 
@@ -261,6 +261,7 @@ function parseResponse(
         status: result.status,
         code: getHeader(result, 'x-lockstep-error'),
         field: getHeader(result, 'x-lockstep-field'),
+        subcode: getHeader(result, 'x-lockstep-subcode'),
       },
       Array.isArray(errors) ? errors : [],
       settings,
@@ -310,10 +311,11 @@ interface FailedRequest {
   readonly status: number;
   readonly code: string;
   readonly field: string;
+  readonly subcode: string;
 }
 
 function buildRequestFailure(
-  { request, status, code, field }: FailedRequest,
+  { request, status, code, field, subcode }: FailedRequest,
   errors: readonly unknown[],
   settings: ClientSettings,
 ): CliError {
@@ -323,8 +325,8 @@ function buildRequestFailure(
   return new CliError(
     remoteErrorExitCode,
     message,
-    loginHint(request, status) ?? namespaceHint(lines) ?? refusalHint(status, code, settings),
-    status,
+    loginHint(request, status) ?? namespaceHint(subcode) ?? refusalHint(status, code, settings),
+    { status, field: field === '' ? undefined : field },
   );
 }
 
@@ -340,9 +342,8 @@ function loginHint(request: string, status: number): string | undefined {
     : `Is the method mounted at auth/${mount}/? Use -path for another mount path.`;
 }
 
-/** An unknown namespace has the same error code as an unknown path. As in OpenBao, only the message differs. */
-function namespaceHint(lines: readonly string[]): string | undefined {
-  return lines.some((line) => line.startsWith('* namespace not found'))
+function namespaceHint(subcode: string): string | undefined {
+  return subcode === 'unknown-namespace'
     ? 'Check -namespace and LOCKSTEP_NAMESPACE, BAO_NAMESPACE or VAULT_NAMESPACE. lockstep namespace scan lists the namespaces.'
     : undefined;
 }
@@ -369,7 +370,7 @@ function createConnectionError(message: string, { address }: ClientSettings): Cl
   const hint = /ECONNREFUSED/.test(message)
     ? `Is a node running at ${address}? Set LOCKSTEP_ADDR or --address for another.`
     : 'Set LOCKSTEP_ADDR or --address to a node that can be reached.';
-  return new CliError(remoteErrorExitCode, message, hint);
+  return new CliConnectionError(remoteErrorExitCode, message, hint);
 }
 
 function findTlsHint(message: string): string | undefined {

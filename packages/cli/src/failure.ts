@@ -8,18 +8,29 @@ export class CliError extends Error {
   readonly hint: string | undefined;
   /** The HTTP status, if a node rejected the request. */
   readonly status: number | undefined;
+  /** The request field that the node rejected, if it named one. */
+  readonly field: string | undefined;
 
-  constructor(exitCode: number, message: string, hint?: string, status?: number) {
+  constructor(
+    exitCode: number,
+    message: string,
+    hint?: string,
+    response?: { readonly status: number; readonly field: string | undefined },
+  ) {
     super(message);
     this.name = 'CliError';
     this.exitCode = exitCode;
     this.hint = hint;
-    this.status = status;
+    this.status = response?.status;
+    this.field = response?.field;
   }
 }
 
+/** A failure to connect to the node. The request was not sent. */
+export class CliConnectionError extends CliError {}
+
 /** A failed TLS handshake: the node is reachable, but its certificate or protocol was rejected. */
-export class CliTlsError extends CliError {}
+export class CliTlsError extends CliConnectionError {}
 
 export function createLocalError(message: string, hint?: string): CliError {
   return new CliError(localErrorExitCode, message, hint);

@@ -32,6 +32,14 @@ export const errorTable = {
 } as const;
 
 /**
+ * Distinguishes errors that Vault reports with the same status. HTTP responses carry it in `X-Lockstep-Subcode`.
+ *
+ * - `policy`: the token is valid, but its policies do not allow the request.
+ * - `unknown-namespace`: the request's namespace does not exist or is being deleted.
+ */
+export type ErrorSubcode = 'policy' | 'unknown-namespace';
+
+/**
  * An error that is safe to return to the caller. The message is in lower case, names the object and the rule, and
  * contains no secret.
  *
@@ -45,19 +53,27 @@ export class LockstepError extends Error {
   readonly code: ErrorCode;
   readonly replyBody: { readonly [key: string]: unknown } | undefined;
   readonly field: string | undefined;
+  readonly subcode: ErrorSubcode | undefined;
   /** Extra advice for the caller, kept separate because clients match on the message. */
   readonly hint: string | undefined;
 
   constructor(
     code: ErrorCode,
     message: string,
-    options?: { cause?: unknown; replyBody?: { readonly [key: string]: unknown }; field?: string; hint?: string },
+    options?: {
+      cause?: unknown;
+      replyBody?: { readonly [key: string]: unknown };
+      field?: string;
+      subcode?: ErrorSubcode;
+      hint?: string;
+    },
   ) {
     super(message, options?.cause === undefined ? undefined : { cause: options.cause });
     this.name = 'LockstepError';
     this.code = code;
     this.replyBody = options?.replyBody;
     this.field = options?.field;
+    this.subcode = options?.subcode;
     this.hint = options?.hint;
   }
 }

@@ -11,7 +11,7 @@ const reservedAuthPaths: readonly string[] = ['auth/token/'];
 /** Returns a mount path with a trailing slash. Throws `invalid-input` if it is malformed. */
 export function requireMountPath(path: string): string {
   const refuse = (rule: string): never => {
-    throw new LockstepError('invalid-input', `mount path ${rule}`);
+    throw new LockstepError('invalid-input', `mount path ${rule}`, { field: 'path' });
   };
   const trimmed = trimTrailingSlashes(path);
   if (trimmed === '') return refuse('must not be empty');

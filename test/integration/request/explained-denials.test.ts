@@ -108,3 +108,11 @@ test('unauthenticated clients get no denial id', async () => {
   const response = await node.call('GET', 'kv/a', { token: 'hvs.unknown' });
   expect([response.status, response.body['errors']]).toEqual([403, ['permission denied']]);
 });
+
+test('marks a denial by policy in a header, but not an invalid token', async () => {
+  const getSubcode = async (presented: string): Promise<string | null> => {
+    const headers = { 'X-Vault-Token': presented };
+    return (await fetch(`${node.files.http}/v1/auth/token/lookup-self`, { headers })).headers.get('X-Lockstep-Subcode');
+  };
+  expect([await getSubcode(await newToken(['web'])), await getSubcode('hvs.unknown')]).toEqual(['policy', null]);
+});

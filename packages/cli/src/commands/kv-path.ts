@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { command, type CommandSession } from '../command.ts';
 import { getObjectField } from '../api.ts';
-import { CliError, createLocalError } from '../failure.ts';
+import { CliConnectionError, CliError, createLocalError } from '../failure.ts';
 
 export interface KvMountOption {
   readonly mount?: string;
@@ -66,7 +66,7 @@ async function lookupMount({ api }: CommandSession, path: string): Promise<{ mou
     return { mount: trimSlashes(mount), hasVersions: getObjectField(data, 'options')?.['version'] === '2' };
   } catch (error) {
     // The token may lack permission to look up the mount. Fall back to using the first path segment as the mount path.
-    if (error instanceof CliError && !error.message.startsWith('cannot connect')) return fallback;
+    if (error instanceof CliError && !(error instanceof CliConnectionError)) return fallback;
     throw error;
   }
 }

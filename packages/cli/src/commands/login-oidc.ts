@@ -34,6 +34,7 @@ export async function loginWithOidc(input: LoginInput): Promise<NodeResponse> {
     try {
       return await sendLoginRequest(input, 'oidc/poll', { state, client_nonce: nonce });
     } catch (error) {
+      // This is an error code of RFC 8628, section 3.5. Vault's API returns it as the message.
       if (!(error instanceof CliError) || !error.message.includes('authorization_pending')) throw error;
     }
     await setTimeout(Number(interval) * 1000);
@@ -96,7 +97,7 @@ async function startLocalAuthorization(
     remoteErrorExitCode,
     message,
     `The role's allowed_redirect_uris and the provider must allow ${uris}`,
-    400,
+    { status: 400, field: undefined },
   );
 }
 

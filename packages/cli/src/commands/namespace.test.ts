@@ -227,3 +227,13 @@ namespaces:
     await succeed('drift', { file: other });
   });
 });
+
+test('suggests checking the namespace only if it does not exist', async () => {
+  expect((await lockstep('secrets list', { VAULT_NAMESPACE: 'absent' })).err).toContain('Check -namespace');
+  expect((await lockstep('read absent/path')).err).not.toContain('Check -namespace');
+});
+
+test('plan creates a missing mount, and rejects an invalid mount path', async () => {
+  expect((await lockstep('plan', { file: 'mounts: { absent: { type: kv } }' })).out).toContain('sys/mounts/absent');
+  expect((await lockstep('plan', { file: 'mounts: { "a*b": { type: kv } }' })).err).toContain('mount path may contain');
+});

@@ -31,10 +31,16 @@ export type Requester = (path: string, options?: Omit<RequestOptions, 'token'>) 
 /** A failed API request. `status` is 0 if no response was received. */
 export class ApiError extends Error {
   readonly status: number;
+  /** The response's `X-Lockstep-Error` header, such as `sealed`. */
+  readonly code: string | undefined;
+  /** The response's `X-Lockstep-Subcode` header, such as `policy`. */
+  readonly subcode: string | undefined;
 
-  constructor(status: number, message: string) {
+  constructor(status: number, message: string, headers?: Headers) {
     super(message);
     this.status = status;
+    this.code = headers?.get('X-Lockstep-Error') ?? undefined;
+    this.subcode = headers?.get('X-Lockstep-Subcode') ?? undefined;
   }
 }
 
@@ -69,9 +75,9 @@ export async function callApi(
   }
 }
 
-/** As in OpenBao, a locked namespace returns 503, and only the message distinguishes it from an outage. */
+/** As in OpenBao, a locked namespace returns 503, like an outage. */
 function isNamespaceLocked(error: unknown): boolean {
-  return error instanceof ApiError && error.message.includes('namespace has been locked');
+  return error instanceof ApiError && error.code === 'namespace-locked';
 }
 
 /**
@@ -108,7 +114,7 @@ async function callApiOnce(
   });
   const text = await response.text();
   const json: unknown = text === '' ? {} : parseExactJson(text);
-  if (!response.ok) throw new ApiError(response.status, getErrorMessage(json, response.status));
+  if (!response.ok) throw new ApiError(response.status, getErrorMessage(json, response.status), response.headers);
   return parseResponse(json);
 }
 

@@ -18,14 +18,14 @@ export interface Session {
 
 /**
  * Returns the token's properties from `lookup-self`. Returns an empty object if the token lacks permission, and
- * undefined if the token is invalid. Both cases are HTTP 403, so the error message is used to distinguish them.
+ * undefined if the token is invalid. Both cases are HTTP 403.
  */
 export async function lookUpOwnToken(token: string): Promise<JsonObject | undefined> {
   try {
     return (await callApi('auth/token/lookup-self', { token })).data;
   } catch (error) {
     if (!(error instanceof ApiError) || error.status !== 403) throw error;
-    return error.message.includes('policy explain') ? {} : undefined;
+    return error.subcode === 'policy' ? {} : undefined;
   }
 }
 

@@ -1,5 +1,5 @@
 import type { Operation, Reply } from '@lockstep/contract/engine';
-import type { ErrorCode } from '@lockstep/contract/errors';
+import type { ErrorCode, ErrorSubcode } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Secret } from '@lockstep/contract/secret';
 import type { Subscription } from './subscription.ts';
@@ -89,6 +89,7 @@ export type ApiResponse =
       readonly body?: JsonObject;
       /** Name of the invalid request field, if any. */
       readonly field?: string;
+      readonly subcode?: ErrorSubcode;
       readonly retryAfterSeconds?: number;
     };
 

@@ -309,6 +309,7 @@ export class Host implements Authorizer, EngineRunner {
       messages: [error.message, error.hint ?? ''].filter((text) => text !== ''),
       ...body,
       ...(error.field === undefined ? {} : { field: error.field }),
+      ...(error.subcode === undefined ? {} : { subcode: error.subcode }),
       ...retry,
     };
   }

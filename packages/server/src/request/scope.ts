@@ -37,7 +37,8 @@ export function findScope(host: HostState, id: NamespaceId): Scope | undefined {
 /** Like {@link findScope}, but throws `not-found` if the namespace is removed. */
 export function readScope(host: HostState, id: NamespaceId): Scope {
   const scope = findScope(host, id);
-  if (scope === undefined) throw new LockstepError('not-found', 'namespace not found');
+  if (scope === undefined)
+    throw new LockstepError('not-found', 'namespace not found', { subcode: 'unknown-namespace' });
   return scope;
 }
 
@@ -81,7 +82,10 @@ export function requireAvailableScope(
   for (const id of [...scope.ancestors.slice(1), scope.id]) {
     const record = readNamespace(state, id);
     if (record === undefined || record.deletion !== undefined)
-      throw new LockstepError('not-found', 'namespace not found', { hint: `"${scope.path}" is being deleted` });
+      throw new LockstepError('not-found', 'namespace not found', {
+        subcode: 'unknown-namespace',
+        hint: `"${scope.path}" is being deleted`,
+      });
     const isExempt =
       (ignoresOwnLock && id === scope.id) || record.ancestorIds.some((ancestor) => ancestor === ignoresLocksBelow);
     if (record.lock !== undefined && !isExempt)

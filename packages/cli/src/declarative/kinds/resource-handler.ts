@@ -28,14 +28,16 @@ export function resolveAncestorReference(
   return resolveAncestorReference(api.inNamespace('..'), reference.slice('../'.length));
 }
 
+/** Paths at which Vault's API returns 400 instead of 404: mounts, and the default issuer of a PKI or SSH mount. */
+const absentAs400 = /^sys\/(mounts|auth)\/|\/(config\/(ca|issuers)|issuer\/default)$/;
+
 /** Returns the data at an API path, or undefined if it does not exist. */
 export async function readIfExists(api: ApiClient, path: string): Promise<JsonObject | undefined> {
   try {
     return (await api.call('read', path)).data ?? {};
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
-    // Vault returns 400 for a missing mount or SSH CA.
-    const isAbsent = error.status === 400 && /^\* (No (secret|auth) engine|no default issuer) /m.test(error.message);
+    const isAbsent = error.status === 400 && error.field === undefined && absentAs400.test(path);
     if (error.status === 404 || isAbsent) return undefined;
     throw error;
   }

@@ -55,14 +55,15 @@ function buildJsonReply(status: number, body: JsonObject, headers: readonly stri
 }
 
 /**
- * Builds an error response. Headers carry the invalid field and the exact error code, since several codes share a
- * status.
+ * Builds an error response. Headers carry the invalid field, the exact error code and the subcode, since several errors
+ * share a status.
  */
 function buildErrorReply(response: ErrorReply): HttpReply {
   const headers = ['X-Lockstep-Error', response.code];
   // The field name may come from the client. Omit the header if the name is not a valid header value.
   if (response.field !== undefined && /^[\u0021-\u007e]{1,256}$/.test(response.field))
     headers.push('X-Lockstep-Field', response.field);
+  if (response.subcode !== undefined) headers.push('X-Lockstep-Subcode', response.subcode);
   if (response.retryAfterSeconds !== undefined)
     headers.push('Retry-After', String(Math.ceil(response.retryAfterSeconds)));
   const status = errorTable[response.code].http;

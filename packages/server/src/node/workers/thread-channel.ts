@@ -145,9 +145,10 @@ export function encodeError(error: unknown): EncodedError {
   if ('syscall' in error && 'code' in error)
     return { ...encoded, system: { code: String(error.code), syscall: String(error.syscall) } };
   if (!(error instanceof LockstepError)) return encoded;
-  const { code, field, hint, replyBody } = error;
+  const { code, field, subcode, hint, replyBody } = error;
   const options = {
     ...(field !== undefined && { field }),
+    ...(subcode !== undefined && { subcode }),
     ...(hint !== undefined && { hint }),
     ...(replyBody && { replyBody }),
   };

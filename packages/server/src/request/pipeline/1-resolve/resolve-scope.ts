@@ -57,7 +57,10 @@ function resolveHeader(host: StateReader, header = ''): Scope {
       .join('/'),
   );
   if (path !== '')
-    throw new LockstepError('not-found', 'namespace not found', { hint: `namespace "${header}" does not exist` });
+    throw new LockstepError('not-found', 'namespace not found', {
+      subcode: 'unknown-namespace',
+      hint: `namespace "${header}" does not exist`,
+    });
   return scope;
 }
 

@@ -42,7 +42,10 @@ function checkPolicies(host: Authorizer, request: ApiRequest, access: AccessChec
   );
   const deny = (broken = '', equivalentPath = ''): never => {
     const id = host.audit.createDenialId(request, { atMs: now, path, anyOf, needsSudo, broken, equivalentPath });
-    throw new LockstepError('denied', 'permission denied', { hint: `to see why: lockstep policy explain ${id}` });
+    throw new LockstepError('denied', 'permission denied', {
+      subcode: 'policy',
+      hint: `to see why: lockstep policy explain ${id}`,
+    });
   };
   if (failed === undefined) {
     const refusal = findEquivalentPathRefusal(acl, target, { anyOf, given });

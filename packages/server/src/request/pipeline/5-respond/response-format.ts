@@ -91,6 +91,7 @@ export function toErrorReply(error: unknown): ErrorReply {
     code: error.code,
     messages: error.message === '' ? [] : [error.message],
     ...(error.field === undefined ? {} : { field: error.field }),
+    ...(error.subcode === undefined ? {} : { subcode: error.subcode }),
     ...(error.replyBody === undefined ? {} : { body: error.replyBody as JsonObject }),
   };
 }
