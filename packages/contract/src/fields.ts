@@ -15,6 +15,8 @@ export interface FieldSpec<T> {
   readonly isRequired: boolean;
   /** Default value, used if the client omits the field. */
   readonly initial: T;
+  /** The value that a new resource gets if the client omits the field, if that is neither `initial` nor empty. */
+  readonly creationDefault?: CreationDefault;
   /** The allowed values of a string field, if they are limited. */
   readonly oneOf?: readonly string[];
   /** Treats an empty string as a value, for example to clear a list. Otherwise it means that the field is unset. */
@@ -42,6 +44,19 @@ export interface FieldSpec<T> {
   readonly parse: (name: string, raw: unknown) => T;
 }
 
+/**
+ * Describes a default that the handler applies itself, for example because an update keeps the stored value. It does not
+ * affect parsing. `lockstep apply` resets a field to it if the cluster file omits the field.
+ */
+export type CreationDefault =
+  | { readonly value: Json }
+  /** The value of another field. A path parameter is taken in lower case. */
+  | { readonly sameAs: string }
+  /** The entry of `values` for the value of the field `selectedBy`. */
+  | { readonly selectedBy: string; readonly values: JsonObject }
+  /** The handler generates the value, so it is never reset. */
+  | { readonly isGenerated: true };
+
 // oxlint-disable-next-line typescript/no-explicit-any -- the value type is restored per field by FieldValues.
 export type Fields = { readonly [name: string]: FieldSpec<any> };
 /** The field specs that parse to the request type `V`. */
@@ -51,6 +66,7 @@ export type FieldValues<S extends Fields> = { readonly [K in keyof S]: S[K] exte
 
 interface BaseOptions {
   readonly description: string;
+  readonly creationDefault?: CreationDefault;
 }
 interface WithDefault<T> extends BaseOptions {
   readonly default: T;
@@ -74,6 +90,7 @@ function createField<T>(
     description: options.description,
     isRequired: given.required === true,
     initial: given.default,
+    ...(options.creationDefault === undefined ? {} : { creationDefault: options.creationDefault }),
     takesEmpty: type === 'list' || type === 'map' || (type === 'string' && !('oneOf' in options)),
     parse,
   };

@@ -70,6 +70,7 @@ export const tokenSettingFields: {
   token_type: textField({
     description: "Token type: service, batch, or default to use the mount's setting",
     oneOf: kinds,
+    creationDefault: { value: 'default' },
   }),
   token_strictly_bind_ip: booleanField({ description: 'Restrict each token to the IP address that logged in' }),
 };

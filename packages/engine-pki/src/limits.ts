@@ -86,6 +86,8 @@ export const deltaCrlIntervalSecondsDefault: number = 15 * 60;
  * to applying it.
  */
 export const tidyPageSizeDefault = 1_000;
+/** Vault's default interval between automatic tidy runs. */
+export const tidyIntervalSecondsDefault: number = 12 * 3600;
 export const tidyPageSizeMax = 5_000;
 /** Maximum range reads in one tidy step. Tidy needs one read (about 50 µs) for each combination of issuer and role. */
 export const tidyRangeReadsPerStepMax = 500;

@@ -98,6 +98,7 @@ export const roleFields: FieldSpecs<RoleRequest> = {
   algorithm_signer: textField({
     description: 'Signature algorithm for an RSA CA key; defaults to rsa-sha2-256',
     default: '',
+    creationDefault: { value: 'default' },
   }),
   ttl: durationField({ description: "Default certificate TTL; defaults to the mount's default TTL", default: 0 }),
   max_ttl: durationField({ description: "Maximum certificate TTL; defaults to the mount's maximum TTL", default: 0 }),

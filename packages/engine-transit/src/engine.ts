@@ -91,7 +91,7 @@ const keys: readonly Route<TransitFact>[] = [
       exportable: booleanField({ description: 'Allow the key to be exported', default: false }),
       allow_plaintext_backup: booleanField({ description: 'Allow plaintext backups of the key', default: false }),
       auto_rotate_period: durationField({ description: 'Automatic rotation interval; 0 disables it', default: 0 }),
-      key_size: integerField({ description: 'Key size in bytes, for hmac keys only', default: 0 }),
+      key_size: integerField({ description: 'Key size in bytes, for hmac keys only', default: 0, creationDefault: { isGenerated: true } }),
       context: derivationContextField,
       external_key_ref: externalKeyField,
     },

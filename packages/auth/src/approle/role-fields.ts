@@ -32,7 +32,10 @@ export const roleFields: typeof tokenSettingFields &
       max: roleOrSecretIdLengthMax,
     }),
   ),
-  bind_secret_id: booleanField({ description: 'Require a secret ID at login; defaults to true' }),
+  bind_secret_id: booleanField({
+    description: 'Require a secret ID at login; defaults to true',
+    creationDefault: { value: true },
+  }),
   secret_id_bound_cidrs: listField({ description: 'CIDR blocks from which logins are allowed' }),
   bound_cidr_list: aliasField(
     'secret_id_bound_cidrs',

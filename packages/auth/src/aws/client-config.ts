@@ -37,7 +37,12 @@ export const clientConfigFields: FieldSpecs<ClientConfigRequest> = {
   allowed_sts_header_values: caseInsensitiveField(
     listField({ description: 'Additional X-Amz-* headers that a login may contain', max: signedRequestHeadersMax }),
   ),
-  max_retries: integerField({ description: 'Retries of an IAM lookup; -1 uses the default', min: -1, max: retriesMax }),
+  max_retries: integerField({
+    description: 'Retries of an IAM lookup; -1 uses the default',
+    min: -1,
+    max: retriesMax,
+    creationDefault: { value: -1 },
+  }),
 };
 
 const decodeConfig = memoizeParser((bytes) => awsClientConfigCodec.decode(bytes));

@@ -12,23 +12,37 @@ interface IdentityConfigRequest {
   readonly ec2_metadata: readonly string[] | undefined;
 }
 
+const defaultMetadata = ['account_id', 'auth_type'];
+
+const defaultConfig: AwsIdentityConfig = {
+  iamAlias: 'role_id',
+  iamMetadata: defaultMetadata,
+  ec2Alias: 'role_id',
+  ec2Metadata: defaultMetadata,
+};
+
 export const identityConfigFields: FieldSpecs<IdentityConfigRequest> = {
   iam_alias: textField({
     description: 'Source of the alias name; defaults to role_id',
     oneOf: ['role_id', 'unique_id', 'full_arn', 'canonical_arn'],
+    creationDefault: { value: defaultConfig.iamAlias },
   }),
   iam_metadata: listField({
     description:
       'Metadata of tokens and aliases: account_id, auth_type, canonical_arn, client_arn, client_user_id. "default" selects the first two',
+    creationDefault: { value: defaultConfig.iamMetadata },
   }),
   ec2_alias: textField({
     description: 'Has no effect, because EC2 logins are refused',
     oneOf: ['role_id', 'instance_id', 'image_id'],
+    creationDefault: { value: defaultConfig.ec2Alias },
   }),
-  ec2_metadata: listField({ description: 'Has no effect, because EC2 logins are refused' }),
+  ec2_metadata: listField({
+    description: 'Has no effect, because EC2 logins are refused',
+    creationDefault: { value: defaultConfig.ec2Metadata },
+  }),
 };
 
-const defaultMetadata = ['account_id', 'auth_type'];
 const ec2Metadata = [...defaultMetadata, 'ami_id', 'instance_id', 'region'];
 /** As in Vault, a login without inference has no value for the `inferred_*` keys. */
 const iamMetadata = [
@@ -41,12 +55,6 @@ const iamMetadata = [
   'inferred_entity_type',
   'inferred_hostname',
 ];
-const defaultConfig: AwsIdentityConfig = {
-  iamAlias: 'role_id',
-  iamMetadata: defaultMetadata,
-  ec2Alias: 'role_id',
-  ec2Metadata: defaultMetadata,
-};
 const decodeConfig = memoizeParser((bytes) => awsIdentityConfigCodec.decode(bytes));
 
 export function getIdentityConfig(state: ReadableState): AwsIdentityConfig {

@@ -32,7 +32,10 @@ export const roleFields: typeof tokenSettingFields &
   ...tokenSettingFields,
   ...legacyTokenFields,
   role: roleNameField,
-  auth_type: textField({ description: 'Must be iam; the EC2 method is not implemented' }),
+  auth_type: textField({
+    description: 'Must be iam; the EC2 method is not implemented',
+    creationDefault: { value: 'iam' },
+  }),
   bound_iam_principal_arn: listField({
     description: 'ARNs of the allowed IAM users and roles, each with an optional trailing * wildcard',
     max: principalsPerRoleMax,
@@ -40,6 +43,7 @@ export const roleFields: typeof tokenSettingFields &
   }),
   resolve_aws_unique_ids: booleanField({
     description: 'Bind to the unique IDs of the principals, so that a recreated one is not admitted; defaults to true',
+    creationDefault: { value: true },
   }),
   imported_role_id: textField({ description: 'The role_id of a role from another server; requires sudo', max: 128 }),
   imported_principal_ids: listField({

@@ -58,7 +58,7 @@ export const certRoleFields: typeof tokenSettingFields &
     description: 'Trusted CA or leaf certificate, in PEM',
     max: certificateLengthMax,
   }),
-  display_name: textField({ description: 'Display name of issued tokens' }),
+  display_name: textField({ description: 'Display name of issued tokens', creationDefault: { sameAs: 'name' } }),
   allowed_names: allowedNamesField('Common names, DNS names and e-mail addresses'),
   allowed_common_names: allowedNamesField('Common names'),
   allowed_dns_sans: allowedNamesField('DNS names'),

@@ -59,6 +59,7 @@ export const roleFields: typeof tokenSettingFields &
   role_type: textField({
     description: 'Role type: oidc for browser login, jwt for login with a token',
     oneOf: ['oidc', 'jwt'],
+    creationDefault: { value: 'oidc' },
   }),
   bound_audiences: listField({
     description: 'Allowed audiences; the aud claim must contain one of them',
@@ -69,6 +70,7 @@ export const roleFields: typeof tokenSettingFields &
   bound_claims_type: textField({
     description: 'Matching mode for bound_claims: string for exact values, glob for * wildcards',
     oneOf: ['string', 'glob'],
+    creationDefault: { value: 'string' },
   }),
   claim_mappings: mapField({ description: 'Map from claim names to token metadata keys' }),
   user_claim: textField({ description: 'Claim that uniquely and permanently identifies the user', max: nameLengthMax }),
@@ -86,6 +88,7 @@ export const roleFields: typeof tokenSettingFields &
     description:
       'client: the browser redirects to the client. direct: the browser redirects to Lockstep and the client polls. device: the user enters a code on another device and the client polls',
     oneOf: ['client', 'direct', 'device'],
+    creationDefault: { value: 'client' },
   }),
   poll_interval: integerField({
     description: 'Polling interval in seconds for direct and device logins; 0 selects the default of 5',

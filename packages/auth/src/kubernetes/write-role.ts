@@ -47,6 +47,7 @@ export const roleFields: typeof tokenSettingFields &
   alias_name_source: textField({
     description:
       'Source of the alias name: serviceaccount_uid, or serviceaccount_name to keep the alias when an account is recreated',
+    creationDefault: { value: 'serviceaccount_uid' },
   }),
 };
 

@@ -12,10 +12,36 @@ import { tokenSettingFields } from '@lockstep/contract/token-settings';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { caBundleLengthMax } from '@lockstep/x509/untrusted-key';
-import { pageSizeMax, pemLengthMax, serverUrlsMax, ldapFieldLengthMax } from './limits.ts';
+import { type LdapConfig, ldapConfigCodec } from './facts.generated.ts';
+import { defaultUserFilter } from './filter.ts';
+import {
+  defaultConnectTimeoutSeconds,
+  defaultRequestTimeoutSeconds,
+  pageSizeMax,
+  pemLengthMax,
+  serverUrlsMax,
+  ldapFieldLengthMax,
+} from './limits.ts';
+
+/** Default LDAP configuration, matching Vault's. */
+export const defaultConfig: LdapConfig = {
+  ...ldapConfigCodec.initial,
+  urls: ['ldap://127.0.0.1'],
+  userAttribute: 'cn',
+  userFilter: defaultUserFilter,
+  groupAttribute: 'cn',
+  groupFilter: '(|(memberUid={{.Username}})(member={{.UserDN}})(uniqueMember={{.UserDN}}))',
+  tlsMin: 'tls12',
+  tlsMax: 'tls12',
+  connectSeconds: defaultConnectTimeoutSeconds,
+  requestSeconds: defaultRequestTimeoutSeconds,
+  dereferences: 'never',
+};
 
 const text = (description: string, max: number = ldapFieldLengthMax): FieldSpec<string | undefined> =>
   textField({ description, max });
+const textWithDefault = (description: string, value: string): FieldSpec<string | undefined> =>
+  textField({ description, max: ldapFieldLengthMax, creationDefault: { value } });
 const flag = (description: string): FieldSpec<boolean | undefined> => booleanField({ description });
 const tlsVersions = ['tls10', 'tls11', 'tls12', 'tls13'];
 
@@ -51,14 +77,24 @@ interface LdapFields {
 }
 
 const ldapFields: FieldSpecs<LdapFields> = {
-  url: listField({ description: 'ldap:// or ldaps:// URLs, tried in order', max: serverUrlsMax }),
+  url: listField({
+    description: 'ldap:// or ldaps:// URLs, tried in order',
+    max: serverUrlsMax,
+    creationDefault: { value: defaultConfig.urls.join(',') },
+  }),
   userdn: text('Base DN for user searches, such as ou=people,dc=example,dc=com'),
-  userattr: text('Attribute that holds the username'),
-  userfilter: text('User search filter, with {{.UserAttr}} and {{.Username}} placeholders'),
+  userattr: textWithDefault('Attribute that holds the username', defaultConfig.userAttribute),
+  userfilter: textWithDefault(
+    'User search filter, with {{.UserAttr}} and {{.Username}} placeholders',
+    defaultConfig.userFilter,
+  ),
   upndomain: text('Domain for binding with a user principal name (name@domain)'),
   groupdn: text('Base DN for group searches'),
-  groupattr: text('Attribute that holds the group name'),
-  groupfilter: text('Group search filter, with {{.UserDN}} and {{.Username}} placeholders'),
+  groupattr: textWithDefault('Attribute that holds the group name', defaultConfig.groupAttribute),
+  groupfilter: textWithDefault(
+    'Group search filter, with {{.UserDN}} and {{.Username}} placeholders',
+    defaultConfig.groupFilter,
+  ),
   binddn: text('DN to bind as for searches'),
   bindpass: secretField(text('Password for binddn')),
   discoverdn: flag('Find the user DN with an anonymous search'),
@@ -68,10 +104,24 @@ const ldapFields: FieldSpecs<LdapFields> = {
   client_tls_key: secretField(text('Private key of the client certificate, in PEM', pemLengthMax)),
   starttls: flag('Upgrade ldap:// connections with StartTLS'),
   insecure_tls: flag('Skip server certificate verification, which exposes passwords to interception'),
-  tls_min_version: textField({ description: 'Minimum TLS version', oneOf: tlsVersions }),
-  tls_max_version: textField({ description: 'Maximum TLS version', oneOf: tlsVersions }),
-  connection_timeout: durationField({ description: 'Connection timeout before the next server is tried' }),
-  request_timeout: durationField({ description: 'Timeout for each LDAP request' }),
+  tls_min_version: textField({
+    description: 'Minimum TLS version',
+    oneOf: tlsVersions,
+    creationDefault: { value: defaultConfig.tlsMin },
+  }),
+  tls_max_version: textField({
+    description: 'Maximum TLS version',
+    oneOf: tlsVersions,
+    creationDefault: { value: defaultConfig.tlsMax },
+  }),
+  connection_timeout: durationField({
+    description: 'Connection timeout before the next server is tried',
+    creationDefault: { value: defaultConfig.connectSeconds },
+  }),
+  request_timeout: durationField({
+    description: 'Timeout for each LDAP request',
+    creationDefault: { value: defaultConfig.requestSeconds },
+  }),
   max_page_size: integerField({
     description: 'Page size for group searches; 0 or -1 disables paging',
     min: -1,
@@ -80,10 +130,14 @@ const ldapFields: FieldSpecs<LdapFields> = {
   dereference_aliases: textField({
     description: 'When to dereference LDAP aliases',
     oneOf: ['never', 'finding', 'searching', 'always'],
+    creationDefault: { value: defaultConfig.dereferences },
   }),
   case_sensitive_names: flag('Treat names under users/ and groups/ as case-sensitive'),
   username_as_alias: flag('Use the login username as the entity alias name'),
-  deny_null_bind: unsupportedField('LDAP servers accept an empty password as an anonymous bind', true),
+  deny_null_bind: {
+    ...unsupportedField('LDAP servers accept an empty password as an anonymous bind', true),
+    creationDefault: { value: true },
+  },
   use_token_groups: unsupportedField(
     'to find nested groups, set groupfilter to member:1.2.840.113556.1.4.1941:={{.UserDN}}',
     false,

@@ -4,26 +4,11 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser } from '@lockstep/contract/state';
 import { updateTokenSettings, parseStoredTokenSettings, formatTokenSettings } from '@lockstep/contract/token-settings';
 import { checkTlsCertificates, checkTlsPrivateKey } from '@lockstep/x509/untrusted-key';
-import type { LdapConfigInput } from './config-fields.ts';
+import { defaultConfig, type LdapConfigInput } from './config-fields.ts';
 import { type LdapConfig, ldapConfigCodec, type LdapFact } from './facts.generated.ts';
-import { defaultUserFilter, validateFilterTemplate } from './filter.ts';
+import { validateFilterTemplate } from './filter.ts';
 import { configStorageKey } from './keys.ts';
-import { defaultConnectTimeoutSeconds, defaultRequestTimeoutSeconds, timeoutSecondsMax } from './limits.ts';
-
-/** Default LDAP configuration, matching Vault's. */
-const defaultConfig: LdapConfig = {
-  ...ldapConfigCodec.initial,
-  urls: ['ldap://127.0.0.1'],
-  userAttribute: 'cn',
-  userFilter: defaultUserFilter,
-  groupAttribute: 'cn',
-  groupFilter: '(|(memberUid={{.Username}})(member={{.UserDN}})(uniqueMember={{.UserDN}}))',
-  tlsMin: 'tls12',
-  tlsMax: 'tls12',
-  connectSeconds: defaultConnectTimeoutSeconds,
-  requestSeconds: defaultRequestTimeoutSeconds,
-  dereferences: 'never',
-};
+import { timeoutSecondsMax } from './limits.ts';
 
 const decode = memoizeParser((bytes) => ldapConfigCodec.decode(bytes));
 

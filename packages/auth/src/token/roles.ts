@@ -27,7 +27,7 @@ const fields = {
   allowed_policies_glob: listField({ description: 'Glob patterns for allowed policies' }),
   disallowed_policies_glob: listField({ description: 'Glob patterns for disallowed policies' }),
   orphan: booleanField({ description: 'Create orphan tokens' }),
-  renewable: booleanField({ description: 'Whether tokens can be renewed' }),
+  renewable: booleanField({ description: 'Whether tokens can be renewed', creationDefault: { value: true } }),
   allowed_entity_aliases: listField({
     description: 'Allowed values of entity_alias, with * wildcards',
   }),
@@ -39,6 +39,7 @@ const fields = {
   ),
   bound_cidrs: aliasField('token_bound_cidrs', listField({ description: 'Deprecated: use token_bound_cidrs' })),
   ...tokenSettings,
+  token_type: { ...tokenSettings.token_type, creationDefault: { value: 'default-service' } },
 };
 
 /** Returns the named token role, or undefined if it does not exist. */

@@ -206,7 +206,7 @@ async function exportObjects(api: ApiClient): Promise<JsonObject> {
       const data = getWritableFields(current, path);
       // An empty value must be exported too if the field's default is not empty.
       const defaults = getDefaultsForOmittedFields(
-        { template: isFolder ? `${folder}/{name}` : folder, fields: path.fields },
+        { ...path, template: isFolder ? `${folder}/{name}` : folder },
         { path: name, data },
         current,
       );

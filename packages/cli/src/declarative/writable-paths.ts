@@ -9,6 +9,7 @@ export interface WritablePath {
   readonly isFolder: boolean;
   /** JSON Schemas of the writable fields. */
   readonly fields: JsonObject;
+  readonly canResetFields: boolean;
 }
 
 /**
@@ -35,7 +36,9 @@ export async function listWritablePaths(api: ApiClient): Promise<readonly Writab
     const fields = getNestedObject(path, 'post', 'requestBody', 'content', 'application/json', 'schema', 'properties');
     const folder = collectionItem.exec(at)?.groups?.['folder'];
     if (Object.keys(fields).length === 0 || (folder === undefined && !configuration.test(at))) return [];
-    return [{ folder: folder ?? at, isFolder: folder !== undefined, fields }];
+    return [
+      { folder: folder ?? at, isFolder: folder !== undefined, fields, canResetFields: canResetFields(data, template) },
+    ];
   });
 }
 
@@ -46,11 +49,13 @@ export interface RouteSchema {
   /** JSON Schemas of the writable fields. */
   readonly fields: JsonObject;
   readonly acceptsOtherFields: boolean;
+  readonly canResetFields: boolean;
 }
 
 /** Reads the schema of the write route at `path`. Returns undefined if there is no such route. */
 export async function readRouteSchema(api: ApiClient, path: string): Promise<RouteSchema | undefined> {
-  const routes = getNestedObject((await readIfExists(api, `sys/internal/help/${path}`)) ?? {}, 'openapi', 'paths');
+  const document = getNestedObject((await readIfExists(api, `sys/internal/help/${path}`)) ?? {}, 'openapi');
+  const routes = getNestedObject(document, 'paths');
   const [template, ...others] = Object.keys(routes).filter((name) => 'post' in getNestedObject(routes, name));
   if (template === undefined || others.length > 0) return undefined;
   const schema = getNestedObject(routes, template, 'post', 'requestBody', 'content', 'application/json', 'schema');
@@ -58,7 +63,17 @@ export async function readRouteSchema(api: ApiClient, path: string): Promise<Rou
     template: template.slice(1),
     fields: getNestedObject(schema, 'properties'),
     acceptsOtherFields: schema['properties'] === undefined || schema['additionalProperties'] === true,
+    canResetFields: canResetFields(document, template),
   };
+}
+
+/**
+ * Returns false if the document does not publish defaults, or if the resource cannot be edited. Writing a TOTP key again,
+ * for example, would replace its secret.
+ */
+function canResetFields(document: JsonObject, template: string): boolean {
+  const { update } = getNestedObject(document, 'paths', template, 'post', 'x-lockstep-form');
+  return document['x-lockstep-has-defaults'] === true && update !== 'none';
 }
 
 /** Returns whether a path template names a role or configuration, as opposed to a secret, an issuer or a node setting. */

@@ -21,6 +21,7 @@ export const credentialFields: {
 } = {
   credential_type: textField({
     description: 'Credential type: password (default), rsa_private_key or client_certificate',
+    creationDefault: { value: 'password' },
   }),
   credential_config: mapField({
     description:

@@ -25,35 +25,43 @@ export interface AcmeConfigParams {
   readonly eab_policy: string | undefined;
   readonly challenge_networks: readonly string[] | undefined;
 }
-export const acmeConfigFields: { readonly [K in keyof AcmeConfigParams]: FieldSpec<AcmeConfigParams[K]> } = {
-  enabled: booleanField({ description: 'enable ACME; requires path in config/cluster' }),
-  allowed_issuers: listField({ description: 'issuers allowed for ACME; * for all' }),
-  allowed_roles: listField({ description: 'roles allowed for ACME; * for all' }),
-  allow_role_ext_key_usage: booleanField({
-    description: "use the role's extended key usages instead of ServerAuth only",
-  }),
-  default_directory_policy: textField({
-    max: 160,
-    description: 'policy for directories without a role: sign-verbatim (any validated name), forbid, or role:<name>',
-  }),
-  dns_resolver: textField({ max: 300, description: 'host:port of the DNS server used to validate challenges' }),
-  eab_policy: textField({
-    oneOf: ['not-required', 'new-account-required', 'always-required'],
-    description:
-      'whether an external account binding is optional, required for new accounts, or required for all accounts',
-  }),
-  challenge_networks: listField({
-    description:
-      'networks that challenge validation may connect to; empty allows all but loopback and link-local addresses',
-  }),
-};
-
 const defaultConfig: AcmeConfig = {
   ...acmeConfigCodec.initial,
   allowedIssuers: ['*'],
   allowedRoles: ['*'],
   defaultPolicy: 'sign-verbatim',
   eabPolicy: 'not-required',
+};
+
+export const acmeConfigFields: { readonly [K in keyof AcmeConfigParams]: FieldSpec<AcmeConfigParams[K]> } = {
+  enabled: booleanField({ description: 'enable ACME; requires path in config/cluster' }),
+  allowed_issuers: listField({
+    description: 'issuers allowed for ACME; * for all',
+    creationDefault: { value: defaultConfig.allowedIssuers },
+  }),
+  allowed_roles: listField({
+    description: 'roles allowed for ACME; * for all',
+    creationDefault: { value: defaultConfig.allowedRoles },
+  }),
+  allow_role_ext_key_usage: booleanField({
+    description: "use the role's extended key usages instead of ServerAuth only",
+  }),
+  default_directory_policy: textField({
+    max: 160,
+    description: 'policy for directories without a role: sign-verbatim (any validated name), forbid, or role:<name>',
+    creationDefault: { value: defaultConfig.defaultPolicy },
+  }),
+  dns_resolver: textField({ max: 300, description: 'host:port of the DNS server used to validate challenges' }),
+  eab_policy: textField({
+    oneOf: ['not-required', 'new-account-required', 'always-required'],
+    description:
+      'whether an external account binding is optional, required for new accounts, or required for all accounts',
+    creationDefault: { value: defaultConfig.eabPolicy },
+  }),
+  challenge_networks: listField({
+    description:
+      'networks that challenge validation may connect to; empty allows all but loopback and link-local addresses',
+  }),
 };
 
 export function getAcmeConfig(state: Pick<ReadableState, 'get'>): AcmeConfig {

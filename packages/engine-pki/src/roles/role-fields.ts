@@ -62,6 +62,7 @@ export const roleFields: { readonly [K in keyof Role]: FieldSpec<Role[K]> } = {
     max: 8192,
     description:
       'key size (rsa: 2048, 3072, 4096; ec: 256, 384, 521), or the minimum size for CSRs; 0 selects the smallest for the type',
+    creationDefault: { selectedBy: 'key_type', values: { rsa: 2048, ec: 256 } },
   }),
   signature_bits: integerField({
     default: 0,

@@ -7,6 +7,7 @@ import { decodeCrlConfig } from '../apply.ts';
 import { crlConfigKey } from '../keys.ts';
 import {
   crlTimeGranularitySeconds,
+  crlExpirySecondsDefault,
   crlExpirySecondsMin,
   crlGraceSecondsDefault,
   deltaCrlIntervalSecondsDefault,
@@ -26,16 +27,28 @@ export interface CrlConfigParams {
   readonly allow_expired_cert_revocation: boolean | undefined;
 }
 export const crlConfigFields: { readonly [K in keyof CrlConfigParams]: FieldSpec<CrlConfigParams[K]> } = {
-  expiry: durationField({ description: 'validity period of a CRL' }),
+  expiry: durationField({
+    description: 'validity period of a CRL',
+    creationDefault: { value: crlExpirySecondsDefault },
+  }),
   disable: booleanField({ description: 'serve empty CRLs' }),
   ocsp_disable: booleanField({ description: 'respond to all OCSP requests with "unauthorized"' }),
-  ocsp_expiry: durationField({ description: 'validity period of an OCSP response; 0 omits nextUpdate' }),
+  ocsp_expiry: durationField({
+    description: 'validity period of an OCSP response; 0 omits nextUpdate',
+    creationDefault: { value: ocspExpirySecondsDefault },
+  }),
   auto_rebuild: booleanField({
     description: 'rebuild the complete CRL only shortly before it expires, instead of after each revocation',
   }),
-  auto_rebuild_grace_period: durationField({ description: 'time before expiry at which the CRL is rebuilt' }),
+  auto_rebuild_grace_period: durationField({
+    description: 'time before expiry at which the CRL is rebuilt',
+    creationDefault: { value: crlGraceSecondsDefault },
+  }),
   enable_delta: booleanField({ description: 'publish newer revocations in delta CRLs; requires auto_rebuild' }),
-  delta_rebuild_interval: durationField({ description: 'interval between delta CRL rebuilds' }),
+  delta_rebuild_interval: durationField({
+    description: 'interval between delta CRL rebuilds',
+    creationDefault: { value: deltaCrlIntervalSecondsDefault },
+  }),
   allow_expired_cert_revocation: booleanField({ description: 'allow revocation of expired certificates' }),
 };
 

@@ -22,6 +22,20 @@ export interface TidyParams {
   readonly page_size: number | undefined;
   readonly pause_duration: number | undefined;
 }
+/** Default tidy options, the same as Vault's. */
+export const defaultTidyOptions: TidyOptions = {
+  certificates: false,
+  revokedCertificates: false,
+  expiredIssuers: false,
+  acme: false,
+  safetySeconds: 72 * 3600,
+  revokedSafetySeconds: 72 * 3600,
+  issuerSafetySeconds: 365 * 24 * 3600,
+  acmeSafetySeconds: 30 * 24 * 3600,
+  pageSize: tidyPageSizeDefault,
+  pauseSeconds: 0,
+};
+
 export const tidyFields: { readonly [K in keyof TidyParams]: FieldSpec<TidyParams[K]> } = {
   tidy_cert_store: booleanField({ description: 'delete expired certificates' }),
   tidy_revoked_certs: booleanField({ description: 'delete revoked certificates that have expired' }),
@@ -40,28 +54,29 @@ export const tidyFields: { readonly [K in keyof TidyParams]: FieldSpec<TidyParam
   tidy_acme: booleanField({
     description: 'delete ACME accounts without a valid certificate; orders are deleted automatically',
   }),
-  safety_buffer: durationField({ description: 'time to retain a certificate after it expires' }),
-  revoked_safety_buffer: durationField({ description: 'time to retain a revoked certificate after it expires' }),
-  issuer_safety_buffer: durationField({ description: 'time to retain an issuer after it expires' }),
+  safety_buffer: durationField({
+    description: 'time to retain a certificate after it expires',
+    creationDefault: { value: defaultTidyOptions.safetySeconds },
+  }),
+  revoked_safety_buffer: durationField({
+    description: 'time to retain a revoked certificate after it expires',
+    creationDefault: { sameAs: 'safety_buffer' },
+  }),
+  issuer_safety_buffer: durationField({
+    description: 'time to retain an issuer after it expires',
+    creationDefault: { value: defaultTidyOptions.issuerSafetySeconds },
+  }),
   acme_account_safety_buffer: durationField({
     description: 'time to retain an ACME account without a valid certificate',
+    creationDefault: { value: defaultTidyOptions.acmeSafetySeconds },
   }),
-  page_size: integerField({ min: 1, max: tidyPageSizeMax, description: 'number of certificates to examine per step' }),
+  page_size: integerField({
+    min: 1,
+    max: tidyPageSizeMax,
+    description: 'number of certificates to examine per step',
+    creationDefault: { value: defaultTidyOptions.pageSize },
+  }),
   pause_duration: durationField({ description: 'pause between steps' }),
-};
-
-/** Default tidy options, the same as Vault's. */
-export const defaultTidyOptions: TidyOptions = {
-  certificates: false,
-  revokedCertificates: false,
-  expiredIssuers: false,
-  acme: false,
-  safetySeconds: 72 * 3600,
-  revokedSafetySeconds: 72 * 3600,
-  issuerSafetySeconds: 365 * 24 * 3600,
-  acmeSafetySeconds: 30 * 24 * 3600,
-  pageSize: tidyPageSizeDefault,
-  pauseSeconds: 0,
 };
 
 export function mergeTidyOptions(before: TidyOptions, values: TidyParams): TidyOptions {

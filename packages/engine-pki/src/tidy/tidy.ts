@@ -7,7 +7,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { ReadableState } from '@lockstep/contract/state';
 import { formatIsoTime } from '../iso-time.ts';
 import { autoTidyKey, tidyStatusKey } from '../keys.ts';
-import { tidyIntervalSecondsMin } from '../limits.ts';
+import { tidyIntervalSecondsDefault, tidyIntervalSecondsMin } from '../limits.ts';
 import {
   type AutoTidy,
   autoTidyCodec,
@@ -60,7 +60,7 @@ function getLastRun(state: ReadableState): TidyRun | undefined {
 function getAutoTidySettings(state: ReadableState): AutoTidy {
   const stored = state.get(autoTidyKey);
   return stored === undefined
-    ? { isEnabled: false, intervalSeconds: 12 * 3600, options: defaultTidyOptions }
+    ? { isEnabled: false, intervalSeconds: tidyIntervalSecondsDefault, options: defaultTidyOptions }
     : autoTidyCodec.decode(stored);
 }
 
@@ -140,7 +140,10 @@ export interface AutoTidyParams extends TidyParams {
 export const autoTidyFields: { readonly [K in keyof AutoTidyParams]: FieldSpec<AutoTidyParams[K]> } = {
   ...tidyFields,
   enabled: booleanField({ description: 'enable automatic tidy' }),
-  interval_duration: durationField({ description: 'interval between the end of one tidy and the start of the next' }),
+  interval_duration: durationField({
+    description: 'interval between the end of one tidy and the start of the next',
+    creationDefault: { value: tidyIntervalSecondsDefault },
+  }),
   maintain_stored_certificate_counts: booleanField({ description: 'ignored: counts are always maintained' }),
   publish_stored_certificate_count_metrics: booleanField({
     description: 'ignored: count metrics are always published',

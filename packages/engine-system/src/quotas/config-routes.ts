@@ -3,7 +3,7 @@ import { fieldError } from '@lockstep/contract/errors';
 import { booleanField, listField } from '@lockstep/contract/fields';
 import type { SystemFact } from '../facts.generated.ts';
 import { rateLimitExemptPathsMax } from '../limits.ts';
-import { readRateLimitExemptPaths } from './read-quotas.ts';
+import { defaultRateLimitExemptPaths, readRateLimitExemptPaths } from './read-quotas.ts';
 
 const route = createRouteFactory<SystemFact>();
 
@@ -32,6 +32,7 @@ export const quotaConfigRoutes: readonly Route<SystemFact>[] = [
       rate_limit_exempt_paths: listField({
         description: 'Path prefixes that are exempt from rate limits',
         max: rateLimitExemptPathsMax,
+        creationDefault: { value: defaultRateLimitExemptPaths },
       }),
       enable_rate_limit_audit_logging: booleanField({
         description: 'Ignored: rate-limited requests are always audited',

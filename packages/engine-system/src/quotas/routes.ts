@@ -11,6 +11,11 @@ import { quotaConfigRoutes } from './config-routes.ts';
 import { readQuotas } from './read-quotas.ts';
 
 const route = createRouteFactory<SystemFact>();
+const inheritable = booleanField({
+  description: 'Ignored: a global rate limit always covers all namespaces',
+  default: true,
+  creationDefault: { value: false },
+});
 const name = textField({ description: 'Name of the quota', required: true, max: 128 });
 const path = textField({
   description: 'Scope of the quota: empty for global, a mount (secret/), or a path prefix (secret/app/*)',
@@ -51,10 +56,7 @@ export const createQuotaRoutes = (available: readonly MountableEngine[]): readon
         max: 256,
       }),
       type: textField({ description: 'Quota type; must be rate-limit', default: 'rate-limit', oneOf: ['rate-limit'] }),
-      inheritable: booleanField({
-        description: 'Ignored: a global rate limit always covers all namespaces',
-        default: true,
-      }),
+      inheritable,
     },
     handle: (call, fields) => {
       if (fields.rate === 0) throw new LockstepError('invalid-input', "'rate' is invalid: it must be above 0");

@@ -98,9 +98,13 @@ export const signingKeyRoutes: readonly Route<IdentityFact>[] = [
         description: 'Client IDs of the roles that may use the key; * allows all',
         max: clientIdsPerSigningKeyMax,
       }),
-      rotation_period: durationField({ description: 'Interval between key rotations; defaults to 24h' }),
+      rotation_period: durationField({
+        description: 'Interval between key rotations; defaults to 24h',
+        creationDefault: { value: signingKeyDefaults.rotationSeconds },
+      }),
       verification_ttl: durationField({
         description: 'How long a public key remains valid after rotation; defaults to 24h',
+        creationDefault: { value: signingKeyDefaults.verificationSeconds },
       }),
     },
     exists: (call, input) => findSigningKey(call, input.name) !== undefined,
@@ -157,7 +161,10 @@ export const signingKeyRoutes: readonly Route<IdentityFact>[] = [
 ];
 
 function createAlgorithmField(): FieldSpec<string | undefined> {
-  const spec = textField({ description: `One of ${signatureAlgorithms.join(', ')}; defaults to RS256` });
+  const spec = textField({
+    description: `One of ${signatureAlgorithms.join(', ')}; defaults to RS256`,
+    creationDefault: { value: signingKeyDefaults.algorithm },
+  });
   const parse = (field: string, raw: unknown): string | undefined => {
     const input = spec.parse(field, raw);
     if (input !== undefined && !signatureAlgorithms.includes(input))

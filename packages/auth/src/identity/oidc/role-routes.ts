@@ -63,11 +63,15 @@ export const roleRoutes: readonly Route<IdentityFact>[] = [
     fields: {
       name: roleNameField,
       key: textField({ description: 'Name of the signing key', max: nameLengthMax }),
-      client_id: textField({ description: 'Audience (aud) of the tokens; generated if omitted', max: nameLengthMax }),
+      client_id: textField({
+        description: 'Audience (aud) of the tokens; generated if omitted',
+        max: nameLengthMax,
+        creationDefault: { isGenerated: true },
+      }),
       template: textField({
         description: 'JSON template for additional claims, with placeholders such as {{identity.entity.name}}',
       }),
-      ttl: durationField({ description: 'Token lifetime; defaults to 24h' }),
+      ttl: durationField({ description: 'Token lifetime; defaults to 24h', creationDefault: { value: daySeconds } }),
     },
     exists: (call, input) => findRole(call, input.name) !== undefined,
     handle: writeRole,

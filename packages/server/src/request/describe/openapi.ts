@@ -94,6 +94,8 @@ export function buildOpenApiDocument(mounts: readonly DocumentedMount[], version
       version,
       license: { name: 'Apache-2.0', url: 'https://www.apache.org/licenses/LICENSE-2.0' },
     },
+    // Without this marker, a client could not tell an empty default from a server that does not publish defaults.
+    'x-lockstep-has-defaults': true,
     paths: Object.fromEntries([...paths].toSorted(([a], [b]) => (a < b ? -1 : 1))),
     components: { schemas: {} },
   };
@@ -191,6 +193,7 @@ function buildRequestBody(
         ...schemas[field.type],
         description: field.description,
         ...describeDefault(field),
+        ...(field.creationDefault === undefined ? {} : { 'x-lockstep-default': field.creationDefault }),
         ...(field.oneOf === undefined ? {} : { enum: field.oneOf }),
         ...describeFieldDisplay(engine, name, field),
         ...(field.aliasOf === undefined ? {} : { 'x-alias-of': field.aliasOf }),

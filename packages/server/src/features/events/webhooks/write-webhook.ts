@@ -23,24 +23,6 @@ interface Values {
   readonly max_attempts: number | undefined;
 }
 
-export const webhookFields: FieldSpecs<Values> = {
-  name: textField({ description: 'The name of the webhook', required: true, max: limits.webhookNameLengthMax }),
-  url: textField({ description: 'Webhook URL: HTTPS, or HTTP to a loopback address' }),
-  secret: textField({ description: 'The signing key: whsec_ and 24 to 64 bytes in base64. Never returned' }),
-  event_types: textField({ description: 'The event types to send; * matches any text', max: eventTypeFilterLengthMax }),
-  path: textField({ description: 'Send only events at or below this path', max: eventPathFilterLengthMax }),
-  ca_cert: textField({
-    description: "PEM CA certificates to trust instead of the system's",
-    max: caBundleLengthMax,
-  }),
-  timeout: durationField({ description: 'How long one attempt may take' }),
-  max_attempts: integerField({
-    description: 'Attempts before an event is dropped',
-    min: 1,
-    max: limits.webhookDeliveryAttemptsMax,
-  }),
-};
-
 const defaults = {
   url: '',
   key: undefined,
@@ -49,6 +31,32 @@ const defaults = {
   pathPrefix: '',
   timeoutSeconds: limits.webhookTimeoutSecondsDefault,
   attemptsMax: limits.webhookDeliveryAttemptsDefault,
+};
+
+export const webhookFields: FieldSpecs<Values> = {
+  name: textField({ description: 'The name of the webhook', required: true, max: limits.webhookNameLengthMax }),
+  url: textField({ description: 'Webhook URL: HTTPS, or HTTP to a loopback address' }),
+  secret: textField({ description: 'The signing key: whsec_ and 24 to 64 bytes in base64. Never returned' }),
+  event_types: textField({
+    description: 'The event types to send; * matches any text',
+    max: eventTypeFilterLengthMax,
+    creationDefault: { value: defaults.types },
+  }),
+  path: textField({ description: 'Send only events at or below this path', max: eventPathFilterLengthMax }),
+  ca_cert: textField({
+    description: "PEM CA certificates to trust instead of the system's",
+    max: caBundleLengthMax,
+  }),
+  timeout: durationField({
+    description: 'How long one attempt may take',
+    creationDefault: { value: defaults.timeoutSeconds },
+  }),
+  max_attempts: integerField({
+    description: 'Attempts before an event is dropped',
+    min: 1,
+    max: limits.webhookDeliveryAttemptsMax,
+    creationDefault: { value: defaults.attemptsMax },
+  }),
 };
 
 /** Creates or changes a webhook. Omitted fields keep their values. */
