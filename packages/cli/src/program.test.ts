@@ -103,14 +103,7 @@ describe('usage errors exit with 1 and send no request', () => {
     ['write secret/a', 'give key=value fields, or --force for none'],
     ['token revoke', 'give a token, or --self for your own'],
     ['login', 'no token was given'],
-    [
-      'login -method=nonsense',
-      'method must be one of token, userpass, ldap, approle, kubernetes, jwt, oidc, cert, aws, not "nonsense"',
-    ],
-    ['login -method=constructor', 'method must be one of'],
     ['login -method=userpass ann', '"ann" must be of the form key=value'],
-    ['login -method=userpass', 'username is missing'],
-    ['login -method=approle secret_id=a', 'role_id is missing'],
     ['login -method=oidc port=x', 'port must be a port, not "x"'],
     ['login a b', 'give one token'],
     ['status -client-cert=/nowhere', 'a client certificate needs both a certificate file and a key file'],
@@ -565,7 +558,7 @@ describe('login with an auth method', () => {
     ['-method=userpass -path=people/ username=a@b password=-', { stdin: 'pw' }, 'people/login/a@b', { password: 'pw' }],
     ['-method=approle role_id=r', { stdin: 's\n' }, 'approle/login', { role_id: 'r', secret_id: 's' }],
     ['-method=kubernetes -path=auth/k8s role=web jwt=j', {}, 'k8s/login', { role: 'web', jwt: 'j' }],
-    ['-method=jwt jwt=-', { stdin: 'j\n' }, 'jwt/login', { role: '', jwt: 'j' }],
+    ['-method=jwt', { stdin: 'j\n' }, 'jwt/login', { jwt: 'j' }],
     ['-method=cert name=web', {}, 'cert/login', { name: 'web' }],
   ])('login %s', async (line, extra, path, data) => {
     const result = await lockstep(`login ${line}`, { ...extra, environment: { VAULT_TOKEN: 'hvs.old' } });
@@ -573,6 +566,32 @@ describe('login with an auth method', () => {
     expect(result.last?.token).toBeUndefined();
     expect(result.out).toMatch(/^token_policies +\[p\]\n/m);
     expect(readFileSync(file(), 'utf8')).toBe('hvs.new');
+  });
+
+  test('logs in with a method that only the server knows', async () => {
+    const login = { path: 'login/{team}', fields: ['team', 'api_key'], required: [], prompts: { api_key: 'Key' } };
+    const document = flat({ 'x-lockstep-engines': { auth: { badge: { login } } } });
+    respond = ({ operation }) => (operation === 'read' ? document : reply(undefined, { auth }));
+    const { code, last } = await lockstep('login -method=badge team=web', { hidden: 'k' });
+    expect([code, last?.path, last?.data]).toEqual([0, 'auth/badge/login/web', { api_key: 'k' }]);
+    expect(requests.map(({ token }) => token)).toEqual([undefined, undefined]);
+  });
+
+  test.each([
+    [
+      'nonsense',
+      'method must be one of token, approle, aws, cert, jwt, kubernetes, ldap, oidc, userpass, not "nonsense"',
+    ],
+    ['constructor', 'method must be one of'],
+    ['userpass', 'username is missing'],
+    ['approle secret_id=a', 'role_id is missing'],
+  ])('-method=%s exits with 1 and sends no login', async (line, message) => {
+    expect(await lockstep(`login -method=${line}`)).toMatchObject({
+      code: 1,
+      out: '',
+      err: expect.stringContaining(message),
+    });
+    expect(requests.map(({ path }) => path)).toEqual(['sys/internal/specs/openapi']);
   });
 
   test('-token-only prints the token without storing it', async () => {

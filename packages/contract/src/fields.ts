@@ -17,6 +17,10 @@ export interface FieldSpec<T> {
   readonly initial: T;
   /** The value that a new resource gets if the client omits the field, if that is neither `initial` nor empty. */
   readonly creationDefault?: CreationDefault;
+  /** The label with which `lockstep login` asks for this field. Without one, it asks for the login's last secret field. */
+  readonly prompt?: string;
+  /** True if the handler rejects an omitted login field itself, with Vault's message. `lockstep login` requires it. */
+  readonly isRequiredByHandler?: boolean;
   /** The allowed values of a string field, if they are limited. */
   readonly oneOf?: readonly string[];
   /** Treats an empty string as a value, for example to clear a list. Otherwise it means that the field is unset. */

@@ -76,6 +76,7 @@ function findConnectionName(job: ScheduledJob, state: ReadableState): string | u
 export const database: Engine = defineEngine<DatabaseFact>({
   kind: 'database',
   description: 'dynamic database credentials',
+  irreplaceableLists: [],
   facts: databaseFacts,
   vaultFields: [
     rejectVaultFields('static-roles/*', 'password self_managed_password skip_import_rotation', notImplemented),

@@ -229,6 +229,8 @@ export const kv: Engine = defineEngine<KvFact>({
   kind: 'kv',
   description: 'versioned secrets',
   isWorkerSafe: true,
+  // Mounts of both versions have the type `kv`. Version 1 lists its secrets at the root.
+  irreplaceableLists: ['', 'metadata'],
   facts: kvFacts,
   vaultFields: [ignoreVaultFields('data/.+', 'version'), ignoreVaultFields('metadata/.+', 'after limit')],
   routes: [...secretRoutes, ...versionRoutes, importRoute, ...metadataRoutes, ...configRoutes, ...pathHintRoutes],

@@ -220,6 +220,7 @@ export const pki: Engine = defineEngine<PkiFact>({
   kind: 'pki',
   description: 'certificate authorities',
   isWorkerSafe: true,
+  irreplaceableLists: ['keys'],
   facts: pkiFacts,
   vaultFields,
   secretFields: ['key', 'pkcs12'],

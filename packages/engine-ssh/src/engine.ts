@@ -274,6 +274,7 @@ export const ssh: Engine = defineEngine<SshFact>({
   kind: 'ssh',
   description: 'certificates and one-time passwords for SSH',
   isWorkerSafe: true,
+  irreplaceableLists: ['issuers'],
   facts: sshFacts,
   vaultFields: [
     externalKeyRule,

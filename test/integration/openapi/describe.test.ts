@@ -123,3 +123,15 @@ it('rejects an OpenAPI document above 16 MiB', async () => {
   const mounts = Array.from({ length: 17 }, (_, index) => ({ path: `m${index}/`, engine }));
   await expect(serializeOpenApi(mounts, '1')).rejects.toThrow('exceeds 16 MiB');
 });
+
+it('describes the engine types, but no mount, to a client without a token', async () => {
+  const { body } = await node.call('GET', 'sys/internal/specs/openapi', { token: '' });
+  expect(body['paths']).toEqual({});
+  expect(body['x-lockstep-engines']).toMatchObject({
+    secret: { transit: { irreplaceableLists: ['keys'] }, database: { irreplaceableLists: [] } },
+    auth: {
+      approle: { login: { path: 'login', required: ['role_id'], prompts: { secret_id: 'Secret ID' } } },
+      userpass: { irreplaceableLists: [], login: { path: 'login/{username}', fields: ['username', 'password'] } },
+    },
+  });
+});

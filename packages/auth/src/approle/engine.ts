@@ -73,8 +73,11 @@ const login: Route<AppRoleFact> = route({
   path: 'login',
   summary: 'Log in with a role ID and secret ID',
   fields: {
-    role_id: trimmedField(textField({ description: 'Role ID', default: '', max: roleOrSecretIdLengthMax })),
-    secret_id: secretIdField,
+    role_id: {
+      ...trimmedField(textField({ description: 'Role ID', default: '', max: roleOrSecretIdLengthMax })),
+      isRequiredByHandler: true,
+    },
+    secret_id: { ...secretIdField, prompt: 'Secret ID' },
   },
   isPublic: true,
   findLoginRole: (state, { role_id: roleId = '' }) => {

@@ -67,7 +67,7 @@ const routes: readonly Route<JwtFact>[] = [
   route({ operation: 'write', path: 'role/:name', summary: 'Create or update a role', fields: roleFields, exists: (call, { name }) => jwtRoles.find(call.state, name) !== undefined, form: { common: ['role_type', 'user_claim', 'bound_audiences', 'allowed_redirect_uris', 'bound_claims', ...commonTokenFields] }, handle: writeRole }),
   route({ operation: 'read', path: 'role/:name', summary: 'Read a role', fields: nameFields, handle: (call, { name }) => ({ reply: { data: formatRole(jwtRoles.require(call.state, name)) } }) }),
   route({ operation: 'delete', path: 'role/:name', summary: 'Delete a role', fields: nameFields, handle: (call, { name }) => buildDeletion(jwtRoles.find(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }]) }),
-  route({ operation: 'write', path: 'login', summary: 'Log in with a JWT', fields: { role, jwt: jwtField }, isPublic: true, findLoginRole: (state, fields) => fields.role || readDefaultRole(state), handle: logIn }),
+  route({ operation: 'write', path: 'login', summary: 'Log in with a JWT', fields: { role, jwt: { ...jwtField, prompt: 'Token' } }, isPublic: true, findLoginRole: (state, fields) => fields.role || readDefaultRole(state), handle: logIn }),
   route({ operation: 'write', path: 'oidc/auth_url', summary: 'Start an OIDC login', fields: authUrlFields, isPublic: true, handle: buildOidcAuthUrl }),
   route({ operation: 'read', path: 'oidc/callback', summary: 'Complete an OIDC login', fields: callbackFields, isPublic: true, handle: handleCallback }),
   route({ operation: 'write', path: 'oidc/callback', summary: 'Complete an OIDC login', fields: callbackFields, isPublic: true, handle: handleCallback }),

@@ -52,7 +52,10 @@ export const ldap: Engine = defineEngine<LdapFact>({
       summary: 'Log in with an LDAP username and password',
       fields: {
         username: loginNameField,
-        password: secretField(textField({ description: 'The password', default: '', max: ldapFieldLengthMax })),
+        password: {
+          ...secretField(textField({ description: 'The password', default: '', max: ldapFieldLengthMax })),
+          prompt: 'Password',
+        },
       },
       isPublic: true,
       handle: logIn,

@@ -76,7 +76,10 @@ export const userpass: Engine = defineEngine<UserpassFact>({
       summary: 'Log in with a username and password',
       fields: {
         username: roleNameField,
-        password: secretField(textField({ description: 'The password', default: '', max: passwordBytesMax })),
+        password: {
+          ...secretField(textField({ description: 'The password', default: '', max: passwordBytesMax })),
+          prompt: 'Password',
+        },
       },
       isPublic: true,
       handle: logIn,

@@ -7,6 +7,7 @@ import { applyPlanStep, buildChangePlan, getFullPath, type PlanStep } from '../d
 import { readClusterFile, readClusterFileForPlan } from '../declarative/read-file.ts';
 import { buildClusterFileSchema } from '../declarative/schema.ts';
 import { isSensitiveField } from '../declarative/sensitive.ts';
+import { readEngineTypes } from '../engine-types.ts';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
 import { requireCurrentNamespace } from '../namespaces.ts';
 import { formatJson } from '../output.ts';
@@ -69,6 +70,7 @@ export function buildClusterFileCommands(connect: SessionFactory): readonly Comm
       .option('--no-recursive', 'omit the contents of child namespaces')
       .action(async ({ recursive }: { readonly recursive: boolean }, self: Command) => {
         const session = connect(self);
+        await warnAboutOlderServer(session);
         session.terminal.print(await exportClusterFile(session.api, { isRecursive: recursive }));
       }),
     command('schema', 'print a JSON Schema for cluster files, for editors', [
@@ -87,7 +89,22 @@ async function planFile(
 ): Promise<readonly PlanStep[]> {
   const declared = read(file, terminal.environment);
   await requireCurrentNamespace(api);
+  await warnAboutOlderServer({ api, terminal });
   return await buildChangePlan(api, declared, { prunes: prune === true });
+}
+
+async function warnAboutOlderServer({ api, terminal }: Pick<CommandSession, 'api' | 'terminal'>): Promise<void> {
+  try {
+    if ((await readEngineTypes(api)) !== undefined) return;
+  } catch (error) {
+    // A node may refuse requests without a token. The command's own requests report any other problem.
+    if (error instanceof CliError) return;
+    throw error;
+  }
+  terminal.printError(
+    'WARNING! The server is older than this CLI. Omitted fields of objects are not compared, empty values are not ' +
+      'exported, and neither mounts nor their objects are pruned. Use the CLI of the same version.\n',
+  );
 }
 
 /**

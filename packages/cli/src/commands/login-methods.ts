@@ -1,40 +1,84 @@
+import type { Json, JsonObject } from '@lockstep/client/client';
 import { type NodeResponse, readFileOrStdin } from '../api.ts';
-import { createLocalError } from '../failure.ts';
+import { getNestedObject } from '../declarative/writable-paths.ts';
+import { readEngineTypes } from '../engine-types.ts';
+import { CliConnectionError, CliError, createLocalError } from '../failure.ts';
+import { formatValue } from '../output.ts';
 import { loginWithAws } from './login-aws.ts';
 import { type LoginInput, sendLoginRequest, getLoginField } from './login-input.ts';
 import { loginWithOidc } from './login-oidc.ts';
 
-type LoginHandler = (input: LoginInput) => Promise<NodeResponse>;
+/** Logs in with the auth method of the type `method`, in the way that the server describes. */
+export async function loginWithMethod(method: string, input: LoginInput): Promise<NodeResponse> {
+  const handler = clientSideMethods.get(method);
+  if (handler !== undefined) return await handler(input);
+  const logins = await readLogins(input);
+  const login = logins.get(method);
+  if (login !== undefined) return await loginAsDescribed(input, login);
+  const names = [...new Set([...logins.keys(), ...clientSideMethods.keys()])].toSorted();
+  throw createLocalError(`method must be one of token, ${names.join(', ')}, not "${method}"`);
+}
 
-/** Login handlers, keyed by the value of the `-method` option. */
-export const loginMethods: { readonly [method: string]: LoginHandler } = {
-  userpass: loginByPassword,
-  ldap: loginByPassword,
-  approle: async (input) => {
-    const roleId = getLoginField(input, 'role_id') ?? throwMissing('role_id');
-    const secretId = getLoginField(input, 'secret_id') ?? (await promptSecret(input, 'Secret ID'));
-    return await sendLoginRequest(input, 'login', { role_id: roleId, secret_id: secretId });
-  },
-  kubernetes: async (input) => {
-    const jwt = getLoginField(input, 'jwt') ?? (await readPodToken(input));
-    return await sendLoginRequest(input, 'login', {
-      role: getLoginField(input, 'role') ?? throwMissing('role'),
-      jwt: jwt.trim(),
-    });
-  },
-  jwt: async (input) => {
-    const jwt = getLoginField(input, 'jwt') ?? (await promptSecret(input, 'Token'));
-    return await sendLoginRequest(input, 'login', { role: getLoginField(input, 'role') ?? '', jwt: jwt.trim() });
-  },
-  oidc: loginWithOidc,
-  cert: async (input) => await sendLoginRequest(input, 'login', { name: getLoginField(input, 'name') ?? '' }),
-  aws: loginWithAws,
+/** The methods whose credential the CLI must obtain itself: from a browser, by signing a request, or from a pod. */
+const clientSideMethods: ReadonlyMap<string, (input: LoginInput) => Promise<NodeResponse>> = new Map([
+  ['oidc', loginWithOidc],
+  ['aws', loginWithAws],
+  ['kubernetes', loginWithKubernetes],
+]);
+
+const passwordLogin = {
+  path: 'login/{username}',
+  fields: ['username', 'password'],
+  required: ['username'],
+  prompts: { password: 'Password' },
 };
 
-async function loginByPassword(input: LoginInput): Promise<NodeResponse> {
-  const username = getLoginField(input, 'username') ?? throwMissing('username');
-  const password = getLoginField(input, 'password') ?? (await promptSecret(input, 'Password'));
-  return await sendLoginRequest(input, `login/${username}`, { password });
+/** The logins of a server that does not describe them, such as Vault or commit 827e6a6b. Do not add new methods. */
+const fallbackLogins: ReadonlyMap<string, JsonObject> = new Map<string, JsonObject>([
+  [
+    'approle',
+    { path: 'login', fields: ['role_id', 'secret_id'], required: ['role_id'], prompts: { secret_id: 'Secret ID' } },
+  ],
+  ['cert', { path: 'login', fields: ['name'], required: [], prompts: {} }],
+  ['jwt', { path: 'login', fields: ['role', 'jwt'], required: [], prompts: { jwt: 'Token' } }],
+  ['ldap', passwordLogin],
+  ['userpass', passwordLogin],
+]);
+
+async function readLogins({ session }: LoginInput): Promise<ReadonlyMap<string, JsonObject>> {
+  const types = await readEngineTypes(session.api).catch((error: unknown) => {
+    // A proxy or a rate limit may refuse the description and still allow the login.
+    if (!(error instanceof CliError) || error instanceof CliConnectionError) throw error;
+    return undefined;
+  });
+  if (types === undefined) return fallbackLogins;
+  const logins = Object.keys(getNestedObject(types, 'auth')).map(
+    (type) => [type, getNestedObject(types, 'auth', type, 'login')] as const,
+  );
+  return new Map(logins.filter(([, login]) => 'path' in login));
+}
+
+async function loginAsDescribed(input: LoginInput, login: JsonObject): Promise<NodeResponse> {
+  const listNames = (names: Json | undefined): readonly string[] =>
+    Array.isArray(names) ? names.map(formatValue) : [];
+  const values = new Map(listNames(login['fields']).map((name) => [name, getLoginField(input, name)]));
+  const prompts = getNestedObject(login, 'prompts');
+  for (const name of listNames(login['required']))
+    if (values.get(name) === undefined && !Object.hasOwn(prompts, name)) throwMissing(name);
+  for (const [name, label] of Object.entries(prompts))
+    values.set(name, values.get(name) ?? (await promptSecret(input, formatValue(label))));
+  const template = formatValue(login['path']);
+  const path = template.replaceAll(/\{(\w+)\}/g, (_, name: string) => values.get(name) ?? throwMissing(name));
+  const body = [...values].filter(([name]) => !template.includes(`{${name}}`));
+  return await sendLoginRequest(input, path, Object.fromEntries(body));
+}
+
+async function loginWithKubernetes(input: LoginInput): Promise<NodeResponse> {
+  const jwt = getLoginField(input, 'jwt') ?? (await readPodToken(input));
+  return await sendLoginRequest(input, 'login', {
+    role: getLoginField(input, 'role') ?? throwMissing('role'),
+    jwt: jwt.trim(),
+  });
 }
 
 /** Reads the pod's service account token from the same location that the server uses. */

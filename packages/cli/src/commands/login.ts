@@ -9,7 +9,7 @@ import { formatDuration } from '../declarative/duration.ts';
 import { collectRepeatedOption } from '../option-values.ts';
 import { formatJson, printResponse, printField, formatTable } from '../output.ts';
 import { getTokenFilePath } from '../settings.ts';
-import { loginMethods } from './login-methods.ts';
+import { loginWithMethod } from './login-methods.ts';
 import { completeLogin, parseMfaOptions } from './login-mfa.ts';
 
 interface LoginOptions {
@@ -36,7 +36,7 @@ export function buildLoginCommand(connect: SessionFactory): Command {
     'lockstep login -method=cert -client-cert=web.pem -client-key=web-key.pem name=web',
   ])
     .argument('[input...]', 'a token (- reads stdin; omit it to be prompted), or key=value fields for another method')
-    .option('--method <name>', `token, ${Object.keys(loginMethods).join(', ')}`, 'token')
+    .option('--method <name>', 'token, or the type of an auth method, such as userpass or oidc', 'token')
     .option('--path <mount>', "the auth method's mount path (default: its name)")
     .option(
       '--mfa <method:code>',
@@ -71,13 +71,10 @@ async function logIn(
   input: readonly string[],
   { method, path, mfa = [] }: LoginOptions,
 ): Promise<LoginResult> {
-  const handler = Object.hasOwn(loginMethods, method) ? loginMethods[method] : undefined;
-  if (handler === undefined)
-    throw createLocalError(`method must be one of token, ${Object.keys(loginMethods).join(', ')}, not "${method}"`);
   const mount = (path ?? method).replace(/^\/*(auth\/)?|\/+$/g, '');
   const fields = await parseKeyValues(input, session.terminal.readStdin);
   const codes = parseMfaOptions(mfa);
-  const response = await completeLogin(session, await handler({ session, mount, fields }), codes);
+  const response = await completeLogin(session, await loginWithMethod(method, { session, mount, fields }), codes);
   const token = response.auth?.['client_token'];
   if (typeof token !== 'string' || token === '')
     throw new CliError(remoteErrorExitCode, 'the login response contains no token');

@@ -1,23 +1,12 @@
+import type { JsonObject } from '@lockstep/client/client';
 import { defaultPolicyName, defaultPolicyText } from '@lockstep/policy/built-in';
 import type { ApiClient } from '../api.ts';
+import { readEngineTypes } from '../engine-types.ts';
 import { formatValue } from '../output.ts';
 import { builtInPolicies, listFolderEntries, listResourceNames, listNonBuiltInMounts } from './list-resources.ts';
 import { isSameResource } from './lockout/planned-state.ts';
 import type { DeclaredResource } from './read-file.ts';
-
-/** Mount types that store secrets, which `--prune` never deletes. */
-const secretTypes = new Set(['kv', 'cubbyhole']);
-/**
- * For each mount type, the API paths that list its secrets or cryptographic keys. `--prune` never deletes a mount in
- * which any of these lists has entries.
- */
-const irreplaceable: { readonly [type: string]: readonly string[] } = {
-  kv: ['', 'metadata'],
-  transit: ['keys'],
-  totp: ['keys'],
-  pki: ['keys'],
-  ssh: ['issuers'],
-};
+import { getNestedObject } from './writable-paths.ts';
 
 /**
  * Returns the paths that `--prune` deletes, in deletion order. Only folders with a declared resource are considered: a
@@ -30,9 +19,10 @@ export async function findUndeclaredPaths(
   // Also match lower-case paths, because the server stores the names of policies, users and some roles in lower case.
   const named = new Set(declared.flatMap(({ path }) => [path, path.replace(/[^/]+$/, (name) => name.toLowerCase())]));
   const folders = new Set(declared.flatMap((item) => getPrunableFolder(item)));
+  const types = (await readEngineTypes(api)) ?? {};
   const found: string[] = [];
   for (const folder of [...folders].toSorted((a, b) => deletionOrder(a) - deletionOrder(b))) {
-    const names = await listPrunable(api, folder);
+    const names = await listPrunable(api, folder, types);
     found.push(
       ...names.map((name) => `${folder}/${name}`).filter((path) => !named.has(path) && !isInUse(path, declared)),
     );
@@ -84,33 +74,53 @@ function isMountTable(folder: string): boolean {
   return ['sys/mounts', 'sys/auth', 'sys/audit'].includes(folder);
 }
 
-async function listPrunable(api: ApiClient, folder: string): Promise<readonly string[]> {
-  if (folder === 'sys/mounts') return await mountsWithoutSecrets(api);
-  if (isMountTable(folder)) return Object.keys(await listNonBuiltInMounts(api, folder));
-  if (!(await isPrunableFolder(api, folder))) return [];
+async function listPrunable(api: ApiClient, folder: string, types: JsonObject): Promise<readonly string[]> {
+  if (folder === 'sys/audit') return Object.keys(await listNonBuiltInMounts(api, folder));
+  if (isMountTable(folder)) return await listReplaceableMounts(api, folder, types);
+  if (!(await isPrunableFolder(api, folder, types))) return [];
   const names = await listResourceNames(api, folder);
   return folder === 'sys/policies/acl' ? names.filter((name) => !builtInPolicies.has(name)) : names;
 }
 
-async function mountsWithoutSecrets(api: ApiClient): Promise<readonly string[]> {
+/** Returns the mounts that hold no secrets or keys. */
+async function listReplaceableMounts(api: ApiClient, table: string, types: JsonObject): Promise<readonly string[]> {
   const found: string[] = [];
-  for (const [path, { type }] of Object.entries(await listNonBuiltInMounts(api, 'sys/mounts'))) {
-    const lists = await Promise.all(
-      (irreplaceable[formatValue(type)] ?? []).map((list) => listFolderEntries(api, `${path}/${list}`)),
-    );
-    if (lists.flat().length === 0) found.push(path);
+  for (const { name, path, irreplaceableLists } of await listDescribedMounts(api, table, types)) {
+    const lists = await Promise.all(irreplaceableLists.map((list) => listFolderEntries(api, `${path}/${list}`)));
+    if (lists.flat().length === 0) found.push(name);
   }
   return found;
 }
 
 /** Returns false for a mount's root, for folders of secrets or keys, and for mounts that do not exist yet. */
-async function isPrunableFolder(api: ApiClient, folder: string): Promise<boolean> {
+async function isPrunableFolder(api: ApiClient, folder: string, types: JsonObject): Promise<boolean> {
   if (/^(sys|identity|auth\/token)\//.test(folder)) return true;
-  const isAuth = folder.startsWith('auth/');
-  const within = isAuth ? folder.slice('auth/'.length) : folder;
-  const mounts = await listNonBuiltInMounts(api, isAuth ? 'sys/auth' : 'sys/mounts');
-  return Object.entries(mounts).some(
-    ([path, { type }]) =>
-      within.startsWith(`${path}/`) && within !== `${path}/keys` && !secretTypes.has(formatValue(type)),
+  const mounts = await listDescribedMounts(api, folder.startsWith('auth/') ? 'sys/auth' : 'sys/mounts', types);
+  return mounts.some(
+    ({ path, irreplaceableLists }) =>
+      folder.startsWith(`${path}/`) &&
+      !irreplaceableLists.some((list) => list === '' || `${folder}/`.startsWith(`${path}/${list}/`)),
   );
+}
+
+interface DescribedMount {
+  /** The mount's key in `sys/mounts` or `sys/auth`. */
+  readonly name: string;
+  /** The mount's API path, without a trailing slash. */
+  readonly path: string;
+  readonly irreplaceableLists: readonly string[];
+}
+
+/** Lists the mounts whose engines declare which of their data is irreplaceable. Nothing in other mounts is pruned. */
+async function listDescribedMounts(
+  api: ApiClient,
+  table: string,
+  types: JsonObject,
+): Promise<readonly DescribedMount[]> {
+  const isAuth = table === 'sys/auth';
+  return Object.entries(await listNonBuiltInMounts(api, table)).flatMap(([name, { type }]) => {
+    const { irreplaceableLists: lists } = getNestedObject(types, isAuth ? 'auth' : 'secret', formatValue(type));
+    if (!Array.isArray(lists)) return [];
+    return [{ name, path: isAuth ? `auth/${name}` : name, irreplaceableLists: lists.map(formatValue) }];
+  });
 }

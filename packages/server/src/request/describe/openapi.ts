@@ -4,6 +4,7 @@ import { isListOperation } from '@lockstep/contract/operation';
 import type { FieldSpec, FieldType } from '@lockstep/contract/fields';
 import { isJsonObject, type JsonObject } from '@lockstep/contract/json';
 import { chargeWorkBudget, mapYielding } from '@lockstep/contract/work-budget';
+import { describeEngineTypes } from './engine-types.ts';
 import { describeFieldDisplay } from './field-display.ts';
 
 /** The parts of a route that the API reference shows. */
@@ -45,7 +46,8 @@ const schemas: { readonly [type in FieldType]: JsonObject } = {
 const documentBytesMax = 16 * 1024 * 1024;
 
 /**
- * Serializes the document of `buildOpenApiDocument` as JSON, and yields to the event loop between mounts.
+ * Serializes the document of `buildOpenApiDocument` as JSON, with a description of all engine types. Yields to the
+ * event loop between mounts.
  *
  * @throws {LockstepError} `invalid-input` if the paths exceed 16 MiB.
  */
@@ -63,7 +65,11 @@ export async function serializeOpenApi(mounts: readonly DocumentedMount[], versi
       );
     return chunk;
   });
-  const header = JSON.stringify({ ...buildOpenApiDocument([], version), paths: undefined }).slice(0, -1);
+  const header = JSON.stringify({
+    ...buildOpenApiDocument([], version),
+    'x-lockstep-engines': describeEngineTypes(),
+    paths: undefined,
+  }).slice(0, -1);
   return Buffer.concat([Buffer.from(`${header},"paths":{`), ...chunks, Buffer.from('}}')]);
 }
 
