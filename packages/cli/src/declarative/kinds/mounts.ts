@@ -1,4 +1,4 @@
-import type { JsonObject } from '@lockstep/client/client';
+import type { Json, JsonObject } from '@lockstep/client/client';
 import { defaultLockout } from '@lockstep/contract/lockout';
 import { isObject } from '../../api.ts';
 import { CliError } from '../../failure.ts';
@@ -45,7 +45,7 @@ export const mountResourceHandler: ResourceHandler = {
   comparableFields: ({ data }) => {
     const { type, options, config, description } = data;
     return {
-      ...(type === 'kv-v2' ? { type: 'kv', options: { version: '2' } } : { type }),
+      ...resolveTypeAlias(type),
       ...(options === undefined ? {} : { options }),
       ...(config === undefined ? {} : { config }),
       ...(description === undefined ? {} : { description }),
@@ -91,8 +91,14 @@ export function toTuneRequestConfig(config: JsonObject): JsonObject {
   return { ...config, user_lockout_config: Object.fromEntries(settings) };
 }
 
+/** The server reports the types `kv-v1` and `kv-v2` as `kv` with a `version` option. */
+function resolveTypeAlias(type: Json | undefined): JsonObject {
+  const [, version] = /^kv-v([12])$/.exec(formatValue(type ?? '')) ?? [];
+  return version === undefined ? { type } : { type: 'kv', options: { version } };
+}
+
 function requireSameType({ path, data }: DeclaredResource, current: JsonObject): void {
-  const desired = data['type'] === 'kv-v2' ? 'kv' : data['type'];
+  const desired = resolveTypeAlias(data['type'])['type'];
   if (formatValue(current['type']) !== formatValue(desired))
     throw new CliError(2, `${path} has another type, which can't be changed: unmount it first`);
 }
