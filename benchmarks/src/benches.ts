@@ -7,7 +7,6 @@ import { benchEndurance } from './raft/endurance.ts';
 import { benchFailover } from './raft/failover.ts';
 import { benchRaftClusterSize } from './raft/cluster-size.ts';
 import { scaleBenchmarks } from './scale/benches.ts';
-import { benchStorage } from './storage/bench-storage.ts';
 import { vaultApiBenchmarks } from './vault/benches.ts';
 import { benchRequestWorkers } from './workers/bench-workers.ts';
 
@@ -97,29 +96,6 @@ export const benchmarks: { readonly [name: string]: Benchmark } = {
           seconds: args.count('seconds', 3, secondsMax),
           rounds: args.count('rounds', 2, 100),
           connections: args.count('concurrency', 64, 1_024),
-        },
-        report,
-      ),
-  },
-  storage: {
-    usage: `  storage     the log's layout and LevelDB's settings, compared in turns: a record for each entry or for each
-              write, buffers, blocks, cache, compression, and a plain file
-    --seconds 1       duration per variant and write pattern
-    --rounds 3        number of rounds; medians are reported
-    --dir FOLDER      directory on the disk to measure (default: the system's temporary directory)
-`,
-    options: ['seconds', 'rounds', 'dir'],
-    run: (args, report) =>
-      benchStorage(
-        {
-          times: {
-            diskMs: 500,
-            warmUpMs: 300,
-            measureMs: args.count('seconds', 1, secondsMax) * 1_000,
-            settleMs: 60,
-          },
-          rounds: args.count('rounds', 3, 100),
-          directory: args.text('dir', tmpdir()),
         },
         report,
       ),

@@ -49,7 +49,7 @@ export interface LevelLogOptions {
   readonly onFatal: (error: Error) => void;
   /** Monotonic clock, in milliseconds. */
   readonly now?: () => number;
-  /** Overrides the default storage settings. Used by benchmarks. */
+  /** Overrides the default storage settings. Used by tests. */
   readonly layout?: LogStorageTuning;
   /** Called after each synced write with its duration in milliseconds. */
   readonly onSync?: (ms: number) => void;
@@ -59,25 +59,14 @@ export interface LevelLogOptions {
 export interface LogStorageTuning {
   /** Maximum number of Raft log entries packed into one LevelDB record. */
   readonly recordEntriesMax: number;
-  /**
-   * Enables LevelDB compression. A log with compressed blocks cannot be reopened, because the startup integrity check
-   * cannot read them.
-   */
-  readonly compression: boolean;
   readonly writeBufferBytes: number;
-  readonly blockCacheBytes: number;
-  readonly blockBytes: number;
   /** Minimum size of deleted records on disk before their space is reclaimed. */
   readonly reclaimBytesMin: number;
 }
 
 export const defaultLogStorageTuning: LogStorageTuning = {
   recordEntriesMax: entriesPerLogRecordMax,
-  // Disable compression, because encrypted entries do not compress.
-  compression: false,
   writeBufferBytes: levelDbWriteBufferBytes,
-  blockCacheBytes: levelDbBlockCacheBytes,
-  blockBytes: levelDbBlockBytes,
   reclaimBytesMin: diskReclaimThresholdBytes,
 };
 
@@ -172,10 +161,11 @@ export async function openLogDatabase(
   const database = new Level<Uint8Array, Uint8Array>(directory, {
     keyEncoding: 'view',
     valueEncoding: 'view',
-    compression: layout.compression,
+    // Encrypted entries do not compress, and the startup integrity check cannot read compressed blocks.
+    compression: false,
     writeBufferSize: layout.writeBufferBytes,
-    cacheSize: layout.blockCacheBytes,
-    blockSize: layout.blockBytes,
+    cacheSize: levelDbBlockCacheBytes,
+    blockSize: levelDbBlockBytes,
   });
   try {
     await database.open();
