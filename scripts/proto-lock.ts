@@ -39,12 +39,19 @@ export function buildProtoSchemaLockfile(loaded: protobuf.Root): ProtoSchemaLock
 }
 
 function describeMembers(node: protobuf.ReflectionObject): readonly string[] | undefined {
-  if (node instanceof protobuf.Type) return node.fieldsArray.toSorted((a, b) => a.id - b.id).map(formatField);
+  if (node instanceof protobuf.Type)
+    return [...node.fieldsArray.toSorted((a, b) => a.id - b.id).map(formatField), ...formatReserved(node)];
   if (node instanceof protobuf.Enum) {
     const values = Object.entries(node.values).sort(([, a], [, b]) => a - b);
     return values.map(([name, number]) => `${name} = ${number}`);
   }
   return node instanceof protobuf.Service ? node.methodsArray.map(formatMethod).sort() : undefined;
+}
+
+/** Formats the numbers and names of removed fields. They are locked too, so that they are never reused. */
+function formatReserved(type: protobuf.Type): readonly string[] {
+  const { reserved = [] } = type.toJSON();
+  return reserved.map((item) => `reserved ${typeof item === 'string' ? `"${item}"` : [...new Set(item)].join(' to ')}`);
 }
 
 function formatField(field: protobuf.Field): string {

@@ -3,13 +3,20 @@ import { join } from 'node:path';
 import { LogIndex } from '@lockstep/contract/ids';
 import type { MemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import type { Entry, Membership, SnapshotMeta } from '@lockstep/core/raft/types';
+import { openStateDb } from '@lockstep/storage/state-db';
+import { getSnapshotsDirectory } from '@lockstep/storage/state-directory';
 import {
   openRecordReplayNode,
   type RecordReplayNode,
   recordReplayNodeId,
   waitForCondition,
 } from './recorded-node.fixture.ts';
-import { readRecordedLogEntries, readRecording, listSavedSnapshots } from './recording.fixture.ts';
+import {
+  getRecordedSnapshotPath,
+  readRecordedLogEntries,
+  readRecording,
+  listSavedSnapshots,
+} from './recording.fixture.ts';
 
 export type LogReplayStartPoint = 'the first entry' | 'the snapshot';
 
@@ -25,6 +32,8 @@ export async function playRecording(
     /** Overrides the recorded membership. */
     readonly membership?: Membership;
     readonly freeBytes?: (directory: string) => Promise<number>;
+    /** Receives the state machine's fatal errors. The first one ends the wait. */
+    readonly fatalErrors?: unknown[];
   },
 ): Promise<RecordReplayNode> {
   const { clusterId, staticKey, endMs, snapshot } = readRecording(folder);
@@ -33,6 +42,7 @@ export async function playRecording(
   if (first === undefined || last === undefined) throw new Error('the recording is empty');
   const membership = options.membership ?? snapshot.membership;
   const start = { id: '', index: LogIndex(0), term: first.term, membership };
+  const { fatalErrors } = options;
   const restores = join(options.directory, 'restores');
   mkdirSync(restores, { recursive: true });
   for (const name of listSavedSnapshots(folder)) copyFileSync(join(folder, name), join(restores, name));
@@ -42,10 +52,37 @@ export async function playRecording(
     clusterId,
     staticKey: Buffer.from(staticKey, 'hex'),
     startMs: endMs,
+    ...(fatalErrors === undefined ? {} : { onFatal: (error: unknown) => void fatalErrors.push(error) }),
     ...(options.freeBytes === undefined ? {} : { freeBytes: options.freeBytes }),
   });
-  await waitForCondition('the log is applied', () => node.state.appliedIndex >= last.index);
+  await waitForCondition(
+    'the log is applied',
+    () => node.state.appliedIndex >= last.index || fatalErrors?.[0] !== undefined,
+  );
   return node;
+}
+
+/** Installs the recorded snapshot into a new state directory and closes the state. */
+export async function installRecordedSnapshot(folder: string, directory: string): Promise<void> {
+  const { clusterId, snapshot } = readRecording(folder);
+  const rethrow = (error: unknown): never => {
+    throw error;
+  };
+  const state = await openStateDb({
+    directory: join(directory, 'state'),
+    clusterId,
+    values: () => undefined,
+    hashKey: () => undefined,
+    onFatal: rethrow,
+    onSnapshotFailure: rethrow,
+  });
+  copyFileSync(
+    getRecordedSnapshotPath(folder),
+    join(getSnapshotsDirectory(join(directory, 'state')), `${snapshot.id}.part`),
+  );
+  const isInstalled = await new Promise<boolean>((resolve) => state.installSnapshot(snapshot, resolve));
+  await state.close();
+  if (!isInstalled) throw new Error('the recorded snapshot was not installed');
 }
 
 /** Builds an in-memory log from the committed entries after `snapshot`. */

@@ -79,6 +79,8 @@ export interface RecordReplayNodeOptions {
   readonly staticKey: Uint8Array;
   readonly startMs: number;
   readonly freeBytes?: (directory: string) => Promise<number>;
+  /** Receives the state machine's fatal errors, which are thrown by default. */
+  readonly onFatal?: (error: unknown) => void;
   /** Creates additional built-in mounts. */
   readonly mounts?: (host: Host) => Host['features']['mounts'];
 }
@@ -222,7 +224,7 @@ async function openMachine(
     state,
     sealController,
     pendingWrites,
-    onFatal: rethrow,
+    onFatal: options.onFatal ?? rethrow,
     onSealConfiguration,
     restores,
     onDivergence: () => undefined,

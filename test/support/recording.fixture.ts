@@ -47,6 +47,8 @@ export interface Recording {
 }
 
 export const recordingsFolder: string = join(import.meta.dirname, '../integration/recordings/testdata');
+/** The recording that the oldest supported build wrote, at `oldestFactVersion`. */
+export const oldestRecording: string = join(recordingsFolder, 'v12');
 export const getRecordedSnapshotPath = (folder: string): string => join(folder, 'snapshot.snap');
 
 /** Writes a recording. Throws if the directory exists, so that recordings are never overwritten. */

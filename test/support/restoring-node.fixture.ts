@@ -5,11 +5,11 @@ import type { Reply } from '@lockstep/contract/engine';
 import type { Membership } from '@lockstep/core/raft/types';
 import { playRecording } from './play-recording.fixture.ts';
 import { type RecordedRequest, scenarioStepTimeoutMs, type RecordReplayNode } from './recorded-node.fixture.ts';
-import { readRecording, recordingsFolder } from './recording.fixture.ts';
+import { readRecording, oldestRecording } from './recording.fixture.ts';
 import { saveSnapshotToBuffer } from './save-to-memory.fixture.ts';
 import { type RestoreResult, SnapshotRestorer } from '@lockstep/server/features/snapshots/restore/restore-snapshot';
 
-const recording = join(recordingsFolder, 'v1');
+const recording = oldestRecording;
 export const recordedClusterId: string = readRecording(recording).clusterId;
 
 export interface RestoreTestNode {

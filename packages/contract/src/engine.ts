@@ -6,6 +6,7 @@ import type { LogIndex, MountId, NamespaceId, TimeMs } from './ids.ts';
 import type { ClusterView } from './cluster-view.ts';
 import type { EngineGauge } from './engine-gauge.ts';
 import type { LockstepError } from './errors.ts';
+import { oldestFactVersion } from './fact-version.ts';
 import type { EngineEvent } from './engine-event.ts';
 import type { PluginFile } from './plugin-file.ts';
 import type { JsonObject } from './json.ts';
@@ -505,8 +506,8 @@ export interface EngineSpec<Fact> extends SecretDeclarations {
   /** Engine type, such as `kv` or `pki`. It appears as `type` in `sys/mounts`. */
   readonly kind: string;
   /**
-   * The fact format version that introduced this engine. Defaults to 1. The engine cannot be mounted until `lockstep
-   * upgrade finish` activates that version, because older nodes cannot apply its facts.
+   * The fact format version that introduced this engine. Defaults to `oldestFactVersion`. The engine cannot be mounted
+   * until `lockstep upgrade finish` activates that version, because older nodes cannot apply its facts.
    */
   readonly since?: number;
   readonly description: string;
@@ -603,7 +604,7 @@ export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { rea
   return {
     class: spec.class ?? 'secret',
     kind: spec.kind,
-    since: spec.since ?? 1,
+    since: spec.since ?? oldestFactVersion,
     description: spec.description,
     dependsOnOptions: spec.dependsOnOptions ?? false,
     isWorkerSafe: spec.isWorkerSafe ?? false,

@@ -8,6 +8,12 @@ import { LockstepError } from './errors.ts';
  */
 export const newestFactVersion = 6;
 
+/** The oldest fact version that this build reads. A node refuses a state or a saved snapshot below it. */
+export const oldestFactVersion = 5;
+
+/** The last build that reads fact versions below `oldestFactVersion`, and can upgrade them. */
+export const oldestSupportedBuild = '827e6a6b';
+
 /**
  * Throws `failed-precondition` if the cluster has not yet been upgraded to support `feature`. `since` is the fact
  * format version that introduced the feature.

@@ -1,7 +1,6 @@
 // The `import/…` routes through which `lockstep import vault --raw` stores credentials of a source Vault.
 import { type Call, createRouteFactory, type Expectation, type Route } from './engine.ts';
 import { fieldError } from './errors.ts';
-import { requireFactVersion } from './fact-version.ts';
 import { booleanField, type Fields, type FieldSpec, type FieldValues, textField } from './fields.ts';
 
 /** The changes that make a mount agree with one entry of the source Vault. Empty if it already agrees. */
@@ -39,7 +38,7 @@ export const importedIdField: FieldSpec<string> = {
 const dryRunField = booleanField({ description: 'Validate and compare, but change nothing', default: false });
 
 /**
- * Creates a write route at `import/<path>`. It requires `sudo` and fact version 5, accepts `dry_run`, and responds with
+ * Creates a write route at `import/<path>`. It requires `sudo`, accepts `dry_run`, and responds with
  * `changed` and an optional `conflict`. The handler must be idempotent, because an interrupted import is repeated.
  */
 export function createImportRoute<Fact, S extends Fields>(definition: {
@@ -59,7 +58,6 @@ export function createImportRoute<Fact, S extends Fields>(definition: {
     fields,
     needsSudo: true,
     handle: async (call, values) => {
-      requireFactVersion(call, 5, 'importing from raw storage');
       const { facts = [], expects = [], conflict } = await definition.handle(call, values as FieldValues<S>);
       const reply = { data: { changed: facts.length > 0, ...(conflict === undefined ? {} : { conflict }) } };
       return values['dry_run'] === true || facts.length === 0 ? { reply } : { facts, expects, reply };

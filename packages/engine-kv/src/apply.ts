@@ -26,8 +26,7 @@ export function applyKvFact(state: WritableState, fact: KvFact, at: FactApplyCon
         isDeletedOrDestroyed(version, at.timeMs) ? version : { ...version, deletionMs: at.timeMs },
       );
     case 'versionsUndeleted': {
-      // Before fact version 4, `delete_version_after` did not apply to a secret version that had been undeleted.
-      const deletionMs = at.factVersion < 4 ? 0 : computeDeletionMs(state, fact.path, at.timeMs);
+      const deletionMs = computeDeletionMs(state, fact.path, at.timeMs);
       return updateVersions(state, fact, (version) => (version.isDestroyed ? version : { ...version, deletionMs }));
     }
     case 'versionsDestroyed':

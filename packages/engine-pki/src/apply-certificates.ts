@@ -20,7 +20,7 @@ export function applyCertificateIssued(state: WritableState, fact: CertificateIs
 }
 
 /** Stores a certificate. One that was issued without a role is also added to the legacy expiry index. */
-export function putCertificate(state: WritableState, serial: string, certificate: Certificate): void {
+function putCertificate(state: WritableState, serial: string, certificate: Certificate): void {
   state.put(key.certificateStorageKey(serial), certificateCodec.encode(certificate));
   if (certificate.role === '') state.put(key.legacyExpiryIndexKey(certificate.notAfterSeconds, serial), emptyValue);
 }

@@ -45,14 +45,6 @@ const fact: fc.Arbitrary<PkiFact> = fc.oneof(
   }),
   fc.record({ type: fc.constant('roleDeleted' as const), name: id }),
   fc.record({
-    type: fc.constant('rootGenerated' as const),
-    issuerId: id,
-    issuer,
-    serial: id,
-    notAfterSeconds: seconds,
-    key,
-  }),
-  fc.record({
     type: fc.constant('certificateIssued' as const),
     serial: id,
     issuerId: id,

@@ -4,9 +4,9 @@ import { assert } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { applyAcmeFact } from './acme/apply.ts';
-import { applyCertificateIssued, applyRevocation, putCertificate } from './apply-certificates.ts';
+import { applyCertificateIssued, applyRevocation } from './apply-certificates.ts';
 import { applyTidy, scheduleTidy } from './apply-tidy.ts';
-import type { CaFact, RootGenerated, PkiSettingsFact } from './facts.ts';
+import type { CaFact, PkiSettingsFact } from './facts.ts';
 import * as key from './keys.ts';
 import { crlExpirySecondsDefault } from './limits.ts';
 import {
@@ -83,8 +83,6 @@ export function applyPkiFact(state: WritableState, fact: PkiFact, at: FactApplyC
 
 function applyCaFact(state: WritableState, fact: CaFact): undefined {
   switch (fact.type) {
-    case 'rootGenerated':
-      return applyRoot(state, fact);
     case 'issuerAdded':
       incrementCaVersion(state);
       return putIssuer(state, fact.issuerId, fact.issuer);
@@ -121,26 +119,6 @@ function applyCaFact(state: WritableState, fact: CaFact): undefined {
 
 function incrementCaVersion(state: WritableState): undefined {
   state.put(key.caChangeCounterStorageKey, encodeCounter(readCounter(state.get(key.caChangeCounterStorageKey)) + 1));
-  return undefined;
-}
-
-function applyRoot(state: WritableState, fact: RootGenerated): undefined {
-  const { issuerId, issuer, serial, notAfterSeconds } = fact;
-  assert(issuer !== undefined && fact.key !== undefined, 'a generated root must have an issuer and a key');
-  state.put(key.issuerStorageKey(issuerId), issuerCodec.encode(issuer));
-  state.put(key.caKeyStorageKey(issuer.keyId), caKeyCodec.encode(fact.key));
-  if (issuer.name !== '') state.put(key.issuerNameIndexKey(issuer.name), textEncoder.encode(issuerId));
-  if (state.get(key.defaultIssuerStorageKey) === undefined)
-    state.put(key.defaultIssuerStorageKey, textEncoder.encode(issuerId));
-  putCertificate(state, serial, {
-    certificate: issuer.certificate,
-    issuerId,
-    notAfterSeconds,
-    revokedAtMs: undefined,
-    revocation: 0,
-    role: '',
-    names: [],
-  });
   return undefined;
 }
 

@@ -126,6 +126,49 @@ export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = wire.message({
   name: wire.text(1),
 });
 
+/** Records an issued certificate. Its private key is never written to the log. */
+export interface CertificateIssued {
+  /** Serial number in lower-case hex. */
+  readonly serial: string;
+  readonly issuerId: string;
+  readonly notAfterSeconds: number;
+  /** DER-encoded certificate. */
+  readonly certificate: Uint8Array;
+  /** Role that issued the certificate, or "-" for none. Empty in facts written before certificate search was added. */
+  readonly role: string;
+  /** Common name and alternative names as text. */
+  readonly names: readonly string[];
+}
+export const certificateIssuedCodec: wire.MessageCodec<CertificateIssued> = wire.message({
+  serial: wire.text(1),
+  issuerId: wire.text(2),
+  notAfterSeconds: wire.uint(3),
+  certificate: wire.bytes(4),
+  role: wire.text(5),
+  names: wire.repeatedText(6),
+});
+
+export interface CertificateRevoked {
+  readonly serial: string;
+  readonly issuerId: string;
+  readonly notAfterSeconds: number;
+  /** DER-encoded certificate. Present only if it was not already stored. */
+  readonly certificate: Uint8Array | undefined;
+}
+export const certificateRevokedCodec: wire.MessageCodec<CertificateRevoked> = wire.message({
+  serial: wire.text(1),
+  issuerId: wire.text(2),
+  notAfterSeconds: wire.uint(3),
+  certificate: wire.optionalBytes(4),
+});
+
+export interface DefaultIssuerSet {
+  readonly issuerId: string;
+}
+export const defaultIssuerSetCodec: wire.MessageCodec<DefaultIssuerSet> = wire.message({
+  issuerId: wire.text(1),
+});
+
 /**
  * CA, CRL and OCSP URLs to embed in certificates. If `is_templated` is set, they may contain `{{issuer_id}}`,
  * `{{cluster_path}}` and `{{cluster_aia_path}}`.
@@ -182,80 +225,6 @@ export const issuerCodec: wire.MessageCodec<Issuer> = wire.message({
   manualChain: wire.repeatedText(10),
   revocationSignatureAlgorithm: wire.text(11),
   revokedAtMs: wire.optionalUint(12),
-});
-
-export interface CaKey {
-  readonly name: string;
-  /** Key type: rsa, ec or ed25519. */
-  readonly type: string;
-  readonly bits: number;
-  /** PKCS #8 private key, protected by the encryption of the log and state. */
-  readonly pkcs8: Uint8Array;
-}
-export const caKeyCodec: wire.MessageCodec<CaKey> = wire.message({
-  name: wire.text(1),
-  type: wire.text(2),
-  bits: wire.uint(3),
-  pkcs8: wire.bytes(4),
-});
-
-export interface RootGenerated {
-  readonly issuerId: string;
-  readonly issuer: Issuer | undefined;
-  readonly key: CaKey | undefined;
-  /** Serial number in lower-case hex. */
-  readonly serial: string;
-  readonly notAfterSeconds: number;
-}
-export const rootGeneratedCodec: wire.MessageCodec<RootGenerated> = wire.message({
-  issuerId: wire.text(1),
-  issuer: wire.embed(2, issuerCodec),
-  key: wire.embed(3, caKeyCodec),
-  serial: wire.text(4),
-  notAfterSeconds: wire.uint(5),
-});
-
-/** Records an issued certificate. Its private key is never written to the log. */
-export interface CertificateIssued {
-  /** Serial number in lower-case hex. */
-  readonly serial: string;
-  readonly issuerId: string;
-  readonly notAfterSeconds: number;
-  /** DER-encoded certificate. */
-  readonly certificate: Uint8Array;
-  /** Role that issued the certificate, or "-" for none. Empty in facts written before certificate search was added. */
-  readonly role: string;
-  /** Common name and alternative names as text. */
-  readonly names: readonly string[];
-}
-export const certificateIssuedCodec: wire.MessageCodec<CertificateIssued> = wire.message({
-  serial: wire.text(1),
-  issuerId: wire.text(2),
-  notAfterSeconds: wire.uint(3),
-  certificate: wire.bytes(4),
-  role: wire.text(5),
-  names: wire.repeatedText(6),
-});
-
-export interface CertificateRevoked {
-  readonly serial: string;
-  readonly issuerId: string;
-  readonly notAfterSeconds: number;
-  /** DER-encoded certificate. Present only if it was not already stored. */
-  readonly certificate: Uint8Array | undefined;
-}
-export const certificateRevokedCodec: wire.MessageCodec<CertificateRevoked> = wire.message({
-  serial: wire.text(1),
-  issuerId: wire.text(2),
-  notAfterSeconds: wire.uint(3),
-  certificate: wire.optionalBytes(4),
-});
-
-export interface DefaultIssuerSet {
-  readonly issuerId: string;
-}
-export const defaultIssuerSetCodec: wire.MessageCodec<DefaultIssuerSet> = wire.message({
-  issuerId: wire.text(1),
 });
 
 export interface IssuerUpdated {
@@ -327,6 +296,21 @@ export interface IssuerDeleted {
 }
 export const issuerDeletedCodec: wire.MessageCodec<IssuerDeleted> = wire.message({
   issuerId: wire.text(1),
+});
+
+export interface CaKey {
+  readonly name: string;
+  /** Key type: rsa, ec or ed25519. */
+  readonly type: string;
+  readonly bits: number;
+  /** PKCS #8 private key, protected by the encryption of the log and state. */
+  readonly pkcs8: Uint8Array;
+}
+export const caKeyCodec: wire.MessageCodec<CaKey> = wire.message({
+  name: wire.text(1),
+  type: wire.text(2),
+  bits: wire.uint(3),
+  pkcs8: wire.bytes(4),
 });
 
 export interface KeyAdded {
@@ -758,7 +742,6 @@ export const revocationImportedCodec: wire.MessageCodec<RevocationImported> = wi
 export type PkiFact =
   | ({ readonly type: 'roleWritten' } & RoleWritten)
   | ({ readonly type: 'roleDeleted' } & RoleDeleted)
-  | ({ readonly type: 'rootGenerated' } & RootGenerated)
   | ({ readonly type: 'certificateIssued' } & CertificateIssued)
   | ({ readonly type: 'certificateRevoked' } & CertificateRevoked)
   | ({ readonly type: 'defaultIssuerSet' } & DefaultIssuerSet)
@@ -793,7 +776,6 @@ export type PkiFact =
 export const pkiFacts: wire.Codec<PkiFact> = wire.createFactCodec({
   roleWritten: [1, roleWrittenCodec],
   roleDeleted: [2, roleDeletedCodec],
-  rootGenerated: [3, rootGeneratedCodec],
   certificateIssued: [4, certificateIssuedCodec],
   certificateRevoked: [5, certificateRevokedCodec],
   defaultIssuerSet: [6, defaultIssuerSetCodec],

@@ -6,7 +6,6 @@ export type CaFact = Extract<
   PkiFact,
   {
     type:
-      | 'rootGenerated'
       | 'issuerAdded'
       | 'issuerUpdated'
       | 'issuerDeleted'
@@ -22,11 +21,6 @@ export type PkiSettingsFact = Extract<
   PkiFact,
   { type: 'issuersConfigured' | 'urlsConfigured' | 'crlConfigured' | 'clusterConfigured' | 'autoTidyConfigured' }
 >;
-
-/**
- * Legacy fact that adds a root and its key together. Current code records separate key, issuer and certificate facts.
- */
-export type RootGenerated = Extract<PkiFact, { type: 'rootGenerated' }>;
 
 /** Records an issued certificate. It never contains the private key. */
 export type CertificateIssued = Extract<PkiFact, { type: 'certificateIssued' }>;

@@ -62,11 +62,6 @@ test.each([
   expect(await sign(await mount({ ...templated, [flag]: true }, name), { valid_principals: 'root' })).toContain('root');
 });
 
-test('templates need a finished upgrade', async () => {
-  const engine = tryEngine(ssh, { random: randomBytes, factVersion: 2 });
-  await expect(engine.request('write', 'roles/r', { ...users, ...templated })).rejects.toThrow('finished upgrade');
-});
-
 test('an allowed critical option does not remove a forced command', async () => {
   const engine = await mount({
     allowed_critical_options: 'source-address',

@@ -1,6 +1,5 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import {
   booleanField,
   durationField,
@@ -122,15 +121,13 @@ export const roleFields: FieldSpecs<RoleRequest> = {
 export const allowedSigningAlgorithms: readonly string[] = ['default', 'ssh-rsa', 'rsa-sha2-256', 'rsa-sha2-512'];
 
 /** Creates or replaces a role. Omitted fields are reset to their defaults. */
-export function writeRole(call: Call, given: RoleRequest): Decision<SshFact> {
+export function writeRole(_call: Call, given: RoleRequest): Decision<SshFact> {
   const request = { ...given, key_type: given.key_type.toLowerCase() };
   const refuse = (rule: string): never => {
     throw new LockstepError('invalid-input', rule);
   };
   if (!/^\w([\w.@-]*\w)?$/.test(request.role))
     refuse('role name may contain letters, digits and "_", and also ".", "@" and "-" except at either end');
-  for (const [name, value] of Object.entries(request))
-    if (value === true && /template/.test(name)) requireFactVersion(call, 3, name);
   if (request.key_type === '') refuse('missing key type');
   if (request.key_type === 'dynamic') refuse('dynamic key type roles are no longer supported');
   if (request.key_type !== 'ca' && request.key_type !== 'otp') refuse('invalid key type: it must be ca or otp');

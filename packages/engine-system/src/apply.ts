@@ -1,7 +1,7 @@
 import type { FactApplyContext } from '@lockstep/contract/engine';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { tokenMountRecord } from './built-in-mounts.ts';
-import { encodeFactVersion, readFactVersion } from './fact-version.ts';
+import { encodeFactVersion, readStoredFactVersion } from './fact-version.ts';
 import {
   clusterCaStorageKey,
   autopilotConfigStorageKey,
@@ -59,7 +59,8 @@ export function applySystemFact(state: WritableState, fact: SystemFact, at: Appl
     case 'remountCompleted':
       return updateMount(state, fact.id, (mount) => ({ ...mount, isMoving: false }));
     case 'factVersionRaised':
-      if (fact.version > readFactVersion(state)) state.put(factVersionStorageKey, encodeFactVersion(fact.version));
+      if (fact.version > (readStoredFactVersion(state) ?? 0))
+        state.put(factVersionStorageKey, encodeFactVersion(fact.version));
       return undefined;
     case 'leaderVersionRecorded':
       return appendVersionHistory(state, { version: fact.version, sinceMs: at.timeMs });

@@ -49,7 +49,6 @@ export function enableMount(
   requireRoomInMountTable(call);
   const config = parseMountConfig(values.config);
   const { isLocal = false, isSealWrapped = false } = values;
-  if (isLocal || isSealWrapped) requireFactVersion(call, 3, isLocal ? 'local' : 'seal_wrap');
   const accessorPrefix = values.class === 'auth' ? `auth_${kind}` : kind;
   const mount: MountRecord = {
     id: qualifyMountId(call.namespace.id, call.random(12).toString('hex')),
@@ -67,8 +66,8 @@ export function enableMount(
     ...mountDefaults,
     isLocal,
     isSealWrapped,
-    ...gateCompatibilitySettings(call, { ...mountDefaults, ...config.compatibility }),
-    ...updateAuditNonHmacKeys(call, mountDefaults, findMountableEngine(available, { kind, path }) ?? {}, values.config),
+    ...pickCompatibilitySettings({ ...mountDefaults, ...config.compatibility }),
+    ...updateAuditNonHmacKeys(mountDefaults, findMountableEngine(available, { kind, path }) ?? {}, values.config),
     tokenKind: config.tokenKind ?? '',
     ...config.lockout,
   };
@@ -106,7 +105,7 @@ function requireEngineFactVersion(
   available: readonly MountableEngine[],
 ): void {
   const engine = available.find((one) => one.class === wanted.class && one.kind === wanted.kind);
-  requireFactVersion({ factVersion }, engine?.since ?? 1, `type "${wanted.kind}"`);
+  if (engine?.since !== undefined) requireFactVersion({ factVersion }, engine.since, `type "${wanted.kind}"`);
 }
 
 /** Returns the full mount path, with a trailing slash and, for auth methods, the `auth/` prefix. */
@@ -133,7 +132,6 @@ export function disableMount(
   const path = resolveMountPath(target);
   const mount = byPath.get(path) ?? all.find((closing) => closing.path === path);
   if (mount === undefined) return { reply: {} };
-  if (call.factVersion < 2) return { facts: [{ type: 'mountDisabled', id: mount.id }], reply: {} };
   return {
     facts: mount.isClosing ? [] : [{ type: 'mountClosed', id: mount.id }],
     reply: {},
@@ -159,7 +157,6 @@ export function tuneMount(
   available: readonly MountableEngine[],
 ): Decision<SystemFact> {
   const isToken = values.class === 'auth' && `auth/${values.path}/` === tokenMountRecord.path;
-  if (isToken) requireFactVersion(call, 3, 'tuning auth/token');
   const mount = isToken ? readTokenMount(call.state) : requireMount(call, values);
   const config = parseMountConfig(values.config);
   const fact: SystemFact & { readonly type: 'mountTuned' } = {
@@ -171,8 +168,8 @@ export function tuneMount(
     maxLeaseTtlSeconds: config.maxLeaseTtlSeconds ?? mount.maxLeaseTtlSeconds,
     isListed: config.isListed ?? mount.isListed,
     tokenKind: config.tokenKind ?? mount.tokenKind,
-    ...gateCompatibilitySettings(call, { ...mount, ...config.compatibility }),
-    ...updateAuditNonHmacKeys(call, mount, findMountableEngine(available, mount) ?? {}, values.config),
+    ...pickCompatibilitySettings({ ...mount, ...config.compatibility }),
+    ...updateAuditNonHmacKeys(mount, findMountableEngine(available, mount) ?? {}, values.config),
     ...pickLockoutSettings(mount),
     ...config.lockout,
   };
@@ -183,16 +180,9 @@ export function tuneMount(
   return { facts: [fact], reply: {} };
 }
 
-/**
- * Restricts mount settings to those that every node supports. Until the cluster is upgraded to fact version 3, header
- * lists are rejected and `isHidden` is ignored. Older nodes would drop these settings, and their state would diverge.
- */
-function gateCompatibilitySettings(
-  call: Call,
-  { isHidden, requestHeaders, responseHeaders }: CompatibilityOnlyMountSettings,
-): CompatibilityOnlyMountSettings {
-  if (requestHeaders.length + responseHeaders.length > 0) requireFactVersion(call, 3, "a mount's list of headers");
-  return { isHidden: isHidden && call.factVersion >= 3, requestHeaders, responseHeaders };
+function pickCompatibilitySettings(settings: CompatibilityOnlyMountSettings): CompatibilityOnlyMountSettings {
+  const { isHidden, requestHeaders, responseHeaders } = settings;
+  return { isHidden, requestHeaders, responseHeaders };
 }
 
 /** Returns a mount, or throws `invalid-input`. Terraform detects a missing mount by this exact message and HTTP 400. */

@@ -1,6 +1,4 @@
-import type { Call } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { type FieldSpec, listField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { isSecretField, type SecretDeclarations } from '@lockstep/contract/secret-fields';
@@ -16,11 +14,9 @@ export const auditNonHmacKeysField: FieldSpec<readonly string[] | undefined> = l
 /**
  * Returns a mount's lists of unhashed audit fields, updated from `config`.
  *
- * @throws {LockstepError} `invalid-input` if a listed field holds a secret, or `failed-precondition` if the cluster has
- * not been upgraded to fact version 4.
+ * @throws {LockstepError} `invalid-input` if a listed field holds a secret.
  */
 export function updateAuditNonHmacKeys(
-  call: Pick<Call, 'factVersion'>,
   mount: MountAuditSettings,
   engine: SecretDeclarations,
   config: JsonObject,
@@ -28,7 +24,6 @@ export function updateAuditNonHmacKeys(
   const parse = (name: string): readonly string[] | undefined => {
     if (config[name] === undefined || config[name] === null) return undefined;
     const keys = auditNonHmacKeysField.parse(name, config[name]) ?? [];
-    if (keys.length > 0) requireFactVersion(call, 4, name);
     const secret = keys.find((key) => isSecretField(engine, key));
     if (secret !== undefined) throw fieldError(name, `must not include "${secret}", because that field holds a secret`);
     return keys;

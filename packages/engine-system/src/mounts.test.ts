@@ -214,9 +214,9 @@ describe('auth methods', () => {
 });
 
 describe('the fact version', () => {
-  it('starts at 1 and never decreases', () => {
+  it('is the oldest supported one until it is stored, and never decreases', () => {
     const state = new MemoryState();
-    const versions = [3, 2, 3, 4].map((version, at) => {
+    const versions = [6, 5, 6, 7].map((version, at) => {
       state.transact(at + 1, (writable) =>
         systemEngine.apply(writable, encodeFactVersionUpgrade(version), {
           index: LogIndex(at + 1),
@@ -226,7 +226,7 @@ describe('the fact version', () => {
       );
       return readFactVersion(state.readable);
     });
-    expect([readFactVersion(new MemoryState().readable), ...versions]).toEqual([1, 3, 3, 3, 4]);
+    expect([readFactVersion(new MemoryState().readable), ...versions]).toEqual([5, 6, 6, 6, 7]);
   });
 });
 
@@ -297,32 +297,5 @@ describe('apply and lookup', () => {
       }),
       { numRuns: 50 },
     );
-  });
-});
-
-it('rejects audit_non_hmac keys before fact version 4', async () => {
-  const tried = tryEngine(systemEngine, { random: randomBytes, mountPath: 'sys/', factVersion: 3 });
-  await tried.request('write', 'mounts/a', { ...kv, config: { audit_non_hmac_request_keys: [] } });
-  const tuned = tried.request('write', 'mounts/a/tune', { audit_non_hmac_request_keys: 'cas' });
-  await expect(tuned).rejects.toThrow('needs a finished upgrade');
-});
-
-describe('before an upgrade to fact version 3 is finished', () => {
-  const older = (): EngineHarness =>
-    tryEngine(systemEngine, { random: randomBytes, mountPath: 'sys/', factVersion: 2 });
-
-  it.each([
-    ['mounts/a', { ...kv, local: true }],
-    ['mounts/a', { ...kv, seal_wrap: true }],
-    ['mounts/a', { ...kv, config: { allowed_response_headers: 'Link' } }],
-    ['auth/token/tune', { max_lease_ttl: '1h' }],
-  ])('rejects %s %j', async (path, body) => {
-    await expect(older().request('write', path, body)).rejects.toThrow('needs a finished upgrade');
-  });
-
-  it('listing_visibility=hidden is accepted and not stored', async () => {
-    const tried = older();
-    await tried.request('write', 'mounts/a', { ...kv, listing_visibility: 'hidden' });
-    expect((await tried.request('read', 'mounts/a/tune')).data).not.toHaveProperty('listing_visibility');
   });
 });

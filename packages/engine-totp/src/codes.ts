@@ -55,7 +55,6 @@ export function checkCode(call: Call, request: { readonly name: string; readonly
 }
 
 function buildFailureFacts(call: Call, name: string, count: number): readonly TotpFact[] {
-  if (call.factVersion < 4) return [];
   const lockoutMs = Math.min(initialLockoutMs * 2 ** (count - failedAttemptsBeforeLockout), lockoutMsMax);
   return [
     {

@@ -149,8 +149,8 @@ test('keys are listed in pages', async () => {
   expect((await engine.request('list', 'keys', { after: 'a', limit: -1 })).data).toEqual({ keys: ['b', 'c'] });
 });
 
-async function setUpKey(factVersion = 4) {
-  const engine = tryEngine(totp, { random: randomBytes, factVersion, startMs: 1_800_000_000_000 });
+async function setUpKey() {
+  const engine = tryEngine(totp, { random: randomBytes, startMs: 1_800_000_000_000 });
   await engine.request('write', 'keys/a', { key: 'JBSWY3DPEHPK3PXP' });
   const current = async () => (await engine.request('read', 'code/a')).data?.['code'];
   const check = async (code: unknown) => (await engine.request('write', 'code/a', { code })).data?.['valid'];
@@ -175,9 +175,4 @@ test('concurrent guesses cannot share one attempt', async () => {
   const codes = ['000000', '000001', await current()];
   const decisions = await Promise.all(codes.map((code) => engine.decide('write', 'code/a', { code })));
   expect(decisions.map((decision) => engine.record(decision).kind)).toEqual(['applied', 'conflict', 'conflict']);
-});
-
-test('a wrong code records nothing until the upgrade is finished', async () => {
-  const { engine } = await setUpKey(3);
-  expect((await engine.decide('write', 'code/a', { code: '000000' })).facts).toEqual([]);
 });

@@ -9,7 +9,6 @@ import { requireKeyName } from './create-key.ts';
 import type { TransitFact } from './facts.generated.ts';
 import { requireConsistentKeyPair } from './import-key.ts';
 import { createBase64InputField } from './input-fields.ts';
-import { requireKeyTypeEnabled } from './key-rules.ts';
 import { keyNameLengthMax } from './limits.ts';
 import { readKeyVersions } from './read-key.ts';
 import { getOldestVersion, readKeySettings } from './records.ts';
@@ -50,7 +49,6 @@ export async function restoreKey(call: Call, request: RestoreRequest): Promise<D
   if (request.backup === undefined || request.backup === '')
     throw new LockstepError('invalid-input', "'backup' must be supplied");
   const { settings, versions, ...backup } = await decodeBackup(call.signal, request.backup);
-  requireKeyTypeEnabled(call, getKeyType(settings));
   const name = requireKeyName(request.name === '' ? backup.name : request.name);
   const isTaken = readKeySettings(call.state, name) !== undefined;
   if (isTaken && !request.force) throw new LockstepError('invalid-input', `key "${name}" already exists`);

@@ -2,7 +2,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { KeySettings, NumberedVersion, TransitFact } from './facts.generated.ts';
 import { findKeyType, type KeyType } from './key-types.ts';
-import { rejectExternalKey, validateAutoRotatePeriod, requireKeyTypeEnabled } from './key-rules.ts';
+import { rejectExternalKey, validateAutoRotatePeriod } from './key-rules.ts';
 import { formatKeyMetadata, readKeyMetadata } from './read-key.ts';
 import { hmacKeyBytesMax, hmacKeyBytesMin, keyNameLengthMax } from './limits.ts';
 import { generateKeyVersion } from './new-version.ts';
@@ -27,7 +27,6 @@ export async function createKey(call: Call, request: CreateKeyRequest): Promise<
   const type = requireKeyType(request.type);
   const existing = await readKeyMetadata(call, request);
   if (existing !== undefined) return { reply: { data: existing } };
-  requireKeyTypeEnabled(call, type);
   const { decision, versions, settings } = await generateKeyWithCreationFacts(call, request.name, {
     ...createDefaultKeySettings({ type, isDerived: request.derived, isConvergent: request.convergent_encryption }),
     isExportable: request.exportable,

@@ -15,7 +15,7 @@ import { createDefaultKeySettings, requireKeyName, requireKeyType } from './crea
 import type { KeyVersion, TransitFact } from './facts.generated.ts';
 import { derivationContextField, createBase64InputField, keyNameField } from './input-fields.ts';
 import { isSlhDsa, type KeyType } from './key-types.ts';
-import { validateAutoRotatePeriod, requireKeyTypeEnabled } from './key-rules.ts';
+import { validateAutoRotatePeriod } from './key-rules.ts';
 import { hmacKeyBytesMax, hmacKeyBytesMin } from './limits.ts';
 import { buildMlDsaMaterial, extractMlDsaSeed } from './ml-dsa.ts';
 import { readKeySettings, readKeyVersion, readWrappingKey } from './records.ts';
@@ -96,7 +96,6 @@ export async function importKey(call: Call, request: ImportKeyRequest): Promise<
       'the import path cannot be used with an existing key; use import_version to rotate an existing imported key',
     );
   const type = requireKeyType(request.type);
-  requireKeyTypeEnabled(call, type);
   if (request.convergent_encryption)
     throw new LockstepError('invalid-input', 'import cannot be used on keys with convergent encryption enabled');
   const settings = createDefaultKeySettings({ type, isDerived: request.derived, isConvergent: false });

@@ -9,7 +9,6 @@ import { decodeBackup, type KeyBackup } from './backup-format.ts';
 import { requireKeyName } from './create-key.ts';
 import type { KeySettings, KeyVersion, TransitFact } from './facts.generated.ts';
 import { requireConsistentKeyPair } from './import-key.ts';
-import { requireKeyTypeEnabled } from './key-rules.ts';
 import { base64InputLengthMax, keyNameLengthMax } from './limits.ts';
 import { getOldestVersion, readKeySettings, readKeyVersion } from './records.ts';
 import { getKeyType } from './usable-key.ts';
@@ -43,7 +42,6 @@ async function importStoredKey(call: Call, request: FieldValues<typeof fields>):
   // Vault and OpenBao store some key types under the same number.
   if (type.name !== request.type)
     throw fieldError('type', `does not match the stored key, which is read as ${type.name}`);
-  requireKeyTypeEnabled(call, type);
   for (const latest of source.versions.slice(-1)) await requireConsistentKeyPair(call, type, latest);
   const before = readKeySettings(call.state, name);
   if (before !== undefined) {

@@ -16,29 +16,23 @@ async function publicKey(engine: EngineHarness, name: string): Promise<string> {
   return asString(Object.values(data?.['keys'] ?? {})[0]);
 }
 
-test.each(['mldsa-44', 'mldsa-65', 'mldsa-87'])(
-  'a %s key signs, and can be restored or imported only after the upgrade',
-  async (type) => {
-    const engine = mount();
-    await engine.request('write', 'keys/a', { type, ...exportableOptions });
-    const { data: signed } = await engine.request('write', 'sign/a', { input });
-    const { data: backup } = await engine.request('read', 'backup/a');
-    const older = tryEngine(transit, { random: randomBytes, factVersion: 2 });
-    await expect(older.request('write', 'keys/a', { type })).rejects.toThrow('finished upgrade');
-    const transfers = [
-      ['b', 'restore/b', backup],
-      ['c', 'keys/c/import', { type, public_key: await publicKey(engine, 'a') }],
-    ] as const;
-    for (const [name, path, body] of transfers) {
-      await engine.request('write', path, body);
-      expect((await engine.request('write', `verify/${name}`, { ...signed, input })).data).toEqual({ valid: true });
-      expect((await engine.request('write', `verify/${name}`, { ...signed, input: '' })).data).toEqual({
-        valid: false,
-      });
-      await expect(older.request('write', path, body)).rejects.toThrow('finished upgrade');
-    }
-  },
-);
+test.each(['mldsa-44', 'mldsa-65', 'mldsa-87'])('a %s key signs, and can be restored or imported', async (type) => {
+  const engine = mount();
+  await engine.request('write', 'keys/a', { type, ...exportableOptions });
+  const { data: signed } = await engine.request('write', 'sign/a', { input });
+  const { data: backup } = await engine.request('read', 'backup/a');
+  const transfers = [
+    ['b', 'restore/b', backup],
+    ['c', 'keys/c/import', { type, public_key: await publicKey(engine, 'a') }],
+  ] as const;
+  for (const [name, path, body] of transfers) {
+    await engine.request('write', path, body);
+    expect((await engine.request('write', `verify/${name}`, { ...signed, input })).data).toEqual({ valid: true });
+    expect((await engine.request('write', `verify/${name}`, { ...signed, input: '' })).data).toEqual({
+      valid: false,
+    });
+  }
+});
 
 test('two parties derive the same key, and derivation never overwrites a key', async () => {
   const engine = mount();

@@ -77,14 +77,6 @@ test.each(signers)(
   30_000,
 );
 
-test.each([...signers, 'x25519', 'x448'])('a %s key needs a finished upgrade', async (type) => {
-  const name = await create(type);
-  const older = tryEngine(transit, { random: randomBytes, factVersion: 2 });
-  const body = { type, public_key: await exportKey(`public-key/${name}`, 'pem'), ...(await read(`backup/${name}`)) };
-  for (const path of ['keys/a', 'keys/a/import', 'restore/a'])
-    await expect(older.request('write', path, body)).rejects.toThrow('finished upgrade');
-});
-
 test('Ed448 returns the signature of RFC 8032 §7.4', async () => {
   const key = hex(
     'c4eab05d357007c632f3dbb48489924d552b08fe0c353a0d4a1f00acda2c463afbea67c5e8d2877c5e3bc397a659949ef8021e954e0a12274e',

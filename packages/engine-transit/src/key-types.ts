@@ -10,11 +10,6 @@ interface Traits {
   readonly number: number;
   /** Name reported for each version when the key is read. */
   readonly label: string;
-  /**
-   * Minimum fact version (log format) required to create this key type. Older nodes could store such a key but not use
-   * it.
-   */
-  readonly since?: number;
 }
 
 export type KeyType =
@@ -83,7 +78,7 @@ function ec(bits: 256 | 384 | 521, number: number, microseconds: number): KeyTyp
 
 function otherEc(curve: string, bits: number, number: number, microseconds: number): KeyType {
   const name = `ecdsa-${curve.toLowerCase()}`;
-  return { family: 'ec', name, curve, bits, ...signs, number, microseconds, label: curve, since: 3 };
+  return { family: 'ec', name, curve, bits, ...signs, number, microseconds, label: curve };
 }
 
 function rsa(bits: number, number: number, microseconds: number): KeyType {
@@ -96,7 +91,7 @@ type SignatureCost = readonly [microseconds: number, signatureBytes: number];
 function mlDsa(level: number, number: number, arc: number, [microseconds, signatureBytes]: SignatureCost): KeyType {
   const name = `mldsa-${level}`;
   const oid = `2.16.840.1.101.3.4.3.${arc}`;
-  const traits = { ...signs, number, label: name, since: 3 };
+  const traits = { ...signs, number, label: name };
   return { family: 'mldsa', name, nodeName: `ml-dsa-${level}`, oid, microseconds, signatureBytes, ...traits };
 }
 
@@ -106,7 +101,7 @@ function raw(
   oid: string,
   [microseconds, signatureBytes]: SignatureCost = [0, 0],
 ): KeyType {
-  const traits = { ...signs, canSign: signatureBytes > 0, number, label: name, since: 3 };
+  const traits = { ...signs, canSign: signatureBytes > 0, number, label: name };
   return { family: 'raw', name, oid, microseconds, signatureBytes, ...traits };
 }
 

@@ -1,7 +1,6 @@
 import { readCounter } from '@lockstep/contract/counter';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { parsePolicyName } from '@lockstep/contract/policy-name';
 import { ignoreUpdates } from '@lockstep/contract/read-set';
 import { responseWrappingPolicyName, rootPolicyName } from './built-in.ts';
@@ -25,10 +24,6 @@ export function writePolicy(
   if (text.trim() === '')
     throw new LockstepError('invalid-input', "'policy' parameter not supplied or empty", { field: 'policy' });
   withFieldNameInErrors('policy', () => compilePolicy(text));
-  // Reject newer policy keywords until all nodes are upgraded. An older node could not compile the policy, and would
-  // deny every token that has it.
-  const [newKeyword] = /"scan"|"subscribe"|subscribe_event_types/.exec(text) ?? [];
-  if (newKeyword !== undefined) requireFactVersion(call, 3, `a policy with ${newKeyword}`);
   const isNew = ignoreUpdates(call.state, 'the text is replaced as a whole').get(policyStorageKey(name)) === undefined;
   if (isNew && readCounter(call.state.get(policyCountStorageKey)) >= policiesPerNamespaceMax)
     throw new LockstepError('failed-precondition', `the limit of ${policiesPerNamespaceMax} policies has been reached`);

@@ -3,7 +3,6 @@ import { parseArgs } from 'node:util';
 import { handleUncaughtDatabaseDriverError } from '@lockstep/contract/driver-errors';
 import type { Secret } from '@lockstep/contract/secret';
 import { type ConfigSource, type NodeConfig, readLogFlagsAndEnvironment, readStartConfig } from './node/config.ts';
-import { OutdatedBuildError } from './apply/outdated-build.ts';
 import { shutdownTimeoutMs } from './limits.ts';
 import { exitCodeDiskFailure, exitCodeOutdatedBuild } from './node/exit-codes.ts';
 import { toErrorLogFields, type Logger } from './telemetry/log.ts';
@@ -11,7 +10,7 @@ import { resolveNodeConfig } from './node/bootstrap/resolve-node-config.ts';
 import { deriveInitialRootToken } from './features/cluster/auto-join/initial-root-token.ts';
 import { type RunningNode, openNode } from './node/open-node.ts';
 import { formatLocalUrl } from './node/listener-config.ts';
-import { describeStartFailure } from './node/start-failure.ts';
+import { describeStartFailure, isVersionMismatch } from './node/start-failure.ts';
 import { exitCodeInterrupted, onStopSignals } from './node/stop-signals.ts';
 import { createNodeLogger, reloadLogLevel } from './node/node-logger.ts';
 import type { LogFlags } from './telemetry/log-config.ts';
@@ -30,7 +29,7 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
     if (isFatal) return;
     isFatal = true;
     log.error('fatal', toErrorLogFields(error));
-    process.exit(error instanceof OutdatedBuildError ? exitCodeOutdatedBuild : exitCodeDiskFailure);
+    process.exit(isVersionMismatch(error) ? exitCodeOutdatedBuild : exitCodeDiskFailure);
   };
   const onUncaught = (error: unknown): void => {
     if (handleUncaughtDatabaseDriverError(error)) log.error('driver-failed', toErrorLogFields(error));

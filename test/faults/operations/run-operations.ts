@@ -201,10 +201,10 @@ async function upgrade(run: Run): Promise<void> {
     await run.load.progress();
   }
   for (const one of run.machines) one.installation = run.current;
-  // This mount setting requires the newest fact version, so it must be rejected until the upgrade is finished.
-  const tune = 'lockstep secrets tune -audit-non-hmac-request-keys=common_name pki';
-  await assert.rejects(run.run(machine, tune), /needs a finished upgrade/);
-  await run.run(machine, `${readCodeBlocks('upgrade.md', 'Finish').join('')}${tune}`);
+  // A default quota requires the newest fact version, so it must be rejected until the upgrade is finished.
+  const setQuota = 'lockstep namespace quota -default max_tokens=2000';
+  await assert.rejects(run.run(machine, setQuota), /needs a finished upgrade/);
+  await run.run(machine, `${readCodeBlocks('upgrade.md', 'Finish').join('')}${setQuota}`);
 }
 
 async function recoverAdminPolicy(run: Run): Promise<void> {

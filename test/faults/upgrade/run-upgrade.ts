@@ -5,7 +5,7 @@ import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { exitCodeOutdatedBuild } from '@lockstep/server/node/exit-codes';
 import { exerciseEngines } from './use-engines.ts';
-import { exerciseNamespaces, requireNamespacesRefused } from './use-namespaces.ts';
+import { exerciseNamespaces } from './use-namespaces.ts';
 import { WriteWorkload } from './write-load.ts';
 
 /**
@@ -63,8 +63,7 @@ async function upgradeAndDowngrade(run: Run): Promise<void> {
   report('using the engines through both builds');
   await exerciseEngines(cluster, { maker: first, user: last });
   await exerciseEngines(cluster, { maker: last, user: first });
-  assert.equal(await recordsNewFacts(cluster, 'before'), false);
-  await requireNamespacesRefused(cluster, first);
+  assert.equal(await recordsNewFacts(cluster, first), false);
   await load.progress(writesForReports);
   assert.match((await cluster.call(first, 'POST', 'sys/cluster/upgrade', {})).text, /node-3 .* update it/);
   await replace(run, last, { by: 'stop', build: 'new' });
@@ -93,33 +92,24 @@ function requireHealthy({ nodes }: DevCluster): void {
   for (const { name, process, logFile } of nodes) {
     const log = readFileSync(logFile, 'utf8');
     assert(process.isRunning, `${name} has stopped: ${log.slice(-1_000)}`);
-    // Earlier builds log `state-corrupt` as `state-damaged`.
-    assert.equal(/^.*(state-differs|state-corrupt|state-damaged).*$/m.exec(log)?.[0], undefined);
+    assert.equal(/^.*(state-differs|state-corrupt).*$/m.exec(log)?.[0], undefined);
   }
 }
 
-/**
- * Returns whether the cluster uses the newest log format. Tests this by checking that wrong TOTP codes are
- * rate-limited, which requires format version 4.
- */
-async function recordsNewFacts(cluster: DevCluster, mount: string): Promise<boolean> {
-  const node = cluster.nodes[0] ?? assert.fail();
-  await cluster.call(node, 'POST', `sys/mounts/${mount}`, { type: 'totp' });
-  await cluster.call(node, 'POST', `${mount}/keys/a`, { generate: true, issuer: 'a', account_name: 'a', digits: 8 });
-  for (let attempt = 0; attempt < 10; attempt++) {
-    const { status, text } = await cluster.call(node, 'POST', `${mount}/code/a`, { code: '00000000' });
-    if (status === 429) return true;
-    assert.equal(status, 200, text);
-  }
+/** Returns whether a node of the new build accepts a default namespace quota, which requires fact version 6. */
+async function recordsNewFacts(cluster: DevCluster, node: DevNode): Promise<boolean> {
+  const { status, text } = await cluster.call(node, 'POST', 'sys/quotas/namespace-defaults', { max_tokens: 2_000 });
+  if (status < 300) return true;
+  assert.match(text, /upgrade finish/);
   return false;
 }
 
 async function finish({ cluster, load, report }: Run): Promise<void> {
-  await requireNamespacesRefused(cluster, await cluster.waitForLeader());
+  assert.equal(await recordsNewFacts(cluster, await cluster.waitForLeader()), false);
   await load.progress(writesForReports);
   const { status, text } = await cluster.call(await cluster.waitForLeader(), 'POST', 'sys/cluster/upgrade', {});
   assert.equal(status, 200, text);
-  assert.equal(await recordsNewFacts(cluster, 'after'), true);
+  assert.equal(await recordsNewFacts(cluster, await cluster.waitForLeader()), true);
   await exerciseNamespaces(cluster);
   report('the upgrade is finished, and namespaces work');
 }

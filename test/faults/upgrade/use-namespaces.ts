@@ -1,14 +1,6 @@
 import assert from 'node:assert/strict';
 import { isObject } from '@lockstep/contract/fields';
-import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
-
-/** Asserts that a node of the new build creates no namespace, which the previous build could not apply. */
-export async function requireNamespacesRefused(cluster: DevCluster, node: DevNode): Promise<void> {
-  const { status, text } = await cluster.call(node, 'POST', 'sys/namespaces/team', {});
-  assert.equal(status, 400, text);
-  assert.match(text, /upgrade finish/);
-  assert.equal((await cluster.call(node, 'GET', 'sys/namespaces/team')).status, 404);
-}
+import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 
 /** Creates a namespace with a secret and a token. Asserts that on every node, the token works there and only there. */
 export async function exerciseNamespaces(cluster: DevCluster): Promise<void> {

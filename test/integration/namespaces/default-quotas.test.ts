@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { playRecording } from '../../support/play-recording.fixture.ts';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
-import { readRecording, recordingsFolder } from '../../support/recording.fixture.ts';
+import { readRecording, oldestRecording } from '../../support/recording.fixture.ts';
 import { Session } from './tenants.fixture.ts';
 
 const path = 'sys/quotas/namespace-defaults';
@@ -72,7 +72,7 @@ it('keeps omitted and null fields, and rejects invalid ones', async () => {
 
 it('refuses defaults before fact version 6', async () => {
   await using opened = new AsyncDisposableStack();
-  const folder = join(recordingsFolder, 'v10');
+  const folder = oldestRecording;
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-default-quotas-'));
   opened.defer(() => rmSync(directory, { recursive: true }));
   const old = await playRecording(folder, { directory, from: 'the first entry' });

@@ -22,10 +22,10 @@ import {
   type RecordedRequest,
   type RecordReplayNode,
 } from '../../support/recorded-node.fixture.ts';
-import { readRecording, recordingsFolder } from '../../support/recording.fixture.ts';
+import { readRecording, oldestRecording } from '../../support/recording.fixture.ts';
 import { waitUntil } from '../../support/real-node.fixture.ts';
 
-const recording = join(recordingsFolder, 'v1');
+const recording = oldestRecording;
 const { rootToken, clusterId, staticKey } = readRecording(recording);
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-namespaces-'));
 const deadline = (): number => performance.now() + 30_000;
@@ -127,17 +127,16 @@ async function createBusyNamespace(
   return { id: String(getAt(data, 'id')), user: credentials.data?.['username'], leaseId: credentials.lease?.id, token };
 }
 
-test('a namespace needs a finished upgrade', { timeout: 60_000 }, async () => {
-  await expect(send('write', 'sys/namespaces/early')).rejects.toThrow('needs a finished upgrade');
+beforeAll(async () => {
   const fact = encodeFactVersionUpgrade(newestFactVersion);
   await node.host.recordFacts(
-    { facts: [{ mount: clusterMounts.system, factVersion: 1, fact }], expects: [] },
+    { facts: [{ mount: clusterMounts.system, factVersion: node.host.factVersion, fact }], expects: [] },
     deadline(),
   );
   await send('write', 'sys/leases/resume');
   await send('delete', 'sys/mounts/pki');
   while ((await sweepExpiredRecords(node.host, deadline())).keys > 0);
-});
+}, 60_000);
 
 test('no key, job or database user remains if the leader dies after each step (CVE-2026-42186)', {
   timeout: 180_000,

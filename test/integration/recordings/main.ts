@@ -9,7 +9,8 @@ process.exitCode = await main(process.argv[2]);
 
 async function main(requestedName: string | undefined): Promise<number> {
   mkdirSync(recordingsFolder, { recursive: true });
-  const name = requestedName ?? `v${readdirSync(recordingsFolder).length + 1}`;
+  const numbers = readdirSync(recordingsFolder).map((existing) => Number(existing.slice(1)));
+  const name = requestedName ?? `v${Math.max(0, ...numbers) + 1}`;
   const folder = join(recordingsFolder, name);
   if (!/^v\d{1,4}$/.test(name)) return fail(`invalid recording name "${name}"; use v followed by a number`);
   if (existsSync(folder)) return fail(`${relative(repositoryRoot, folder)} already exists; recordings are immutable`);

@@ -1,14 +1,18 @@
-import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { decodeControlEntry } from '@lockstep/server/apply/control-entry';
 import * as engines from '@lockstep/server/engines';
-import { openStateDb, type StateDb } from '@lockstep/storage/state-db';
+import type { StateDb } from '@lockstep/storage/state-db';
 import { getSnapshotsDirectory } from '@lockstep/storage/state-directory';
 import { readProtoLock } from '../../../scripts/proto-lock.ts';
 import { takeSnapshot } from './record.fixture.ts';
-import { type LogReplayStartPoint, playRecording } from '../../support/play-recording.fixture.ts';
+import {
+  installRecordedSnapshot,
+  type LogReplayStartPoint,
+  playRecording,
+} from '../../support/play-recording.fixture.ts';
 import type { RecordReplayNode } from '../../support/recorded-node.fixture.ts';
 import {
   computeSnapshotDigest,
@@ -51,26 +55,6 @@ async function computeStateDigest(state: StateDb, folder: string, directory: str
   );
 }
 
-/** Replaces empty lists in the matching fields with null, as Vault does for certificate and token roles. */
-function withNulls(data: unknown, fields: RegExp): object {
-  const isNull = (name: string, value: unknown): boolean =>
-    fields.test(name) && Array.isArray(value) && value.length === 0;
-  return Object.fromEntries(
-    Object.entries(data as object).map(([name, value]) => [name, isNull(name, value) ? null : value]),
-  );
-}
-
-/** Adjusts a response recorded by an older release to reflect intentional API changes made since then. */
-function upgradeExpectedResponse(path: string, data: unknown): unknown {
-  if (path === 'pki/config/crl') return { ...(data as object), expiry: '48h' };
-  if (path === 'auth/token/roles/nomad')
-    return { ...withNulls(data, /^allowed_entity_aliases$/), period: 3_600, token_type: 'default-service' };
-  if (path === 'auth/cert/certs/web') return withNulls(data, /^(allowed|required|ocsp)_/);
-  if (path === 'sys/mounts/pki') return { ...(data as object), deprecation_status: 'supported' };
-  const usage = 'crl-signing,issuing-certificates,ocsp-signing,read-only';
-  return path === 'pki/issuer/default' ? { ...(data as object), usage } : data;
-}
-
 async function expectRecordedResponses(node: RecordReplayNode, folder: string): Promise<void> {
   const { answers: responses, rootToken } = readRecording(folder);
   for (const { asked: request, data } of responses) {
@@ -78,32 +62,9 @@ async function expectRecordedResponses(node: RecordReplayNode, folder: string): 
     // Later versions may return additional fields.
     expect({ asked: request, data: reply.data }).toMatchObject({
       asked: request,
-      data: upgradeExpectedResponse(request.path, data),
+      data,
     });
   }
-}
-
-/** Installs the recorded snapshot into a new state directory and closes the state. */
-async function installRecordedSnapshot(folder: string, directory: string): Promise<void> {
-  const { clusterId, snapshot } = readRecording(folder);
-  const rethrow = (error: unknown): never => {
-    throw error;
-  };
-  const state = await openStateDb({
-    directory: join(directory, 'state'),
-    clusterId,
-    values: () => undefined,
-    hashKey: () => undefined,
-    onFatal: rethrow,
-    onSnapshotFailure: rethrow,
-  });
-  copyFileSync(
-    getRecordedSnapshotPath(folder),
-    join(getSnapshotsDirectory(join(directory, 'state')), `${snapshot.id}.part`),
-  );
-  const isInstalled = await new Promise<boolean>((resolve) => state.installSnapshot(snapshot, resolve));
-  await state.close();
-  expect(isInstalled).toBe(true);
 }
 
 describe.each(names)('recording %s', (name) => {

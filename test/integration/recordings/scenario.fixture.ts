@@ -60,7 +60,7 @@ export class BackwardCompatibilityScenario {
     await this.#write('old/data/a', { data: { of: 'a mount that is disabled' } });
     await this.#write('sys/mounts/pki', { type: 'pki', config: { max_lease_ttl: '87600h' } });
     await this.#recordFacts({
-      facts: [{ mount: rootNamespaceMounts.system, factVersion: 1, fact: encodeFactVersionUpgrade(1) }],
+      facts: [{ mount: rootNamespaceMounts.system, factVersion: 5, fact: encodeFactVersionUpgrade(5) }],
     });
     await this.#recordMembership();
     await this.#recordPolicies();
@@ -76,7 +76,7 @@ export class BackwardCompatibilityScenario {
     await this.#recordIssuers();
     await this.#recordTokens();
     const record = (path: string, facts: readonly Uint8Array[]): Promise<void> =>
-      this.#recordFacts({ facts: facts.map((fact) => ({ mount: this.#mountId(path), factVersion: 1, fact })) });
+      this.#recordFacts({ facts: facts.map((fact) => ({ mount: this.#mountId(path), factVersion: 5, fact })) });
     await runLoginScenario((request) => this.#send(request), record);
     await runAwsScenario((request) => this.#send(request));
     await runNamespaceLimitsScenario((request) => this.#send(request));
@@ -86,7 +86,7 @@ export class BackwardCompatibilityScenario {
     await runRawImportScenario((request) => this.#send(request));
     await runAccessScenario({
       send: (request) => this.#send(request),
-      record: (mount, facts) => this.#recordFacts({ facts: facts.map((fact) => ({ mount, factVersion: 1, fact })) }),
+      record: (mount, facts) => this.#recordFacts({ facts: facts.map((fact) => ({ mount, factVersion: 5, fact })) }),
       mountId: (path) => this.#mountId(path),
       certificate: testCaCertificatePem,
     });
@@ -172,7 +172,7 @@ export class BackwardCompatibilityScenario {
     await this.#recordFacts({
       facts: facts.map((fact) => ({
         mount: rootNamespaceMounts.system,
-        factVersion: 1,
+        factVersion: 5,
         fact: systemFacts.encode(fact),
       })),
     });
@@ -257,7 +257,7 @@ export class BackwardCompatibilityScenario {
     await this.#write('pki/tidy', { tidy_cert_store: true });
     const mount = this.#mountId('pki/issue');
     await this.#recordFacts({
-      facts: acmeScenarioFacts.map((fact) => ({ mount, factVersion: 1, fact: pkiFacts.encode(fact) })),
+      facts: acmeScenarioFacts.map((fact) => ({ mount, factVersion: 5, fact: pkiFacts.encode(fact) })),
     });
   }
 
@@ -287,7 +287,7 @@ export class BackwardCompatibilityScenario {
   /** Appends transactions whose preconditions fail, so that the log contains entries with no effect. */
   async #recordConflicts(): Promise<void> {
     const mount = this.#mountId('secret/data');
-    const fact: FactRecord = { mount: rootNamespaceMounts.system, factVersion: 1, fact: encodeFactVersionUpgrade(1) };
+    const fact: FactRecord = { mount: rootNamespaceMounts.system, factVersion: 5, fact: encodeFactVersionUpgrade(5) };
     await this.#recordFacts({ facts: [fact], expects: [{ kind: 'absent', mount, key: 'config' }] });
     await this.#recordFacts({ facts: [fact], expects: [{ kind: 'unchanged', mount, key: 'config', version: 1 }] });
   }

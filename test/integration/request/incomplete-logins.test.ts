@@ -1,5 +1,4 @@
 import { generateKeyPairSync, sign } from 'node:crypto';
-import { join } from 'node:path';
 import { pendingLoginsPerEntityMax } from '@lockstep/auth/identity/mfa/limits';
 import type { Reply } from '@lockstep/contract/engine';
 import { MountId } from '@lockstep/contract/ids';
@@ -11,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { computePasscode, getAt } from '../../support/login-mfa.fixture.ts';
 import { playRecording } from '../../support/play-recording.fixture.ts';
 import type { RecordReplayNode } from '../../support/recorded-node.fixture.ts';
-import { readRecording, recordingsFolder } from '../../support/recording.fixture.ts';
+import { readRecording, oldestRecording } from '../../support/recording.fixture.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 
 // A login commits its bookkeeping whichever step fails, and nothing else until it is complete. The node starts at fact
@@ -19,7 +18,7 @@ import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 type Data = { readonly [name: string]: unknown };
 
 const folder = createTemporaryFolder('lockstep-logins-');
-const recording = join(recordingsFolder, 'v10');
+const recording = oldestRecording;
 const token = readRecording(recording).rootToken;
 const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
 /** A hash of the password `first`. */

@@ -52,7 +52,7 @@ test('the cluster CA survives a forced restore, a restart before the unseal and 
   await target.stop();
   const ca = await generateClusterCa({ clusterId: 'attacker', random: randomBytes, nowMs: Date.now() });
   const fact = systemFacts.encode({ type: 'clusterCaCreated', ...ca });
-  const facts = [{ mount: rootNamespaceMounts.system, factVersion: 1, fact }];
+  const facts = [{ mount: rootNamespaceMounts.system, factVersion: 5, fact }];
   writeFileSync(file, encodeTransaction({ facts, expects: [], idempotency: undefined, restoredIndex: 0 }));
   await target.open();
   await target.call('PUT', 'sys/unseal', unseal);

@@ -6,13 +6,14 @@ import { encodeControlEntry } from '@lockstep/server/apply/control-entry';
 import { playRecording } from '../../support/play-recording.fixture.ts';
 import { openRecordReplayNode, type RecordReplayNode, waitForCondition } from '../../support/recorded-node.fixture.ts';
 import { takeSnapshot } from '../recordings/record.fixture.ts';
-import { readRecording, recordingsFolder } from '../../support/recording.fixture.ts';
+import { readRecordedLogEntries, readRecording, oldestRecording } from '../../support/recording.fixture.ts';
 import { openStateDb } from '@lockstep/storage/state-db';
 import { getSnapshotsDirectory } from '@lockstep/storage/state-directory';
 import { saveSnapshotToBuffer } from '../../support/save-to-memory.fixture.ts';
 
-const recording = join(recordingsFolder, 'v1');
+const recording = oldestRecording;
 const { clusterId, rootToken, staticKey, endMs } = readRecording(recording);
+const recordedEntryCount = readRecordedLogEntries(recording).length;
 let directory: string;
 let node: RecordReplayNode;
 afterEach(async () => {
@@ -69,6 +70,8 @@ async function* once(file: Uint8Array): AsyncGenerator<Uint8Array> {
 /** Stores the file on the node, as if a peer had sent it. */
 const deliverFile = (file: Buffer): Promise<unknown> => node.folder.write(once(file), () => undefined);
 const isPending = (): boolean => node.restores.pending !== undefined;
+/** Ignores the restore that the recording itself contains. */
+const isRestored = (): boolean => (node.state.restored?.index ?? 0) > recordedEntryCount;
 
 describe('a restore whose file is not available yet', () => {
   test('blocks all later entries, across restarts, until the file arrives', async () => {
@@ -123,7 +126,7 @@ test('repeats a restore if the state predates it but the control record is newer
   await write(2);
   const earlier = await takeSnapshot(node.state);
   proposeRestore(getFileId(file));
-  await waitForCondition('the restore is installed', () => node.state.restored !== undefined && !isPending());
+  await waitForCondition('the restore is installed', () => isRestored() && !isPending());
   const { controlIndex, controlRecord, appliedIndex } = node.state;
   const image = node.image();
   const folder = getSnapshotsDirectory(join(directory, 'state'));
@@ -157,7 +160,7 @@ test("advances the log time to the restore's time, also after a restart", async 
   await deliverFile(file);
   const later = node.clock.wallMs() + 3_600_000;
   proposeRestore(getFileId(file), later);
-  await waitForCondition('the restore is installed', () => node.state.restored !== undefined && !isPending());
+  await waitForCondition('the restore is installed', () => isRestored() && !isPending());
   expect(node.machine.lastTimeMs()).toBe(later);
   await restart();
   expect(node.machine.lastTimeMs()).toBe(later);

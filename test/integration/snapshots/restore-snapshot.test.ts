@@ -1,4 +1,4 @@
-import { newestFactVersion } from '@lockstep/contract/fact-version';
+import { newestFactVersion, oldestFactVersion } from '@lockstep/contract/fact-version';
 import { createHash, randomBytes } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -111,9 +111,14 @@ describe('a restore is rejected without changes', () => {
       },
     ],
     [
+      'for an older fact version than this build supports',
+      (file) => withHeader(file, { factVersion: oldestFactVersion - 1 }),
+      { code: 'failed-precondition', message: /uses fact version 4.*restore it on a cluster of build 827e6a6b/ },
+    ],
+    [
       "for another cluster's file",
       (file) => withHeader(file, { clusterId: 'other' }),
-      { code: 'failed-precondition', message: /belongs to cluster other, not recorded-v1: restore it by force/ },
+      { code: 'failed-precondition', message: /belongs to cluster other, not recorded-v12: restore it by force/ },
     ],
     [
       'for a modified header with a valid checksum',
@@ -282,7 +287,7 @@ describe('a restore', () => {
     const { node, save, restore, ask: sendRequest } = await open();
     const decide = (restoredIndex: number): Buffer => {
       const fact = policyFacts.encode({ type: 'policyWritten', name: 'late', text: 'path "a" { policy = "read" }' });
-      const facts = [{ mount: rootNamespaceMounts.policy, factVersion: 1, fact }];
+      const facts = [{ mount: rootNamespaceMounts.policy, factVersion: oldestFactVersion, fact }];
       return encodeTransaction({ facts, expects: [], idempotency: undefined, restoredIndex });
     };
     const record = (transaction: Buffer): Promise<unknown> =>
@@ -346,7 +351,7 @@ describe('a restore', () => {
     const facts = [
       encodeFactVersionUpgrade(newestFactVersion),
       ...mounts.map(({ id }) => systemFacts.encode({ type: 'mountDisabled', id })),
-    ].map((fact) => ({ mount: rootNamespaceMounts.system, factVersion: 1, fact }));
+    ].map((fact) => ({ mount: rootNamespaceMounts.system, factVersion: oldestFactVersion, fact }));
     await host.recordFacts({ facts, expects: [] }, performance.now() + 30_000);
     await ask({ operation: 'write', path: 'sys/namespaces/team' });
     await expect(restore(genuine, { force: true })).rejects.toThrow(/-force -verify/);

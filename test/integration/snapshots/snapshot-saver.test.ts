@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { playRecording } from '../../support/play-recording.fixture.ts';
 import type { RecordReplayNode } from '../../support/recorded-node.fixture.ts';
-import { recordingsFolder } from '../../support/recording.fixture.ts';
+import { oldestRecording } from '../../support/recording.fixture.ts';
 import { concurrentSnapshotSavesMax } from '@lockstep/storage/snapshot-archive/limits';
 import type { SnapshotSaver } from '@lockstep/server/features/snapshots/save-snapshot';
 import { createTestSnapshotSaver } from '../../support/save-to-memory.fixture.ts';
@@ -18,7 +18,7 @@ afterEach(async () => {
 
 async function openSaver(): Promise<SnapshotSaver> {
   directory = mkdtempSync(join(tmpdir(), 'lockstep-saver-'));
-  node = await playRecording(join(recordingsFolder, 'v1'), { directory, from: 'the first entry' });
+  node = await playRecording(oldestRecording, { directory, from: 'the first entry' });
   return createTestSnapshotSaver(node);
 }
 

@@ -1,13 +1,13 @@
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
-import { newestFactVersion } from '@lockstep/contract/fact-version';
+import { newestFactVersion, oldestFactVersion } from '@lockstep/contract/fact-version';
 import type { MemberStatusReport } from '@lockstep/core/members/member-reports';
 import type { BuildInfo } from '@lockstep/core/peers/node-report';
 import { expect, test } from 'vitest';
 import { playRecording } from '../../support/play-recording.fixture.ts';
-import { readRecording, recordingsFolder } from '../../support/recording.fixture.ts';
+import { oldestRecording, readRecording } from '../../support/recording.fixture.ts';
 import { getUpgradeStatus, buildUpgradeReply } from '@lockstep/server/features/cluster/upgrade';
 
 const next = newestFactVersion;
@@ -78,19 +78,24 @@ test.each<readonly [string, number, readonly (BuildInfo | undefined)[], object]>
 });
 
 test('raises the fact version only when an operator finishes the upgrade', async () => {
-  const folder = join(recordingsFolder, readdirSync(recordingsFolder).toSorted()[0] ?? '');
+  const folder = oldestRecording;
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-upgrade-'));
-  const node = await playRecording(folder, { directory, from: 'the first entry' });
+  const membership = { ...readRecording(folder).snapshot.membership, learners: [NodeId(5)] };
+  const node = await playRecording(folder, { directory, from: 'the first entry', membership });
   try {
     const token = readRecording(folder).rootToken;
     const callUpgrade = async (operation: 'read' | 'write', data = {}): Promise<unknown> =>
       (await node.send({ operation, path: 'sys/cluster/upgrade', data, token })).data;
-    // The replayed log adds node 2, which is not running and therefore blocks the upgrade.
-    await expect(callUpgrade('write')).rejects.toThrow('node 2 is unreachable: start it, or remove it');
-    await node.send({ operation: 'write', path: 'sys/cluster/remove', data: { node: '2' }, token });
-    expect(await callUpgrade('read')).toMatchObject({ fact_version: 1, next_fact_version: next, can_finish: true });
-    expect(await callUpgrade('write', { dry_run: true })).toMatchObject({ fact_version: 1 });
-    expect(node.host.factVersion).toBe(1);
+    // Node 5 is not running and therefore blocks the upgrade.
+    await expect(callUpgrade('write')).rejects.toThrow('node 5 is unreachable: start it, or remove it');
+    await node.send({ operation: 'write', path: 'sys/cluster/remove', data: { node: '5' }, token });
+    expect(await callUpgrade('read')).toMatchObject({
+      fact_version: oldestFactVersion,
+      next_fact_version: next,
+      can_finish: true,
+    });
+    expect(await callUpgrade('write', { dry_run: true })).toMatchObject({ fact_version: oldestFactVersion });
+    expect(node.host.factVersion).toBe(oldestFactVersion);
     expect(await callUpgrade('write')).toMatchObject({ fact_version: next, can_finish: false });
     expect(node.host.factVersion).toBe(next);
     // Finishing the upgrade is idempotent.

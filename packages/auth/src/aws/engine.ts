@@ -58,7 +58,6 @@ const routes: readonly Route<AwsFact>[] = [
 export const aws: Engine = defineEngine<AwsFact>({
   class: 'auth',
   kind: 'aws',
-  since: 5,
   description: 'Login with AWS IAM credentials',
   facts: awsFacts,
   vaultFields,

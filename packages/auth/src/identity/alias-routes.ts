@@ -97,7 +97,7 @@ function resetGroups(call: Call, before: Alias | undefined, after: Alias | undef
     const isTarget = group.id === after?.ownerId;
     const keepsAlias = isTarget && group.aliasId === after?.id;
     if (keepsAlias && hasSameName) continue;
-    if (call.factVersion >= 4) facts.push({ type: 'groupStored', ...group, memberEpoch: group.memberEpoch + 1 });
+    facts.push({ type: 'groupStored', ...group, memberEpoch: group.memberEpoch + 1 });
     if (isTarget && !keepsAlias && group.aliasId !== '') facts.push({ type: 'aliasRemoved', id: group.aliasId });
   }
   return facts;

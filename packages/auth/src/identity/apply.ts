@@ -1,5 +1,4 @@
 import { encodeCounter } from '@lockstep/contract/counter';
-import type { FactApplyContext } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import {
@@ -33,20 +32,16 @@ import {
 import { applyMfaFact } from './mfa/apply.ts';
 import { mfaSecretsStorageKey } from './mfa/keys.ts';
 
-export function applyIdentityFact(
-  state: WritableState,
-  fact: IdentityFact,
-  at: Pick<FactApplyContext, 'factVersion'>,
-): JsonObject | undefined {
+export function applyIdentityFact(state: WritableState, fact: IdentityFact): JsonObject | undefined {
   switch (fact.type) {
     case 'entityStored':
       storeEntity(state, fact);
-      return indexAliases(state, fact.aliasIds, at);
+      return indexAliases(state, fact.aliasIds);
     case 'entityRemoved':
       return removeEntity(state, fact.id);
     case 'aliasStored':
       storeAlias(state, fact);
-      return indexAliases(state, [fact.id], at);
+      return indexAliases(state, [fact.id]);
     case 'aliasRemoved':
       return removeAlias(state, fact.id);
     case 'aliasMetadataUpdated':
@@ -122,12 +117,7 @@ function storeAlias(state: WritableState, stored: Alias): undefined {
  * Adds aliases to the case-insensitive name index. Aliases stored by older releases are not indexed until they or their
  * entity are next written.
  */
-function indexAliases(
-  state: WritableState,
-  ids: readonly string[],
-  { factVersion }: Pick<FactApplyContext, 'factVersion'>,
-): undefined {
-  if (factVersion < 4) return;
+function indexAliases(state: WritableState, ids: readonly string[]): undefined {
   for (const id of ids) {
     const stored = read(state, aliasStorageKey(id), aliasCodec);
     if (stored === undefined || stored.name === lowercaseAliasName(stored.name)) continue;

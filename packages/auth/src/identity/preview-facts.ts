@@ -7,7 +7,6 @@ import type { IdentityFact } from './facts.generated.ts';
 export function previewStateAfterFacts(
   state: Pick<ReadableState, 'get'>,
   facts: readonly IdentityFact[],
-  factVersion: number,
 ): Pick<ReadableState, 'get'> {
   const changes = new Map<string, Uint8Array | undefined>();
   const overlay = (base: typeof state) => (key: string) => (changes.has(key) ? changes.get(key) : base.get(key));
@@ -17,6 +16,6 @@ export function previewStateAfterFacts(
     delete: (key) => changes.set(key, undefined),
     wake: () => {},
   };
-  for (const fact of facts) applyIdentityFact(preview, fact, { factVersion });
+  for (const fact of facts) applyIdentityFact(preview, fact);
   return { get: overlay(state) };
 }

@@ -88,11 +88,6 @@ export async function writeConfig(
     verifiesLocally: fields.verify_locally,
     usesAnnotations: fields.use_annotations_as_alias_metadata,
   };
-  if (config.usesAnnotations && call.factVersion < 4)
-    throw new LockstepError(
-      'failed-precondition',
-      'use_annotations_as_alias_metadata needs a finished upgrade; run `lockstep upgrade finish`',
-    );
   if (/[^!-~]/.test(config.reviewerToken))
     throw fieldError('token_reviewer_jwt', 'must be one line of printable ASCII without spaces');
   checkTlsCertificates(config.caCertificate, 'kubernetes_ca_cert');

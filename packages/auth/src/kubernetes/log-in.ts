@@ -46,7 +46,7 @@ export async function logIn(
       namespace: account.namespace,
       accountName: account.name,
       accountUid: account.uid,
-      jwt: call.factVersion >= 4 ? fields.jwt : '',
+      jwt: fields.jwt,
     }),
   };
 }

@@ -44,7 +44,7 @@ export function writeConfig(call: Call, input: LdapConfigInput): Decision<LdapFa
     connectSeconds: input.connection_timeout ?? before.connectSeconds,
     requestSeconds: input.request_timeout ?? before.requestSeconds,
     pageSize: Math.max(pageSize, 0),
-    isPagingDisabled: pageSize === -1 && call.factVersion >= 3,
+    isPagingDisabled: pageSize === -1,
     dereferences: input.dereference_aliases ?? before.dereferences,
     isCaseSensitive: input.case_sensitive_names ?? before.isCaseSensitive,
     usernameAsAlias: input.username_as_alias ?? before.usernameAsAlias,

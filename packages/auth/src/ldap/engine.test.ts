@@ -233,12 +233,6 @@ describe('a configuration', () => {
     expect(sizes).toEqual([-1, -1, 0]);
   });
 
-  it('stores max_page_size -1 as 0 until the upgrade is finished', async () => {
-    const tried = tryEngine(ldap, { random: randomBytes, factVersion: 2 });
-    await tried.request('write', 'config', { max_page_size: -1 });
-    expect((await tried.request('read', 'config')).data?.['max_page_size']).toBe(0);
-  });
-
   it('omits secrets on read and supports partial updates', async () => {
     const tried = createHarness();
     const { warnings } = await tried.request('write', 'config', { url: 'ldap://ldap.example.com', bindpass: 'hidden' });

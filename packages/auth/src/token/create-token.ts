@@ -137,7 +137,6 @@ function createService(
     isRenewable: request.renewable && ttl !== undefined,
     path: mode.path,
     ...tokenDefaults,
-    isIndexed: call.factVersion >= 2,
     boundCidrs: request.bound_cidrs,
     role: mode.role?.name ?? '',
     namespace: encodeNamespaceId(call.namespace.id),

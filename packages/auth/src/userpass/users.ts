@@ -60,7 +60,7 @@ export async function writeUser(call: Call, fields: UserInput): Promise<Decision
   const hasPassword = fields.password !== '' || fields.password_hash !== '';
   if (before === undefined && !hasPassword) throw new LockstepError('invalid-input', 'missing password');
   const passwordHash = hasPassword ? await resolvePasswordHash(call, fields) : (before?.passwordHash ?? '');
-  const isImported = fields.password_hash !== '' && call.factVersion >= 5;
+  const isImported = fields.password_hash !== '';
   const stored: User = {
     name: fields.username.toLowerCase(),
     uid: before?.uid ?? call.random(8).toString('hex'),

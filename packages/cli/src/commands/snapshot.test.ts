@@ -15,12 +15,12 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { openRealNode } from '@lockstep/test/support/real-node.fixture';
-import { recordingsFolder } from '@lockstep/test/support/recording.fixture';
+import { oldestRecording } from '@lockstep/test/support/recording.fixture';
 import { s3Servers, startS3 } from '@lockstep/server/features/snapshots/stores/s3-server.fixture';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { run } from '../program.ts';
 
-const recorded = join(recordingsFolder, 'v2');
+const recorded = oldestRecording;
 const sample = readFileSync(join(recorded, readdirSync(recorded).find((name) => name.endsWith('.saved')) ?? ''));
 const route = '/v1/sys/storage/raft/snapshot';
 
@@ -273,7 +273,7 @@ describe('save', () => {
     expect([code, token]).toEqual([0, 'token']);
     expect(readFileSync(file).equals(sample)).toBe(true);
     expect(statSync(file).mode & 0o777).toBe(0o600);
-    expect(out).toMatch(/cluster_id +recorded-v2\n/);
+    expect(out).toMatch(/cluster_id +recorded-v12\n/);
     expect(out).toMatch(/checksums +all hold\n/);
   });
 });
@@ -302,9 +302,9 @@ describe('inspect', () => {
     expect(JSON.parse(out)).toMatchObject({
       file_bytes: sample.length,
       file_sha256: sample.subarray(-32).toString('hex'),
-      cluster_id: 'recorded-v2',
+      cluster_id: 'recorded-v12',
       term: 1,
-      fact_version: 1,
+      fact_version: 5,
       seal_type: 'static',
     });
   });

@@ -8,8 +8,7 @@ import { findConnection } from './find-connection.ts';
 /** Deletes a connection. Its settings are retained until its last lease is revoked, so that no account is left behind. */
 export function deleteConnection(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
   if (findConnection(call.state, name) === undefined) return { reply: {} };
-  const retainUntilMs =
-    call.factVersion >= 4 ? call.now + call.mount.maxLeaseTtlSeconds * 1_000 + deletedConnectionExtraRetentionMs : 0;
+  const retainUntilMs = call.now + call.mount.maxLeaseTtlSeconds * 1_000 + deletedConnectionExtraRetentionMs;
   return buildDeletion([{ type: 'connectionDeleted', name, retainUntilMs }]);
 }
 

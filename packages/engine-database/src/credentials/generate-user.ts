@@ -36,7 +36,7 @@ export async function generateUser(
     revocationStatements,
     hosts: kind.findAccountHosts?.(role.creationStatements) ?? [],
   });
-  const fact = { type: 'userLeased', username, connection: call.factVersion >= 4 ? connection.name : '' } as const;
+  const fact = { type: 'userLeased', username, connection: connection.name } as const;
   return { username, drawn: generated, payload, fact };
 }
 

@@ -5,7 +5,6 @@ import { pki } from '../engine.ts';
 import { expiryScanStorageKey } from '../keys.ts';
 import { expiryScanBatchSizeMax } from '../limits.ts';
 import { issue, type TestPkiMount, createTestPkiMount, buildTestRoleFields } from '../pki-mount.fixture.ts';
-import { writeExpiryEventConfig } from './expiry-config.ts';
 
 const hour = 3600_000;
 const config = 'config/expiry-events';
@@ -72,10 +71,4 @@ test('emits an event only for the first revocation', async () => {
   expect(first.events).toMatchObject([{ type: 'pki/revoke', metadata: { serial_number, role: 'web' } }]);
   mount.record(first);
   expect((await mount.decide('write', 'revoke', { serial_number })).events).toBeUndefined();
-});
-
-test('the configuration is refused until the upgrade is finished', async () => {
-  const call = (await open()).call({ factVersion: 2 });
-  const values = { certificate_notice: 1, issuer_notice: 1, roles: [] };
-  expect(() => writeExpiryEventConfig(call, values)).toThrow('lockstep upgrade finish');
 });

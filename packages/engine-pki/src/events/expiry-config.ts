@@ -1,6 +1,5 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { durationField, type FieldSpecs, listField } from '@lockstep/contract/fields';
 import type { PkiFact } from '../facts.generated.ts';
 import { rolesPerExpiryEventFilterMax, resourceNameLengthMax } from '../limits.ts';
@@ -29,7 +28,6 @@ export function readExpiryEventConfig({ state }: Call): Decision<PkiFact> {
  * background scan restarts, so earlier warnings are sent again.
  */
 export function writeExpiryEventConfig(call: Call, values: Values): Decision<PkiFact> {
-  requireFactVersion(call, 3, 'reporting expiring certificates');
   const before = readExpiryScanState(call.state);
   const roles = values.roles ?? before.roles;
   if (roles.length > rolesPerExpiryEventFilterMax || roles.some((role) => role.length > resourceNameLengthMax))

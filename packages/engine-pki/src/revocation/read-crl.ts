@@ -167,9 +167,8 @@ function getOrSignCrl(
   found: ResolvedIssuer,
   { scope, entries, last }: Pick<CrlCache, 'entries' | 'last'> & { readonly scope: Scope },
 ): Promise<Crl> {
-  // CRL numbers include the time of the last snapshot restore, but older builds omit it. Leave it out until the cluster
-  // is upgraded, so that all nodes produce the same numbers.
-  const rollbackMs = call.factVersion >= 4 ? call.cluster.rollback().timeMs : 0;
+  // CRL numbers include the time of the last snapshot restore.
+  const rollbackMs = call.cluster.rollback().timeMs;
   const stored = decodeCrlConfig(call.state.get(crlConfigKey));
   // Treat a restore or recovery as a forced CRL rebuild, so that the CRL's thisUpdate time never decreases.
   const config = { ...stored, changedAtMs: Math.max(stored.changedAtMs, rollbackMs) };

@@ -12,6 +12,7 @@ import { fillEventMetadataFromWriteResult } from './event-history.ts';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { updateNamespaceUsage } from './namespace-usage.ts';
 import { OutdatedBuildError } from './outdated-build.ts';
+import { rejectOutdatedFact } from './outdated-data.ts';
 import type { LogEntryWriteBuffer } from '@lockstep/storage/state-db';
 import type { TransactionExpectation, Transaction } from './transaction.ts';
 import { markNamespaceIfCleanupDue } from './namespace-mounts.ts';
@@ -47,6 +48,7 @@ export interface TransactionApplyContext extends Omit<FactApplyContext, 'factVer
  *
  * @throws {OutdatedBuildError} If this build does not support one of the facts. The node must stop, or its state would
  * diverge from that of newer nodes.
+ * @throws {OutdatedDataError} If a fact is older than this build supports.
  */
 export function applyTransaction(
   writer: LogEntryWriteBuffer,
@@ -71,6 +73,7 @@ export function applyTransaction(
   const events: EventRecord[] = [];
   for (const record of transaction.facts) {
     requireSupportedFactVersion(record.factVersion, record.mount);
+    rejectOutdatedFact(record);
     const engine =
       record.mount === internalMountId
         ? createHostEngine(writer, { results, events })
@@ -94,7 +97,6 @@ export function applyTransaction(
       if (cause instanceof UnknownFactError)
         throw new OutdatedBuildError(`mount ${record.mount}: ${cause.message}`, { cause });
       writer.rollback();
-      if (record.factVersion < 4) writeLegacyFaultMarker(writer, record.mount, at);
       return { kind: 'failed', mount: record.mount, cause };
     }
   }
@@ -142,18 +144,4 @@ function createHostEngine(
       return applyHostFact(writer, fact);
     },
   };
-}
-
-/**
- * Writes the obsolete `faulted/` storage key. Nothing reads it, but older builds write it, and the state must be
- * identical on all nodes.
- */
-function writeLegacyFaultMarker(
-  writer: LogEntryWriteBuffer,
-  mount: MountId,
-  at: Omit<FactApplyContext, 'factVersion'>,
-): void {
-  writer.begin();
-  writer.mount(internalMountId).put(`faulted/${mount}`, Buffer.from(String(at.index)));
-  writer.commit();
 }

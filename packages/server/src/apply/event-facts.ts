@@ -11,7 +11,7 @@ export function buildEventFacts(
   events: readonly EngineEvent[] | undefined,
   factVersion: number,
 ): readonly FactRecord[] {
-  if (events === undefined || events.length === 0 || factVersion < 3) return [];
+  if (events === undefined || events.length === 0) return [];
   const records = events.map(({ type, path, dataPath = path, metadata, fromResult }) => ({
     type,
     mountPath,

@@ -12,5 +12,5 @@ export function buildVersionHistoryFacts(
   factVersion: number,
 ): readonly FactRecord[] {
   const fact = buildVersionHistoryFact(system, version);
-  return fact === undefined || factVersion < 3 ? [] : [{ mount: rootNamespaceMounts.system, factVersion, fact }];
+  return fact === undefined ? [] : [{ mount: rootNamespaceMounts.system, factVersion, fact }];
 }

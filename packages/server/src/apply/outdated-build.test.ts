@@ -1,16 +1,18 @@
-import { newestFactVersion } from '@lockstep/contract/fact-version';
+import { newestFactVersion, oldestFactVersion } from '@lockstep/contract/fact-version';
 import { LogIndex, MountId, TimeMs } from '@lockstep/contract/ids';
 import { encodeFactVersionUpgrade } from '@lockstep/engine-system/fact-version';
+import { auditFacts } from '@lockstep/engine-system/audit/facts.generated';
 import { mountDefaults } from '@lockstep/engine-system/facts';
 import { policyFacts } from '@lockstep/policy/facts.generated';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
 import { expect, test } from 'vitest';
 import { describeStartFailure } from '../node/start-failure.ts';
 import { exitCodeOutdatedBuild } from '../node/exit-codes.ts';
-import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
+import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { LogEntryWriteBuffer } from '@lockstep/storage/entry-writer';
 import { applyTransaction, type TransactionResult } from './apply-transaction.ts';
 import { OutdatedBuildError } from './outdated-build.ts';
+import { OutdatedDataError } from './outdated-data.ts';
 import type { FactRecord } from './transaction.ts';
 import { findEngineForMountId } from './mount-engines.ts';
 
@@ -85,15 +87,20 @@ test('an outdated node exits with a dedicated code and upgrade instructions', ()
   expect(message).toMatch(/^mount "a\/" is .*nothing is lost: install the build that the other nodes run/);
 });
 
-test.each([
-  [3, true],
-  [4, false],
-])(
-  'a failed apply at fact version %i writes the legacy marker: %s, and the mount stays usable',
-  (version, isMarked) => {
-    const writer = new LogEntryWriteBuffer(7, () => undefined);
-    expect(apply(writer, [record(rootNamespaceMounts.policy, policy.subarray(0, -1), version)]).kind).toBe('failed');
-    expect(writer.mount(internalMountId).get(`faulted/${rootNamespaceMounts.policy}`) !== undefined).toBe(isMarked);
-    expect(apply(writer, [record(rootNamespaceMounts.policy, policy, version)]).kind).toBe('applied');
-  },
-);
+test('a mount stays usable after a fact fails to apply', () => {
+  const writer = new LogEntryWriteBuffer(7, () => undefined);
+  expect(apply(writer, [record(rootNamespaceMounts.policy, policy.subarray(0, -1))]).kind).toBe('failed');
+  expect(writer.writes().size).toBe(0);
+  expect(apply(writer, [record(rootNamespaceMounts.policy, policy)]).kind).toBe('applied');
+});
+
+test.each([1, oldestFactVersion - 1])('a fact of version %i stops the node', (version) => {
+  const writer = new LogEntryWriteBuffer(7, () => undefined);
+  expect(() => apply(writer, [record(rootNamespaceMounts.policy, policy, version)])).toThrow(OutdatedDataError);
+});
+
+test('applies audit hashes that a node published before it had applied the bootstrap entry', () => {
+  const fact = auditFacts.encode({ type: 'chainHeadsReported', node: 1, heads: [] });
+  const writer = new LogEntryWriteBuffer(7, () => undefined);
+  expect(apply(writer, [record(rootNamespaceMounts.audit, fact, 1)]).kind).toBe('applied');
+});

@@ -17,6 +17,7 @@ import { logEntriesWithPreRestoreKeysMax } from '../limits.ts';
 import type { EventRecord } from './facts.generated.ts';
 import { writeLastRecovery } from './last-rollback.ts';
 import { internalMountId, rootNamespaceMounts, getSiblingMounts } from '@lockstep/storage/mounts';
+import { rejectOutdatedState } from './outdated-data.ts';
 import type { PendingWrites } from './pending-writes.ts';
 import { recordRecovery } from './recoveries.ts';
 import type { SealController } from './seal-controller.ts';
@@ -50,6 +51,8 @@ export class NodeStateMachine implements StateMachine {
   /** Committed seal configuration changes that must wait for an earlier snapshot restore to complete. */
   #deferredControl: CommittedEntry[] = [];
   #lastTimeMs = 0;
+  /** Set if this build does not support the state's fact version. No entry is applied afterwards. */
+  #isStateRefused = false;
 
   constructor(options: {
     readonly state: StateDb;
@@ -172,6 +175,7 @@ export class NodeStateMachine implements StateMachine {
 
   readonly apply = (entries: readonly CommittedEntry[]): boolean => {
     for (const entry of entries) this.#pendingWrites.committed(entry.index, entry.term);
+    if (this.#isStateRefused) return false;
     if (this.#sealController.isSealed || this.#state.isBehind || this.isCorrupt()) return false;
     const pending = this.#restores.pending;
     // Apply nothing while a snapshot with different encryption keys is being restored. Earlier log entries may no
@@ -219,15 +223,16 @@ export class NodeStateMachine implements StateMachine {
     return true;
   }
 
-  /** Stops the node if the state uses a fact version that is too new for this build. */
+  /** Stops the node if the state uses a fact version that is too new or too old for this build. */
   #requireKnownFacts(): void {
     try {
-      requireSupportedFactVersion(
-        readFactVersion(this.#state.mountState(rootNamespaceMounts.system)),
-        rootNamespaceMounts.system,
-      );
+      const system = this.#state.mountState(rootNamespaceMounts.system);
+      requireSupportedFactVersion(readFactVersion(system), rootNamespaceMounts.system);
+      if (this.#isBootstrapped()) rejectOutdatedState(system);
     } catch (error) {
-      if (!this.isCorrupt()) this.#onFatal(error);
+      if (this.isCorrupt()) return;
+      this.#isStateRefused = true;
+      this.#onFatal(error);
     }
   }
 
@@ -264,6 +269,8 @@ export class NodeStateMachine implements StateMachine {
           ),
         );
       }
+      // The only control entry with transactions is the bootstrap entry, which sets the first fact version.
+      if (entry.type === 'control') rejectOutdatedState(writer.mount(rootNamespaceMounts.system));
       events = results.flatMap((result) => (result.kind === 'applied' ? (result.events ?? []) : []));
       appendEvents(
         writer.mount(rootNamespaceMounts.event),
@@ -279,7 +286,8 @@ export class NodeStateMachine implements StateMachine {
     const { recovery } = decodeControlEntry(data);
     const system = writer.mount(rootNamespaceMounts.system);
     recordRecovery(system, recovery);
-    if (recovery === undefined || readFactVersion(system) < 4) return;
+    // A recovery before the bootstrap entry rolls nothing back, and must not make the state look bootstrapped.
+    if (recovery === undefined || !this.#isBootstrapped()) return;
     // Give the recovery a later timestamp than every earlier log entry, even if the recovering machine's clock is
     // behind.
     const timeMs = this.#advanceTime(writer, Math.max(recovery.atMs, this.#lastTimeMs + 1));

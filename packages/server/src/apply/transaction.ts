@@ -12,7 +12,7 @@ export type TransactionExpectation =
   | { readonly kind: 'token-alive'; readonly tokenId: string }
   /** Met if the timestamp of the log entry is earlier than `timeMs`. */
   | { readonly kind: 'before'; readonly timeMs: number }
-  /** Checked after the facts: they increase no namespace's usage beyond its quota. Requires fact version 5. */
+  /** Checked after the facts: they increase no namespace's usage beyond its quota. */
   | { readonly kind: 'within-quotas'; readonly limitsStorage: boolean };
 
 export interface FactRecord {

@@ -6,5 +6,5 @@ export const exitCodeCorrupt = 65;
  * EX_IOERR from sysexits: a write failed, so the disk's contents are uncertain. The supervisor should restart the node.
  */
 export const exitCodeDiskFailure = 74;
-/** EX_CONFIG from sysexits: the build is too old for its cluster. Restarting does not help. */
+/** EX_CONFIG from sysexits: the build is too old or too new for its cluster. Restarting does not help. */
 export const exitCodeOutdatedBuild = 78;

@@ -1,6 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { isDiskFailure } from '@lockstep/core/log/disk-failure';
 import { OutdatedBuildError } from '../apply/outdated-build.ts';
+import { OutdatedDataError } from '../apply/outdated-data.ts';
 import { exitCodeCorrupt, exitCodeDiskFailure, exitCodeOutdatedBuild } from './exit-codes.ts';
 
 const diskFailureHint =
@@ -11,10 +12,15 @@ export function describeStartFailure(error: unknown): { readonly message: string
   if (!(error instanceof Error)) return { message: String(error), exitCode: 1 };
   // Check this first: LevelDB writes while opening, so a full disk can cause any type of error.
   if (isDiskFailure(error)) return { message: `${error.message}; ${diskFailureHint}`, exitCode: exitCodeDiskFailure };
-  if (error instanceof OutdatedBuildError) return { message: error.message, exitCode: exitCodeOutdatedBuild };
+  if (isVersionMismatch(error)) return { message: error.message, exitCode: exitCodeOutdatedBuild };
   if (error instanceof LockstepError)
     return { message: error.message, exitCode: error.code === 'corrupt' ? exitCodeCorrupt : 1 };
   // System errors, such as a port in use or an unwritable directory, have a `syscall` property.
   const isSystemError = 'syscall' in error || error.message.startsWith('No address added');
   return { message: isSystemError ? error.message : (error.stack ?? error.message), exitCode: 1 };
+}
+
+/** Returns true if the node must stop because this build is too old or too new for the cluster's data. */
+export function isVersionMismatch(error: unknown): boolean {
+  return error instanceof OutdatedBuildError || error instanceof OutdatedDataError;
 }

@@ -1,6 +1,5 @@
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { durationField, type FieldValues, integerField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { generateUuid } from '@lockstep/contract/uuid';
@@ -71,7 +70,7 @@ export function createMethodRoutes(host: MfaEngineHost): readonly Route<Identity
       handle: (call, input) => {
         if (!/^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/.test(input.method_id))
           throw fieldError('method_id', 'must be a UUID in lower case');
-        return { ...storeMethod(call, host.readConfigs(call), buildMethod(input.method_id, input)), reply: {} };
+        return { ...storeMethod(host.readConfigs(call), buildMethod(input.method_id, input)), reply: {} };
       },
     }),
     route({
@@ -137,7 +136,7 @@ function writeMethod(call: Call, configs: MfaConfigChain, input: MethodInput): D
     id === '' ? configs[0].methods.find((method) => name !== '' && method.name === name) : findMfaMethod(configs, id);
   if (id !== '' && before === undefined) throw new LockstepError('not-found', `MFA method "${id}" does not exist`);
   const method = { ...buildMethod(before?.id ?? generateUuid(call.random), input), name: name || (before?.name ?? '') };
-  return { ...storeMethod(call, configs, method), reply: id === '' ? { data: { method_id: method.id } } : {} };
+  return { ...storeMethod(configs, method), reply: id === '' ? { data: { method_id: method.id } } : {} };
 }
 
 function buildMethod(id: string, input: MethodInput): MfaMethod {
@@ -153,8 +152,7 @@ function buildMethod(id: string, input: MethodInput): MfaMethod {
   };
 }
 
-function storeMethod(call: Call, configs: MfaConfigChain, method: MfaMethod): Omit<Decision<IdentityFact>, 'reply'> {
-  requireFactVersion(call, 5, 'login MFA');
+function storeMethod(configs: MfaConfigChain, method: MfaMethod): Omit<Decision<IdentityFact>, 'reply'> {
   requireNotInherited(configs, method.id);
   const others = configs[0].methods.filter(({ id }) => id !== method.id);
   if (method.name !== '' && others.some(({ name }) => name === method.name))

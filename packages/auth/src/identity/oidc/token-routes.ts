@@ -35,7 +35,7 @@ function getIssuerUrl(call: Call): string {
  */
 function pinDefaultIssuer(call: Call, decision: Decision<IdentityFact>): Decision<IdentityFact> {
   const config = readConfig(call);
-  if (config.issuer !== '' || config.defaultIssuer !== '' || call.factVersion < 4) return decision;
+  if (config.issuer !== '' || config.defaultIssuer !== '') return decision;
   return {
     ...decision,
     facts: [{ type: 'oidcConfigStored', issuer: '', defaultIssuer: call.cluster.address() }],

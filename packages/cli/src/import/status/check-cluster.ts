@@ -72,7 +72,7 @@ function checkQuietPeriod({ status }: StatusContext, forwarding: JsonObject, qui
   const since = getStringField(forwarding, 'recorded_since');
   const path = 'sys/forwarding/status';
   if (since === '') {
-    const next = 'Run lockstep upgrade finish, and write sys/forwarding again.';
+    const next = 'Write sys/forwarding again.';
     status.findings.push({
       kind: 'unchecked',
       path,

@@ -20,10 +20,7 @@ export interface ClusterWideAuditSearchRequest extends AuditSearchRequestToNode 
  *
  * @throws {LockstepError} The first member's error, if no member could be searched.
  */
-export type ClusterAuditSearch = (
-  call: Pick<Call, 'factVersion' | 'signal'>,
-  request: ClusterWideAuditSearchRequest,
-) => Promise<Reply>;
+export type ClusterAuditSearch = (call: Pick<Call, 'signal'>, request: ClusterWideAuditSearchRequest) => Promise<Reply>;
 
 type Peers = Pick<Consensus, 'status' | 'callMember'>;
 
@@ -41,7 +38,6 @@ export function createClusterAuditSearch(peers: Peers, local: Pick<NodeAuditSear
     const searchTarget = async ({ node, after }: Target): Promise<AuditSearchResponseFromNode> => {
       const own = { device: request.device, query: { ...request.query, after } };
       if (node === peers.status().id) return await local.search(own);
-      if (call.factVersion < 4) return createRefusal('searching other nodes needs lockstep upgrade finish');
       return await searchMember(peers, node, own);
     };
     const responses = await queue.run(() => {

@@ -62,14 +62,13 @@ export class AuditChainHeadPublisher {
   }
 
   async #publish(): Promise<void> {
-    const { devices, host, node } = this.#options;
+    const { devices, host, node, nodeName } = this.#options;
     const heads = devices.heads().filter(({ run, sequence }) => sequence > (this.#published.get(run) ?? 0));
     if (heads.length === 0) return;
     // Flush the audit logs first, so that a published hash never refers to a line lost in a power failure.
     await devices.sync();
     if (!this.#options.isReady()) return;
     const { factVersion, restoredIndex } = host;
-    const nodeName = factVersion >= 4 ? this.#options.nodeName : '';
     const chainHeads = heads.map(({ device, run, sequence, hash, timeMs }): ChainHead => {
       return { device, run, sequence, hash, timeMs, nodeName };
     });

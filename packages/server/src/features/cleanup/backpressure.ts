@@ -84,7 +84,6 @@ export class ExpiryBackpressure {
     try {
       const untilMs = (await this.#host.confirmRead(deadline)) + limitLifetimeMs;
       const { factVersion } = this.#host;
-      if (factVersion < 5) return;
       const limits: readonly IssuanceLimitSet[] = [
         ...[...allowances].map(([group, allowance]) => ({ group, allowance, untilMs })),
         ...lifted.map((group) => ({ group, allowance: 0, untilMs: 0 })),

@@ -1,7 +1,6 @@
 import { withCanonicalForm } from '@lockstep/contract/canonical';
 import type { Reply } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { booleanField, type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import { namespacePathLengthMax } from '@lockstep/engine-system/namespaces/limits';
 import type { ApiRequest } from '../../request/api-request.ts';
@@ -63,7 +62,6 @@ function subscribe(
   values: FieldValues<typeof fields>,
   { request, authorizedAt, unknownFields: [unknown] }: NodeCall<'token'>,
 ): NodeReply {
-  requireFactVersion(node.host, 3, 'a subscription to events');
   if (unknown !== undefined) throw fieldError(unknown, 'is not a subscription option');
   if (values.namespaces.some(({ length }) => length > namespacePathLengthMax))
     throw fieldError('namespaces', `must have patterns of at most ${namespacePathLengthMax} characters`);

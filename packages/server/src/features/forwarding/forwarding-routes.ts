@@ -7,7 +7,6 @@ import {
   createRouteFactory,
 } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { booleanField, durationField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ReadableState } from '@lockstep/contract/state';
@@ -148,7 +147,6 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
         requirePathOutsideNamespaces(call, mount);
         if (fields.hold_for < 1 || fields.hold_for > migrationWritePauseSecondsMax)
           throw fieldError('hold_for', `must be from 1s to ${migrationWritePauseSecondsMax}s`);
-        if (fields.hold) requireFactVersion(call, 3, 'holding the writes to a mount');
         const heldUntilMs = fields.hold ? call.now + fields.hold_for * 1000 : 0;
         if (readForwardedMounts(call.state).filter((other) => other.path !== mount).length >= forwardedMountsMax)
           throw new LockstepError('invalid-input', `at most ${forwardedMountsMax} mounts are forwarded`);

@@ -1,6 +1,5 @@
 import { type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { textField } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
 import { ignoreUpdates } from '@lockstep/contract/read-set';
@@ -56,7 +55,6 @@ export function migrationJournalRoutes(): readonly Route<ForwardingFact>[] {
       summary: 'Start a new journal of the writes that are forwarded for a mount',
       fields: { path },
       handle: (call, fields) => {
-        requireFactVersion(call, 3, 'switching a mount');
         const mount = `${fields.path}/`;
         if (!isMountForwarded(call.state, mount))
           throw new LockstepError('failed-precondition', `${mount} is not forwarded`);

@@ -25,7 +25,6 @@ import { fetchFromSourceVault } from './fetch-from-source-vault.ts';
 import { listedSourceVaultUsesMax, sourceVaultUseIntervalMs } from './limits.ts';
 import { parseTokenLookupResponse } from './source-vault-tokens.ts';
 
-const usageFactVersion = 5;
 const startUse = { kind: 'start', mount: '', operation: '', remoteAddress: '' };
 
 /** Records the latest use of the source Vault for each mount, and for its tokens, at most once per interval. */
@@ -43,8 +42,6 @@ export class SourceVaultUseRecorder {
    * @throws {LockstepError} `unavailable` if the use could not be recorded.
    */
   async record(use: SourceVaultUse): Promise<void> {
-    const { factVersion } = this.#host;
-    if (factVersion < usageFactVersion) return;
     const key = sourceVaultUseKey(use);
     const latest = readSourceVaultUse(this.#host.state(clusterMounts.forwarding), key);
     if (latest !== undefined && use.timeMs < latest.timeMs + sourceVaultUseIntervalMs) return;
@@ -68,9 +65,9 @@ export class SourceVaultUseRecorder {
 }
 
 /** Returns the fact that starts the records, unless they already cover the configured source Vault. */
-export function startUsageRecords({ state, factVersion, now }: Call): readonly ForwardingFact[] {
+export function startUsageRecords({ state, now }: Call): readonly ForwardingFact[] {
   const isStarted = readSourceVaultConfig(state) !== undefined && state.get(sourceVaultUseKey(startUse)) !== undefined;
-  return isStarted || factVersion < usageFactVersion ? [] : [{ type: 'sourceVaultUsed', ...startUse, timeMs: now }];
+  return isStarted ? [] : [{ type: 'sourceVaultUsed', ...startUse, timeMs: now }];
 }
 
 /** Returns the `sys/forwarding/status` route. */

@@ -16,7 +16,6 @@ import {
 import { readCounter } from '@lockstep/contract/counter';
 import { readForwardedMounts } from '@lockstep/engine-system/forwarding/records';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { rootNamespace } from '@lockstep/contract/ids';
 import { type Namespace, type NamespaceFact, namespaceCodec } from '@lockstep/engine-system/namespaces/facts.generated';
 import type { StateReader } from '../../request/host-interfaces.ts';
@@ -30,7 +29,6 @@ export function createNamespace(
   name: string,
   customMetadata: Namespace['customMetadata'],
 ): Decision<NamespaceFact> {
-  requireFactVersion(call, 5, 'creating a namespace');
   const parent = call.namespace;
   const ancestorIds = [...parent.ancestors, parent.id];
   const record: Namespace = {

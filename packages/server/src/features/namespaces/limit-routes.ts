@@ -171,7 +171,7 @@ export function accessRoutes(host: Pick<StateReader, 'state'>): readonly Route<N
       handle: (call, fields) => {
         const scope = requireNamespace(host, call, fields.path);
         const before = resolveAccess(call.state, scope);
-        return setAccess(call, scope, {
+        return setAccess(scope, {
           allowedAddresses: requireRules('allowed_addresses', fields.allowed_addresses ?? before.allowedAddresses),
           deniedAddresses: requireRules('denied_addresses', fields.denied_addresses ?? before.deniedAddresses),
           plugins: fields.plugins ?? before.plugins,
@@ -196,7 +196,7 @@ export function accessRoutes(host: Pick<StateReader, 'state'>): readonly Route<N
       operation: 'delete',
       summary: "Make a namespace inherit its parent's addresses and plugins",
       fields: target,
-      handle: (call, fields) => setAccess(call, requireNamespace(host, call, fields.path), undefined),
+      handle: (call, fields) => setAccess(requireNamespace(host, call, fields.path), undefined),
     }),
   ];
 }
@@ -207,9 +207,7 @@ function requireRules(field: string, rules: readonly string[]): readonly string[
   throw fieldError(field, `has "${invalid}", which is not an address such as 10.0.0.0/8 or 10.0.0.5:5432`);
 }
 
-function setAccess(call: Call, { id }: Scope, access: NamespaceAccess | undefined): Decision<NamespaceFact> {
-  if (call.factVersion < 5)
-    throw new LockstepError('failed-precondition', 'namespaces need a finished upgrade; run `lockstep upgrade finish`');
+function setAccess({ id }: Scope, access: NamespaceAccess | undefined): Decision<NamespaceFact> {
   return { facts: [{ type: 'namespaceAccessSet', id, access }], reply: {} };
 }
 

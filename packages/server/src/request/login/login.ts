@@ -140,7 +140,7 @@ export function findOrCreateLoginEntity(
   const scope = getCallScope(call);
   const state = host.state(scope.mounts.identity);
   const entity = resolveLoginEntity({ state, mountAccessor, login, now: call.now, random: call.random });
-  const preview = previewStateAfterFacts(state, entity.facts, call.factVersion);
+  const preview = previewStateAfterFacts(state, entity.facts);
   return { entity, identity: readIdentity(host, scope, entity.entityId, preview) };
 }
 

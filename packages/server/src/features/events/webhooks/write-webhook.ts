@@ -1,6 +1,5 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { assert, fieldError, LockstepError } from '@lockstep/contract/errors';
-import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { durationField, type FieldSpecs, integerField, textField } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import { caBundleLengthMax, checkTlsCertificates } from '@lockstep/x509/untrusted-key';
@@ -61,7 +60,6 @@ export const webhookFields: FieldSpecs<Values> = {
 
 /** Creates or changes a webhook. Omitted fields keep their values. */
 export function writeWebhook(host: TokenVerifier, call: Call, values: Values): Decision<WebhookFact> {
-  requireFactVersion(call, 3, 'a webhook');
   const { state, caller } = call;
   assert(caller !== undefined, 'a route that needs sudo has a caller');
   // Reject tokens issued by the Vault server being migrated from. Their entities do not exist in this cluster, so deny

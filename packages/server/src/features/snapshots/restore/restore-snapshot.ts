@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { LockstepError } from '@lockstep/contract/errors';
-import { newestFactVersion } from '@lockstep/contract/fact-version';
+import { newestFactVersion, oldestFactVersion, oldestSupportedBuild } from '@lockstep/contract/fact-version';
 import { LogIndex } from '@lockstep/contract/ids';
 import type { ConsensusNode } from '@lockstep/core/node';
 import type { SnapshotDownloader } from '@lockstep/core/peers/snapshot-transfer';
@@ -300,14 +300,19 @@ export class SnapshotRestorer {
 }
 
 /**
- * Rejects a snapshot whose data format is too new for this build. Also rejects another cluster's snapshot, unless the
- * restore is forced.
+ * Rejects a snapshot whose data format is too new or too old for this build. Also rejects another cluster's snapshot,
+ * unless the restore is forced.
  */
 function validateHeader(saved: SavedSnapshot, to: { readonly clusterId: string; readonly force: boolean }): void {
   if (saved.factVersion > newestFactVersion)
     throw new LockstepError(
       'failed-precondition',
       `the file was saved by version ${saved.program}, with facts of version ${saved.factVersion}; this version knows ${newestFactVersion}`,
+    );
+  if (saved.factVersion < oldestFactVersion)
+    throw new LockstepError(
+      'failed-precondition',
+      `the file uses fact version ${saved.factVersion}, but this build needs at least ${oldestFactVersion}: restore it on a cluster of build ${oldestSupportedBuild}, run lockstep upgrade finish there, and save a new snapshot`,
     );
   if (!to.force && saved.clusterId !== to.clusterId)
     throw new LockstepError(

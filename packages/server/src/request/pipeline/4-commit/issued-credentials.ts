@@ -76,11 +76,6 @@ function issueCredentials(host: Host, options: DecidedRequest): IssuedCredential
     return { ...noGrants, facts: markCubbyholeOwner(host, options.admitted) };
   const hasExternalEffect = effect !== undefined && options.admitted.engine.isSelfContained !== true;
   if (login === undefined && lease === undefined && !hasExternalEffect) return noGrants;
-  if (host.factVersion < 2)
-    throw new LockstepError(
-      'failed-precondition',
-      'this needs every member of the cluster to be upgraded: run `lockstep upgrade finish` once they are',
-    );
   if (hasExternalEffect && !host.areExternalCallsAllowed()) throw createExternalCallsPausedError();
   const newLease = lease === undefined ? undefined : buildLease(options, lease);
   const quotaExpects = newLease === undefined ? [] : checkLeaseQuotas(host, options.admitted.mount.view);
