@@ -40,6 +40,11 @@ export const createQuotaRoutes = (available: readonly MountableEngine[]): readon
   ...quotaConfigRoutes,
   ...createKindRoutes('rate-limit'),
   ...createKindRoutes('lease-count'),
+  createRateLimitRoute(available),
+  leaseCountRoute,
+];
+
+const createRateLimitRoute = (available: readonly MountableEngine[]): Route<SystemFact> =>
   route({
     operation: 'write',
     path: 'quotas/rate-limit/:name',
@@ -74,32 +79,32 @@ export const createQuotaRoutes = (available: readonly MountableEngine[]): readon
         role: fields.role,
       });
     },
-  }),
-  route({
-    operation: 'write',
-    path: 'quotas/lease-count/:name',
-    summary: 'Create or update a global or per-mount lease count quota',
-    fields: {
-      name,
-      path,
-      max_leases: integerField({ description: 'Maximum number of leases', required: true, min: 1 }),
-    },
-    handle: (call, fields) => {
-      if (fields.path !== '' && !readMountTable(call.state).byPath.has(fields.path))
-        throw fieldError('path', 'must be a mount, such as database/, or empty for a global quota');
-      return store(call, {
-        kind: 'lease-count',
-        name: fields.name,
-        path: fields.path,
-        milliRate: 0,
-        intervalSeconds: 0,
-        blockSeconds: 0,
-        leasesMax: fields.max_leases,
-        role: '',
-      });
-    },
-  }),
-];
+  });
+
+const leaseCountRoute: Route<SystemFact> = route({
+  operation: 'write',
+  path: 'quotas/lease-count/:name',
+  summary: 'Create or update a global or per-mount lease count quota',
+  fields: {
+    name,
+    path,
+    max_leases: integerField({ description: 'Maximum number of leases', required: true, min: 1 }),
+  },
+  handle: (call, fields) => {
+    if (fields.path !== '' && !readMountTable(call.state).byPath.has(fields.path))
+      throw fieldError('path', 'must be a mount, such as database/, or empty for a global quota');
+    return store(call, {
+      kind: 'lease-count',
+      name: fields.name,
+      path: fields.path,
+      milliRate: 0,
+      intervalSeconds: 0,
+      blockSeconds: 0,
+      leasesMax: fields.max_leases,
+      role: '',
+    });
+  },
+});
 
 /** Paths of the built-in mounts, which are not in the mount table. */
 const builtInPaths = ['sys/', 'identity/', 'cubbyhole/', 'auth/token/'];
