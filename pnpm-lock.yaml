@@ -807,18 +807,9 @@ importers:
       '@lockstep/engine-pki':
         specifier: workspace:*
         version: link:../packages/engine-pki
-      '@lockstep/engine-ssh':
-        specifier: workspace:*
-        version: link:../packages/engine-ssh
       '@lockstep/engine-system':
         specifier: workspace:*
         version: link:../packages/engine-system
-      '@lockstep/engine-totp':
-        specifier: workspace:*
-        version: link:../packages/engine-totp
-      '@lockstep/engine-transit':
-        specifier: workspace:*
-        version: link:../packages/engine-transit
       '@lockstep/policy':
         specifier: workspace:*
         version: link:../packages/policy

@@ -30,7 +30,7 @@ import { roleFields } from './role-fields.ts';
 import { roleSettingRoutes } from './role-settings.ts';
 import { secretIdAccessorField, secretIdField, secretIdFields } from './secret-id-fields.ts';
 import { writeRole } from './write-role.ts';
-import { commonTokenFields } from '../roles/common-token-fields.ts';
+import { tokenFormFields } from '../roles/token-form-fields.ts';
 
 const route = createRouteFactory<AppRoleFact>();
 const nameFields = { role_name: roleNameField };
@@ -49,7 +49,7 @@ interface ByAccessor {
 // biome-ignore format: a table, one row for each route
 const roles: readonly Route<AppRoleFact>[] = [
   route({ operation: 'list', path: 'role', summary: 'List roles', fields: paginationFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }) }),
-  route({ operation: 'write', path: 'role/:role_name', summary: 'Create or update a role', fields: { ...roleFields, ...nameFields }, exists: (call, fields) => appRoles.find(call.state, fields.role_name) !== undefined, form: { update: 'merge', common: [...commonTokenFields, 'secret_id_ttl', 'secret_id_num_uses'], actions: [{ title: 'Show the role ID', method: 'GET', path: 'role/{name}/role-id' }, { title: 'Generate a secret ID', method: 'POST', path: 'role/{name}/secret-id' }] }, handle: writeRole }),
+  route({ operation: 'write', path: 'role/:role_name', summary: 'Create or update a role', fields: { ...roleFields, ...nameFields }, exists: (call, fields) => appRoles.find(call.state, fields.role_name) !== undefined, form: { update: 'merge', common: [...tokenFormFields, 'secret_id_ttl', 'secret_id_num_uses'], actions: [{ title: 'Show the role ID', method: 'GET', path: 'role/{name}/role-id' }, { title: 'Generate a secret ID', method: 'POST', path: 'role/{name}/secret-id' }] }, handle: writeRole }),
   route({ operation: 'read', path: 'role/:role_name', summary: 'Read a role', fields: nameFields, handle: readRole }),
   route({ operation: 'delete', path: 'role/:role_name', summary: 'Delete a role and all its secret IDs', fields: nameFields, handle: (call, fields) => deleteRole(call, fields.role_name) }),
 ];

@@ -25,7 +25,7 @@ import { identityConfigFields, readIdentityConfig, writeIdentityConfig } from '.
 import { accountRolePrefix, clientConfigKey } from './keys.ts';
 import { logIn, loginFields, renewLogin } from './log-in.ts';
 import { awsRoles, formatRole, roleFields, writeRole } from './roles.ts';
-import { commonTokenFields } from '../roles/common-token-fields.ts';
+import { tokenFormFields } from '../roles/token-form-fields.ts';
 import { vaultFields } from './vault-fields.ts';
 
 const route = createRouteFactory<AwsFact>();
@@ -49,7 +49,7 @@ const routes: readonly Route<AwsFact>[] = [
   route({ operation: 'delete', path: 'config/sts/:account_id', summary: "Delete an account's role", fields: accountFields, handle: deleteAccountRole }),
   route({ operation: 'list', path: 'role', summary: 'List roles', fields: paginationFields, handle: listUnder(rolePrefix) }),
   route({ operation: 'list', path: 'roles', aliasOf: 'role', summary: 'List roles', fields: paginationFields, handle: listUnder(rolePrefix) }),
-  route({ operation: 'write', path: 'role/:role', summary: 'Create or update a role', fields: roleFields, exists: (call, { role }) => awsRoles.find(call.state, role) !== undefined, form: { update: 'merge', common: ['bound_iam_principal_arn', 'resolve_aws_unique_ids', ...commonTokenFields] }, handle: writeRole }),
+  route({ operation: 'write', path: 'role/:role', summary: 'Create or update a role', fields: roleFields, exists: (call, { role }) => awsRoles.find(call.state, role) !== undefined, form: { update: 'merge', common: ['bound_iam_principal_arn', 'resolve_aws_unique_ids', ...tokenFormFields] }, handle: writeRole }),
   route({ operation: 'read', path: 'role/:role', summary: 'Read a role', fields: nameFields, handle: (call, { role }) => ({ reply: { data: formatRole(awsRoles.require(call.state, role)) } }) }),
   route({ operation: 'delete', path: 'role/:role', summary: 'Delete a role', fields: nameFields, handle: (call, { role }) => buildDeletion(awsRoles.find(call.state, role) === undefined ? [] : [{ type: 'roleDeleted', name: role }]) }),
   route({ operation: 'write', path: 'login', summary: 'Log in with a signed sts:GetCallerIdentity request', fields: loginFields, isPublic: true, findLoginRole: (_state, { role = '' }) => role, handle: logIn }),

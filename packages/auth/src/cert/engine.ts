@@ -10,7 +10,7 @@ import { type CertFact, certFacts } from './facts.generated.ts';
 import { logIn, renewLogin } from './log-in.ts';
 import { configRoutes } from './settings.ts';
 import { certRoles, certRoleFields, formatCertRole, writeCertRole } from './roles.ts';
-import { commonTokenFields } from '../roles/common-token-fields.ts';
+import { tokenFormFields } from '../roles/token-form-fields.ts';
 
 const route = createRouteFactory<CertFact>();
 const nameFields = { name: roleNameField };
@@ -43,7 +43,7 @@ export const cert: Engine = defineEngine<CertFact>({
       form: {
         noun: 'role',
         update: 'merge',
-        common: ['certificate', 'allowed_common_names', 'allowed_dns_sans', ...commonTokenFields],
+        common: ['certificate', 'allowed_common_names', 'allowed_dns_sans', ...tokenFormFields],
       },
       handle: writeCertRole,
     }),

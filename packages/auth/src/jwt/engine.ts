@@ -19,7 +19,7 @@ import { logIn } from './log-in.ts';
 import { deleteExpiredOidcLogin, pollOidcLogin } from './poll.ts';
 import { roleFields } from './role-fields.ts';
 import { formatRole, jwtRoles, writeRole } from './write-role.ts';
-import { commonTokenFields } from '../roles/common-token-fields.ts';
+import { tokenFormFields } from '../roles/token-form-fields.ts';
 import { vaultFields } from './vault-fields.ts';
 
 const route = createRouteFactory<JwtFact>();
@@ -64,7 +64,7 @@ const routes: readonly Route<JwtFact>[] = [
   route({ operation: 'write', path: 'config', summary: 'Configure the trusted issuer', fields: configFields, form: { common: ['oidc_discovery_url', 'oidc_client_id', 'oidc_client_secret', 'default_role'], indicators: { oidc_client_secret: 'oidc_client_id' } }, handle: writeConfig }),
   route({ operation: 'read', path: 'config', summary: 'Read the configuration', fields: {}, handle: readConfig }),
   route({ operation: 'list', path: 'role', summary: 'List roles', fields: paginationFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }) }),
-  route({ operation: 'write', path: 'role/:name', summary: 'Create or update a role', fields: roleFields, exists: (call, { name }) => jwtRoles.find(call.state, name) !== undefined, form: { common: ['role_type', 'user_claim', 'bound_audiences', 'allowed_redirect_uris', 'bound_claims', ...commonTokenFields] }, handle: writeRole }),
+  route({ operation: 'write', path: 'role/:name', summary: 'Create or update a role', fields: roleFields, exists: (call, { name }) => jwtRoles.find(call.state, name) !== undefined, form: { common: ['role_type', 'user_claim', 'bound_audiences', 'allowed_redirect_uris', 'bound_claims', ...tokenFormFields] }, handle: writeRole }),
   route({ operation: 'read', path: 'role/:name', summary: 'Read a role', fields: nameFields, handle: (call, { name }) => ({ reply: { data: formatRole(jwtRoles.require(call.state, name)) } }) }),
   route({ operation: 'delete', path: 'role/:name', summary: 'Delete a role', fields: nameFields, handle: (call, { name }) => buildDeletion(jwtRoles.find(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }]) }),
   route({ operation: 'write', path: 'login', summary: 'Log in with a JWT', fields: { role, jwt: { ...jwtField, prompt: 'Token' } }, isPublic: true, findLoginRole: (state, fields) => fields.role || readDefaultRole(state), handle: logIn }),

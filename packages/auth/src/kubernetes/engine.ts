@@ -13,7 +13,7 @@ import { configFields, readConfig, writeConfig } from './cluster.ts';
 import { type KubernetesFact, kubernetesFacts } from './facts.generated.ts';
 import { logIn, renewLogin } from './log-in.ts';
 import { roleFields, formatRole, kubernetesRoles, writeRole } from './write-role.ts';
-import { commonTokenFields } from '../roles/common-token-fields.ts';
+import { tokenFormFields } from '../roles/token-form-fields.ts';
 
 const route = createRouteFactory<KubernetesFact>();
 const nameFields = { name: roleNameField };
@@ -31,7 +31,7 @@ const routes: readonly Route<KubernetesFact>[] = [
   route({ operation: 'write', path: 'config', summary: 'Configure the API server connection; optional when running in a pod', fields: configFields, form: { common: ['kubernetes_host', 'kubernetes_ca_cert', 'token_reviewer_jwt'] }, handle: writeConfig }),
   route({ operation: 'read', path: 'config', summary: 'Read the configuration', fields: {}, handle: readConfig }),
   route({ operation: 'list', path: 'role', summary: 'List roles', fields: paginationFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }) }),
-  route({ operation: 'write', path: 'role/:name', summary: 'Create or update a role', fields: roleFields, exists: (call, { name }) => kubernetesRoles.find(call.state, name) !== undefined, form: { update: 'merge', common: ['bound_service_account_names', 'bound_service_account_namespaces', 'audience', ...commonTokenFields] }, handle: writeRole }),
+  route({ operation: 'write', path: 'role/:name', summary: 'Create or update a role', fields: roleFields, exists: (call, { name }) => kubernetesRoles.find(call.state, name) !== undefined, form: { update: 'merge', common: ['bound_service_account_names', 'bound_service_account_namespaces', 'audience', ...tokenFormFields] }, handle: writeRole }),
   route({ operation: 'read', path: 'role/:name', summary: 'Read a role', fields: nameFields, handle: (call, { name }) => ({ reply: { data: formatRole(kubernetesRoles.require(call.state, name)) } }) }),
   route({ operation: 'delete', path: 'role/:name', summary: 'Delete a role', fields: nameFields, handle: (call, { name }) => buildDeletion(kubernetesRoles.find(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }]) }),
   route({ operation: 'write', path: 'login', summary: 'Log in with a service account token', fields: loginFields, isPublic: true, findLoginRole: (_state, { role = '' }) => role, handle: logIn }),

@@ -11,7 +11,7 @@ import { importPasswordRoute } from './import-password.ts';
 import { passwordBytesMax } from './limits.ts';
 import { logIn, renewLogin } from './log-in.ts';
 import { updateUser, passwordFields, policyFields, readUser, userFields, users, writeUser } from './users.ts';
-import { commonTokenFields } from '../roles/common-token-fields.ts';
+import { tokenFormFields } from '../roles/token-form-fields.ts';
 
 const route = createRouteFactory<UserpassFact>();
 const usernameFields = { username: userFields.username };
@@ -37,7 +37,7 @@ export const userpass: Engine = defineEngine<UserpassFact>({
       summary: 'Create or update a user',
       fields: userFields,
       exists: (call, fields) => users.find(call.state, fields.username) !== undefined,
-      form: { update: 'merge', common: ['password', ...commonTokenFields] },
+      form: { update: 'merge', common: ['password', ...tokenFormFields] },
       handle: writeUser,
     }),
     route({

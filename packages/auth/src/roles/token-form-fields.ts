@@ -1,2 +1,2 @@
 /** The token settings that the console shows first in the form of a role or user. */
-export const commonTokenFields: readonly string[] = ['token_policies', 'token_ttl'];
+export const tokenFormFields: readonly string[] = ['token_policies', 'token_ttl'];
