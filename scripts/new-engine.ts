@@ -1,24 +1,40 @@
-// Scaffolding for a new engine with working write, read, list and delete routes.
-import { readdirSync, readFileSync } from 'node:fs';
+// Scaffolding for a new secrets engine (templates in `new-engine/`) or auth method (`new-auth/`).
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { repositoryRoot } from './source-tree.ts';
 
-const templates = join(import.meta.dirname, 'new-engine');
+export type ScaffoldKind = 'engine' | 'auth';
 
-/** Returns a new engine's files, keyed by repository path. `name` is the lowercase mount type, such as `greeting`. */
-export function renderEngineFiles(name: string): ReadonlyMap<string, string> {
+const registryPath = 'packages/server/src/engines.ts';
+
+/** Returns the folder of a new engine or auth method. `name` is the lowercase mount type, such as `greeting`. */
+export function getScaffoldFolder(kind: ScaffoldKind, name: string): string {
+  return kind === 'auth' ? `packages/auth/src/${name}` : `packages/engine-${name}`;
+}
+
+/** Returns the files of a new engine or auth method, keyed by repository path. */
+export function renderScaffoldFiles(kind: ScaffoldKind, name: string): ReadonlyMap<string, string> {
+  const templates = join(import.meta.dirname, `new-${kind}`);
   const capital = name.charAt(0).toUpperCase() + name.slice(1);
+  const factVersion = readNewestFactVersion();
   const files = readdirSync(templates, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.txt'));
   return new Map(
     files.map((file) => {
-      const text = readFileSync(join(templates, file), 'utf8');
-      const relativePath = file.slice(0, -'.txt'.length);
-      const path =
-        relativePath === 'facts.proto'
-          ? `protos/lockstep/facts/${name}/v1/${relativePath}`
-          : `packages/engine-${name}/${relativePath}`;
-      return [path, text.replaceAll('{{name}}', name).replaceAll('{{Name}}', capital)];
+      const text = readFileSync(join(templates, file), 'utf8')
+        .replaceAll('{{name}}', name)
+        .replaceAll('{{Name}}', capital)
+        .replaceAll('{{factVersion}}', factVersion);
+      const folder = file === 'facts.proto.txt' ? `protos/lockstep/facts/${name}/v1` : getScaffoldFolder(kind, name);
+      return [`${folder}/${file.slice(0, -'.txt'.length)}`, text];
     }),
   );
+}
+
+function readNewestFactVersion(): string {
+  const path = 'packages/contract/src/fact-version.ts';
+  const version = /newestFactVersion = (\d+);/.exec(readFileSync(join(repositoryRoot, path), 'utf8'))?.[1];
+  if (version === undefined) throw new Error(`${path} does not define newestFactVersion`);
+  return version;
 }
 
 /** A file edit that registers a new engine. `text` is inserted in front of the existing string `before`. */
@@ -28,14 +44,15 @@ export interface TextInsertion {
   readonly text: string;
 }
 
-export function listEngineRegistrationEdits(name: string): readonly TextInsertion[] {
-  const member = `packages/engine-${name}`;
+export function listRegistrationEdits(kind: ScaffoldKind, name: string): readonly TextInsertion[] {
+  const register = (module: string): TextInsertion => ({
+    path: registryPath,
+    before: "export { kv } from '@lockstep/engine-kv/engine';",
+    text: `export { ${name}Engine } from '@lockstep/${module}/engine';\n`,
+  });
+  if (kind === 'auth') return [register(`auth/${name}`)];
   return [
-    {
-      path: 'packages/server/src/engines.ts',
-      before: "export { kv } from '@lockstep/engine-kv/engine';",
-      text: `export { ${name} } from '@lockstep/engine-${name}/engine';\n`,
-    },
+    register(`engine-${name}`),
     {
       path: 'packages/server/package.json',
       before: '    "@lockstep/engine-kv": "workspace:*",',
@@ -44,40 +61,20 @@ export function listEngineRegistrationEdits(name: string): readonly TextInsertio
     {
       path: 'packages/server/tsconfig.json',
       before: formatProjectReference('../../packages/engine-kv'),
-      text: formatProjectReference(`../../${member}`),
-    },
-    {
-      path: 'test/package.json',
-      before: '    "@lockstep/engine-kv": "workspace:*",',
-      text: `    "@lockstep/engine-${name}": "workspace:*",\n`,
-    },
-    {
-      path: 'test/tsconfig.json',
-      before: formatProjectReference('../packages/engine-kv'),
-      text: formatProjectReference(`../${member}`),
-    },
-    {
-      path: 'tsconfig.json',
-      before: formatProjectReference('packages/engine-kv'),
-      text: formatProjectReference(member),
-    },
-    {
-      path: 'test/repository/layers.ts',
-      before: "  'engine-kv': ['contract', 'protos'],",
-      text: `  'engine-${name}': ['contract'],\n`,
-    },
-    { path: 'test/repository/layers.ts', before: "  'engine-kv',", text: `  'engine-${name}',\n` },
-    {
-      path: 'test/integration/recordings/recorded.test.ts',
-      before: "import { kvFacts } from '@lockstep/engine-kv/facts.generated';",
-      text: `import { ${name}Facts } from '@lockstep/engine-${name}/facts.generated';\n`,
-    },
-    {
-      path: 'test/integration/recordings/recorded.test.ts',
-      before: '    kv: kvFacts,',
-      text: `    ${name}: ${name}Facts,\n`,
+      text: formatProjectReference(`../../packages/engine-${name}`),
     },
   ];
+}
+
+/** Reports whether an engine, an auth method or a proto package already has the name. */
+export function isNameInUse(name: string): boolean {
+  const protoFolder = `protos/lockstep/facts/${name}`;
+  const folders = [getScaffoldFolder('auth', name), getScaffoldFolder('engine', name), protoFolder];
+  const exported = readFileSync(join(repositoryRoot, registryPath), 'utf8').match(/(?<=export \{ )[^}]+/g) ?? [];
+  return (
+    folders.some((folder) => existsSync(join(repositoryRoot, folder))) ||
+    exported.some((names) => names.split(/\W+/).includes(name))
+  );
 }
 
 /** Formats a tsconfig project reference, with a trailing comma. */

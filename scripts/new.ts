@@ -1,45 +1,43 @@
-// `npm run generate -- engine NAME` creates a working engine package and registers it.
+// `npm run generate -- engine NAME` creates and registers a working secrets engine, and `… auth NAME` an auth method.
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { renderEngineFiles, listEngineRegistrationEdits } from './new-engine.ts';
+import { getScaffoldFolder, isNameInUse, listRegistrationEdits, renderScaffoldFiles } from './new-engine.ts';
 import { repositoryRoot } from './source-tree.ts';
 
-const usage = 'usage: npm run generate -- engine NAME      (one word in lower case, as in `secrets enable NAME`)';
+const usage = 'usage: npm run generate -- engine|auth NAME      (one word in lower case, as in `secrets enable NAME`)';
 
 function main([kind, name = '']: readonly string[]): number {
-  if (kind !== 'engine' || !/^[a-z][a-z0-9]{1,30}$/.test(name)) {
+  if ((kind !== 'engine' && kind !== 'auth') || !/^[a-z][a-z0-9]{1,30}$/.test(name)) {
     console.error(usage);
     return 2;
   }
-  if (existsSync(join(repositoryRoot, 'packages', `engine-${name}`))) {
-    console.error(`packages/engine-${name} already exists`);
+  if (isNameInUse(name)) {
+    console.error(`the name "${name}" is in use; choose another`);
     return 1;
   }
-  for (const [path, text] of renderEngineFiles(name)) {
+  // Prepare every edit before the first write, so that a failure changes nothing.
+  const edited = listRegistrationEdits(kind, name).map(({ path, before, text }) => {
+    const content = readFileSync(join(repositoryRoot, path), 'utf8');
+    if (!content.includes(before)) throw new Error(`${path} has no line ${before.trim()}; update new-engine.ts`);
+    return [path, content.replace(before, () => text + before)] as const;
+  });
+  const files = new Map([...renderScaffoldFiles(kind, name), ...edited]);
+  for (const [path, text] of files) {
     mkdirSync(dirname(join(repositoryRoot, path)), { recursive: true });
     writeFileSync(join(repositoryRoot, path), text);
-    console.log(`wrote    ${path}`);
+    console.log(`wrote ${path}`);
   }
-  for (const { path, before, text } of listEngineRegistrationEdits(name)) {
-    const content = readFileSync(join(repositoryRoot, path), 'utf8');
-    if (!content.includes(before))
-      throw new Error(`${path} has no line ${before.trim()}; register the engine there manually`);
-    writeFileSync(
-      join(repositoryRoot, path),
-      content.replace(before, () => text + before),
-    );
-    console.log(`extended ${path}`);
-  }
-  // Link the new package, then update the pnpm and proto lock files.
-  const written = [...renderEngineFiles(name).keys()].filter((path) => path.endsWith('.ts'));
-  if (!runScript('setup.mjs', '--change-lock') || !runScript('fix.ts', ...written)) return 1;
+  // An engine is a new package, which pnpm must link.
+  if (kind === 'engine' && !runScript('setup.mjs', '--change-lock')) return 1;
+  if (!runScript('fix.ts', ...[...files.keys()].filter((path) => path.endsWith('.ts')))) return 1;
   console.log(`
-Try the new engine:
-  npm test -- packages/engine-${name}
-  npm start                     then: scripts/lockstep secrets enable ${name}
-For the full test suite to pass, add its final facts to test/integration/recordings/scenario.fixture.ts, then run npm run generate -- recording.
-Update docs/reference/api.md with npm run generate -- api-docs, and add the engine to ARCHITECTURE.md's code map.`);
+Try it:
+  npm test -- ${getScaffoldFolder(kind, name)}
+  npm start                     then: scripts/lockstep ${kind === 'auth' ? 'auth' : 'secrets'} enable ${name}
+When its routes and facts are final, the full test suite needs two more steps:
+  npm run generate -- api-docs
+  npm run generate -- recording     after you add the facts to test/integration/recordings/scenario.fixture.ts`);
   return 0;
 }
 

@@ -82,6 +82,7 @@ export const systemTests: Tasks = {
 /** The names that `npm run generate` accepts. */
 export const generatorTasks: Tasks = {
   engine: { file: 'scripts/new.ts', args: ['engine'], summary: 'Create and register a new engine package' },
+  auth: { file: 'scripts/new.ts', args: ['auth'], summary: 'Create and register a new auth method' },
   protos: { file: 'scripts/generate-protos.ts', summary: 'Update the files that are generated from protos/' },
   'api-docs': {
     file: vitest,

@@ -77,7 +77,7 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
   ],
   docs: ['test/docs'],
   console: ['test/console'],
-  harnesses: ['benchmarks', 'test/faults', 'test/simulator'],
+  harnesses: ['benchmarks', 'test/faults', 'test/repository/new-engine.test.ts', 'test/simulator'],
   install: ['test/install'],
   kubernetes: ['test/kubernetes'],
   rotation: ['test/rotation'],

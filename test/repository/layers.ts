@@ -1,12 +1,8 @@
-const engines = [
-  'engine-system',
-  'engine-kv',
-  'engine-pki',
-  'engine-transit',
-  'engine-database',
-  'engine-ssh',
-  'engine-totp',
-];
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { repositoryRoot } from '../../scripts/source-tree.ts';
+
+const engines = readdirSync(join(repositoryRoot, 'packages')).filter((name) => name.startsWith('engine-'));
 
 /**
  * Allowed imports for each package. `contract` allows the whole package and `contract/ids` a single module. Entries are
@@ -33,8 +29,8 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   auth: ['contract', 'net', 'otp', 'protos', 'x509'],
   seal: ['contract', 'net', 'protos', 'x509/untrusted-key'],
   audit: ['contract', 'net', 'protos', 'x509/untrusted-key'],
-  'engine-system': ['contract', 'protos'],
-  'engine-kv': ['contract', 'protos'],
+  // An engine needs a row of its own only if it imports more than this.
+  ...Object.fromEntries(engines.map((engine) => [engine, ['contract', 'protos']])),
   'engine-pki': ['contract', 'protos', 'x509'],
   'engine-transit': ['contract', 'protos', 'x509'],
   'engine-ssh': ['contract', 'net', 'protos', 'x509'],

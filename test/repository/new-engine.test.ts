@@ -1,16 +1,161 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { expect, it } from 'vitest';
-import { renderEngineFiles, listEngineRegistrationEdits } from '../../scripts/new-engine.ts';
+// Generates a secrets engine and an auth method in a copy of the repository, and runs a node from that copy.
+import { spawnSync } from 'node:child_process';
+import { cpSync, globSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, relative } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
+import type * as probeFixtures from '../compatibility/route-probes/fixtures.ts';
+import type * as fuzzRoutes from '../faults/fuzz/routes.ts';
+import type * as realNode from '../support/real-node.fixture.ts';
 
-it('each insertion point for a new engine occurs exactly once', () => {
-  for (const { path, before } of listEngineRegistrationEdits('greeting'))
-    expect([path, readFileSync(join(repositoryRoot, path), 'utf8').split(before).length]).toEqual([path, 2]);
+const timeoutMs = 300_000;
+const copy = mkdtempSync(join(tmpdir(), 'lockstep-generate-'));
+const changedFiles = new Map<string, readonly string[]>();
+let node: realNode.RealNode;
+
+/** Replaces `setup.mjs` in the copy. It creates the links that pnpm would, because pnpm needs a registry. */
+const linkScript = `import { mkdirSync, symlinkSync } from 'node:fs';
+mkdirSync('packages/engine-greeting/node_modules/@lockstep', { recursive: true });
+symlinkSync('../../../contract', 'packages/engine-greeting/node_modules/@lockstep/contract');
+symlinkSync('../../../engine-greeting', 'packages/server/node_modules/@lockstep/engine-greeting');`;
+
+beforeAll(async () => {
+  const filter = (path: string): boolean =>
+    !/^(node_modules|dist|\.git|\.lockstep)$/.test(relative(repositoryRoot, path));
+  cpSync(repositoryRoot, copy, { recursive: true, verbatimSymlinks: true, filter });
+  symlinkSync(join(repositoryRoot, 'node_modules'), join(copy, 'node_modules'));
+  writeFileSync(join(copy, 'scripts/setup.mjs'), linkScript);
+  generate('engine', 'greeting');
+  generate('auth', 'badge');
+  cpSync(join(repositoryRoot, 'scripts/setup.mjs'), join(copy, 'scripts/setup.mjs'));
+  node = await (await importFromCopy<typeof realNode>('test/support/real-node.fixture.ts')).openRealNode();
+  await write('sys/mounts/greeting', { type: 'greeting' });
+  await write('sys/auth/badge', { type: 'badge' });
+}, timeoutMs);
+afterAll(async () => {
+  await node?.close();
+  rmSync(copy, { recursive: true, force: true });
 });
 
-it('a new engine has the standard files', () => {
-  const paths = [...renderEngineFiles('greeting').keys()];
-  for (const file of ['engine.ts', 'apply.ts', 'keys.ts', 'limits.ts', 'engine.test.ts'])
-    expect(paths).toContain(`packages/engine-greeting/src/${file}`);
+function run(...args: readonly string[]): void {
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd: copy, encoding: 'utf8' });
+  expect(status, stdout + stderr).toBe(0);
+}
+
+/** Reads the copy's files, without the proto lock file and the packages' `exports`, which `npm run fix` generates. */
+function readSources(): ReadonlyMap<string, string> {
+  const exclude = (path: string): boolean => /(^|\/)(node_modules|dist|testdata|lockstep\.lock\.json)$/.test(path);
+  const paths = globSync('**/*.{ts,tsx,mjs,json,yaml,proto,md}', { cwd: copy, exclude }).filter(
+    (path) => !exclude(path),
+  );
+  return new Map(
+    paths.map((path) => {
+      const text = readFileSync(join(copy, path), 'utf8');
+      return [path, path.endsWith('package.json') ? JSON.stringify({ ...JSON.parse(text), exports: undefined }) : text];
+    }),
+  );
+}
+
+function generate(kind: string, name: string): void {
+  const before = readSources();
+  run('scripts/new.ts', kind, name);
+  const changed = [...readSources()].filter(([path, text]) => before.get(path) !== text).map(([path]) => path);
+  changedFiles.set(kind, changed.filter((path) => !path.includes(`${name}/`)).sort());
+}
+
+function importFromCopy<Module>(path: string): Promise<Module> {
+  return import(join(copy, path));
+}
+
+async function write(path: string, body: { readonly [name: string]: unknown } = {}): Promise<{ data?: object }> {
+  const response = await node.call('POST', path, { body });
+  expect(response.status, JSON.stringify(response.body)).toBeLessThan(300);
+  return response.body;
+}
+
+async function createRole(role: string): Promise<{ readonly [name: string]: unknown }> {
+  await write(`auth/badge/role/${role}`);
+  return { role, ...(await write(`auth/badge/role/${role}/api-key`)).data };
+}
+
+const logIn = async (body: { readonly [name: string]: unknown }): Promise<number> =>
+  (await node.call('POST', 'auth/badge/login', { body, token: '' })).status;
+
+it('changes at most three files outside its own folders and generated files', () => {
+  expect(Object.fromEntries(changedFiles)).toEqual({
+    engine: ['packages/server/package.json', 'packages/server/src/engines.ts', 'packages/server/tsconfig.json'],
+    auth: ['packages/server/src/engines.ts'],
+  });
+});
+
+it.each([
+  ['auth', 'greeting'],
+  ['engine', 'badge'],
+  ['auth', 'oidc'],
+])('refuses to generate %s %s, because the name is in use', (kind, name) => {
+  const { status, stderr } = spawnSync(process.execPath, ['scripts/new.ts', kind, name], { cwd: copy });
+  expect([status, String(stderr)]).toEqual([1, expect.stringContaining('is in use')]);
+});
+
+it('generates code that compiles and passes its tests and the repository rules', { timeout: timeoutMs }, () => {
+  run('node_modules/typescript/bin/tsc', '-b', 'packages/engine-greeting', 'packages/auth');
+  const generated = ['packages/engine-greeting', 'packages/auth/src/badge'];
+  const rules = ['test/repository/layers.test.ts', 'test/repository/tidy.test.ts', 'canonical-routes.test.ts'];
+  run('node_modules/vitest/vitest.mjs', 'run', '--reporter=dot', ...generated, ...rules);
+});
+
+it('adds the routes to the API reference', { timeout: timeoutMs }, () => {
+  run('scripts/generate.ts', 'api-docs');
+  const page = readFileSync(join(copy, 'docs/reference/api.md'), 'utf8');
+  for (const path of ['greeting/items/{name}', 'auth/badge/login']) expect(page).toContain(`| \`${path}\` | POST |`);
+});
+
+it('adds the routes to the generated security tests', async () => {
+  const { engineMounts } = await importFromCopy<typeof probeFixtures>('test/compatibility/route-probes/fixtures.ts');
+  const { engineMountRequests } = await importFromCopy<typeof fuzzRoutes>('test/faults/fuzz/routes.ts');
+  for (const paths of [engineMounts.map(({ sysPath }) => sysPath), engineMountRequests.map(({ path }) => path)])
+    expect(paths).toEqual(expect.arrayContaining(['sys/mounts/greeting', 'sys/auth/badge']));
+});
+
+it.each([
+  ['/greeting/items/{name}', 'text'],
+  ['/auth/badge/login', 'api_key'],
+])('describes %s in the OpenAPI document, and marks %s as sensitive', async (path, field) => {
+  const { body } = await node.call('GET', 'sys/internal/specs/openapi');
+  const schema = ['paths', path, 'post', 'requestBody', 'content', 'application/json', 'schema'];
+  expect(body).toHaveProperty([...schema, 'properties', field, 'x-vault-displayAttrs', 'sensitive'], true);
+});
+
+it('never logs a secret field in plain text', async () => {
+  for (const [path, secret, other] of [
+    ['sys/mounts/greeting/tune', 'text', 'name'],
+    ['sys/auth/badge/tune', 'api_key', 'role'],
+  ] as const)
+    for (const setting of ['audit_non_hmac_request_keys', 'audit_non_hmac_response_keys']) {
+      const { body } = await node.call('POST', path, { body: { [setting]: [other, secret] } });
+      expect(body['errors']).toEqual([expect.stringContaining(`must not include "${secret}"`)]);
+      await write(path, { [setting]: [other] });
+    }
+  await write('greeting/items/a', { text: 'canary' });
+  expect((await node.call('GET', 'greeting/items/a')).body).toHaveProperty('data.text', 'canary');
+  const login = await createRole('audited');
+  expect(await logIn(login)).toBe(200);
+  expect(node.audited).toContain('"role":"audited"');
+  for (const secret of ['canary', login['api_key']]) expect(node.audited + node.logged).not.toContain(secret);
+});
+
+it("applies a role's rate limit quota to its logins", async () => {
+  const [limited, other] = [await createRole('limited'), await createRole('other')];
+  await write('sys/quotas/rate-limit/badge', { path: 'auth/badge/', role: 'limited', rate: 1, interval: '1h' });
+  expect([await logIn(limited), await logIn(limited), await logIn(other)]).toEqual([200, 429, 200]);
+});
+
+it('locks a role out until an operator unlocks it', async () => {
+  const login = await createRole('locked');
+  await write('sys/auth/badge/tune', { user_lockout_config: { lockout_threshold: '1' } });
+  expect([await logIn({ ...login, api_key: 'wrong' }), await logIn(login)]).toEqual([400, 400]);
+  const { body } = await node.call('GET', 'sys/auth/badge');
+  await write(`sys/locked-users/${String(Object(body['data']).accessor)}/unlock/locked`);
+  expect(await logIn(login)).toBe(200);
 });
