@@ -69,11 +69,11 @@ function guardConnections() {
 }
 
 /**
- * Returns the environment with the guard added. An environment without PATH stays as it is: the server starts its
+ * Returns the environment with the guard added. An empty environment stays as it is: the server starts its
  * plugins and isolated processes that way, and a plugin is not permitted to read this file.
  */
 function addGuard(env) {
-  if (env.PATH === undefined) return env;
+  if (Object.keys(env).length === 0) return env;
   const options = env.NODE_OPTIONS ?? '';
   return {
     ...env,

@@ -28,12 +28,12 @@ test('refuses a remote name in a worker thread', async () => {
 
 test.each([
   ['an inherited environment', undefined],
-  ['its own environment', { PATH: '/usr/bin:/bin' }],
+  ['its own environment', { HOME: folder }],
   ['its own NODE_OPTIONS', { PATH: '/usr/bin:/bin', NODE_OPTIONS: '--no-warnings' }],
 ])('refuses a remote name in a process that a shell starts with %s', async (_name, env) => {
   const args = ['-c', '"$0" -e "$1"; echo "disabled=$AWS_EC2_METADATA_DISABLED"', process.execPath, probe];
-  const { stdout } = await promisify(execFile)('sh', args, { env });
-  for (const output of [stdout, execFileSync('sh', args, { env, encoding: 'utf8' })]) {
+  const { stdout } = await promisify(execFile)('/bin/sh', args, { env });
+  for (const output of [stdout, execFileSync('/bin/sh', args, { env, encoding: 'utf8' })]) {
     expect(output).toContain(refusal);
     expect(output).toContain('disabled=true');
   }
