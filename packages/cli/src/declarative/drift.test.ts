@@ -89,8 +89,7 @@ const declareMounts = (...types: readonly string[]): object =>
   Object.fromEntries(types.map((type) => [type, { type }]));
 const identity = { 'entities/ann': { aliases: { userpass: 'ann' } }, 'entities/eve': {}, 'groups/admins': {} };
 const cluster = {
-  // A cluster file must declare KV version 1 as `kv`. The type `kv-v1` is always reported as drift.
-  mounts: declareMounts(...listMountTypes('secret').map((type) => (type === 'kv-v1' ? 'kv' : type))),
+  mounts: declareMounts(...listMountTypes('secret')),
   auth: declareMounts(...listMountTypes('auth')),
   pki: { pki: { common_name: 'Test CA', key_type: 'ec' } },
   objects,
