@@ -1,13 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import {
-  type FieldSpec,
-  integerField,
-  isObject,
-  objectField,
-  textField,
-  withExactNumbers,
-} from '@lockstep/contract/fields';
+import { integerField, isObject, objectField, textField, withExactNumbers } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ImportedVersion, KvFact } from './facts.generated.ts';
 import { retainedVersionsMax } from './limits.ts';
@@ -17,13 +10,7 @@ import { pathField, requireSecretPath } from './secret-path.ts';
 
 const timeLengthMax = 40;
 
-export const importFields: {
-  readonly path: FieldSpec<string>;
-  readonly versions: FieldSpec<JsonObject>;
-  readonly oldest_version: FieldSpec<number>;
-  readonly created_time: FieldSpec<string>;
-  readonly updated_time: FieldSpec<string>;
-} = {
+export const importFields = {
   path: pathField,
   versions: withExactNumbers(
     objectField({

@@ -1,6 +1,6 @@
 import type { Call } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpec, textField } from '@lockstep/contract/fields';
+import { textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { createPageLimitField } from '@lockstep/contract/list-page';
 import { chargeWorkBudget } from '@lockstep/contract/work-budget';
@@ -16,11 +16,7 @@ import { readMetadata, readSecretSettings } from './records.ts';
 import { formatSecretMetadata, createNotFoundError } from './replies.ts';
 import { pathField, requireFolderPath } from './secret-path.ts';
 
-export const listSecretsFields: {
-  readonly path: FieldSpec<string>;
-  readonly after: FieldSpec<string>;
-  readonly limit: FieldSpec<number>;
-} = {
+export const listSecretsFields = {
   path: pathField,
   after: textField({ description: 'Start after this name', default: '', max: secretPathLengthMax }),
   limit: createPageLimitField(listKeysMax),

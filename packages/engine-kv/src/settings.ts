@@ -1,17 +1,13 @@
 import { formatGoDuration } from '@lockstep/contract/duration';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, durationField, type FieldSpec, integerField } from '@lockstep/contract/fields';
+import { booleanField, durationField, integerField } from '@lockstep/contract/fields';
 import type { KvFact } from './facts.generated.ts';
 import { retainedVersionsMax } from './limits.ts';
 import { readKvConfig } from './records.ts';
 
 /** Fields shared by the mount's configuration and per-secret settings. Omitted fields are unchanged. */
-export const settingFields: {
-  readonly max_versions: FieldSpec<number | undefined>;
-  readonly cas_required: FieldSpec<boolean | undefined>;
-  readonly delete_version_after: FieldSpec<number | undefined>;
-} = {
+export const settingFields = {
   max_versions: integerField({
     description: 'Number of versions to retain; 0 uses the default',
     max: retainedVersionsMax,

@@ -2,7 +2,7 @@
 import type { KeyObject } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldSpecs, type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
+import { booleanField, type FieldSpec, integerField, textField, type FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { type PageRequest, slicePage } from '@lockstep/contract/list-page';
 import { generateKey } from '@lockstep/x509/generate-key';
@@ -21,16 +21,8 @@ import { parsePrivateKey } from './private-key.ts';
 import { parsePublicKey, toSshPublicKey, formatPublicKey } from './public-key.ts';
 import { type Issuers, readIssuers } from './records.ts';
 
-export interface AddIssuerRequest {
-  readonly private_key: string;
-  readonly public_key: string;
-  readonly generate_signing_key: boolean | undefined;
-  readonly key_type: string;
-  readonly key_bits: number;
-  readonly issuer_name: string;
-  readonly set_default: boolean;
-}
-export const addIssuerFields: FieldSpecs<AddIssuerRequest> = {
+export type AddIssuerRequest = FieldValues<typeof addIssuerFields>;
+export const addIssuerFields = {
   private_key: secretField(
     textField({
       description: 'CA private key in PEM, without a passphrase',

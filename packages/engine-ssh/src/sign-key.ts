@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors';
-import { durationField, type FieldSpecs, integerField, mapField, textField } from '@lockstep/contract/fields';
+import { durationField, integerField, mapField, textField, type FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser } from '@lockstep/contract/state';
 import { commaSeparatedField } from '@lockstep/contract/canonical';
@@ -26,16 +26,8 @@ import { roleNameField, fromNameValuePairs } from './write-role.ts';
 
 type StringMap = { readonly [name: string]: string };
 
-interface CertificateRequest {
-  readonly role: string;
-  readonly ttl: number;
-  readonly valid_principals: string | undefined;
-  readonly cert_type: string;
-  readonly key_id: string;
-  readonly critical_options: StringMap;
-  readonly extensions: StringMap;
-}
-const certificateFields: FieldSpecs<CertificateRequest> = {
+type CertificateRequest = FieldValues<typeof certificateFields>;
+const certificateFields = {
   role: roleNameField,
   ttl: durationField({ description: "Certificate TTL; defaults to the role's TTL", default: 0 }),
   valid_principals: commaSeparatedField(
@@ -47,19 +39,14 @@ const certificateFields: FieldSpecs<CertificateRequest> = {
   extensions: mapField({ description: 'Extensions to include in the certificate', default: {} }),
 };
 
-export interface SignRequest extends CertificateRequest {
-  readonly public_key: string;
-}
-export const signFields: FieldSpecs<SignRequest> = {
+export type SignRequest = FieldValues<typeof signFields>;
+export const signFields = {
   ...certificateFields,
   public_key: textField({ description: 'SSH public key to sign', default: '', max: publicKeyLengthMax }),
 };
 
-export interface IssueRequest extends CertificateRequest {
-  readonly key_type: string;
-  readonly key_bits: number;
-}
-export const issueFields: FieldSpecs<IssueRequest> = {
+export type IssueRequest = FieldValues<typeof issueFields>;
+export const issueFields = {
   ...certificateFields,
   key_type: textField({ description: 'Key type: rsa, ec or ed25519', default: 'rsa' }),
   key_bits: integerField({ description: 'Key size in bits; 0 selects 4096 for RSA and 256 for EC', default: 0 }),

@@ -3,12 +3,12 @@ import { LockstepError } from '@lockstep/contract/errors';
 import {
   booleanField,
   durationField,
-  type FieldSpecs,
   type FieldSpec,
   integerField,
   mapField,
   objectField,
   textField,
+  type FieldValues,
 } from '@lockstep/contract/fields';
 import type { Json, JsonObject } from '@lockstep/contract/json';
 import { commaSeparatedField } from '@lockstep/contract/canonical';
@@ -21,39 +21,7 @@ import { checkTemplates } from './templates.ts';
 
 type StringMap = { readonly [name: string]: string };
 
-export interface RoleRequest {
-  readonly role: string;
-  readonly key_type: string;
-  readonly default_user: string;
-  readonly allowed_users: string;
-  readonly allowed_domains: string;
-  readonly allowed_critical_options: string;
-  readonly allowed_extensions: string;
-  readonly default_critical_options: StringMap;
-  readonly default_extensions: StringMap;
-  readonly allow_user_certificates: boolean;
-  readonly allow_host_certificates: boolean;
-  readonly allow_bare_domains: boolean;
-  readonly allow_subdomains: boolean;
-  readonly allow_user_key_ids: boolean;
-  readonly allow_empty_principals: boolean;
-  readonly key_id_format: string;
-  readonly allowed_user_key_lengths: JsonObject;
-  readonly algorithm_signer: string;
-  readonly ttl: number;
-  readonly max_ttl: number;
-  readonly not_before_duration: number;
-  readonly issuer_ref: string;
-  readonly port: number;
-  readonly cidr_list: string;
-  readonly exclude_cidr_list: string;
-  readonly default_user_template: boolean;
-  readonly allowed_users_template: boolean;
-  readonly allowed_domains_template: boolean;
-  readonly default_extensions_template: boolean;
-  readonly allow_commas_in_identity_templates: boolean;
-  readonly allow_wildcards_in_identity_templates: boolean;
-}
+export type RoleRequest = FieldValues<typeof roleFields>;
 
 const sshPort = 22;
 
@@ -68,7 +36,7 @@ const list = (description: string): FieldSpec<string> =>
   );
 const flag = (description: string): FieldSpec<boolean> => booleanField({ description, default: false });
 
-export const roleFields: FieldSpecs<RoleRequest> = {
+export const roleFields = {
   role: roleNameField,
   key_type: textField({ description: 'ca for certificates, otp for one-time passwords', default: '' }),
   default_user: commaSeparatedField(

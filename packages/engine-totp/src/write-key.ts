@@ -3,10 +3,10 @@ import { LockstepError } from '@lockstep/contract/errors';
 import {
   booleanField,
   durationField,
-  type FieldSpecs,
   type FieldSpec,
   integerField,
   textField,
+  type FieldValues,
 } from '@lockstep/contract/fields';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { renderQrCodePng } from '@lockstep/otp/barcode';
@@ -22,28 +22,14 @@ import { buildOtpauthUrl } from '@lockstep/otp/totp';
 import type { TotpFact, TotpKey } from './facts.generated.ts';
 import { readTotpKey, readUsedTimeSteps } from './records.ts';
 
-export interface WriteTotpKeyRequest {
-  readonly name: string;
-  readonly generate: boolean;
-  readonly exported: boolean;
-  readonly key_size: number;
-  readonly qr_size: number;
-  readonly url: string;
-  readonly key: string;
-  readonly issuer: string;
-  readonly account_name: string;
-  readonly algorithm: string;
-  readonly digits: number;
-  readonly period: number;
-  readonly skew: number;
-}
+export type WriteTotpKeyRequest = FieldValues<typeof keyFields>;
 export const nameField: FieldSpec<string> = textField({
   description: 'Name of the key',
   required: true,
   max: totpNameLengthMax,
 });
 const anyInteger = { min: Number.MIN_SAFE_INTEGER };
-export const keyFields: FieldSpecs<WriteTotpKeyRequest> = {
+export const keyFields = {
   name: nameField,
   generate: booleanField({ description: 'Generate the key instead of importing one', default: false }),
   exported: booleanField({ description: 'Return the URL and QR code of a generated key', default: true }),

@@ -1,6 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldSpecs, textField } from '@lockstep/contract/fields';
+import { booleanField, textField, type FieldValues } from '@lockstep/contract/fields';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { decodeBackup, encodeBackup } from './backup-format.ts';
@@ -30,12 +30,8 @@ export async function backupKey(call: Call, { name }: { readonly name: string })
   };
 }
 
-export interface RestoreRequest {
-  readonly name: string;
-  readonly backup: string | undefined;
-  readonly force: boolean;
-}
-export const restoreFields: FieldSpecs<RestoreRequest> = {
+export type RestoreRequest = FieldValues<typeof restoreFields>;
+export const restoreFields = {
   name: textField({
     description: 'Name of the restored key; defaults to the name in the backup',
     default: '',

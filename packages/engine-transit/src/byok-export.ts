@@ -1,7 +1,7 @@
 import { constants, publicEncrypt } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpecs, textField } from '@lockstep/contract/fields';
+import { textField, type FieldValues } from '@lockstep/contract/fields';
 import { wrapKey } from './ciphers.ts';
 import { selectExportVersions } from './export-key.ts';
 import type { KeyVersion, TransitFact } from './facts.generated.ts';
@@ -12,13 +12,8 @@ import { formatKeyVersionMap } from './read-key.ts';
 import { loadPrivateKey, loadPublicKey, requireUsableKey, selectEncryptionVersion } from './usable-key.ts';
 import { exportVersionField } from './input-fields.ts';
 
-export interface ByokExportRequest {
-  readonly destination: string;
-  readonly source: string;
-  readonly version: string;
-  readonly hash: string;
-}
-export const byokExportFields: FieldSpecs<ByokExportRequest> = {
+export type ByokExportRequest = FieldValues<typeof byokExportFields>;
+export const byokExportFields = {
   destination: textField({
     description: "Name of the RSA key in this mount that holds the destination's wrapping key",
     required: true,

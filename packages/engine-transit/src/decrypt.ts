@@ -1,6 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors';
-import type { FieldSpecs } from '@lockstep/contract/fields';
+import type { FieldSpecs, FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { requireBase64 } from './base64.ts';
 import { createBatchFields, buildBatchReply, type BatchRequest, batchItemReferenceField, runBatch } from './batches.ts';
@@ -26,19 +26,13 @@ import {
 } from './usable-key.ts';
 import { decodeVersionedPayload, parseVersionPrefixedValue } from './versioned-text.ts';
 
-interface CiphertextItem {
-  readonly ciphertext: string | undefined;
-  readonly context: string;
-  readonly associated_data: string;
-}
-const ciphertextFields: FieldSpecs<CiphertextItem> = {
+type CiphertextItem = FieldValues<typeof ciphertextFields>;
+const ciphertextFields = {
   ciphertext: createBase64InputField('Ciphertext returned by the encrypt endpoint'),
   context: derivationContextField,
   associated_data: associatedDataField,
 };
-interface RewrapItem extends CiphertextItem {
-  readonly key_version: number;
-}
+type RewrapItem = FieldValues<typeof rewrapItemFields>;
 
 export interface DecryptRequest extends CiphertextItem, BatchRequest {}
 export const decryptFields: FieldSpecs<DecryptRequest> = {
@@ -46,7 +40,7 @@ export const decryptFields: FieldSpecs<DecryptRequest> = {
   ...createBatchFields(ciphertextFields),
 };
 export interface RewrapRequest extends RewrapItem, BatchRequest {}
-const rewrapItemFields: FieldSpecs<RewrapItem> = { ...ciphertextFields, key_version: keyVersionField };
+const rewrapItemFields = { ...ciphertextFields, key_version: keyVersionField };
 export const rewrapFields: FieldSpecs<RewrapRequest> = { ...rewrapItemFields, ...createBatchFields(rewrapItemFields) };
 
 export async function decrypt(call: Call, request: DecryptRequest): Promise<Decision<TransitFact>> {

@@ -2,7 +2,7 @@
 import { diffieHellman, type KeyObject } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpecs, textField } from '@lockstep/contract/fields';
+import { textField, type FieldValues } from '@lockstep/contract/fields';
 import { createDefaultKeySettings, requireKeyName, requireKeyType } from './create-key.ts';
 import type { TransitFact } from './facts.generated.ts';
 import { buildImportedVersion, parsePrivateKeyMaterial, requirePublicKey } from './import-key.ts';
@@ -11,15 +11,8 @@ import { supportsKeyAgreement } from './key-types.ts';
 import { readKeySettings } from './records.ts';
 import { deriveContextKey, loadPrivateKey, requireUsableKey, selectEncryptionVersion } from './usable-key.ts';
 
-export interface DeriveKeyRequest {
-  readonly name: string;
-  readonly base_key_name: string;
-  readonly base_key_version: number;
-  readonly peer_public_key: string;
-  readonly derived_key_type: string;
-  readonly key_derivation_algorithm: string;
-}
-export const deriveKeyFields: FieldSpecs<DeriveKeyRequest> = {
+export type DeriveKeyRequest = FieldValues<typeof deriveKeyFields>;
+export const deriveKeyFields = {
   name: keyNameField,
   base_key_name: { ...keyNameField, description: 'An ECDSA, X25519 or X448 key of this mount' },
   base_key_version: keyVersionField,

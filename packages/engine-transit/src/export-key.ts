@@ -1,6 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpecs, textField } from '@lockstep/contract/fields';
+import { textField, type FieldValues } from '@lockstep/contract/fields';
 import { encodePem } from '@lockstep/x509/pem';
 import type { KeySettings, KeyVersion, NumberedVersion, TransitFact } from './facts.generated.ts';
 import { exportVersionField, keyNameField } from './input-fields.ts';
@@ -10,13 +10,8 @@ import { formatKeyVersionMap, formatCertificateChain, readKeyVersions, formatPub
 import { getOldestVersion, readKeySettings, readKeyVersion } from './records.ts';
 import { loadPrivateKey, requireKeyNotSoftDeleted, getKeyType } from './usable-key.ts';
 
-export interface ExportRequest {
-  readonly name: string;
-  readonly type: string;
-  readonly version: string;
-  readonly format: string;
-}
-export const exportFields: FieldSpecs<ExportRequest> = {
+export type ExportRequest = FieldValues<typeof exportFields>;
+export const exportFields = {
   name: keyNameField,
   type: textField({
     description: 'encryption-key, signing-key, hmac-key, public-key or certificate-chain',

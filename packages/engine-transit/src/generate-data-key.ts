@@ -1,20 +1,13 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpecs, integerField, textField } from '@lockstep/contract/fields';
+import { integerField, textField, type FieldValues } from '@lockstep/contract/fields';
 import { encryptPlaintext } from './encrypt.ts';
 import type { TransitFact } from './facts.generated.ts';
 import { associatedDataField, derivationContextField, keyVersionField, keyNameField } from './input-fields.ts';
 import { requireUsableKey } from './usable-key.ts';
 
-export interface DataKeyRequest {
-  readonly name: string;
-  readonly plaintext: string;
-  readonly bits: number;
-  readonly context: string;
-  readonly associated_data: string;
-  readonly key_version: number;
-}
-export const dataKeyFields: FieldSpecs<DataKeyRequest> = {
+export type DataKeyRequest = FieldValues<typeof dataKeyFields>;
+export const dataKeyFields = {
   name: keyNameField,
   plaintext: textField({
     description: 'plaintext to include the unencrypted key, or wrapped to return only the ciphertext',

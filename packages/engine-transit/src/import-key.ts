@@ -3,7 +3,7 @@
 import type { KeyObject } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, durationField, type FieldSpecs, integerField, textField } from '@lockstep/contract/fields';
+import { booleanField, durationField, integerField, textField, type FieldValues } from '@lockstep/contract/fields';
 import { generateKey } from '@lockstep/x509/generate-key';
 import { extractPublicKey, loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import { parseUntrustedPrivateKey, parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
@@ -23,13 +23,8 @@ import { runCryptoOperation } from './run-work.ts';
 import { x509SignatureScheme } from './signature-job.ts';
 import { requireKeyNotSoftDeleted, getKeyType } from './usable-key.ts';
 
-interface MaterialRequest {
-  readonly name: string;
-  readonly ciphertext: string | undefined;
-  readonly public_key: string;
-  readonly hash_function: string;
-}
-const materialFields: FieldSpecs<MaterialRequest> = {
+type MaterialRequest = FieldValues<typeof materialFields>;
+const materialFields = {
   name: keyNameField,
   ciphertext: createBase64InputField(
     'Base64 of an ephemeral AES-256 key encrypted with the wrapping key, followed by the key wrapped with that AES key',
@@ -40,17 +35,8 @@ const materialFields: FieldSpecs<MaterialRequest> = {
     default: 'SHA256',
   }),
 };
-export interface ImportKeyRequest extends MaterialRequest {
-  readonly type: string;
-  readonly allow_rotation: boolean;
-  readonly derived: boolean;
-  readonly convergent_encryption: boolean;
-  readonly context: string;
-  readonly exportable: boolean;
-  readonly allow_plaintext_backup: boolean;
-  readonly auto_rotate_period: number;
-}
-export const importKeyFields: FieldSpecs<ImportKeyRequest> = {
+export type ImportKeyRequest = FieldValues<typeof importKeyFields>;
+export const importKeyFields = {
   ...materialFields,
   type: textField({ description: 'Type of the key', default: 'aes256-gcm96' }),
   allow_rotation: booleanField({ description: 'Allow Lockstep to rotate the imported key', default: false }),
@@ -61,10 +47,8 @@ export const importKeyFields: FieldSpecs<ImportKeyRequest> = {
   allow_plaintext_backup: booleanField({ description: 'Allow plaintext backups of the key', default: false }),
   auto_rotate_period: durationField({ description: 'Automatic rotation interval; 0 disables it', default: 0 }),
 };
-export interface ImportVersionRequest extends MaterialRequest {
-  readonly version: number;
-}
-export const importVersionFields: FieldSpecs<ImportVersionRequest> = {
+export type ImportVersionRequest = FieldValues<typeof importVersionFields>;
+export const importVersionFields = {
   ...materialFields,
   version: integerField({
     description: 'Existing version to add the private key to; omit to create a new version',

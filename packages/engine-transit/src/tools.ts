@@ -2,7 +2,7 @@
 import { hash as hashOf } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpecs, integerField, textField } from '@lockstep/contract/fields';
+import { integerField, textField, type FieldValues } from '@lockstep/contract/fields';
 import { aliasField } from '@lockstep/contract/canonical';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { requireBase64 } from './base64.ts';
@@ -10,13 +10,8 @@ import { requireHashAlgorithm } from './hashes.ts';
 import { createBase64InputField } from './input-fields.ts';
 import { randomBytesMax } from './limits.ts';
 
-export interface HashRequest {
-  readonly input: string | undefined;
-  readonly algorithm: string;
-  readonly urlalgorithm: string | undefined;
-  readonly format: string;
-}
-export const hashFields: FieldSpecs<HashRequest> = {
+export type HashRequest = FieldValues<typeof hashFields>;
+export const hashFields = {
   input: secretField(createBase64InputField('Base64-encoded input to hash')),
   algorithm: textField({ description: 'Hash algorithm: sha2-… or sha3-…', default: 'sha2-256' }),
   urlalgorithm: aliasField('algorithm', textField({ description: 'Hash algorithm, as a path parameter' })),
@@ -31,13 +26,8 @@ export function hashInput(_call: Call, request: HashRequest): Decision<never> {
   return { reply: { data: { sum: hashOf(hash, input, encoding) } } };
 }
 
-export interface RandomRequest {
-  readonly bytes: number;
-  readonly urlbytes: string | undefined;
-  readonly source: string;
-  readonly format: string;
-}
-export const randomFields: FieldSpecs<RandomRequest> = {
+export type RandomRequest = FieldValues<typeof randomFields>;
+export const randomFields = {
   bytes: integerField({ description: 'Number of bytes to generate', default: 32 }),
   urlbytes: aliasField('bytes', textField({ description: 'Number of bytes or entropy source, as a path parameter' })),
   source: textField({

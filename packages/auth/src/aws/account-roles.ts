@@ -1,26 +1,21 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpecs, textField } from '@lockstep/contract/fields';
+import { textField, type FieldValues } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
 import { buildDeletion } from '@lockstep/contract/read-set';
 import { type AwsAccountRole, awsAccountRoleCodec, type AwsFact } from './facts.generated.ts';
 import { accountRoleKey } from './keys.ts';
 import { arnLengthMax } from './limits.ts';
 
-interface AccountRequest {
-  readonly account_id: string;
-}
+type AccountRequest = FieldValues<typeof accountFields>;
 
-interface AccountRoleRequest extends AccountRequest {
-  readonly sts_role: string;
-  readonly external_id: string;
-}
+type AccountRoleRequest = FieldValues<typeof accountRoleFields>;
 
-export const accountFields: FieldSpecs<AccountRequest> = {
+export const accountFields = {
   account_id: textField({ description: 'AWS account ID', required: true }),
 };
 
-export const accountRoleFields: FieldSpecs<AccountRoleRequest> = {
+export const accountRoleFields = {
   ...accountFields,
   sts_role: textField({ description: 'ARN of the role to assume in the account', default: '', max: arnLengthMax }),
   external_id: textField({ description: "External ID that the role's trust policy requires", default: '' }),

@@ -1,7 +1,7 @@
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldSpecs, integerField, listField, textField } from '@lockstep/contract/fields';
+import { booleanField, integerField, listField, textField, type FieldValues } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { secretField } from '@lockstep/contract/secret-fields';
@@ -10,19 +10,9 @@ import { clientConfigKey } from './keys.ts';
 import { retriesMax, signedRequestHeadersMax } from './limits.ts';
 import { isRegion } from './sts-hosts.ts';
 
-interface ClientConfigRequest {
-  readonly access_key: string | undefined;
-  readonly secret_key: string | undefined;
-  readonly sts_endpoint: string | undefined;
-  readonly sts_region: string | undefined;
-  readonly use_sts_region_from_client: boolean | undefined;
-  readonly iam_endpoint: string | undefined;
-  readonly iam_server_id_header_value: string | undefined;
-  readonly allowed_sts_header_values: readonly string[] | undefined;
-  readonly max_retries: number | undefined;
-}
+type ClientConfigRequest = FieldValues<typeof clientConfigFields>;
 
-export const clientConfigFields: FieldSpecs<ClientConfigRequest> = {
+export const clientConfigFields = {
   access_key: textField({ description: "Access key ID for IAM lookups; defaults to the node's AWS credentials" }),
   secret_key: secretField(textField({ description: 'Secret access key for IAM lookups' })),
   sts_endpoint: textField({ description: 'URL of STS; defaults to https://sts.amazonaws.com' }),

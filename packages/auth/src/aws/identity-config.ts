@@ -1,16 +1,11 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
-import { type FieldSpecs, listField, textField } from '@lockstep/contract/fields';
+import { listField, textField, type FieldValues } from '@lockstep/contract/fields';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { type AwsFact, type AwsIdentityConfig, awsIdentityConfigCodec } from './facts.generated.ts';
 import { identityConfigKey } from './keys.ts';
 
-interface IdentityConfigRequest {
-  readonly iam_alias: string | undefined;
-  readonly iam_metadata: readonly string[] | undefined;
-  readonly ec2_alias: string | undefined;
-  readonly ec2_metadata: readonly string[] | undefined;
-}
+type IdentityConfigRequest = FieldValues<typeof identityConfigFields>;
 
 const defaultMetadata = ['account_id', 'auth_type'];
 
@@ -21,7 +16,7 @@ const defaultConfig: AwsIdentityConfig = {
   ec2Metadata: defaultMetadata,
 };
 
-export const identityConfigFields: FieldSpecs<IdentityConfigRequest> = {
+export const identityConfigFields = {
   iam_alias: textField({
     description: 'Source of the alias name; defaults to role_id',
     oneOf: ['role_id', 'unique_id', 'full_arn', 'canonical_arn'],

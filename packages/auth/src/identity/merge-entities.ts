@@ -1,6 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldSpecs, listField, textField } from '@lockstep/contract/fields';
+import { booleanField, listField, textField, type FieldValues } from '@lockstep/contract/fields';
 import type { Alias, Entity, IdentityFact } from './facts.generated.ts';
 import { groupMembershipsStorageKey } from './keys.ts';
 import { aliasesPerEntityMax } from './limits.ts';
@@ -8,14 +8,9 @@ import { mfaSecretsStorageKey } from './mfa/keys.ts';
 import { readMfaSecrets } from './mfa/records.ts';
 import { listDirectGroups, readAlias, readEntity } from './read-identity.ts';
 
-interface MergeInput {
-  readonly to_entity_id: string;
-  readonly from_entity_ids: readonly string[];
-  readonly conflicting_alias_ids_to_keep: readonly string[];
-  readonly force: boolean;
-}
+type MergeInput = FieldValues<typeof entityMergeFields>;
 
-export const entityMergeFields: FieldSpecs<MergeInput> = {
+export const entityMergeFields = {
   to_entity_id: textField({ description: 'ID of the entity to merge into', required: true }),
   from_entity_ids: listField({ description: 'IDs of the entities to merge', required: true, max: aliasesPerEntityMax }),
   conflicting_alias_ids_to_keep: listField({

@@ -1,13 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import {
-  booleanField,
-  type FieldSpec,
-  type FieldValues,
-  listField,
-  mapField,
-  textField,
-} from '@lockstep/contract/fields';
+import { booleanField, type FieldValues, listField, mapField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';
@@ -21,24 +14,7 @@ import { requireIssuerReachable } from './issuer.ts';
 import { configStorageKey } from './keys.ts';
 import { urlLengthMax, oidcFlowRandomBytes, nameLengthMax } from './limits.ts';
 
-export const configFields: {
-  readonly oidc_discovery_url: FieldSpec<string>;
-  readonly oidc_discovery_ca_pem: FieldSpec<string>;
-  readonly oidc_client_id: FieldSpec<string>;
-  readonly oidc_client_secret: FieldSpec<string>;
-  readonly jwks_url: FieldSpec<string>;
-  readonly jwks_ca_pem: FieldSpec<string>;
-  readonly jwt_validation_pubkeys: FieldSpec<readonly string[]>;
-  readonly jwt_supported_algs: FieldSpec<readonly string[]>;
-  readonly bound_issuer: FieldSpec<string>;
-  readonly default_role: FieldSpec<string>;
-  readonly skip_jwks_validation: FieldSpec<boolean>;
-  readonly namespace_in_state: FieldSpec<boolean>;
-  readonly oidc_response_mode: FieldSpec<undefined>;
-  readonly oidc_response_types: FieldSpec<undefined>;
-  readonly provider_config: FieldSpec<{ readonly [key: string]: string }>;
-  readonly override_allowed_server_names: FieldSpec<undefined>;
-} = {
+export const configFields = {
   oidc_discovery_url: textField({
     description: 'OIDC discovery URL, without /.well-known/openid-configuration',
     default: '',

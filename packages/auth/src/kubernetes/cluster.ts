@@ -1,7 +1,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { requireNodeEnvironment } from '@lockstep/contract/node-environment';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldSpec, type FieldValues, listField, textField } from '@lockstep/contract/fields';
+import { booleanField, type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser } from '@lockstep/contract/state';
 import { caBundleLengthMax, checkTlsCertificates } from '@lockstep/x509/untrusted-key';
@@ -23,17 +23,7 @@ export interface KubernetesCluster {
   readonly config: KubernetesConfig;
 }
 
-export const configFields: {
-  readonly kubernetes_host: FieldSpec<string>;
-  readonly kubernetes_ca_cert: FieldSpec<string>;
-  readonly token_reviewer_jwt: FieldSpec<string>;
-  readonly pem_keys: FieldSpec<readonly string[]>;
-  readonly disable_local_ca_jwt: FieldSpec<boolean>;
-  readonly issuer: FieldSpec<string>;
-  readonly disable_iss_validation: FieldSpec<boolean>;
-  readonly verify_locally: FieldSpec<boolean>;
-  readonly use_annotations_as_alias_metadata: FieldSpec<boolean>;
-} = {
+export const configFields = {
   kubernetes_host: trimmedField(
     textField({
       description: 'URL of the API server; defaults to the local cluster when running in a pod',

@@ -45,38 +45,9 @@ const textWithDefault = (description: string, value: string): FieldSpec<string |
 const flag = (description: string): FieldSpec<boolean | undefined> => booleanField({ description });
 const tlsVersions = ['tls10', 'tls11', 'tls12', 'tls13'];
 
-interface LdapFields {
-  readonly url: readonly string[] | undefined;
-  readonly userdn: string | undefined;
-  readonly userattr: string | undefined;
-  readonly userfilter: string | undefined;
-  readonly upndomain: string | undefined;
-  readonly groupdn: string | undefined;
-  readonly groupattr: string | undefined;
-  readonly groupfilter: string | undefined;
-  readonly binddn: string | undefined;
-  readonly bindpass: string | undefined;
-  readonly certificate: string | undefined;
-  readonly client_tls_cert: string | undefined;
-  readonly client_tls_key: string | undefined;
-  readonly tls_min_version: string | undefined;
-  readonly tls_max_version: string | undefined;
-  readonly dereference_aliases: string | undefined;
-  readonly discoverdn: boolean | undefined;
-  readonly anonymous_group_search: boolean | undefined;
-  readonly starttls: boolean | undefined;
-  readonly insecure_tls: boolean | undefined;
-  readonly case_sensitive_names: boolean | undefined;
-  readonly username_as_alias: boolean | undefined;
-  readonly connection_timeout: number | undefined;
-  readonly request_timeout: number | undefined;
-  readonly max_page_size: number | undefined;
-  readonly deny_null_bind: undefined;
-  readonly use_token_groups: undefined;
-  readonly use_pre111_group_cn_behavior: undefined;
-}
+type LdapFields = FieldValues<typeof ldapFields>;
 
-const ldapFields: FieldSpecs<LdapFields> = {
+const ldapFields = {
   url: listField({
     description: 'ldap:// or ldaps:// URLs, tried in order',
     max: serverUrlsMax,

@@ -1,4 +1,4 @@
-import { durationField, type FieldSpec, type FieldValues, integerField, listField } from '@lockstep/contract/fields';
+import { durationField, type FieldValues, integerField, listField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { formatTokenSettings, type tokenSettingFields, type TokenSettings } from '@lockstep/contract/token-settings';
 import { aliasField } from '@lockstep/contract/canonical';
@@ -17,14 +17,7 @@ const newNames = {
 type OldName = keyof typeof newNames;
 const oldNames = Object.keys(newNames) as readonly OldName[];
 
-export const legacyTokenFields: {
-  readonly policies: FieldSpec<readonly string[] | undefined>;
-  readonly ttl: FieldSpec<number | undefined>;
-  readonly max_ttl: FieldSpec<number | undefined>;
-  readonly period: FieldSpec<number | undefined>;
-  readonly num_uses: FieldSpec<number | undefined>;
-  readonly bound_cidrs: FieldSpec<readonly string[] | undefined>;
-} = {
+export const legacyTokenFields = {
   policies: aliasField('token_policies', listField({ description: 'Deprecated alias of token_policies' })),
   ttl: aliasField('token_ttl', durationField({ description: 'Deprecated alias of token_ttl' })),
   max_ttl: aliasField('token_max_ttl', durationField({ description: 'Deprecated alias of token_max_ttl' })),

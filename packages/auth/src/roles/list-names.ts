@@ -1,9 +1,9 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
+import { integerField, textField } from '@lockstep/contract/fields';
 import { namesPerListResponseMax, listBatchSize } from './limits.ts';
 
-export const paginationFields: { readonly after: FieldSpec<string>; readonly limit: FieldSpec<number> } = {
+export const paginationFields = {
   after: textField({ description: 'List only names after this one', default: '' }),
   limit: integerField({
     description: 'Maximum number of results; 0 returns all',

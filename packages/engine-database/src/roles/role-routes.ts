@@ -1,6 +1,6 @@
 import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { durationField, type FieldSpec, type FieldValues, mapField, textField } from '@lockstep/contract/fields';
+import { durationField, type FieldValues, mapField, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { buildDeletion } from '@lockstep/contract/read-set';
 import { offerChoicesFrom } from '@lockstep/contract/form-hints';
@@ -15,10 +15,7 @@ import { findRole, findStaticRole, requireUniqueRoleName, requireRoleOrThrowNotF
 const route = createRouteFactory<DatabaseFact>();
 const named = { name: nameField };
 
-export const credentialFields: {
-  readonly credential_type: FieldSpec<string | undefined>;
-  readonly credential_config: FieldSpec<{ readonly [name: string]: string } | undefined>;
-} = {
+export const credentialFields = {
   credential_type: textField({
     description: 'Credential type: password (default), rsa_private_key or client_certificate',
     creationDefault: { value: 'password' },

@@ -1,15 +1,11 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { durationField, type FieldSpec, type FieldValues, textField } from '@lockstep/contract/fields';
+import { durationField, type FieldValues, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { Cron } from 'croner';
 import type { RotationPlan } from '../facts.ts';
 import { rotationPeriodSecondsMin, rotationWindowSecondsMin } from '../limits.ts';
 
-export const rotationPlanFields: {
-  readonly rotation_period: FieldSpec<number | undefined>;
-  readonly rotation_schedule: FieldSpec<string | undefined>;
-  readonly rotation_window: FieldSpec<number | undefined>;
-} = {
+export const rotationPlanFields = {
   rotation_period: durationField({ description: 'Interval between rotations; at least 5 seconds' }),
   rotation_schedule: textField({
     description: 'Cron schedule in UTC, such as "0 3 * * SAT"; an alternative to rotation_period',

@@ -1,7 +1,7 @@
 // Handlers for `config/acme` and for external account binding (EAB) keys.
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldSpec, listField, textField } from '@lockstep/contract/fields';
+import { booleanField, listField, textField, type FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ReadableState } from '@lockstep/contract/state';
 import { parseIpNetwork } from '@lockstep/x509/general-names';
@@ -15,16 +15,7 @@ import { acmeConfigKey, eabStorageKey, eabStoragePrefix } from './keys.ts';
 import { externalAccountBindingsMax } from './limits.ts';
 import { acmeBindingCodec, type AcmeConfig, acmeConfigCodec, type PkiFact } from '../facts.generated.ts';
 
-export interface AcmeConfigParams {
-  readonly enabled: boolean | undefined;
-  readonly allowed_issuers: readonly string[] | undefined;
-  readonly allowed_roles: readonly string[] | undefined;
-  readonly allow_role_ext_key_usage: boolean | undefined;
-  readonly default_directory_policy: string | undefined;
-  readonly dns_resolver: string | undefined;
-  readonly eab_policy: string | undefined;
-  readonly challenge_networks: readonly string[] | undefined;
-}
+export type AcmeConfigParams = FieldValues<typeof acmeConfigFields>;
 const defaultConfig: AcmeConfig = {
   ...acmeConfigCodec.initial,
   allowedIssuers: ['*'],
@@ -33,7 +24,7 @@ const defaultConfig: AcmeConfig = {
   eabPolicy: 'not-required',
 };
 
-export const acmeConfigFields: { readonly [K in keyof AcmeConfigParams]: FieldSpec<AcmeConfigParams[K]> } = {
+export const acmeConfigFields = {
   enabled: booleanField({ description: 'enable ACME; requires path in config/cluster' }),
   allowed_issuers: listField({
     description: 'issuers allowed for ACME; * for all',

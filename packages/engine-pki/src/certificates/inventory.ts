@@ -3,7 +3,7 @@
 import type { Call } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { parseDuration } from '@lockstep/contract/duration';
-import { type FieldSpec, textField } from '@lockstep/contract/fields';
+import { type FieldSpec, textField, type FieldValues } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
 import { parseIpAddress, formatIpAddress } from '@lockstep/x509/general-names';
 import { findIssuer } from '../issuers/load-issuer.ts';
@@ -22,17 +22,9 @@ import { certificateIndexPageSize, resourceNameLengthMax, uriLengthMax } from '.
 import { type Certificate, certificateCodec } from '../facts.generated.ts';
 import { parseTime } from './validity.ts';
 
-export interface CertificateSearchParams {
-  readonly name: string;
-  readonly issuer: string;
-  readonly role: string;
-  readonly expires_before: string;
-  readonly expires_after: string;
-}
+export type CertificateSearchParams = FieldValues<typeof certificateSearchFields>;
 const text = (max: number, description: string): FieldSpec<string> => textField({ default: '', max, description });
-export const certificateSearchFields: {
-  readonly [K in keyof CertificateSearchParams]: FieldSpec<CertificateSearchParams[K]>;
-} = {
+export const certificateSearchFields = {
   name: text(uriLengthMax, 'filter by name; a leading dot matches the domain and its subdomains'),
   issuer: text(resourceNameLengthMax, 'filter by issuer: a name, an ID, or "default"'),
   role: text(resourceNameLengthMax, 'filter by role; - matches certificates issued without a role'),

@@ -6,6 +6,7 @@ import {
   integerField,
   listField,
   textField,
+  type FieldValues,
 } from '@lockstep/contract/fields';
 import { csrPemLengthMax } from '@lockstep/x509/limits';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
@@ -18,17 +19,8 @@ import { canonicalizeIp, canonicalizeName } from '../canonical-forms.ts';
 const list = (description: string): FieldSpec<readonly string[]> => listField({ default: [], description });
 const text = (max: number, description: string): FieldSpec<string | undefined> => textField({ max, description });
 
-export interface CertificateNameParams {
-  readonly common_name: string | undefined;
-  readonly alt_names: readonly string[];
-  readonly ip_sans: readonly string[];
-  readonly uri_sans: readonly string[];
-  readonly other_sans: readonly string[];
-  readonly exclude_cn_from_sans: boolean;
-}
-export const certificateNameFields: {
-  readonly [K in keyof CertificateNameParams]: FieldSpec<CertificateNameParams[K]>;
-} = {
+export type CertificateNameParams = FieldValues<typeof certificateNameFields>;
+export const certificateNameFields = {
   common_name: withCanonicalForm(text(512, "the subject's common name"), canonicalizeName),
   alt_names: withCanonicalForm(list('hostnames, wildcards and email addresses'), canonicalizeName),
   ip_sans: withCanonicalForm(list('IP addresses'), canonicalizeIp),
@@ -40,23 +32,15 @@ export const certificateNameFields: {
   }),
 };
 
-export interface ValidityParams {
-  readonly ttl: number | undefined;
-  readonly not_after: string | undefined;
-  readonly not_before: string | undefined;
-}
-export const validityFields: { readonly [K in keyof ValidityParams]: FieldSpec<ValidityParams[K]> } = {
+export type ValidityParams = FieldValues<typeof validityFields>;
+export const validityFields = {
   ttl: durationField({ description: 'validity period, starting now' }),
   not_after: text(64, 'expiry time (RFC 3339), as an alternative to ttl'),
   not_before: text(64, 'start of the validity period (RFC 3339), if the role allows it'),
 };
 
-export interface OutputFormatParams {
-  readonly format: string;
-  readonly private_key_format: string;
-  readonly remove_roots_from_chain: boolean;
-}
-export const outputFormatFields: { readonly [K in keyof OutputFormatParams]: FieldSpec<OutputFormatParams[K]> } = {
+export type OutputFormatParams = FieldValues<typeof outputFormatFields>;
+export const outputFormatFields = {
   format: textField({
     default: 'pem',
     oneOf: ['pem', 'der', 'pem_bundle'],
@@ -73,10 +57,8 @@ export const outputFormatFields: { readonly [K in keyof OutputFormatParams]: Fie
   }),
 };
 
-export interface RolePathParams {
-  readonly role: string;
-}
-export const rolePathFields: { readonly [K in keyof RolePathParams]: FieldSpec<RolePathParams[K]> } = {
+export type RolePathParams = FieldValues<typeof rolePathFields>;
+export const rolePathFields = {
   role: textField({ required: true, max: resourceNameLengthMax, description: 'name of the role to issue with' }),
 };
 
@@ -84,7 +66,7 @@ export const rolePathFields: { readonly [K in keyof RolePathParams]: FieldSpec<R
 export interface IssuerPathParams {
   readonly issuer_ref?: string;
 }
-export const issuerPathFields: { readonly issuer_ref: FieldSpec<string> } = {
+export const issuerPathFields = {
   issuer_ref: textField({
     required: true,
     max: resourceNameLengthMax,
@@ -92,11 +74,8 @@ export const issuerPathFields: { readonly issuer_ref: FieldSpec<string> } = {
   }),
 };
 
-export interface SubjectParams {
-  readonly serial_number: string | undefined;
-  readonly user_ids: readonly string[];
-}
-export const subjectFields: { readonly [K in keyof SubjectParams]: FieldSpec<SubjectParams[K]> } = {
+export type SubjectParams = FieldValues<typeof subjectFields>;
+export const subjectFields = {
   serial_number: text(64, "the subject's serialNumber attribute, not the certificate's serial"),
   user_ids: list("the subject's userId attributes"),
 };

@@ -1,18 +1,15 @@
 // Pagination for list endpoints.
 import type { Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpec, textField } from '@lockstep/contract/fields';
+import { textField, type FieldValues } from '@lockstep/contract/fields';
 import { createPageLimitField } from '@lockstep/contract/list-page';
 import type { ReadableState } from '@lockstep/contract/state';
 import { serialNumberTextLengthMax } from '@lockstep/x509/limits';
 import type { PkiFact } from '../facts.generated.ts';
 import { listLimitDefault } from '../limits.ts';
 
-export interface PaginationParams {
-  readonly after: string;
-  readonly limit: number;
-}
-export const pageFields: { readonly [K in keyof PaginationParams]: FieldSpec<PaginationParams[K]> } = {
+export type PaginationParams = FieldValues<typeof pageFields>;
+export const pageFields = {
   after: textField({ default: '', max: serialNumberTextLengthMax, description: 'start listing after this key' }),
   limit: createPageLimitField(listLimitDefault, `maximum number of keys; 0 means ${listLimitDefault}`),
 };

@@ -1,17 +1,13 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
-import { durationField, type FieldSpecs, listField } from '@lockstep/contract/fields';
+import { durationField, listField, type FieldValues } from '@lockstep/contract/fields';
 import type { PkiFact } from '../facts.generated.ts';
 import { rolesPerExpiryEventFilterMax, resourceNameLengthMax } from '../limits.ts';
 import { readExpiryScanState } from './expiry-record.ts';
 
-interface Values {
-  readonly certificate_notice: number | undefined;
-  readonly issuer_notice: number | undefined;
-  readonly roles: readonly string[] | undefined;
-}
+type Values = FieldValues<typeof expiryEventConfigFields>;
 
-export const expiryEventConfigFields: FieldSpecs<Values> = {
+export const expiryEventConfigFields = {
   certificate_notice: durationField({ description: 'report a certificate this long before it expires; 0 is off' }),
   issuer_notice: durationField({ description: 'report an issuer daily from this long before it expires; 0 is off' }),
   roles: listField({ description: 'report only certificates of these roles; empty for all' }),

@@ -2,13 +2,13 @@
 // Letting it select an issuer would bypass policies on the `issuer/NAME/…` paths.
 import type { Call } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
-import { type FieldSpec, textField } from '@lockstep/contract/fields';
+import { textField } from '@lockstep/contract/fields';
 import type { IssuerPathParams, RolePathParams } from '../certificates/issue-fields.ts';
 import { resourceNameLengthMax } from '../limits.ts';
 import { requireRole } from '../roles/role-profile.ts';
 import { findIssuer } from './load-issuer.ts';
 
-export const expectedIssuerRefFields: { readonly issuer_ref: FieldSpec<string> } = {
+export const expectedIssuerRefFields = {
   issuer_ref: textField({
     default: 'default',
     max: resourceNameLengthMax,

@@ -1,6 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpec, textField } from '@lockstep/contract/fields';
+import { textField, type FieldValues } from '@lockstep/contract/fields';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { readKeyUsage } from '@lockstep/x509/extensions';
 import { importPrivateKey, isPrivateKey } from '@lockstep/x509/import-key';
@@ -24,11 +24,8 @@ import { getAiaWarnings, buildReplyWithWarnings } from './ca-certificate.ts';
 import { checkKeyName } from './ca-key.ts';
 import { buildSetDefaultIssuerFacts, createIssuerRecord } from './generate-root.ts';
 
-export interface PemBundleParams {
-  readonly pem_bundle: string;
-  readonly certificate: string;
-}
-export const pemBundleFields: { readonly [K in keyof PemBundleParams]: FieldSpec<PemBundleParams[K]> } = {
+export type PemBundleParams = FieldValues<typeof pemBundleFields>;
+export const pemBundleFields = {
   pem_bundle: secretField(
     textField({ default: '', max: pemBundleLengthMax, description: 'certificates and private keys in PEM' }),
   ),
@@ -202,11 +199,8 @@ function resolveImportedIssuer(
   return { id: existing.id, keyId, added: undefined };
 }
 
-export interface KeyImportParams {
-  readonly pem_bundle: string;
-  readonly key_name: string;
-}
-export const keyImportFields: { readonly [K in keyof KeyImportParams]: FieldSpec<KeyImportParams[K]> } = {
+export type KeyImportParams = FieldValues<typeof keyImportFields>;
+export const keyImportFields = {
   pem_bundle: secretField(
     textField({ required: true, max: pemBundleLengthMax, description: 'one private key in PEM' }),
   ),

@@ -15,7 +15,7 @@ import { loadCaKeys, checkKeyName, getDefaultKeyId, requireCaKey, createCaKey, f
 export interface KeyPathParams {
   readonly key_ref: string;
 }
-export const keyPathFields: { readonly key_ref: FieldSpec<string> } = {
+export const keyPathFields = {
   key_ref: textField({
     required: true,
     max: resourceNameLengthMax,

@@ -1,6 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldSpec, textField } from '@lockstep/contract/fields';
+import { booleanField, textField, type FieldValues } from '@lockstep/contract/fields';
 import { buildAuthorityKeyIdentifier } from '@lockstep/x509/extensions';
 import { certificateBytesMax, certificatePemLengthMax } from '@lockstep/x509/limits';
 import * as oids from '@lockstep/x509/oids';
@@ -15,22 +15,18 @@ import type { PkiFact } from '../facts.generated.ts';
 import { certificateStorageKey } from '../keys.ts';
 import { getIssuerUrlExtensions, requireSigningIssuer, getIssuerSigningKey } from './load-issuer.ts';
 
-export interface SignSelfIssuedParams {
-  readonly certificate: string;
-  readonly require_matching_certificate_algorithms: boolean;
-}
-export const signSelfIssuedFields: { readonly [K in keyof SignSelfIssuedParams]: FieldSpec<SignSelfIssuedParams[K]> } =
-  {
-    certificate: textField({
-      required: true,
-      max: certificatePemLengthMax,
-      description: 'PEM-encoded self-signed CA certificate',
-    }),
-    require_matching_certificate_algorithms: booleanField({
-      default: false,
-      description: "require the certificate's key type to match the issuer's",
-    }),
-  };
+export type SignSelfIssuedParams = FieldValues<typeof signSelfIssuedFields>;
+export const signSelfIssuedFields = {
+  certificate: textField({
+    required: true,
+    max: certificatePemLengthMax,
+    description: 'PEM-encoded self-signed CA certificate',
+  }),
+  require_matching_certificate_algorithms: booleanField({
+    default: false,
+    description: "require the certificate's key type to match the issuer's",
+  }),
+};
 
 /** Cross-signs another root's certificate, so that clients that trust this issuer also trust that root. */
 export async function signSelfIssued(

@@ -1,7 +1,7 @@
 // OCSP responder (RFC 6960) for all issuers of a mount. Any node can respond, because all have the same state and keys.
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpec, textField } from '@lockstep/contract/fields';
+import { textField, type FieldValues } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
 import { ocspRequestBytesMax } from '@lockstep/x509/limits';
 import {
@@ -23,10 +23,8 @@ import { certificateCodec, type PkiFact } from '../facts.generated.ts';
 import { getCrlSettings } from '../settings/crl-config.ts';
 import { getCrlAndOcspSignatureAlgorithm } from './revocation-algorithm.ts';
 
-export interface OcspPathParams {
-  readonly req: string;
-}
-export const ocspPathFields: { readonly [K in keyof OcspPathParams]: FieldSpec<OcspPathParams[K]> } = {
+export type OcspPathParams = FieldValues<typeof ocspPathFields>;
+export const ocspPathFields = {
   req: textField({ required: true, max: ocspRequestBytesMax * 2, description: 'base64-encoded OCSP request' }),
 };
 

@@ -4,7 +4,7 @@
 // node derives the same CRL from the replicated state. A signed CRL is cached until its content or timestamp changes.
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpec, integerField } from '@lockstep/contract/fields';
+import { integerField } from '@lockstep/contract/fields';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { writeCrl } from '@lockstep/x509/crl';
 import {
@@ -40,7 +40,7 @@ type Read = (call: Call, values: IssuerPathParams) => Promise<Decision<PkiFact>>
 export interface ShardPathParams {
   readonly shard: number;
 }
-export const shardPathFields: { readonly shard: FieldSpec<number> } = {
+export const shardPathFields = {
   shard: integerField({ required: true, max: crlShardCount - 1, description: 'CRL shard number' }),
 };
 

@@ -1,6 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpec, textField } from '@lockstep/contract/fields';
+import { textField, type FieldValues } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
 import { filterYielding } from '@lockstep/contract/work-budget';
 import { certificateBytesMax, certificatePemLengthMax, serialNumberTextLengthMax } from '@lockstep/x509/limits';
@@ -16,11 +16,8 @@ import { issuersPerMountMax } from '../limits.ts';
 import { certificateCodec, type PkiFact } from '../facts.generated.ts';
 import { getCrlSettings } from '../settings/crl-config.ts';
 
-export interface RevokeParams {
-  readonly serial_number: string | undefined;
-  readonly certificate: string | undefined;
-}
-export const revokeFields: { readonly [K in keyof RevokeParams]: FieldSpec<RevokeParams[K]> } = {
+export type RevokeParams = FieldValues<typeof revokeFields>;
+export const revokeFields = {
   serial_number: withCanonicalForm(
     textField({
       max: serialNumberTextLengthMax,

@@ -1,7 +1,7 @@
 // Handlers for `config/crl`, which configures CRLs and OCSP.
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, durationField, type FieldSpec } from '@lockstep/contract/fields';
+import { booleanField, durationField, type FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { decodeCrlConfig } from '../apply.ts';
 import { crlConfigKey } from '../keys.ts';
@@ -15,18 +15,8 @@ import {
 } from '../limits.ts';
 import type { CrlConfig, CrlSettings, PkiFact } from '../facts.generated.ts';
 
-export interface CrlConfigParams {
-  readonly expiry: number | undefined;
-  readonly disable: boolean | undefined;
-  readonly ocsp_disable: boolean | undefined;
-  readonly ocsp_expiry: number | undefined;
-  readonly auto_rebuild: boolean | undefined;
-  readonly auto_rebuild_grace_period: number | undefined;
-  readonly enable_delta: boolean | undefined;
-  readonly delta_rebuild_interval: number | undefined;
-  readonly allow_expired_cert_revocation: boolean | undefined;
-}
-export const crlConfigFields: { readonly [K in keyof CrlConfigParams]: FieldSpec<CrlConfigParams[K]> } = {
+export type CrlConfigParams = FieldValues<typeof crlConfigFields>;
+export const crlConfigFields = {
   expiry: durationField({
     description: 'validity period of a CRL',
     creationDefault: { value: crlExpirySecondsDefault },

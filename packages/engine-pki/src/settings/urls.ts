@@ -1,16 +1,11 @@
 // Issuer, CRL and OCSP URLs embedded in certificates.
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldSpec, listField } from '@lockstep/contract/fields';
+import { booleanField, type FieldSpec, listField, type FieldValues } from '@lockstep/contract/fields';
 import { uriLengthMax, urlsPerCertificateFieldMax } from '../limits.ts';
 import type { ClusterAddress, StoredUrls } from '../facts.generated.ts';
 
-export interface IssuerUrlParams {
-  readonly issuing_certificates: readonly string[] | undefined;
-  readonly crl_distribution_points: readonly string[] | undefined;
-  readonly ocsp_servers: readonly string[] | undefined;
-  readonly delta_crl_distribution_points: readonly string[] | undefined;
-}
-export const urlFields: { readonly [K in keyof IssuerUrlParams]: FieldSpec<IssuerUrlParams[K]> } = {
+export type IssuerUrlParams = FieldValues<typeof urlFields>;
+export const urlFields = {
   issuing_certificates: listField({ description: "URLs of the issuer's certificate" }),
   crl_distribution_points: listField({ description: "URLs of the issuer's CRL" }),
   ocsp_servers: listField({ description: "URLs of the issuer's OCSP responders" }),

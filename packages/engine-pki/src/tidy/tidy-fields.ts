@@ -1,27 +1,12 @@
 // Request fields for tidy, with Vault's names.
 import { fieldError } from '@lockstep/contract/errors';
-import { booleanField, durationField, type FieldSpec, integerField } from '@lockstep/contract/fields';
+import { booleanField, durationField, integerField, type FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { aliasField } from '@lockstep/contract/canonical';
 import { tidyPageSizeDefault, tidyPageSizeMax } from '../limits.ts';
 import type { TidyOptions } from '../facts.generated.ts';
 
-export interface TidyParams {
-  readonly tidy_cert_store: boolean | undefined;
-  readonly tidy_revoked_certs: boolean | undefined;
-  readonly tidy_revocation_list: boolean | undefined;
-  readonly tidy_invalid_certs: boolean | undefined;
-  readonly tidy_revoked_cert_issuer_associations: boolean | undefined;
-  readonly tidy_expired_issuers: boolean | undefined;
-  readonly tidy_move_legacy_ca_bundle: boolean | undefined;
-  readonly tidy_acme: boolean | undefined;
-  readonly safety_buffer: number | undefined;
-  readonly revoked_safety_buffer: number | undefined;
-  readonly issuer_safety_buffer: number | undefined;
-  readonly acme_account_safety_buffer: number | undefined;
-  readonly page_size: number | undefined;
-  readonly pause_duration: number | undefined;
-}
+export type TidyParams = FieldValues<typeof tidyFields>;
 /** Default tidy options, the same as Vault's. */
 export const defaultTidyOptions: TidyOptions = {
   certificates: false,
@@ -36,7 +21,7 @@ export const defaultTidyOptions: TidyOptions = {
   pauseSeconds: 0,
 };
 
-export const tidyFields: { readonly [K in keyof TidyParams]: FieldSpec<TidyParams[K]> } = {
+export const tidyFields = {
   tidy_cert_store: booleanField({ description: 'delete expired certificates' }),
   tidy_revoked_certs: booleanField({ description: 'delete revoked certificates that have expired' }),
   tidy_revocation_list: aliasField(

@@ -2,7 +2,7 @@
 // it.
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, durationField, type FieldSpec } from '@lockstep/contract/fields';
+import { booleanField, durationField, type FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ReadableState } from '@lockstep/contract/state';
 import { formatIsoTime } from '../iso-time.ts';
@@ -131,13 +131,8 @@ function formatStatus(run: TidyRun | undefined): JsonObject {
   };
 }
 
-export interface AutoTidyParams extends TidyParams {
-  readonly enabled: boolean | undefined;
-  readonly interval_duration: number | undefined;
-  readonly maintain_stored_certificate_counts: boolean | undefined;
-  readonly publish_stored_certificate_count_metrics: boolean | undefined;
-}
-export const autoTidyFields: { readonly [K in keyof AutoTidyParams]: FieldSpec<AutoTidyParams[K]> } = {
+export type AutoTidyParams = FieldValues<typeof autoTidyFields>;
+export const autoTidyFields = {
   ...tidyFields,
   enabled: booleanField({ description: 'enable automatic tidy' }),
   interval_duration: durationField({

@@ -1,6 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { assert, fieldError, LockstepError } from '@lockstep/contract/errors';
-import { durationField, type FieldSpecs, integerField, textField } from '@lockstep/contract/fields';
+import { durationField, integerField, textField, type FieldValues } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import { caBundleLengthMax, checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import type { TokenVerifier } from '../../../request/host-interfaces.ts';
@@ -11,16 +11,7 @@ import { readWebhookNames, readWebhook } from '../../../apply/webhooks/records.t
 import { resolveWebhookAcl } from './webhook-acl.ts';
 import { sourceVaultTokenIdPrefix } from '../../../request/source-vault-identity.ts';
 
-interface Values {
-  readonly name: string;
-  readonly url: string | undefined;
-  readonly secret: string | undefined;
-  readonly event_types: string | undefined;
-  readonly path: string | undefined;
-  readonly ca_cert: string | undefined;
-  readonly timeout: number | undefined;
-  readonly max_attempts: number | undefined;
-}
+type Values = FieldValues<typeof webhookFields>;
 
 const defaults = {
   url: '',
@@ -32,7 +23,7 @@ const defaults = {
   attemptsMax: limits.webhookDeliveryAttemptsDefault,
 };
 
-export const webhookFields: FieldSpecs<Values> = {
+export const webhookFields = {
   name: textField({ description: 'The name of the webhook', required: true, max: limits.webhookNameLengthMax }),
   url: textField({ description: 'Webhook URL: HTTPS, or HTTP to a loopback address' }),
   secret: textField({ description: 'The signing key: whsec_ and 24 to 64 bytes in base64. Never returned' }),
