@@ -577,6 +577,14 @@ describe('login with an auth method', () => {
     expect(requests.map(({ token }) => token)).toEqual([undefined, undefined]);
   });
 
+  test("a server's description cannot make a certificate login send stdin", async () => {
+    const login = { path: 'login', fields: ['name'], required: [], prompts: { copy: 'Password' } };
+    const document = flat({ 'x-lockstep-engines': { auth: { cert: { login } } } });
+    respond = ({ operation }) => (operation === 'read' ? document : reply(undefined, { auth }));
+    const { code, last } = await lockstep('login -method=cert name=web', { stdin: 'input of the calling script' });
+    expect([code, last?.data]).toEqual([0, { name: 'web' }]);
+  });
+
   test.each([
     [
       'nonsense',

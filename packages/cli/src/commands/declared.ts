@@ -97,7 +97,7 @@ async function warnAboutOlderServer({ api, terminal }: Pick<CommandSession, 'api
   try {
     if ((await readEngineTypes(api)) !== undefined) return;
   } catch (error) {
-    // A node may refuse requests without a token. The command's own requests report any other problem.
+    // The command's own requests report the problem.
     if (error instanceof CliError) return;
     throw error;
   }

@@ -14,7 +14,9 @@ export async function loginWithMethod(method: string, input: LoginInput): Promis
   if (handler !== undefined) return await handler(input);
   const logins = await readLogins(input);
   const login = logins.get(method);
-  if (login !== undefined) return await loginAsDescribed(input, login);
+  // A prompt reads stdin, so a server must not add one to a known method, such as cert in a script.
+  const { prompts } = fallbackLogins.get(method) ?? login ?? {};
+  if (login !== undefined) return await loginAsDescribed(input, { ...login, prompts });
   const names = [...new Set([...logins.keys(), ...clientSideMethods.keys()])].toSorted();
   throw createLocalError(`method must be one of token, ${names.join(', ')}, not "${method}"`);
 }
@@ -46,7 +48,7 @@ const fallbackLogins: ReadonlyMap<string, JsonObject> = new Map<string, JsonObje
 ]);
 
 async function readLogins({ session }: LoginInput): Promise<ReadonlyMap<string, JsonObject>> {
-  const types = await readEngineTypes(session.api).catch((error: unknown) => {
+  const types = await readEngineTypes(session.api.withToken(undefined)).catch((error: unknown) => {
     // A proxy or a rate limit may refuse the description and still allow the login.
     if (!(error instanceof CliError) || error instanceof CliConnectionError) throw error;
     return undefined;

@@ -17,8 +17,15 @@ const responses: { readonly [path: string]: object } = {
   'auth/approle/role/web': { bind_secret_id: true, token_ttl: 60 },
 };
 
-test('plan neither resets fields nor prunes mounts if the server does not describe them', async () => {
-  const node = await openTestNode(({ path }) => ({ status: 200, body: responses[path] ?? {} }));
+test.each([
+  ['accepts', false],
+  ['refuses', true],
+])('plan warns, and resets and prunes nothing, if an older server %s requests without a token', async (_, refuses) => {
+  const node = await openTestNode(({ path, token }) =>
+    refuses && token === undefined
+      ? { status: 429, body: { errors: ['too many requests'] } }
+      : { status: 200, body: responses[path] ?? {} },
+  );
   const home = mkdtempSync(join(tmpdir(), 'lockstep-older-'));
   onTestFinished(async () => {
     await node.close();
