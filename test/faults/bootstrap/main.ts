@@ -99,12 +99,12 @@ async function writeFiles(database: PostgresqlTestServer, kubernetes: FakeApiSer
  * Waits until every node is a voter and serves requests, and all root tokens are revoked. Returns an operator's token.
  */
 async function waitUntilReady({ log }: ServerProcesses): Promise<string> {
-  let token = '';
   for (const deadline = performance.now() + timeoutMs; ; await setTimeout(pollIntervalMs)) {
     for (const { address } of nodes)
       assert.notEqual(await tryUnauthenticatedInit(address), 200, 'an unauthenticated client obtained the root token');
     try {
-      token ||= String(
+      // Log in each time: a token that was issued before the file was fully applied may lack the operator's policy.
+      const token = String(
         getJsonField(await call(first, '', 'auth/userpass/login/mia', { password }), 'auth', 'client_token'),
       );
       for (const accessor of [
