@@ -82,10 +82,12 @@ export function parseRequestHead(request: IncomingMessage, origin: RequestOrigin
 
 /** Paths that end in the path of a mount, audit device or namespace, which listings show with a trailing slash. */
 const folderPaths = /(?:^|\/)sys\/(?:mounts|auth|audit|namespaces)\//;
+/** Such paths that Vault does not have. They can also be written with the slash. */
+const ownFolderPaths = /(?:^|\/)sys\/(?:forwarding|quotas\/namespace|config\/namespace-access)\//;
 
 /** Refuses a change at a path with a trailing slash. In Vault it has no effect, so `DELETE app/` must not delete `app`. */
 function rejectChangeOfFolder(operation: ApiRequest['operation'], path: string): void {
-  if (path.startsWith('sys/forwarding/')) return;
+  if (ownFolderPaths.test(path)) return;
   if (operation === 'write' || operation === 'patch')
     throw new LockstepError('invalid-input', "cannot write to a path ending in '/'");
   if (operation === 'delete' && !folderPaths.test(path))
