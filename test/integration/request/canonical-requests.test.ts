@@ -50,8 +50,9 @@ describe('path parameters', () => {
       [`${folder}/Kim*`]: { capabilities: ['read'] },
       [`${folder}/Eve`]: { capabilities: ['deny'] },
     });
-    for (const name of ['ADMIN', 'Admin/', '%41dmin', 'kim', 'KIM2', 'eve', 'Eve'])
+    for (const name of ['ADMIN', '%41dmin', 'kim', 'KIM2', 'eve', 'Eve'])
       expect([name, await isDenied(method, `${folder}/${name}`)]).toEqual([name, true]);
+    expect((await node.call(method, `${folder}/Admin/`, { token })).status).toBe(400);
     expect(await isDenied(method, `${folder}/Other`)).toBe(false);
   });
 
