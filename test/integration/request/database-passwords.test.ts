@@ -22,6 +22,19 @@ afterAll(async () => {
   await node.close();
 });
 
+/** Returns the command lines of this process and its descendants. Other tests use the same passwords concurrently. */
+function readOwnProcessArguments(): string {
+  const rows = execFileSync('ps', ['-A', '-o', 'pid=,ppid=,args='], { encoding: 'utf8' }).trim().split('\n');
+  const processes = rows.map((row) => ({ row, ids: row.trim().split(/\s+/, 2).map(Number) }));
+  const own = new Set([process.pid]);
+  for (const parent of own)
+    for (const {
+      ids: [pid = 0, ppid],
+    } of processes)
+      if (ppid === parent) own.add(pid);
+  return processes.flatMap(({ row, ids: [pid = 0] }) => (own.has(pid) ? [row] : [])).join('\n');
+}
+
 describe.each(Object.entries(databaseTestServers))('%s', (name, start) => {
   let server: DatabaseTestServer | undefined;
   beforeAll(async () => {
@@ -93,7 +106,7 @@ describe.each(Object.entries(databaseTestServers))('%s', (name, start) => {
       audit: node.audited,
       errors: JSON.stringify(failures),
       metrics: (await node.call('GET', 'sys/metrics')).text,
-      processes: execFileSync('ps', ['-A', '-o', 'args'], { encoding: 'utf8' }),
+      processes: readOwnProcessArguments(),
       files: readAllFiles(dirname(node.config.dataDirectory)),
     };
     for (const [output, text] of Object.entries(outputs)) {
