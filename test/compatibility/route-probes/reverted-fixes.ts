@@ -13,7 +13,7 @@ export const revertedRouteFixes: readonly { readonly name: string; readonly patc
     name: 'delete-tune',
     patches: [
       patch(
-        '...createSettingsRoutes(engineClass, {',
+        '...createSettingsRoutes(engineClass,',
         `route({
           operation: 'delete', path: routePath + '/:path*/tune', needsSudo, isPathHint: true, fields: { path },
           handle: (call, fields) => disableMount(call, { class: engineClass, path: fields.path }, waitForUnmount),
@@ -21,7 +21,7 @@ export const revertedRouteFixes: readonly { readonly name: string; readonly patc
       ),
     ],
   },
-  { name: 'auth-through-mounts', patches: [patch('...createAuthAliasRoutes(),', '')] },
+  { name: 'auth-through-mounts', patches: [patch('...createAuthAliasRoutes(available),', '')] },
   {
     name: 'into-config',
     patches: [
