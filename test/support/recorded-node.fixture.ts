@@ -1,6 +1,6 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { join } from 'node:path';
-import { AuditBroker } from '@lockstep/audit/devices';
+import { AuditBroker } from '@lockstep/audit/audit-broker';
 import { openFileWriter } from '@lockstep/audit/file/file-writer';
 import { defaultLineFormat } from '@lockstep/audit/line-format';
 import { AuditTrail } from '@lockstep/audit/trail';

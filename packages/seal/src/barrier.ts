@@ -4,7 +4,7 @@ import type { LogIndex, Term } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
 import type { KeyRotationPolicy } from './key-rotation.ts';
 import { generateSymmetricKey, type Keyring, openKeyring, sealKeyring } from './keyring.ts';
-import { PeerMessageCipher } from './member-sealer.ts';
+import { PeerMessageCipher } from './peer-message-cipher.ts';
 import type { Random } from './random.ts';
 import { RecordSealer } from './record-sealer.ts';
 import type { SealConfiguration } from './seal-configuration.ts';

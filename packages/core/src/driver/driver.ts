@@ -4,7 +4,7 @@ import { LogCompactor, defaultCompactionPolicy } from '../state/compaction.ts';
 import { createRaftCore } from './create-raft-core.ts';
 import { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
 import type { PeerMessageHandlers } from './dispatch.ts';
-import { CampaignPolicy, type CampaignConditions } from './electability.ts';
+import { CampaignPolicy, type CampaignConditions } from './campaign-policy.ts';
 import { type PersistedBatchResult, GroupCommit } from '../proposals/group-commit.ts';
 import { LeaderRequestService } from '../proposals/leader-requests.ts';
 import { LeaderReadiness } from './leadership.ts';

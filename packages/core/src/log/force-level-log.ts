@@ -22,7 +22,7 @@ import {
   logMetadataStorageKey,
 } from './log-records.ts';
 import type { StoredLog } from './log-store.ts';
-import { SyncedLogStateFile } from './marker.ts';
+import { SyncedLogStateFile } from './synced-log-state-file.ts';
 import { PackedLogEntryStore } from './record-log.ts';
 import { scanLevelDb } from './scan-leveldb.ts';
 

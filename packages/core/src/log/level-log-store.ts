@@ -13,7 +13,7 @@ import {
   logMetadataStorageKey,
 } from './log-records.ts';
 import type { LogStore, LogStoreStats } from './log-store.ts';
-import type { SyncedLogState, SyncedLogStateFile } from './marker.ts';
+import type { SyncedLogState, SyncedLogStateFile } from './synced-log-state-file.ts';
 import { PackedLogEntryStore, type RecordSizeLimits, type WriteBatch } from './record-log.ts';
 
 interface LevelLogParts {

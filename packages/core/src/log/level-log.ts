@@ -30,7 +30,7 @@ import {
   logMetadataStorageKey,
 } from './log-records.ts';
 import type { LogStore, StoredLog } from './log-store.ts';
-import { type SyncedLogState, SyncedLogStateFile } from './marker.ts';
+import { type SyncedLogState, SyncedLogStateFile } from './synced-log-state-file.ts';
 import { scanLevelDb } from './scan-leveldb.ts';
 import { syncDirectory } from './sync-directory.ts';
 

@@ -5,7 +5,7 @@ import { logRecoveryBytesPerRead, logRecoveryRecordsPerRead, cachedLogTailBytesM
 import { decodeLogRecord } from './entry-records.ts';
 import { createCorruptionError, LogEntryKeyEncoder, decodeLogIndexFromKey, type LogMeta } from './log-records.ts';
 import type { StoredLog } from './log-store.ts';
-import type { SyncedLogState } from './marker.ts';
+import type { SyncedLogState } from './synced-log-state-file.ts';
 
 export type LogDatabase = Level<Uint8Array, Uint8Array>;
 

@@ -7,7 +7,7 @@ import { usernameHmacSecretStorageKey } from '../keys.ts';
 import { mysql } from '../mysql/mysql.ts';
 import { postgresql } from '../postgresql/postgresql.ts';
 import { redis } from '../redis/redis.ts';
-import { usernameHasValidHmacTag } from './marks.ts';
+import { usernameHasValidHmacTag } from './tagged-usernames.ts';
 
 // A generated username must never match an existing account. Creating it would fail, and the cleanup would then drop
 // the existing account.

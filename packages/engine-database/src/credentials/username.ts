@@ -7,7 +7,7 @@ import type { Connection } from '../facts.generated.ts';
 import { usernameHmacSecretStorageKey, leasedUserStorageKey } from '../keys.ts';
 import { usernameTemplateLengthMax } from '../limits.ts';
 import { renderTemplate } from '../templates/render.ts';
-import { generateHmacTaggedName } from './marks.ts';
+import { generateHmacTaggedName } from './tagged-usernames.ts';
 
 /** Generates a username from the role's template, the connection's, or the database type's default, in that order. */
 export function generateUsername(

@@ -21,7 +21,7 @@ import { leaseRoutes } from '../features/leases/lease-routes.ts';
 import { waitForUnmount } from '../features/leases/wait-for-unmount.ts';
 import { PluginCatalog, type PluginSettings } from '../features/plugins/plugin-catalog.ts';
 import { pluginRoutes } from '../features/plugins/plugin-routes.ts';
-import { formatLegacyUnwrapReply } from '../features/wrapping/cubbyhole-response.ts';
+import { formatLegacyUnwrapReply } from '../features/wrapping/legacy-unwrap.ts';
 import { wrapReplyIfRequested } from '../features/wrapping/wrap-reply.ts';
 import { wrappingRoutes } from '../features/wrapping/wrapping-routes.ts';
 import { requestDeadlineMs } from '../limits.ts';

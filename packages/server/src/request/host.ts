@@ -17,7 +17,7 @@ import { isExpectationMet } from '../apply/expectations.ts';
 import type { FactApplyResult } from '../apply/apply-transaction.ts';
 import { readLastRestoreOrRecovery } from '../apply/last-rollback.ts';
 import { areExternalCallsAllowed } from '../apply/external-calls.ts';
-import type { KeyringSource } from './keyring-sealer.ts';
+import type { KeyringSource } from './client-held-value-encryptor.ts';
 import type { ReplicatedLog } from './replicated-log.ts';
 import { createTokenEngineHost } from './token-host.ts';
 import { revokeUndeliveredLease } from './pipeline/4-commit/revoke-undelivered-lease.ts';

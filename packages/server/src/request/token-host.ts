@@ -5,7 +5,7 @@ import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { hasPolicy } from '@lockstep/policy/read-policy';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import { renewLoginToken } from './login/renew-login.ts';
-import { ClientHeldValueEncryptor, type KeyringSource } from './keyring-sealer.ts';
+import { ClientHeldValueEncryptor, type KeyringSource } from './client-held-value-encryptor.ts';
 import { findOrCreateLoginEntity } from './login/login.ts';
 import { listIdentityPolicies, readIdentity } from './authenticate.ts';
 import type { Host } from './host.ts';

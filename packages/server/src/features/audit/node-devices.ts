@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { type AuditDevice, AuditBroker } from '@lockstep/audit/devices';
+import { type AuditDevice, AuditBroker } from '@lockstep/audit/audit-broker';
 import type { DeletedAuditFile } from '@lockstep/audit/file/rotated-files';
 import type { AuditLineFormat } from '@lockstep/audit/line-format';
 import { type AuditLineType, AuditTrail, type AuditChainHead } from '@lockstep/audit/trail';

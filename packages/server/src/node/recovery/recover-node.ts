@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
 import { forceSingleNodeMembership, type ForceMembershipPlan } from '@lockstep/core/log/force-level-log';
 import type { LogIdentity } from '@lockstep/core/log/log-records';
-import { syncedLogStateFileName } from '@lockstep/core/log/marker';
+import { syncedLogStateFileName } from '@lockstep/core/log/synced-log-state-file';
 import { type MemberConfig, type NodeConfig, readStartConfig } from '../config.ts';
 import { encodeControlEntry } from '../../apply/control-entry.ts';
 import type { Recovery } from '@lockstep/contract/log.generated';

@@ -10,7 +10,7 @@ import { requestsInFlightMax } from '../../limits.ts';
 import type { ApiRequest, ApiResponse, RejectedRequest } from '../../request/api-request.ts';
 import { authenticatesConnection } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
-import type { KeyringSource } from '../../request/keyring-sealer.ts';
+import type { KeyringSource } from '../../request/client-held-value-encryptor.ts';
 import { handleRequest } from '../../request/pipeline/handle-request.ts';
 import { resolveRoute } from '../../request/pipeline/1-resolve/resolve-request.ts';
 import { resolveRequestScope } from '../../request/pipeline/1-resolve/resolve-scope.ts';

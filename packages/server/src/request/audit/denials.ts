@@ -1,7 +1,7 @@
 import type { Capability } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { bool, message, repeatedText, text, uint } from '@lockstep/contract/wire';
-import { ClientHeldValueEncryptor, type KeyringSource } from '../keyring-sealer.ts';
+import { ClientHeldValueEncryptor, type KeyringSource } from '../client-held-value-encryptor.ts';
 
 /** A denied request: its caller, its path and the capabilities it required. */
 export interface Denial {

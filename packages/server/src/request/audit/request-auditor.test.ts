@@ -4,7 +4,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { createKeyring } from '@lockstep/seal/keyring';
 import { expect, test } from 'vitest';
-import { ClientHeldValueEncryptor, type KeyringSource } from '../keyring-sealer.ts';
+import { ClientHeldValueEncryptor, type KeyringSource } from '../client-held-value-encryptor.ts';
 import { RequestAuditor } from './request-auditor.ts';
 
 setFlagsFromString('--expose-gc');

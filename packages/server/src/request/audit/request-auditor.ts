@@ -1,5 +1,5 @@
 import type { UnhashedAuditFields } from '@lockstep/audit/audited-data';
-import type { AuditBroker } from '@lockstep/audit/devices';
+import type { AuditBroker } from '@lockstep/audit/audit-broker';
 import {
   type AuditedCaller,
   type AuditedHeader,
@@ -21,7 +21,7 @@ import { encodeNamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import type { ApiResponse, ApiRequest, RejectedRequest } from '../api-request.ts';
 import type { SecretDeclarations } from '@lockstep/contract/secret-fields';
 import { type Denial, DenialIdCodec } from './denials.ts';
-import type { KeyringSource } from '../keyring-sealer.ts';
+import type { KeyringSource } from '../client-held-value-encryptor.ts';
 import type { LoginFailure } from '../login/login-failures.ts';
 import type { MaybeScopedRequest, Scope } from '../scope.ts';
 

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { Barrier } from './barrier.ts';
 import { initialiseSeals } from './initialise.ts';
 import { peerMessagesPerDerivedKeyMax } from './limits.ts';
-import type { PeerMessageCipher } from './member-sealer.ts';
+import type { PeerMessageCipher } from './peer-message-cipher.ts';
 import { createPooledRandom } from './random.ts';
 import type { SealConfiguration } from './seal-configuration.ts';
 import { createStaticSeal } from './static/static-seal.ts';

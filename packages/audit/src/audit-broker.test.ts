@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { type AuditDevice, AuditBroker } from './devices.ts';
+import { type AuditDevice, AuditBroker } from './audit-broker.ts';
 import { openFileWriter } from './file/file-writer.ts';
 import { defaultLineFormat } from './line-format.ts';
 import { AuditTrail } from './trail.ts';

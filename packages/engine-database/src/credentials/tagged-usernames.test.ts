@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { expect, test } from 'vitest';
-import { generateHmacTaggedName, usernameHasValidHmacTag, usernameHmacTagLength } from './marks.ts';
+import { generateHmacTaggedName, usernameHasValidHmacTag, usernameHmacTagLength } from './tagged-usernames.ts';
 
 const key = randomBytes(32);
 
