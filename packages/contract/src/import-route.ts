@@ -12,13 +12,13 @@ export interface ImportDecision<Fact> {
 }
 
 /** The field of an import route that resolves differing settings in favor of the source Vault. */
-export const overwriteField: FieldSpec<boolean> = booleanField({
+export const overwriteField = booleanField({
   description: 'Replace settings that differ',
   default: false,
 });
 
 /** The field of an import route that permits discarding a credential that only this cluster has. */
-export const replaceField: FieldSpec<boolean> = booleanField({
+export const replaceField = booleanField({
   description: 'Discard a conflicting credential that was created in this cluster',
   default: false,
 });

@@ -1,12 +1,4 @@
-import {
-  booleanField,
-  durationField,
-  type FieldSpec,
-  type FieldValues,
-  integerField,
-  listField,
-  textField,
-} from './fields.ts';
+import { booleanField, durationField, type FieldValues, integerField, listField, textField } from './fields.ts';
 import { requireCidr } from './cidr.ts';
 import { fieldError } from './errors.ts';
 import type { JsonObject } from './json.ts';
@@ -42,18 +34,7 @@ export const defaultTokenSettings: TokenSettings = {
 };
 
 /** Vault's `token_*` fields. Spread them into a role's fields and pass the values to {@link updateTokenSettings}. */
-export const tokenSettingFields: {
-  readonly token_policies: FieldSpec<readonly string[] | undefined>;
-  readonly token_ttl: FieldSpec<number | undefined>;
-  readonly token_max_ttl: FieldSpec<number | undefined>;
-  readonly token_explicit_max_ttl: FieldSpec<number | undefined>;
-  readonly token_period: FieldSpec<number | undefined>;
-  readonly token_num_uses: FieldSpec<number | undefined>;
-  readonly token_bound_cidrs: FieldSpec<readonly string[] | undefined>;
-  readonly token_no_default_policy: FieldSpec<boolean | undefined>;
-  readonly token_type: FieldSpec<string | undefined>;
-  readonly token_strictly_bind_ip: FieldSpec<boolean | undefined>;
-} = {
+export const tokenSettingFields = {
   token_policies: listField({ description: 'Policies to attach to issued tokens' }),
   token_ttl: durationField({ description: 'Initial TTL of issued tokens' }),
   token_max_ttl: durationField({ description: 'Maximum token lifetime, including renewals' }),

@@ -1,11 +1,11 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpec, textField } from '@lockstep/contract/fields';
+import { textField } from '@lockstep/contract/fields';
 import { secretPathLengthMax } from './limits.ts';
 
 /**
  * The secret path parameter. Handlers validate it themselves, because a list also accepts a folder or an empty path.
  */
-export const pathField: FieldSpec<string> = textField({
+export const pathField = textField({
   description: 'Path of the secret',
   default: '',
   max: secretPathLengthMax,

@@ -1,6 +1,6 @@
 // Entry point of the PKI engine: its route tables and engine definition.
 import { defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
-import { type FieldSpec, type Fields, textField } from '@lockstep/contract/fields';
+import { type Fields, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { serialNumberTextLengthMax } from '@lockstep/x509/limits';
 import { runScheduledAcmeJob } from './acme/due.ts';
@@ -68,12 +68,12 @@ import { vaultFields } from './vault-fields.ts';
 
 const route = createRouteFactory<PkiFact>();
 
-const name: FieldSpec<string> = textField({
+const name = textField({
   required: true,
   max: resourceNameLengthMax,
   description: "the role's name",
 });
-const serial: FieldSpec<string> = textField({
+const serial = textField({
   required: true,
   max: serialNumberTextLengthMax,
   description: 'serial number in hex, with colons or hyphens',

@@ -2,7 +2,7 @@
 import type { KeyObject } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldSpec, integerField, textField, type FieldValues } from '@lockstep/contract/fields';
+import { booleanField, integerField, textField, type FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { type PageRequest, slicePage } from '@lockstep/contract/list-page';
 import { generateKey } from '@lockstep/x509/generate-key';
@@ -39,7 +39,7 @@ export const addIssuerFields = {
   issuer_name: textField({ description: 'Name of the issuer', default: '', max: roleOrIssuerNameLengthMax }),
   set_default: booleanField({ description: 'Make this issuer the default', default: false }),
 };
-export const issuerRefField: FieldSpec<string> = textField({
+export const issuerRefField = textField({
   description: 'Name or id of an issuer, or default',
   default: 'default',
   max: roleOrIssuerNameLengthMax,

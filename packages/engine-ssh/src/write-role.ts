@@ -25,7 +25,7 @@ export type RoleRequest = FieldValues<typeof roleFields>;
 
 const sshPort = 22;
 
-export const roleNameField: FieldSpec<string> = textField({
+export const roleNameField = textField({
   description: 'Name of the role',
   required: true,
   max: roleOrIssuerNameLengthMax,

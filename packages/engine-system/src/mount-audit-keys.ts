@@ -1,11 +1,11 @@
 import { fieldError } from '@lockstep/contract/errors';
-import { type FieldSpec, listField } from '@lockstep/contract/fields';
+import { listField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { isSecretField, type SecretDeclarations } from '@lockstep/contract/secret-fields';
 import type { MountAuditSettings } from './facts.ts';
 import { auditNonHmacKeyLengthMax, auditNonHmacKeysMax } from './limits.ts';
 
-export const auditNonHmacKeysField: FieldSpec<readonly string[] | undefined> = listField({
+export const auditNonHmacKeysField = listField({
   description: 'Fields that the audit log records without hashing; fields that hold secrets are rejected',
   max: auditNonHmacKeysMax,
   elementMax: auditNonHmacKeyLengthMax,

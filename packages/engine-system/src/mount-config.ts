@@ -1,6 +1,6 @@
 import { parseDuration } from '@lockstep/contract/duration';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpec, listField } from '@lockstep/contract/fields';
+import { listField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { StoredLockoutSettings, CompatibilityOnlyMountSettings } from './facts.ts';
 import type { MountRecord } from './facts.generated.ts';
@@ -18,7 +18,7 @@ export interface MountConfig {
   readonly compatibility: Partial<CompatibilityOnlyMountSettings>;
 }
 
-export const mountHeadersField: FieldSpec<readonly string[] | undefined> = listField({
+export const mountHeadersField = listField({
   description: "Stored but has no effect: built-in engines always use their protocols' headers",
   max: mountHeadersMax,
   elementMax: mountHeaderLengthMax,

@@ -1,13 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import {
-  booleanField,
-  durationField,
-  type FieldSpec,
-  integerField,
-  textField,
-  type FieldValues,
-} from '@lockstep/contract/fields';
+import { booleanField, durationField, integerField, textField, type FieldValues } from '@lockstep/contract/fields';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { renderQrCodePng } from '@lockstep/otp/barcode';
 import { decodeBase32 } from '@lockstep/otp/base32';
@@ -23,7 +16,7 @@ import type { TotpFact, TotpKey } from './facts.generated.ts';
 import { readTotpKey, readUsedTimeSteps } from './records.ts';
 
 export type WriteTotpKeyRequest = FieldValues<typeof keyFields>;
-export const nameField: FieldSpec<string> = textField({
+export const nameField = textField({
   description: 'Name of the key',
   required: true,
   max: totpNameLengthMax,

@@ -54,7 +54,7 @@ export const createBatchFields = (itemFields: Fields): FieldSpecs<BatchRequest> 
   }),
 });
 
-export const batchItemReferenceField: FieldSpec<string> = textField({
+export const batchItemReferenceField = textField({
   description: "Client-supplied string that is echoed in the item's result",
   default: '',
 });

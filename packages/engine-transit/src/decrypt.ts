@@ -1,9 +1,9 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors';
-import type { FieldSpecs, FieldValues } from '@lockstep/contract/fields';
+import type { FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { requireBase64 } from './base64.ts';
-import { createBatchFields, buildBatchReply, type BatchRequest, batchItemReferenceField, runBatch } from './batches.ts';
+import { createBatchFields, buildBatchReply, batchItemReferenceField, runBatch } from './batches.ts';
 import { aeadDecrypt } from './ciphers.ts';
 import { requireNoAssociatedData, requireEncryptionSupport, encryptPlaintext } from './encrypt.ts';
 import type { TransitFact } from './facts.generated.ts';
@@ -34,14 +34,14 @@ const ciphertextFields = {
 };
 type RewrapItem = FieldValues<typeof rewrapItemFields>;
 
-export interface DecryptRequest extends CiphertextItem, BatchRequest {}
-export const decryptFields: FieldSpecs<DecryptRequest> = {
+export type DecryptRequest = FieldValues<typeof decryptFields>;
+export const decryptFields = {
   ...ciphertextFields,
   ...createBatchFields(ciphertextFields),
 };
-export interface RewrapRequest extends RewrapItem, BatchRequest {}
+export type RewrapRequest = FieldValues<typeof rewrapFields>;
 const rewrapItemFields = { ...ciphertextFields, key_version: keyVersionField };
-export const rewrapFields: FieldSpecs<RewrapRequest> = { ...rewrapItemFields, ...createBatchFields(rewrapItemFields) };
+export const rewrapFields = { ...rewrapItemFields, ...createBatchFields(rewrapItemFields) };
 
 export async function decrypt(call: Call, request: DecryptRequest): Promise<Decision<TransitFact>> {
   const key = requireUsableKey(call, request.name);

@@ -1,11 +1,11 @@
 import { constants, publicEncrypt } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldSpecs, textField } from '@lockstep/contract/fields';
+import { booleanField, textField, type FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { requireBase64 } from './base64.ts';
-import { createBatchFields, buildBatchReply, type BatchRequest, batchItemReferenceField, runBatch } from './batches.ts';
+import { createBatchFields, buildBatchReply, batchItemReferenceField, runBatch } from './batches.ts';
 import { getNonceLength, aeadEncrypt } from './ciphers.ts';
 import { deriveConvergentNonce } from './convergent.ts';
 import { generateKeyWithCreationFacts, createDefaultKeySettings } from './create-key.ts';
@@ -30,24 +30,16 @@ import {
 } from './usable-key.ts';
 import { formatVersionPrefixedValue } from './versioned-text.ts';
 
-interface PlaintextItem {
-  readonly plaintext: string | undefined;
-  readonly context: string;
-  readonly associated_data: string;
-  readonly key_version: number;
-}
-const plaintextFields: FieldSpecs<PlaintextItem> = {
+type PlaintextItem = FieldValues<typeof plaintextFields>;
+const plaintextFields = {
   plaintext: secretField(createBase64InputField('Base64-encoded plaintext')),
   context: derivationContextField,
   associated_data: associatedDataField,
   key_version: keyVersionField,
 };
 
-export interface EncryptRequest extends PlaintextItem, BatchRequest {
-  readonly type: string;
-  readonly convergent_encryption: boolean;
-}
-export const encryptFields: FieldSpecs<EncryptRequest> = {
+export type EncryptRequest = FieldValues<typeof encryptFields>;
+export const encryptFields = {
   ...plaintextFields,
   ...createBatchFields(plaintextFields),
   type: textField({ description: 'Key type to create if the key does not exist', default: 'aes256-gcm96' }),

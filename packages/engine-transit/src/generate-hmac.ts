@@ -1,30 +1,22 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpecs, textField } from '@lockstep/contract/fields';
+import { textField, type FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { aliasField } from '@lockstep/contract/canonical';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { requireBase64 } from './base64.ts';
-import { type Batch, batchItemReferenceField, createBatchInputField, runBatch } from './batches.ts';
+import { batchItemReferenceField, createBatchInputField, runBatch } from './batches.ts';
 import type { TransitFact } from './facts.generated.ts';
 import { requireHashAlgorithm } from './hashes.ts';
 import { createBase64InputField, keyVersionField, keyNameField } from './input-fields.ts';
 import { computeHmac, requireUsableKey, selectEncryptionVersion } from './usable-key.ts';
 import { formatVersionPrefixedValue } from './versioned-text.ts';
 
-interface MacItem {
-  readonly input: string | undefined;
-}
-const itemFields: FieldSpecs<MacItem> = { input: secretField(createBase64InputField('Base64-encoded input')) };
+type MacItem = FieldValues<typeof itemFields>;
+const itemFields = { input: secretField(createBase64InputField('Base64-encoded input')) };
 
-export interface HmacRequest extends MacItem {
-  readonly algorithm: string;
-  readonly urlalgorithm: string | undefined;
-  readonly key_version: number;
-  readonly name: string;
-  readonly batch_input: Batch | undefined;
-}
-export const hmacRequestFields: FieldSpecs<HmacRequest> = {
+export type HmacRequest = FieldValues<typeof hmacRequestFields>;
+export const hmacRequestFields = {
   ...itemFields,
   algorithm: textField({ description: 'Hash algorithm: sha1, sha2-… or sha3-…', default: 'sha2-256' }),
   urlalgorithm: aliasField('algorithm', textField({ description: 'Hash algorithm, as a path parameter' })),

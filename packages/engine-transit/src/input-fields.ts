@@ -3,22 +3,22 @@ import { type FieldSpec, integerField, textField } from '@lockstep/contract/fiel
 import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { base64InputLengthMax, keyNameLengthMax } from './limits.ts';
 
-export const keyNameField: FieldSpec<string> = textField({
+export const keyNameField = textField({
   description: 'Name of the key',
   required: true,
   max: keyNameLengthMax,
 });
-export const derivationContextField: FieldSpec<string> = textField({
+export const derivationContextField = textField({
   description: 'Base64-encoded key derivation context; required for derived keys',
   default: '',
   max: base64InputLengthMax,
 });
-export const keyVersionField: FieldSpec<number> = integerField({
+export const keyVersionField = integerField({
   description: 'Version of the key; 0 is the latest',
   default: 0,
   min: Number.MIN_SAFE_INTEGER,
 });
-export const associatedDataField: FieldSpec<string> = textField({
+export const associatedDataField = textField({
   description: 'Base64-encoded data that is authenticated but not encrypted; must match on decryption',
   default: '',
   max: base64InputLengthMax,
@@ -30,7 +30,7 @@ export function createBase64InputField(description: string): FieldSpec<string | 
 }
 
 /** Version selector for exports. `1`, `01` and `v1` are equivalent. */
-export const exportVersionField: FieldSpec<string> = withCanonicalForm(
+export const exportVersionField = withCanonicalForm(
   textField({ description: 'Version number or latest; defaults to all versions', default: '' }),
   (text) => text.replace(/^v?0*(?=\d)/, ''),
 );

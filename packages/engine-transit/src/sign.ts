@@ -1,7 +1,7 @@
 import type { KeyObject } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldSpecs, textField } from '@lockstep/contract/fields';
+import { booleanField, textField, type FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { aliasField } from '@lockstep/contract/canonical';
 import { secretField } from '@lockstep/contract/secret-fields';
@@ -27,16 +27,8 @@ import {
 import { formatVersionPrefixedValue } from './versioned-text.ts';
 
 /** Signature parameters, shared by all items in a batch. */
-export interface SignatureSchemeRequest {
-  readonly hash_algorithm: string | undefined;
-  readonly algorithm: string | undefined;
-  readonly urlalgorithm: string | undefined;
-  readonly signature_algorithm: string;
-  readonly marshaling_algorithm: string;
-  readonly salt_length: string;
-  readonly prehashed: boolean;
-}
-export const signatureSchemeFields: FieldSpecs<SignatureSchemeRequest> = {
+export type SignatureSchemeRequest = FieldValues<typeof signatureSchemeFields>;
+export const signatureSchemeFields = {
   hash_algorithm: textField({ description: 'sha1, sha2-…, sha3-… or none; only for ECDSA and RSA' }),
   algorithm: aliasField('hash_algorithm', textField({ description: 'Deprecated alias of hash_algorithm' })),
   urlalgorithm: aliasField('hash_algorithm', textField({ description: 'Hash algorithm, as a path parameter' })),
@@ -46,21 +38,13 @@ export const signatureSchemeFields: FieldSpecs<SignatureSchemeRequest> = {
   prehashed: booleanField({ description: 'Treat the input as a digest; ECDSA and RSA only', default: false }),
 };
 
-interface SignItem {
-  readonly input: string | undefined;
-  readonly context: string;
-}
-const itemFields: FieldSpecs<SignItem> = {
+const itemFields = {
   input: secretField(createBase64InputField('Base64-encoded input to sign')),
   context: derivationContextField,
 };
 
-export interface SignRequest extends SignatureSchemeRequest, SignItem {
-  readonly key_version: number;
-  readonly name: string;
-  readonly batch_input: Batch | undefined;
-}
-export const signFields: FieldSpecs<SignRequest> = {
+export type SignRequest = FieldValues<typeof signFields>;
+export const signFields = {
   ...signatureSchemeFields,
   ...itemFields,
   key_version: keyVersionField,

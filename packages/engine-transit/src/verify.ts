@@ -1,12 +1,12 @@
 import { type KeyObject, timingSafeEqual } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors';
-import type { FieldSpecs } from '@lockstep/contract/fields';
+import type { FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { extractPublicKey } from '@lockstep/x509/stored-key';
 import { decodeBase64Url, requireBase64 } from './base64.ts';
-import { type Batch, batchItemReferenceField, createBatchInputField, runBatch } from './batches.ts';
+import { batchItemReferenceField, createBatchInputField, runBatch } from './batches.ts';
 import type { KeyVersion, TransitFact } from './facts.generated.ts';
 import { requireHashAlgorithm } from './hashes.ts';
 import { derivationContextField, createBase64InputField, keyNameField } from './input-fields.ts';
@@ -31,24 +31,16 @@ import {
 } from './usable-key.ts';
 import { decodeVersionedPayload, parseVersionPrefixedValue, type VersionPrefixedValue } from './versioned-text.ts';
 
-interface VerifyItem {
-  readonly input: string | undefined;
-  readonly context: string;
-  readonly signature: string | undefined;
-  readonly hmac: string | undefined;
-}
-const itemFields: FieldSpecs<VerifyItem> = {
+type VerifyItem = FieldValues<typeof itemFields>;
+const itemFields = {
   input: secretField(createBase64InputField('Base64-encoded input to verify')),
   context: derivationContextField,
   signature: createBase64InputField('Signature returned by the sign endpoint'),
   hmac: createBase64InputField('HMAC returned by the hmac endpoint'),
 };
 
-export interface VerifyRequest extends SignatureSchemeRequest, VerifyItem {
-  readonly name: string;
-  readonly batch_input: Batch | undefined;
-}
-export const verifyFields: FieldSpecs<VerifyRequest> = {
+export type VerifyRequest = FieldValues<typeof verifyFields>;
+export const verifyFields = {
   ...signatureSchemeFields,
   ...itemFields,
   name: keyNameField,

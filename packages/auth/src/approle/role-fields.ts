@@ -1,7 +1,6 @@
 import {
   booleanField,
   durationField,
-  type FieldSpec,
   type FieldValues,
   integerField,
   listField,
@@ -13,16 +12,7 @@ import { legacyTokenFields } from '../roles/legacy-token-fields.ts';
 import { roleOrSecretIdLengthMax, secretIdUsesMax } from './limits.ts';
 
 /** Writable fields of a role, excluding its name. Omitted fields keep their values. */
-export const roleFields: typeof tokenSettingFields &
-  Pick<typeof legacyTokenFields, 'policies' | 'period'> & {
-    readonly role_id: FieldSpec<string | undefined>;
-    readonly bind_secret_id: FieldSpec<boolean | undefined>;
-    readonly secret_id_bound_cidrs: FieldSpec<readonly string[] | undefined>;
-    readonly bound_cidr_list: FieldSpec<readonly string[] | undefined>;
-    readonly secret_id_num_uses: FieldSpec<number | undefined>;
-    readonly secret_id_ttl: FieldSpec<number | undefined>;
-    readonly local_secret_ids: FieldSpec<boolean | undefined>;
-  } = {
+export const roleFields = {
   ...tokenSettingFields,
   policies: legacyTokenFields.policies,
   period: legacyTokenFields.period,

@@ -19,20 +19,14 @@ import {
   secretIdUsesMax,
 } from './limits.ts';
 
-export const secretIdFields: {
-  readonly metadata: FieldSpec<readonly MetadataPair[]>;
-  readonly cidr_list: FieldSpec<readonly string[]>;
-  readonly token_bound_cidrs: FieldSpec<readonly string[]>;
-  readonly num_uses: FieldSpec<number | undefined>;
-  readonly ttl: FieldSpec<number | undefined>;
-} = {
+export const secretIdFields = {
   metadata: {
     type: 'string',
     description: 'Metadata for tokens issued with this secret ID: a JSON object of strings, or "key=value,key=value"',
     isRequired: false,
     initial: [],
     parse: parseMetadata,
-  },
+  } satisfies FieldSpec<readonly MetadataPair[]>,
   cidr_list: listField({ description: 'CIDR blocks from which this secret ID may log in', default: [] }),
   token_bound_cidrs: listField({ description: 'CIDR blocks from which issued tokens may be used', default: [] }),
   num_uses: integerField({
@@ -43,7 +37,7 @@ export const secretIdFields: {
 };
 export type SecretIdFieldValues = FieldValues<typeof secretIdFields>;
 
-export const secretIdField: FieldSpec<string> = secretField(
+export const secretIdField = secretField(
   trimmedField(
     textField({
       description: 'Secret ID',
@@ -52,7 +46,7 @@ export const secretIdField: FieldSpec<string> = secretField(
     }),
   ),
 );
-export const secretIdAccessorField: FieldSpec<string> = textField({
+export const secretIdAccessorField = textField({
   description: 'Accessor of the secret ID',
   default: '',
   max: roleOrSecretIdLengthMax,

@@ -1,6 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldSpec, type FieldValues, listField, textField } from '@lockstep/contract/fields';
+import { booleanField, type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { parseStoredTokenSettings, tokenSettingFields, updateTokenSettings } from '@lockstep/contract/token-settings';
 import { generateUuid } from '@lockstep/contract/uuid';
@@ -20,15 +20,7 @@ import { arnLengthMax, concurrentLookupsMax, principalsPerRoleMax } from './limi
 
 export const awsRoles: RoleReader<AwsRole> = createRoleReader(awsRoleCodec);
 
-export const roleFields: typeof tokenSettingFields &
-  typeof legacyTokenFields & {
-    readonly role: FieldSpec<string>;
-    readonly auth_type: FieldSpec<string | undefined>;
-    readonly bound_iam_principal_arn: FieldSpec<readonly string[] | undefined>;
-    readonly resolve_aws_unique_ids: FieldSpec<boolean | undefined>;
-    readonly imported_role_id: FieldSpec<string | undefined>;
-    readonly imported_principal_ids: FieldSpec<readonly string[] | undefined>;
-  } = {
+export const roleFields = {
   ...tokenSettingFields,
   ...legacyTokenFields,
   role: roleNameField,

@@ -30,26 +30,7 @@ export const certRoles: RoleReader<TrustedCertificate> = createRoleReader(truste
 const allowedNamesField = (label: string): FieldSpec<readonly string[] | undefined> =>
   listField({ description: `${label} to allow, with * wildcards; an empty list allows all`, max: allowedNamesMax });
 
-export const certRoleFields: typeof tokenSettingFields &
-  typeof legacyTokenFields & {
-    readonly name: FieldSpec<string>;
-    readonly lease: FieldSpec<number | undefined>;
-    readonly certificate: FieldSpec<string | undefined>;
-    readonly display_name: FieldSpec<string | undefined>;
-    readonly allowed_names: FieldSpec<readonly string[] | undefined>;
-    readonly allowed_common_names: FieldSpec<readonly string[] | undefined>;
-    readonly allowed_dns_sans: FieldSpec<readonly string[] | undefined>;
-    readonly allowed_email_sans: FieldSpec<readonly string[] | undefined>;
-    readonly allowed_uri_sans: FieldSpec<readonly string[] | undefined>;
-    readonly allowed_organizational_units: FieldSpec<readonly string[] | undefined>;
-    readonly required_extensions: FieldSpec<readonly string[] | undefined>;
-    readonly allowed_metadata_extensions: FieldSpec<readonly string[] | undefined>;
-    readonly ocsp_enabled: FieldSpec<boolean | undefined>;
-    readonly ocsp_ca_certificates: FieldSpec<string | undefined>;
-    readonly ocsp_servers_override: FieldSpec<readonly string[] | undefined>;
-    readonly ocsp_fail_open: FieldSpec<boolean | undefined>;
-    readonly ocsp_query_all_servers: FieldSpec<boolean | undefined>;
-  } = {
+export const certRoleFields = {
   ...tokenSettingFields,
   ...legacyTokenFields,
   name: roleNameField,

@@ -8,7 +8,6 @@ import {
   objectField,
   textField,
 } from '@lockstep/contract/fields';
-import type { JsonObject } from '@lockstep/contract/json';
 import { tokenSettingFields } from '@lockstep/contract/token-settings';
 import { legacyTokenFields } from '../roles/legacy-token-fields.ts';
 import { roleNameField } from '../roles/role-name.ts';
@@ -28,31 +27,7 @@ function createLeewayField(description: string): FieldSpec<number | undefined> {
   return { ...spec, parse: (name, raw) => (isOff(raw) ? disabledLeewayValue : spec.parse(name, raw)) };
 }
 
-export const roleFields: typeof tokenSettingFields &
-  typeof legacyTokenFields & {
-    readonly name: FieldSpec<string>;
-    readonly role_type: FieldSpec<string | undefined>;
-    readonly bound_audiences: FieldSpec<readonly string[] | undefined>;
-    readonly bound_subject: FieldSpec<string | undefined>;
-    readonly bound_claims: FieldSpec<JsonObject | undefined>;
-    readonly bound_claims_type: FieldSpec<string | undefined>;
-    readonly claim_mappings: FieldSpec<{ readonly [claim: string]: string } | undefined>;
-    readonly user_claim: FieldSpec<string | undefined>;
-    readonly user_claim_json_pointer: FieldSpec<boolean | undefined>;
-    readonly groups_claim: FieldSpec<string | undefined>;
-    readonly expiration_leeway: FieldSpec<number | undefined>;
-    readonly not_before_leeway: FieldSpec<number | undefined>;
-    readonly clock_skew_leeway: FieldSpec<number | undefined>;
-    readonly oidc_scopes: FieldSpec<readonly string[] | undefined>;
-    readonly allowed_redirect_uris: FieldSpec<readonly string[] | undefined>;
-    readonly max_age: FieldSpec<number | undefined>;
-    readonly callback_mode: FieldSpec<string | undefined>;
-    readonly poll_interval: FieldSpec<number | undefined>;
-    readonly oauth2_metadata: FieldSpec<undefined>;
-    readonly oidc_disable_confirmation: FieldSpec<undefined>;
-    readonly token_policies_template_claims: FieldSpec<boolean | undefined>;
-    readonly verbose_oidc_logging: FieldSpec<undefined>;
-  } = {
+export const roleFields = {
   ...tokenSettingFields,
   ...legacyTokenFields,
   name: roleNameField,

@@ -1,6 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpec, type FieldValues, listField, textField } from '@lockstep/contract/fields';
+import { type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { updateTokenSettings, parseStoredTokenSettings, tokenSettingFields } from '@lockstep/contract/token-settings';
 import { type RoleReader, createRoleReader } from '../roles/find-role.ts';
@@ -19,15 +19,7 @@ export const kubernetesRoles: RoleReader<KubernetesRole> = createRoleReader(kube
 
 const aliasNameSources: readonly string[] = ['serviceaccount_uid', 'serviceaccount_name'];
 
-export const roleFields: typeof tokenSettingFields &
-  typeof legacyTokenFields & {
-    readonly name: FieldSpec<string>;
-    readonly bound_service_account_names: FieldSpec<readonly string[] | undefined>;
-    readonly bound_service_account_namespaces: FieldSpec<readonly string[] | undefined>;
-    readonly bound_service_account_namespace_selector: FieldSpec<string | undefined>;
-    readonly audience: FieldSpec<string | undefined>;
-    readonly alias_name_source: FieldSpec<string | undefined>;
-  } = {
+export const roleFields = {
   ...tokenSettingFields,
   ...legacyTokenFields,
   name: roleNameField,

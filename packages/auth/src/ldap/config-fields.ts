@@ -2,7 +2,6 @@ import {
   booleanField,
   durationField,
   type FieldSpec,
-  type FieldSpecs,
   type FieldValues,
   integerField,
   listField,
@@ -116,7 +115,7 @@ const ldapFields = {
   use_pre111_group_cn_behavior: unsupportedField('group names are parsed as in Vault 1.11 and later', false),
 };
 
-export const configFields: FieldSpecs<LdapFields> & typeof tokenSettingFields = {
+export const configFields = {
   ...ldapFields,
   ...tokenSettingFields,
 };

@@ -15,7 +15,7 @@ const route = createRouteFactory<LdapFact>();
  * Field for an LDAP user or group name. It rejects variants that LDAP would treat as the same name, such as extra
  * spaces.
  */
-export const ldapNameField: FieldSpec<string> = requireCanonicalForm(
+export const ldapNameField = requireCanonicalForm(
   textField({ description: 'Name in the LDAP directory', required: true, max: ldapFieldLengthMax }),
 );
 

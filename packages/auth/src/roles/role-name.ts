@@ -8,7 +8,7 @@ const namePattern = /^\w(?:[\w.-]*\w)?$/;
 /**
  * Field for a role name. Allows ASCII letters, digits, `_`, `-` and `.`. The name cannot start or end with `-` or `.`.
  */
-export const roleNameField: FieldSpec<string> = caseInsensitiveField(
+export const roleNameField = caseInsensitiveField(
   withNameValidation(textField({ description: "The role's name", required: true, max: roleNameLengthMax })),
 );
 

@@ -1,27 +1,10 @@
 import { booleanField, durationField, integerField, listField, mapField, textField } from '@lockstep/contract/fields';
-import type { FieldSpec } from '@lockstep/contract/fields';
 import { aliasField } from '@lockstep/contract/canonical';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { displayNameLengthMax, tokenUsesMax } from './limits.ts';
 
 /** Request fields of `create` and `create-orphan`, named as in Vault. */
-export const createTokenFields: {
-  readonly id: FieldSpec<string>;
-  readonly policies: FieldSpec<readonly string[]>;
-  readonly meta: FieldSpec<{ readonly [key: string]: string }>;
-  readonly no_parent: FieldSpec<boolean>;
-  readonly no_default_policy: FieldSpec<boolean>;
-  readonly renewable: FieldSpec<boolean>;
-  readonly ttl: FieldSpec<number>;
-  readonly lease: FieldSpec<number>;
-  readonly explicit_max_ttl: FieldSpec<number>;
-  readonly display_name: FieldSpec<string>;
-  readonly num_uses: FieldSpec<number>;
-  readonly period: FieldSpec<number>;
-  readonly type: FieldSpec<string | undefined>;
-  readonly entity_alias: FieldSpec<string>;
-  readonly bound_cidrs: FieldSpec<readonly string[]>;
-} = {
+export const createTokenFields = {
   id: secretField(
     textField({ description: 'Custom token value instead of a generated one (root or sudo)', default: '' }),
   ),

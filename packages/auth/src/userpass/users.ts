@@ -1,7 +1,7 @@
 import { hash as computeDigest } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpec, type FieldValues, parseFields, textField } from '@lockstep/contract/fields';
+import { type FieldValues, parseFields, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { updateTokenSettings, parseStoredTokenSettings, tokenSettingFields } from '@lockstep/contract/token-settings';
 import { lowerCaseField } from '@lockstep/contract/canonical';
@@ -21,12 +21,7 @@ import { bcryptCostMax, passwordBytesMax, saltBytes } from './limits.ts';
 export const users: RoleReader<User> = createRoleReader(userCodec);
 export const passwordWorkerUrl: URL = new URL('./password-hash.ts', import.meta.url);
 
-export const userFields: typeof tokenSettingFields &
-  typeof legacyTokenFields & {
-    readonly username: FieldSpec<string>;
-    readonly password: FieldSpec<string>;
-    readonly password_hash: FieldSpec<string>;
-  } = {
+export const userFields = {
   ...tokenSettingFields,
   ...legacyTokenFields,
   username: lowerCaseField(roleNameField),
@@ -40,12 +35,12 @@ export const userFields: typeof tokenSettingFields &
  * Fields of the password endpoint. Policy fields are excluded, so permission to change a password does not allow
  * changing policies.
  */
-export const passwordFields: Pick<typeof userFields, 'username' | 'password' | 'password_hash'> = {
+export const passwordFields = {
   username: roleNameField,
   password: userFields.password,
   password_hash: userFields.password_hash,
 };
-export const policyFields: Pick<typeof userFields, 'username' | 'token_policies' | 'policies'> = {
+export const policyFields = {
   username: roleNameField,
   token_policies: userFields.token_policies,
   policies: userFields.policies,

@@ -1,21 +1,10 @@
-import { booleanField, bodyField, type FieldSpec, listField, textField } from '@lockstep/contract/fields';
-import type { JsonObject } from '@lockstep/contract/json';
+import { booleanField, bodyField, listField, textField } from '@lockstep/contract/fields';
 import { nameField } from '../names.ts';
 import { rotationPlanFields } from '../rotations/rotation-plan.ts';
 import { createStatementsField } from '../statements/statement-fields.ts';
 
 /** Fields common to all connections. The rest of the request body is passed to the database implementation. */
-export const connectionFields: typeof rotationPlanFields & {
-  readonly name: FieldSpec<string>;
-  readonly plugin_name: FieldSpec<string | undefined>;
-  readonly plugin_version: FieldSpec<string | undefined>;
-  readonly verify_connection: FieldSpec<boolean>;
-  readonly allowed_roles: FieldSpec<readonly string[] | undefined>;
-  readonly root_rotation_statements: FieldSpec<readonly string[] | undefined>;
-  readonly password_policy: FieldSpec<string | undefined>;
-  readonly disable_automated_rotation: FieldSpec<boolean | undefined>;
-  readonly details: FieldSpec<JsonObject>;
-} = {
+export const connectionFields = {
   name: nameField,
   plugin_name: textField({ description: 'Database plugin, such as postgresql-database-plugin' }),
   plugin_version: textField({ description: 'Plugin version; empty for built-in plugins' }),

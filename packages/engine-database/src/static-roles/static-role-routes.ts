@@ -1,6 +1,6 @@
 import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldSpec, type FieldValues, textField } from '@lockstep/contract/fields';
+import { booleanField, type FieldValues, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { Secret } from '@lockstep/contract/secret';
@@ -41,17 +41,7 @@ import { selectWorkingStaticCredential } from './select-credential.ts';
 const route = createRouteFactory<DatabaseFact>();
 const named = { name: nameField };
 
-export const staticRoleFields: typeof rotationPlanFields &
-  typeof credentialFields & {
-    readonly name: FieldSpec<string>;
-    readonly db_name: FieldSpec<string | undefined>;
-    readonly username: FieldSpec<string | undefined>;
-    readonly second_username: FieldSpec<string | undefined>;
-    readonly rotation_statements: FieldSpec<readonly string[] | undefined>;
-    readonly skip_import_rotation: FieldSpec<boolean | undefined>;
-    readonly password: FieldSpec<string>;
-    readonly self_managed_password: FieldSpec<string>;
-  } = {
+export const staticRoleFields = {
   name: nameField,
   db_name: textField({ description: 'Name of the database connection', max: connectionOrRoleNameLengthMax }),
   username: textField({ description: 'Name of an existing database account; cannot be changed later' }),

@@ -1,7 +1,7 @@
 // OpenBao-compatible roles defined as Common Expression Language (CEL) programs.
 import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpec, isObject, objectField, textField } from '@lockstep/contract/fields';
+import { isObject, objectField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { buildDeletion } from '@lockstep/contract/read-set';
 import { buildListReply, pageFields, type PaginationParams, readStorageKeyPage } from '../certificates/list-page.ts';
@@ -14,12 +14,12 @@ import { evaluateCelProgram } from './offload-program.ts';
 
 const route = createRouteFactory<PkiFact>();
 
-const name: FieldSpec<string> = textField({
+const name = textField({
   required: true,
   max: resourceNameLengthMax,
   description: "the role's name",
 });
-const program: FieldSpec<JsonObject> = objectField({
+const program = objectField({
   required: true,
   description: 'CEL program: an expression and optional variables, a list of objects with name and expression',
 });

@@ -4,8 +4,7 @@
 // certificate.
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { bodyField, type FieldSpec } from '@lockstep/contract/fields';
-import type { JsonObject } from '@lockstep/contract/json';
+import { bodyField, type FieldValues } from '@lockstep/contract/fields';
 import { generateKey, resolveKeySpec } from '@lockstep/x509/generate-key';
 import { formatIpAddress } from '@lockstep/x509/general-names';
 import { type VerifiedCsr, verifyCsr } from '@lockstep/x509/verify-csr';
@@ -15,12 +14,7 @@ import {
   revokeCertificatesOfEarlierAttempt,
   parseKeyType,
 } from '../certificates/issue-certificate.ts';
-import {
-  type OutputFormatParams,
-  outputFormatFields,
-  rolePathFields,
-  type RolePathParams,
-} from '../certificates/issue-fields.ts';
+import { outputFormatFields, rolePathFields } from '../certificates/issue-fields.ts';
 import { checkKeyAgainstRole } from '../certificates/sign-csr.ts';
 import { celRoleKey } from '../keys.ts';
 import { celRoleCodec, type PkiFact } from '../facts.generated.ts';
@@ -28,10 +22,8 @@ import { buildParsedRole } from '../roles/role-profile.ts';
 import { evaluateCelProgram } from './offload-program.ts';
 import { toLeafRequest, type ValidationOutput } from './validation-output.ts';
 
-interface CelIssueValues extends RolePathParams, OutputFormatParams {
-  readonly request: JsonObject;
-}
-export const celIssueFields: { readonly [K in keyof CelIssueValues]: FieldSpec<CelIssueValues[K]> } = {
+type CelIssueValues = FieldValues<typeof celIssueFields>;
+export const celIssueFields = {
   ...rolePathFields,
   ...outputFormatFields,
   request: bodyField({

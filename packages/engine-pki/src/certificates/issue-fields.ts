@@ -74,15 +74,13 @@ export const issuerPathFields = {
   }),
 };
 
-export type SubjectParams = FieldValues<typeof subjectFields>;
 export const subjectFields = {
   serial_number: text(64, "the subject's serialNumber attribute, not the certificate's serial"),
   user_ids: list("the subject's userId attributes"),
 };
 
 /** Fields of a leaf certificate request, excluding the key. */
-type LeafFieldValues = CertificateNameParams & ValidityParams & OutputFormatParams & RolePathParams & SubjectParams;
-const leafFields: { readonly [K in keyof LeafFieldValues]: FieldSpec<LeafFieldValues[K]> } = {
+const leafFields = {
   ...certificateNameFields,
   ...validityFields,
   ...outputFormatFields,
@@ -90,14 +88,8 @@ const leafFields: { readonly [K in keyof LeafFieldValues]: FieldSpec<LeafFieldVa
   ...subjectFields,
 };
 
-interface IssueKeyValues {
-  readonly key_type: string;
-  readonly key_bits: number;
-  readonly pkcs12_password: string;
-}
-type IssueFieldValues = LeafFieldValues & IssueKeyValues;
-export type IssueParams = IssueFieldValues & IssuerPathParams;
-export const issueFields: { readonly [K in keyof IssueFieldValues]: FieldSpec<IssueFieldValues[K]> } = {
+export type IssueParams = FieldValues<typeof issueFields> & IssuerPathParams;
+export const issueFields = {
   ...leafFields,
   key_type: textField({
     default: '',
@@ -118,9 +110,8 @@ export const issueFields: { readonly [K in keyof IssueFieldValues]: FieldSpec<Is
   ),
 };
 
-type SignFieldValues = LeafFieldValues & { readonly csr: string };
-export type SignParams = SignFieldValues & IssuerPathParams;
-export const signFields: { readonly [K in keyof SignFieldValues]: FieldSpec<SignFieldValues[K]> } = {
+export type SignParams = FieldValues<typeof signFields> & IssuerPathParams;
+export const signFields = {
   ...leafFields,
   csr: textField({ default: '', max: csrPemLengthMax, description: 'PEM-encoded CSR (PKCS #10)' }),
 };

@@ -1,6 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldSpec, integerField, listField, textField } from '@lockstep/contract/fields';
+import { booleanField, integerField, listField, textField, type FieldValues } from '@lockstep/contract/fields';
 import type { Der } from '@lockstep/x509/der';
 import { readKeyUsage, buildSubjectKeyIdentifier } from '@lockstep/x509/extensions';
 import { formatIpAddress } from '@lockstep/x509/general-names';
@@ -20,16 +20,12 @@ import { type PkiFact, type Role, roleCodec } from '../facts.generated.ts';
 import { requireRole, buildParsedRole } from '../roles/role-profile.ts';
 import { buildIssuanceDecision } from './issue-certificate.ts';
 import {
-  type CertificateNameParams,
   certificateNameFields,
   parseRequestedNames,
-  type SubjectParams,
   subjectFields,
-  type OutputFormatParams,
   outputFormatFields,
   type IssuerPathParams,
   type RolePathParams,
-  type ValidityParams,
   validityFields,
 } from './issue-fields.ts';
 import { computeLeafValidity } from './validity.ts';
@@ -41,16 +37,8 @@ import {
   getWarningsForDroppedCsrFields,
 } from './csr-contents.ts';
 
-export interface SignVerbatimParams extends CertificateNameParams, SubjectParams, ValidityParams, OutputFormatParams {
-  readonly csr: string;
-  readonly key_usage: readonly string[];
-  readonly ext_key_usage: readonly string[];
-  readonly ext_key_usage_oids: readonly string[];
-  readonly signature_bits: number;
-  readonly use_pss: boolean;
-  readonly basic_constraints_valid_for_non_ca: boolean;
-}
-export const signVerbatimFields: { readonly [K in keyof SignVerbatimParams]: FieldSpec<SignVerbatimParams[K]> } = {
+export type SignVerbatimParams = FieldValues<typeof signVerbatimFields>;
+export const signVerbatimFields = {
   // Accept the name fields, because clients such as cert-manager repeat the CSR's names in them.
   ...certificateNameFields,
   ...subjectFields,

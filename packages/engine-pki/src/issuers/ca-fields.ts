@@ -7,22 +7,15 @@ import {
   integerField,
   listField,
   textField,
+  type FieldValues,
 } from '@lockstep/contract/fields';
 import { normalizeHostname } from '@lockstep/x509/hostnames';
 import { type NameConstraints, buildNameConstraintsExtension } from '@lockstep/x509/extensions';
 import { parseIpNetwork } from '@lockstep/x509/general-names';
 import type { Der } from '@lockstep/x509/der';
 import { allowedSignatureHashBits } from '@lockstep/x509/sign-der';
-import type { SubjectOrganisation } from '@lockstep/x509/subject';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
-import {
-  type OutputFormatParams,
-  outputFormatFields,
-  type CertificateNameParams,
-  certificateNameFields,
-  type ValidityParams,
-  validityFields,
-} from '../certificates/issue-fields.ts';
+import { outputFormatFields, certificateNameFields, validityFields } from '../certificates/issue-fields.ts';
 import { resourceNameLengthMax, notBeforeBackdateSecondsDefault } from '../limits.ts';
 import { canonicalizeKeyUsage } from '../canonical-forms.ts';
 
@@ -31,12 +24,8 @@ const name = (description: string): FieldSpec<string> =>
   textField({ default: '', max: resourceNameLengthMax, description });
 
 /** Subject and signature parameters common to all CA requests. */
-export interface CaSubjectParams extends CertificateNameParams, OutputFormatParams, SubjectOrganisation {
-  readonly serial_number: string;
-  readonly signature_bits: number;
-  readonly use_pss: boolean;
-}
-const subjectFields: { readonly [K in keyof CaSubjectParams]: FieldSpec<CaSubjectParams[K]> } = {
+export type CaSubjectParams = FieldValues<typeof subjectFields>;
+const subjectFields = {
   ...certificateNameFields,
   ...outputFormatFields,
   signature_bits: integerField({ default: 0, max: 512, description: 'SHA-2 variant for RSA: 256, 384 or 512' }),
@@ -51,14 +40,8 @@ const subjectFields: { readonly [K in keyof CaSubjectParams]: FieldSpec<CaSubjec
   postal_code: list('postal codes of the subject'),
 };
 
-export interface CaKeyParams {
-  readonly exported: string;
-  readonly key_name: string;
-  readonly key_ref: string;
-  readonly key_type: string;
-  readonly key_bits: number;
-}
-export const caKeyFields: { readonly [K in keyof CaKeyParams]: FieldSpec<CaKeyParams[K]> } = {
+export type CaKeyParams = FieldValues<typeof caKeyFields>;
+export const caKeyFields = {
   exported: textField({
     required: true,
     oneOf: ['internal', 'exported', 'existing', 'kms'],
@@ -79,23 +62,8 @@ export const caKeyFields: { readonly [K in keyof CaKeyParams]: FieldSpec<CaKeyPa
 };
 
 /** Validity, usage and constraint parameters for root and intermediate CA certificates. */
-export interface CaConstraintParams extends ValidityParams {
-  readonly issuer_name: string;
-  readonly max_path_length: number;
-  readonly permitted_dns_domains: readonly string[];
-  readonly excluded_dns_domains: readonly string[];
-  readonly permitted_ip_ranges: readonly string[];
-  readonly excluded_ip_ranges: readonly string[];
-  readonly permitted_email_addresses: readonly string[];
-  readonly excluded_email_addresses: readonly string[];
-  readonly permitted_uri_domains: readonly string[];
-  readonly excluded_uri_domains: readonly string[];
-  readonly not_before_duration: number;
-  readonly key_usage: readonly string[];
-  readonly ext_key_usage: readonly string[];
-  readonly ext_key_usage_oids: readonly string[];
-}
-const constraintFields: { readonly [K in keyof CaConstraintParams]: FieldSpec<CaConstraintParams[K]> } = {
+export type CaConstraintParams = FieldValues<typeof constraintFields>;
+const constraintFields = {
   ...validityFields,
   issuer_name: name('a name for the issuer'),
   max_path_length: integerField({
@@ -128,15 +96,9 @@ export const generateRootFields: { readonly [K in keyof GenerateRootParams]: Fie
   ...constraintFields,
 };
 
-export interface GenerateIntermediateParams extends CaSubjectParams, CaKeyParams, ValidityParams {
-  readonly add_basic_constraints: boolean;
-  readonly key_usage: readonly string[];
-  readonly not_before_duration: number | undefined;
-}
+export type GenerateIntermediateParams = FieldValues<typeof generateIntermediateFields>;
 const setBySigner = 'has no effect, as in Vault: the CA that signs the CSR sets the validity period';
-export const generateIntermediateFields: {
-  readonly [K in keyof GenerateIntermediateParams]: FieldSpec<GenerateIntermediateParams[K]>;
-} = {
+export const generateIntermediateFields = {
   ...subjectFields,
   ...caKeyFields,
   ttl: durationField({ description: setBySigner }),

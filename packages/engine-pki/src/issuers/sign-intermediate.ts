@@ -1,6 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldSpec, textField } from '@lockstep/contract/fields';
+import { booleanField, textField, type FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Der } from '@lockstep/x509/der';
 import { readKeyUsage } from '@lockstep/x509/extensions';
@@ -30,12 +30,7 @@ import {
   getAiaWarnings,
   buildReplyWithWarnings,
 } from './ca-certificate.ts';
-import {
-  buildNameConstraints,
-  checkSignatureBits,
-  type CaCertificateParams,
-  caCertificateFields,
-} from './ca-fields.ts';
+import { buildNameConstraints, checkSignatureBits, caCertificateFields } from './ca-fields.ts';
 import {
   type ResolvedIssuer,
   getIssuerUrlExtensions,
@@ -44,14 +39,8 @@ import {
   getIssuerSigningKey,
 } from './load-issuer.ts';
 
-export interface SignIntermediateParams extends CaCertificateParams {
-  readonly csr: string;
-  readonly use_csr_values: boolean;
-  readonly skid: string;
-}
-export const signIntermediateFields: {
-  readonly [K in keyof SignIntermediateParams]: FieldSpec<SignIntermediateParams[K]>;
-} = {
+export type SignIntermediateParams = FieldValues<typeof signIntermediateFields>;
+export const signIntermediateFields = {
   ...caCertificateFields,
   csr: textField({ default: '', max: csrPemLengthMax, description: 'PEM-encoded CSR (PKCS #10)' }),
   use_csr_values: booleanField({

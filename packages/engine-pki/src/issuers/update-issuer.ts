@@ -1,25 +1,18 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpec, listField, textField } from '@lockstep/contract/fields';
+import { listField, textField, type FieldValues } from '@lockstep/contract/fields';
 import { findSignatureAlgorithmByName } from '@lockstep/x509/sign-der';
 import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import { caChainLengthMax } from '../limits.ts';
 import { type Issuer, issuerCodec, type PkiFact, storedUrlsCodec } from '../facts.generated.ts';
-import { mergeUrls, urlTemplatingField, type IssuerUrlParams, urlFields } from '../settings/urls.ts';
+import { mergeUrls, urlTemplatingField, urlFields } from '../settings/urls.ts';
 import { loadIssuersAndKeys, buildIssuerChain } from './issuer-chains.ts';
 import { requireUnusedIssuerName } from './ca-certificate.ts';
 import { findIssuer, parseIssuerRecord, getIssuerSigningKey } from './load-issuer.ts';
 import { requireIssuerOrThrowNotFound, formatIssuer } from './read-issuers.ts';
 
-export interface IssuerUpdate extends IssuerUrlParams {
-  readonly issuer_name: string | undefined;
-  readonly leaf_not_after_behavior: string | undefined;
-  readonly usage: readonly string[] | undefined;
-  readonly manual_chain: readonly string[] | undefined;
-  readonly revocation_signature_algorithm: string | undefined;
-  readonly enable_aia_url_templating: boolean | undefined;
-}
-export const issuerUpdateFields: { readonly [K in keyof IssuerUpdate]: FieldSpec<IssuerUpdate[K]> } = {
+export type IssuerUpdate = FieldValues<typeof issuerUpdateFields>;
+export const issuerUpdateFields = {
   ...urlFields,
   issuer_name: textField({ max: 128, description: 'a name for the issuer' }),
   leaf_not_after_behavior: textField({

@@ -1,6 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpec, textField } from '@lockstep/contract/fields';
+import { textField, type FieldValues } from '@lockstep/contract/fields';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { certificatePemLengthMax } from '@lockstep/x509/limits';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
@@ -8,12 +8,10 @@ import { extractPublicKey } from '@lockstep/x509/stored-key';
 import { parseUntrustedPrivateKey } from '@lockstep/x509/untrusted-key';
 import { certificateStorageKey } from '../keys.ts';
 import { certificateCodec, type PkiFact } from '../facts.generated.ts';
-import { decideRevocation, resolveRevocationRequest, revokeFields, type RevokeParams } from './revoke-certificate.ts';
+import { decideRevocation, resolveRevocationRequest, revokeFields } from './revoke-certificate.ts';
 
-export interface RevokeWithKeyParams extends RevokeParams {
-  readonly private_key: string;
-}
-export const revokeWithKeyFields: { readonly [K in keyof RevokeWithKeyParams]: FieldSpec<RevokeWithKeyParams[K]> } = {
+export type RevokeWithKeyParams = FieldValues<typeof revokeWithKeyFields>;
+export const revokeWithKeyFields = {
   ...revokeFields,
   private_key: secretField(
     textField({

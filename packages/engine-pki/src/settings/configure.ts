@@ -1,7 +1,7 @@
 // Mount configuration: default issuer and key, certificate URLs, and the mount's external address.
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldSpec, textField } from '@lockstep/contract/fields';
+import { booleanField, textField, type FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { decodeStoredId } from '../apply.ts';
 import { getDefaultKeyId, requireCaKey } from '../issuers/ca-key.ts';
@@ -9,13 +9,10 @@ import { getMountUrls, requireIssuer } from '../issuers/load-issuer.ts';
 import { clusterConfigKey, defaultIssuerStorageKey, defaultFollowsLatestIssuerStorageKey } from '../keys.ts';
 import { resourceNameLengthMax, uriLengthMax } from '../limits.ts';
 import { type ClusterAddress, clusterAddressCodec, type PkiFact, type StoredUrls } from '../facts.generated.ts';
-import { mergeUrls, urlTemplatingField, type IssuerUrlParams, urlFields } from './urls.ts';
+import { mergeUrls, urlTemplatingField, urlFields } from './urls.ts';
 
-export interface IssuersConfig {
-  readonly default: string | undefined;
-  readonly default_follows_latest_issuer: boolean | undefined;
-}
-export const issuersConfigFields: { readonly [K in keyof IssuersConfig]: FieldSpec<IssuersConfig[K]> } = {
+export type IssuersConfig = FieldValues<typeof issuersConfigFields>;
+export const issuersConfigFields = {
   default: textField({ max: resourceNameLengthMax, description: 'the default issuer: a name or an id' }),
   default_follows_latest_issuer: booleanField({
     description: 'make each new issuer that has a key the default',
@@ -40,10 +37,8 @@ export function writeIssuersConfig(call: Call, values: IssuersConfig): Decision<
   return setDefaultIssuer(call, values.default, values.default_follows_latest_issuer);
 }
 
-export interface ReplaceRootParams {
-  readonly default: string;
-}
-export const replaceRootFields: { readonly [K in keyof ReplaceRootParams]: FieldSpec<ReplaceRootParams[K]> } = {
+export type ReplaceRootParams = FieldValues<typeof replaceRootFields>;
+export const replaceRootFields = {
   default: textField({ default: 'next', max: resourceNameLengthMax, description: 'the issuer to make the default' }),
 };
 
@@ -68,10 +63,8 @@ function setDefaultIssuer(call: Call, ref: string, follows: boolean | undefined)
   };
 }
 
-export interface KeysConfig {
-  readonly default: string;
-}
-export const keysConfigFields: { readonly [K in keyof KeysConfig]: FieldSpec<KeysConfig[K]> } = {
+export type KeysConfig = FieldValues<typeof keysConfigFields>;
+export const keysConfigFields = {
   default: textField({ required: true, max: resourceNameLengthMax, description: 'the default key: a name or an id' }),
 };
 
@@ -84,10 +77,8 @@ export async function writeKeysConfig(call: Call, values: KeysConfig): Promise<D
   return { facts: [{ type: 'defaultKeySet', keyId: id }], reply: { data: { default: id } } };
 }
 
-export interface UrlsConfig extends IssuerUrlParams {
-  readonly enable_templating: boolean | undefined;
-}
-export const urlsConfigFields: { readonly [K in keyof UrlsConfig]: FieldSpec<UrlsConfig[K]> } = {
+export type UrlsConfig = FieldValues<typeof urlsConfigFields>;
+export const urlsConfigFields = {
   ...urlFields,
   enable_templating: urlTemplatingField,
 };
@@ -112,11 +103,8 @@ function formatUrls(urls: StoredUrls): JsonObject {
   };
 }
 
-export interface ClusterConfig {
-  readonly path: string | undefined;
-  readonly aia_path: string | undefined;
-}
-export const clusterConfigFields: { readonly [K in keyof ClusterConfig]: FieldSpec<ClusterConfig[K]> } = {
+export type ClusterConfig = FieldValues<typeof clusterConfigFields>;
+export const clusterConfigFields = {
   path: textField({
     max: uriLengthMax,
     description: 'the URL of this mount, such as https://vault.example.com/v1/pki',

@@ -1,6 +1,6 @@
 // Issuer, CRL and OCSP URLs embedded in certificates.
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldSpec, listField, type FieldValues } from '@lockstep/contract/fields';
+import { booleanField, listField, type FieldValues } from '@lockstep/contract/fields';
 import { uriLengthMax, urlsPerCertificateFieldMax } from '../limits.ts';
 import type { ClusterAddress, StoredUrls } from '../facts.generated.ts';
 
@@ -11,7 +11,7 @@ export const urlFields = {
   ocsp_servers: listField({ description: "URLs of the issuer's OCSP responders" }),
   delta_crl_distribution_points: listField({ description: "URLs of the issuer's delta CRL" }),
 };
-export const urlTemplatingField: FieldSpec<boolean | undefined> = booleanField({
+export const urlTemplatingField = booleanField({
   description:
     'expand {{issuer_id}}, {{cluster_path}} and {{cluster_aia_path}} (see config/cluster) in URLs, and {{crl_shard}} in CRL URLs',
 });

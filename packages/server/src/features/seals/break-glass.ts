@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { generateToken } from '@lockstep/auth/token/generate-token';
 import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpecs, type FieldValues, textField } from '@lockstep/contract/fields';
+import { type FieldValues, textField } from '@lockstep/contract/fields';
 import type { Secret } from '@lockstep/contract/secret';
 import { findLocalSealsUsedByCluster } from '@lockstep/seal/open-root-key';
 import { findShamirSeal } from '@lockstep/seal/seal-configuration';
@@ -21,7 +21,7 @@ import { createAutoSeals } from './open-seals.ts';
 import { recordRootToken } from './record-root-token.ts';
 import type { SealManagementDependencies } from './seal-context.ts';
 
-export const breakGlassFields: FieldSpecs<{ readonly key: string; readonly seal: string }> = {
+export const breakGlassFields = {
   key: textField({ description: "Single-use key whose hash names a file in the node's data directory", default: '' }),
   seal: textField({ description: 'Name of the seal that encrypts the token', default: '' }),
 };

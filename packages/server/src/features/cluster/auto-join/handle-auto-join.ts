@@ -1,6 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpec, textField } from '@lockstep/contract/fields';
+import { textField } from '@lockstep/contract/fields';
 import { listMemberIds } from '@lockstep/core/raft/membership';
 import { findMemberById } from '@lockstep/core/raft/member-list';
 import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
@@ -18,7 +18,7 @@ import {
   sealAutoJoinResponse,
 } from './protocol.ts';
 
-export const autoJoinRequestField: FieldSpec<string> = textField({
+export const autoJoinRequestField = textField({
   description: 'Base64-encoded request, encrypted with the auto-join secret',
   required: true,
   max: autoJoinRequestLengthMax,
