@@ -25,8 +25,8 @@ const secretText = /PRIVATE KEY|:[^\s:@/]+@|password=/i;
 
 /**
  * Serializes `data` as JSON, replacing every string and byte array with its fingerprint (HMAC). Property names, numbers
- * and booleans are unchanged. After `hashedValuesPerLineMax` values, each remaining array or object becomes a single
- * fingerprint of its JSON.
+ * and booleans are unchanged, except a number that is the value of a secret field. After `hashedValuesPerLineMax` values,
+ * each remaining array or object becomes a single fingerprint of its JSON.
  *
  * @param nonHmac - Fields whose strings are not hashed. As in Vault, a name matches at any depth.
  * @throws {LockstepError} `too-large` if the data is circular or nested deeper than `auditDataDepthMax`.
@@ -64,7 +64,7 @@ export function serializeAsSingleHmac(
 }
 
 function getExposure(nonHmac: UnhashedAuditFields | undefined, name: string): Exposure {
-  if (nonHmac === undefined) return 'hashed';
+  if (nonHmac === undefined || nonHmac.keys.length === 0) return 'hashed';
   if (isSecretField(nonHmac.engine, name)) return 'secret';
   return nonHmac.keys.includes(name) ? 'plain' : 'hashed';
 }
@@ -139,11 +139,19 @@ class DataWriter {
     for (const [name, member] of Object.entries(value)) {
       if (member === undefined) continue;
       const exposure = outer === 'secret' ? outer : getExposure(this.#nonHmac, name);
-      // Hash MFA passcodes as a whole, because a client may send one as a number or as a property name.
-      const logged = name === 'mfa_payload' ? stringify([member]) : member;
+      const logged = this.#convertSecretToText(name, member);
       json += `${json === '' ? '{' : ','}${JSON.stringify(name)}:${this.write(logged, depth + 1, exposure)}`;
     }
     return json === '' ? '{}' : `${json}}`;
+  }
+
+  /** Returns a secret that is not a string as text, so that it is hashed. Returns other values unchanged. */
+  #convertSecretToText(name: string, value: unknown): unknown {
+    // Hash MFA passcodes as a whole, because a client may send one as a number or as a property name.
+    if (name === 'mfa_payload') return stringify([value]);
+    // A text field accepts a number, such as a password of digits.
+    if (typeof value !== 'number' && !isRawNumber(value)) return value;
+    return isSecretField(this.#nonHmac?.engine ?? {}, name) ? JSON.stringify(value) : value;
   }
 
   #hashText(value: string): string {

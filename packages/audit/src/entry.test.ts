@@ -204,6 +204,14 @@ describe('audited data', () => {
     );
   });
 
+  it('hashes a secret field that is sent as a number, like its text', () => {
+    const data = { password: 123456, pin: 4711, batch: [{ pin: 1.5 }], ttl: 60 };
+    const json = serializeWithHashedValues(fingerprints, data, { engine: { secretFields: ['pin'] }, keys: [] });
+    const hashed = { password: hmac('123456'), pin: hmac('4711'), batch: [{ pin: hmac('1.5') }], ttl: 60 };
+    expect(JSON.parse(json)).toEqual(hashed);
+    expect(JSON.parse(serializeWithHashedValues(fingerprints, data))).toHaveProperty('password', hashed.password);
+  });
+
   it('rejects circular data and nesting beyond auditDataDepthMax', () => {
     const nested = (depth: number): never => (depth === 0 ? 'x' : [nested(depth - 1)]) as never;
     expect(serializeWithHashedValues(fingerprints, nested(auditDataDepthMax))).toContain(hmac('x'));

@@ -281,15 +281,15 @@ function toAuditedRequest(
   };
 }
 
-/** Returns the fields that the mount excludes from hashing, or undefined if there are none. */
+/** Returns the fields that the mount excludes from hashing, and its engine's secret fields. */
 function selectNonHmacKeys(
   mount: AuditedCallerAndMount['mount'],
   part: 'request' | 'response' | 'list',
 ): UnhashedAuditFields | undefined {
-  const keys = mount?.view.auditNonHmacKeys?.[part === 'request' ? 'request' : 'response'] ?? [];
-  if (mount === undefined || keys.length === 0 || (mount.engine.hasSecretBodies === true && part !== 'list'))
-    return undefined;
-  return { engine: mount.engine, keys };
+  if (mount === undefined) return undefined;
+  const { engine, view } = mount;
+  if (engine.hasSecretBodies === true && part !== 'list') return { engine, keys: [] };
+  return { engine, keys: view.auditNonHmacKeys?.[part === 'request' ? 'request' : 'response'] ?? [] };
 }
 
 function selectHeaders(
