@@ -1,15 +1,12 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { integerField, textField } from '@lockstep/contract/fields';
+import { textField } from '@lockstep/contract/fields';
+import { createPageLimitField } from '@lockstep/contract/list-page';
 import { namesPerListResponseMax, listBatchSize } from './limits.ts';
 
 export const paginationFields = {
   after: textField({ description: 'List only names after this one', default: '' }),
-  limit: integerField({
-    description: 'Maximum number of results; 0 returns all',
-    default: 0,
-    max: namesPerListResponseMax,
-  }),
+  limit: createPageLimitField(namesPerListResponseMax),
 };
 
 /** Lists the names under `prefix` in byte order. As in Vault, an empty result throws `not-found`. */

@@ -431,6 +431,7 @@ describe('lookup', () => {
     expect(all).toHaveLength(5);
     const page = await store.requestAs(store.root, 'list', 'accessors', { after: all[1], limit: 2 });
     expect(page.data?.['keys']).toEqual(all.slice(2, 4));
+    expect((await store.requestAs(store.root, 'list', 'accessors', { limit: -1 })).data).toEqual(data);
     expect(await store.captureError(store.root, 'list', 'accessors', { after: all[4] })).toBe('not-found: ');
   });
 

@@ -9,7 +9,8 @@ import {
   createRouteFactory,
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { durationField, integerField, textField } from '@lockstep/contract/fields';
+import { durationField, textField } from '@lockstep/contract/fields';
+import { createPageLimitField } from '@lockstep/contract/list-page';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { ignoreVaultFields } from '@lockstep/contract/vault-fields';
@@ -121,11 +122,7 @@ const lookupRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
     lockExemption: 'revocation',
     fields: {
       after: textField({ description: 'List only accessors after this one', default: '' }),
-      limit: integerField({
-        description: 'Maximum number of results; 0 returns all',
-        default: 0,
-        max: listedAccessorsMax,
-      }),
+      limit: createPageLimitField(listedAccessorsMax),
     },
     needsSudo: true,
     handle: async (call, fields) => ({ reply: { data: { keys: await listAccessors(call, fields) } } }),
