@@ -52,6 +52,7 @@ function extendProtoLock(): boolean {
   if (broken.length > 0) {
     const list = broken.map((line) => `\n  ${line}`).join('');
     console.error(`protos: fields, values and methods must not be changed or removed:${list}`);
+    console.error('If they are not on main yet, run `git restore --source=main protos/lockstep.lock.json` and retry.');
     return false;
   }
   if (JSON.stringify(lock) !== JSON.stringify(current)) {

@@ -6,6 +6,8 @@ import { repositoryRoot } from './source-tree.ts';
 export type ScaffoldKind = 'engine' | 'auth';
 
 const registryPath = 'packages/server/src/engines.ts';
+/** Mount types that an enable request replaces with another type, as Vault does. */
+const typeAliases = ['generic', 'plugin'];
 
 /** Returns the folder of a new engine or auth method. `name` is the lowercase mount type, such as `greeting`. */
 export function getScaffoldFolder(kind: ScaffoldKind, name: string): string {
@@ -66,12 +68,13 @@ export function listRegistrationEdits(kind: ScaffoldKind, name: string): readonl
   ];
 }
 
-/** Reports whether an engine, an auth method or a proto package already has the name. */
+/** Reports whether an engine, an auth method, a type alias or a proto package already has the name. */
 export function isNameInUse(name: string): boolean {
   const protoFolder = `protos/lockstep/facts/${name}`;
   const folders = [getScaffoldFolder('auth', name), getScaffoldFolder('engine', name), protoFolder];
   const exported = readFileSync(join(repositoryRoot, registryPath), 'utf8').match(/(?<=export \{ )[^}]+/g) ?? [];
   return (
+    typeAliases.includes(name) ||
     folders.some((folder) => existsSync(join(repositoryRoot, folder))) ||
     exported.some((names) => names.split(/\W+/).includes(name))
   );

@@ -7,8 +7,8 @@ import { repositoryRoot } from './source-tree.ts';
 
 const usage = 'usage: npm run generate -- engine|auth NAME      (one word in lower case, as in `secrets enable NAME`)';
 
-function main([kind, name = '']: readonly string[]): number {
-  if ((kind !== 'engine' && kind !== 'auth') || !/^[a-z][a-z0-9]{1,30}$/.test(name)) {
+function main([kind, name = '', ...others]: readonly string[]): number {
+  if ((kind !== 'engine' && kind !== 'auth') || others.length > 0 || !/^[a-z][a-z0-9]{1,30}$/.test(name)) {
     console.error(usage);
     return 2;
   }

@@ -93,9 +93,15 @@ it.each([
   ['auth', 'greeting'],
   ['engine', 'badge'],
   ['auth', 'oidc'],
+  ['engine', 'generic'],
+  ['auth', 'plugin'],
 ])('refuses to generate %s %s, because the name is in use', (kind, name) => {
   const { status, stderr } = spawnSync(process.execPath, ['scripts/new.ts', kind, name], { cwd: copy });
   expect([status, String(stderr)]).toEqual([1, expect.stringContaining('is in use')]);
+});
+
+it('refuses a name of two words', () => {
+  expect(spawnSync(process.execPath, ['scripts/new.ts', 'auth', 'smart', 'card'], { cwd: copy }).status).toBe(2);
 });
 
 it('generates code that compiles and passes its tests and the repository rules', { timeout: timeoutMs }, () => {
@@ -128,6 +134,7 @@ it.each([
 });
 
 it('never logs a secret field in plain text', async () => {
+  await write('greeting/items/a', { text: 918273645546 });
   for (const [path, secret, other] of [
     ['sys/mounts/greeting/tune', 'text', 'name'],
     ['sys/auth/badge/tune', 'api_key', 'role'],
@@ -142,7 +149,8 @@ it('never logs a secret field in plain text', async () => {
   const login = await createRole('audited');
   expect(await logIn(login)).toBe(200);
   expect(node.audited).toContain('"role":"audited"');
-  for (const secret of ['canary', login['api_key']]) expect(node.audited + node.logged).not.toContain(secret);
+  for (const secret of ['canary', '918273645546', login['api_key']])
+    expect(node.audited + node.logged).not.toContain(secret);
 });
 
 it("applies a role's rate limit quota to its logins", async () => {
