@@ -109,6 +109,11 @@ it('finds the roles, users and configurations of each mount', () => {
   ]);
 });
 
+it('leaves a declared secret that is not a string out of the cluster file', () => {
+  const entry = declareResource(find('auth/jwt/config'), undefined, { provider_config: { provider: secret } });
+  expect(entry?.fields).toEqual({ ignore_changes: ['provider_config'] });
+});
+
 it('has hints only for fields and actions that exist', async () => {
   const { paths } = (await node.call('GET', 'sys/internal/specs/openapi')).body as { paths: JsonObject };
   const unknown = Object.entries(paths).flatMap(([path, item]) => {

@@ -400,3 +400,8 @@ function readFile(source: string): string {
     throw createLocalError(`cannot read the file ${source} (${code})`);
   }
 }
+
+export function getStringArrayField(object: JsonObject, name: string): readonly string[] {
+  const value = object[name];
+  return Array.isArray(value) ? value.filter((item) => typeof item === 'string') : [];
+}

@@ -9,14 +9,12 @@ export type FieldType = 'string' | 'integer' | 'boolean' | 'duration' | 'list' |
  * Declaration of one request field. It drives validation, error messages, HTTP and gRPC decoding, and the API
  * reference.
  */
-export interface FieldSpec<T> {
+export interface FieldSpec<T> extends FieldHints {
   readonly type: FieldType;
   readonly description: string;
   readonly isRequired: boolean;
   /** Default value, used if the client omits the field. */
   readonly initial: T;
-  /** The value that a new resource gets if the client omits the field, if that is neither `initial` nor empty. */
-  readonly creationDefault?: CreationDefault;
   /** The label with which `lockstep login` asks for this field. Without one, it asks for the login's last secret field. */
   readonly prompt?: string;
   /** True if the handler rejects an omitted login field itself, with Vault's message. `lockstep login` requires it. */
@@ -48,6 +46,19 @@ export interface FieldSpec<T> {
   readonly parse: (name: string, raw: unknown) => T;
 }
 
+/** Declarations that the OpenAPI document publishes for the CLI and the console. They do not affect parsing. */
+interface FieldHints {
+  /** The value that a new resource gets if the client omits the field, if that is neither `initial` nor empty. */
+  readonly creationDefault?: CreationDefault;
+  /**
+   * Marks a field that can give a principal a policy. `names` lists policies that the resource's tokens or members
+   * receive. `indirect` selects who receives policies, or which policies a caller may choose.
+   */
+  readonly grantsPolicies?: 'names' | 'indirect';
+  /** `multiline` gets a text area in forms. `hidden` is omitted from forms, because the field has no effect. */
+  readonly display?: 'multiline' | 'hidden';
+}
+
 /**
  * Describes a default that the handler applies itself, for example because an update keeps the stored value. It does not
  * affect parsing. `lockstep apply` resets a field to it if the cluster file omits the field.
@@ -68,9 +79,8 @@ export type FieldSpecs<V> = { readonly [K in keyof V]: FieldSpec<V[K]> };
 /** The parsed values of the field specs `S`, as passed to a handler. */
 export type FieldValues<S extends Fields> = { readonly [K in keyof S]: S[K] extends FieldSpec<infer T> ? T : never };
 
-interface BaseOptions {
+interface BaseOptions extends FieldHints {
   readonly description: string;
-  readonly creationDefault?: CreationDefault;
 }
 interface WithDefault<T> extends BaseOptions {
   readonly default: T;
@@ -95,6 +105,8 @@ function createField<T>(
     isRequired: given.required === true,
     initial: given.default,
     ...(options.creationDefault === undefined ? {} : { creationDefault: options.creationDefault }),
+    ...(options.grantsPolicies === undefined ? {} : { grantsPolicies: options.grantsPolicies }),
+    ...(options.display === undefined ? {} : { display: options.display }),
     takesEmpty: type === 'list' || type === 'map' || (type === 'string' && !('oneOf' in options)),
     parse,
   };

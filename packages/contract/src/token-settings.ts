@@ -35,7 +35,7 @@ export const defaultTokenSettings: TokenSettings = {
 
 /** Vault's `token_*` fields. Spread them into a role's fields and pass the values to {@link updateTokenSettings}. */
 export const tokenSettingFields = {
-  token_policies: listField({ description: 'Policies to attach to issued tokens' }),
+  token_policies: listField({ grantsPolicies: 'names', description: 'Policies to attach to issued tokens' }),
   token_ttl: durationField({ description: 'Initial TTL of issued tokens' }),
   token_max_ttl: durationField({ description: 'Maximum token lifetime, including renewals' }),
   token_explicit_max_ttl: durationField({

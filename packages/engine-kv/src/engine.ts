@@ -41,8 +41,8 @@ const metadataFields = {
   path: pathField,
   ...settingFields,
   custom_metadata: objectField({ description: 'User-defined string key-value pairs' }),
-  metadata_cas: integerField({ description: 'Not supported yet' }),
-  metadata_cas_required: booleanField({ description: 'Not supported yet' }),
+  metadata_cas: integerField({ display: 'hidden', description: 'Not supported yet' }),
+  metadata_cas_required: booleanField({ display: 'hidden', description: 'Not supported yet' }),
 };
 
 function exists(call: Call, fields: { readonly path: string }): boolean {

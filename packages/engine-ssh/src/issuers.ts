@@ -25,6 +25,7 @@ export type AddIssuerRequest = FieldValues<typeof addIssuerFields>;
 export const addIssuerFields = {
   private_key: secretField(
     textField({
+      display: 'multiline',
       description: 'CA private key in PEM, without a passphrase',
       default: '',
       max: privateKeyLengthMax,

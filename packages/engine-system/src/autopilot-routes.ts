@@ -54,7 +54,10 @@ export const autopilotRoutes: readonly Route<SystemFact>[] = [
       server_stabilization_time: durationField({
         description: 'Time that a learner must stay healthy before it is promoted',
       }),
-      disable_upgrade_migration: booleanField({ description: 'Not supported: there is no upgrade migration' }),
+      disable_upgrade_migration: booleanField({
+        display: 'hidden',
+        description: 'Not supported: there is no upgrade migration',
+      }),
     },
     handle: configure,
   }),

@@ -19,6 +19,7 @@ export interface MountConfig {
 }
 
 export const mountHeadersField = listField({
+  display: 'hidden',
   description: "Stored but has no effect: built-in engines always use their protocols' headers",
   max: mountHeadersMax,
   elementMax: mountHeaderLengthMax,

@@ -47,8 +47,8 @@ const settingFields = {
     description:
       'User lockout settings: lockout_threshold, lockout_duration, lockout_counter_reset_duration, lockout_disable',
   }),
-  plugin_version: textField({ description: 'Not supported: engines are built in' }),
-  force_no_cache: booleanField({ description: 'Not supported: reads are never stale' }),
+  plugin_version: textField({ display: 'hidden', description: 'Not supported: engines are built in' }),
+  force_no_cache: booleanField({ display: 'hidden', description: 'Not supported: reads are never stale' }),
   passthrough_request_headers: mountHeadersField,
   allowed_response_headers: mountHeadersField,
   audit_non_hmac_request_keys: auditNonHmacKeysField,
@@ -73,10 +73,12 @@ const enableFields = {
     memberFields: settingFields,
   },
   local: booleanField({
+    display: 'hidden',
     description: 'Stored but has no effect: mounts are never replicated to another cluster',
     default: false,
   }),
   seal_wrap: booleanField({
+    display: 'hidden',
     description: 'Stored but has no effect: the barrier encrypts every value',
     default: false,
   }),

@@ -54,7 +54,11 @@ const route = createRouteFactory<TransitFact>();
 const minVersion = (description: string): FieldSpec<number | undefined> =>
   integerField({ description, min: Number.MIN_SAFE_INTEGER });
 
-const externalKeyField = textField({ description: 'Not supported; keys are always stored in Lockstep', default: '' });
+const externalKeyField = textField({
+  display: 'hidden',
+  description: 'Not supported; keys are always stored in Lockstep',
+  default: '',
+});
 
 const keys: readonly Route<TransitFact>[] = [
   route({

@@ -41,8 +41,16 @@ export const importKeyFields = {
   type: textField({ description: 'Type of the key', default: 'aes256-gcm96' }),
   allow_rotation: booleanField({ description: 'Allow Lockstep to rotate the imported key', default: false }),
   derived: booleanField({ description: 'Derive a separate key for each context', default: false }),
-  convergent_encryption: booleanField({ description: 'Not supported for imported keys', default: false }),
-  context: { ...derivationContextField, description: 'Has no effect on an import, as in Vault' },
+  convergent_encryption: booleanField({
+    display: 'hidden',
+    description: 'Not supported for imported keys',
+    default: false,
+  }),
+  context: {
+    ...derivationContextField,
+    display: 'hidden' as const,
+    description: 'Has no effect on an import, as in Vault',
+  },
   exportable: booleanField({ description: 'Allow the key to be exported', default: false }),
   allow_plaintext_backup: booleanField({ description: 'Allow plaintext backups of the key', default: false }),
   auto_rotate_period: durationField({ description: 'Automatic rotation interval; 0 disables it', default: 0 }),

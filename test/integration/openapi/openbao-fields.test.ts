@@ -4,9 +4,15 @@ import type { Host } from '@lockstep/server/request/host';
 import { listMountedEngines } from '@lockstep/server/request/resolve-mount';
 import { rootScope } from '@lockstep/server/request/scope';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { mountEveryEngine } from '../../support/mount-types.fixture.ts';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 import { observeHost } from '../namespaces/tenants.fixture.ts';
-import { extractRequestFields, type RequestFieldsByOperation, readOpenBaoFields } from './request-fields.fixture.ts';
+import {
+  extractRequestFields,
+  listBodyFields,
+  type RequestFieldsByOperation,
+  readOpenBaoFields,
+} from './request-fields.fixture.ts';
 
 let node: RealNode;
 let host: Host;
@@ -15,11 +21,8 @@ const write = (path: string, body: JsonObject): ReturnType<RealNode['call']> => 
 beforeAll(async () => {
   const observed = observeHost();
   node = await openRealNode();
-  await write('sys/mounts/secret', { type: 'kv-v2' });
+  await mountEveryEngine(node);
   host = observed.host();
-  for (const type of ['pki', 'transit', 'database', 'ssh', 'totp']) await write(`sys/mounts/${type}`, { type });
-  for (const type of ['approle', 'cert', 'jwt', 'kubernetes', 'ldap', 'userpass'])
-    await write(`sys/auth/${type}`, { type });
 }, 60_000);
 afterAll(async () => await node?.close(), 60_000);
 
@@ -55,6 +58,15 @@ it('every OpenBao field of a routed operation is declared or has a rule in its e
   }
   expect(missing).toEqual([]);
   expect(checked).toBeGreaterThan(1_500);
+});
+
+it('every field that is named like a list of policies or members declares that it grants policies', async () => {
+  const named = listBodyFields((await node.call('GET', 'sys/internal/specs/openapi')).body).filter(({ name }) =>
+    /(^|_)policies(_|$)|^member_/.test(name),
+  );
+  const undeclared = named.filter(({ schema }) => !('x-lockstep-grants-policies' in schema));
+  expect(undeclared.map(({ path, name }) => `${path} ${name}`)).toEqual([]);
+  expect(named.length).toBeGreaterThan(30);
 });
 
 const otpRole = { key_type: 'otp', default_user: 'root' };

@@ -31,6 +31,28 @@ export function extractRequestFields(document: unknown): RequestFieldsByOperatio
   return table;
 }
 
+/** Lists the fields of every request body in an OpenAPI document of Lockstep. `path` has no leading slash. */
+export function listBodyFields(document: unknown): readonly BodyField[] {
+  return Object.entries(getObject(document, 'paths')).flatMap(([path, item]) =>
+    ['post', 'patch'].flatMap((method) => {
+      const fields = getObject(item, method, 'requestBody', 'content', 'application/json', 'schema', 'properties');
+      return Object.keys(fields).map((name) => ({
+        method,
+        path: path.slice(1),
+        name,
+        schema: getObject(fields, name),
+      }));
+    }),
+  );
+}
+
+interface BodyField {
+  readonly method: string;
+  readonly path: string;
+  readonly name: string;
+  readonly schema: { readonly [keyword: string]: unknown };
+}
+
 function getObject(root: unknown, ...keys: readonly string[]): { readonly [name: string]: unknown } {
   const found = keys.reduce((value, key) => (isObject(value) ? value[key] : undefined), root);
   return isObject(found) ? found : {};

@@ -1,6 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { mountEveryEngine } from '../../support/mount-types.fixture.ts';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { listBodyFields } from '../openapi/request-fields.fixture.ts';
 
 // Sends recognizable fake secrets to every input that accepts a secret, in valid and invalid requests. The secrets must
 // appear nowhere except in successful responses.
@@ -38,7 +40,7 @@ beforeAll(async () => {
 }, timeoutMs);
 afterAll(() => node.close());
 
-/** Paths that accept secrets, each with a request body that contains recognizable fake secrets. */
+/** Requests that reach a handler with a secret, or that have one in a free-form body. A new engine needs no entry. */
 const secretInputs: readonly (readonly [path: string, body: () => object])[] = [
   ['secret/data/a', () => ({ data: { password: canary(), nested: [{ deep: canary() }] } })],
   ['cubbyhole/a', () => ({ password: canary() })],
@@ -77,12 +79,21 @@ const secretInputs: readonly (readonly [path: string, body: () => object])[] = [
   ['sys/tools/hash', () => ({ input: canary() })],
 ];
 
+/** Sends a fake secret to each field that the OpenAPI document declares as secret. */
+async function sendDeclaredSecrets(): Promise<void> {
+  const fields = listBodyFields(await send('GET', 'sys/internal/specs/openapi'));
+  const secrets = fields.filter(({ schema }) => schema['x-lockstep-secret'] === true);
+  expect(secrets.length).toBeGreaterThan(50);
+  for (const { method, path, name, schema } of secrets) {
+    const value = schema['type'] === 'object' ? { a: canary() } : schema['type'] === 'array' ? [canary()] : canary();
+    await send(method.toUpperCase(), path.replaceAll(/\{\w+\}/g, 'declared'), { [name]: value });
+  }
+}
+
 test(
   'no secret is in a log, an error, a metric or the audit',
   async () => {
-    const engines = ['kv-v2', 'transit', 'totp', 'pki', 'ssh', 'database'];
-    for (const type of engines) await send('POST', `sys/mounts/${type === 'kv-v2' ? 'secret' : type}`, { type });
-    for (const type of ['userpass', 'approle', 'jwt', 'kubernetes']) await send('POST', `sys/auth/${type}`, { type });
+    await mountEveryEngine(node);
     await send('POST', 'transit/keys/key', {});
     await send('POST', 'auth/approle/role/web', {});
     errorResponses.length = 0;
@@ -94,6 +105,7 @@ test(
       await send('POST', path, { ...body(), ttl: canary() });
       await send('POST', path, body(), canary());
     }
+    await sendDeclaredSecrets();
     const wrapped = await send('GET', 'secret/data/a');
     expect(JSON.stringify(wrapped)).toContain('canary-');
     const metrics = await fetch(`${node.files.http}/v1/sys/metrics`, { headers: { 'X-Vault-Token': node.rootToken } });

@@ -28,11 +28,13 @@ export const identityConfigFields = {
     creationDefault: { value: defaultConfig.iamMetadata },
   }),
   ec2_alias: textField({
+    display: 'hidden',
     description: 'Has no effect, because EC2 logins are refused',
     oneOf: ['role_id', 'instance_id', 'image_id'],
     creationDefault: { value: defaultConfig.ec2Alias },
   }),
   ec2_metadata: listField({
+    display: 'hidden',
     description: 'Has no effect, because EC2 logins are refused',
     creationDefault: { value: defaultConfig.ec2Metadata },
   }),

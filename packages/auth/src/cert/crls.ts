@@ -163,7 +163,7 @@ export const crlRoutes: readonly Route<CertFact>[] = [
     summary: 'Add or replace a CRL, inline or by URL',
     fields: {
       ...nameFields,
-      crl: textField({ description: 'PEM-encoded CRL', default: '', max: 2 * crlBytesMax }),
+      crl: textField({ display: 'multiline', description: 'PEM-encoded CRL', default: '', max: 2 * crlBytesMax }),
       url: textField({ description: 'URL from which the CRL is periodically fetched', default: '' }),
     },
     form: { update: 'none' },

@@ -36,6 +36,7 @@ export const certRoleFields = {
   name: roleNameField,
   lease: aliasField('token_ttl', durationField({ description: 'Deprecated alias of token_ttl' })),
   certificate: textField({
+    display: 'multiline',
     description: 'Trusted CA or leaf certificate, in PEM',
     max: certificateLengthMax,
   }),
@@ -56,6 +57,7 @@ export const certRoleFields = {
   }),
   ocsp_enabled: booleanField({ description: 'Check certificate revocation with OCSP' }),
   ocsp_ca_certificates: textField({
+    display: 'multiline',
     description: 'Additional CA certificates trusted to sign OCSP responses, in PEM',
     max: certificateLengthMax,
   }),

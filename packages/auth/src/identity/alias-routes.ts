@@ -17,13 +17,22 @@ import { formatAlias } from './replies.ts';
 const route = createRouteFactory<IdentityFact>();
 const fields = {
   id: textField({ description: 'ID of the alias', default: '' }),
-  name: textField({ description: 'Name of the user or group in the auth method', default: '', max: nameLengthMax }),
-  mount_accessor: textField({ description: 'Accessor of the auth mount', default: '' }),
+  name: textField({
+    grantsPolicies: 'indirect',
+    description: 'Name of the user or group in the auth method',
+    default: '',
+    max: nameLengthMax,
+  }),
+  mount_accessor: textField({ grantsPolicies: 'indirect', description: 'Accessor of the auth mount', default: '' }),
   canonical_id: textField({
+    grantsPolicies: 'indirect',
     description: 'ID of the entity or group that owns the alias; one is created if omitted',
     default: '',
   }),
-  entity_id: aliasField('canonical_id', textField({ description: 'Deprecated alias of canonical_id', default: '' })),
+  entity_id: aliasField(
+    'canonical_id',
+    textField({ grantsPolicies: 'indirect', description: 'Deprecated alias of canonical_id', default: '' }),
+  ),
   custom_metadata: mapField({ description: 'Custom metadata, also available in policy templates' }),
 };
 

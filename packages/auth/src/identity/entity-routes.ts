@@ -19,7 +19,7 @@ const name = caseInsensitiveField(textField({ description: 'Name of the entity',
 const id = textField({ description: 'ID of the entity', default: '', max: nameLengthMax });
 const settings = {
   metadata: mapField({ description: 'Metadata, also available in policy templates' }),
-  policies: listField({ description: "Additional policies for the entity's tokens" }),
+  policies: listField({ grantsPolicies: 'names', description: "Additional policies for the entity's tokens" }),
   disabled: booleanField({ description: "Deny all requests made with the entity's tokens" }),
 };
 

@@ -26,12 +26,14 @@ const settings = {
     oneOf: ['internal', 'external'],
   }),
   metadata: mapField({ description: 'Metadata, also available in policy templates' }),
-  policies: listField({ description: 'Policies granted to all members' }),
+  policies: listField({ grantsPolicies: 'names', description: 'Policies granted to all members' }),
   member_entity_ids: listField({
+    grantsPolicies: 'indirect',
     description: 'IDs of the member entities, of this namespace or an ancestor',
     max: memberChangesPerRequestMax,
   }),
   member_group_ids: listField({
+    grantsPolicies: 'indirect',
     description: 'IDs of the subgroups, of this namespace or an ancestor, whose members inherit this group',
     max: memberChangesPerRequestMax,
   }),

@@ -11,8 +11,17 @@ import { listDirectGroups, readAlias, readEntity } from './read-identity.ts';
 type MergeInput = FieldValues<typeof entityMergeFields>;
 
 export const entityMergeFields = {
-  to_entity_id: textField({ description: 'ID of the entity to merge into', required: true }),
-  from_entity_ids: listField({ description: 'IDs of the entities to merge', required: true, max: aliasesPerEntityMax }),
+  to_entity_id: textField({
+    grantsPolicies: 'indirect',
+    description: 'ID of the entity to merge into',
+    required: true,
+  }),
+  from_entity_ids: listField({
+    grantsPolicies: 'indirect',
+    description: 'IDs of the entities to merge',
+    required: true,
+    max: aliasesPerEntityMax,
+  }),
   conflicting_alias_ids_to_keep: listField({
     description: 'IDs of the aliases to keep if several share a mount; the others are deleted',
     default: [],

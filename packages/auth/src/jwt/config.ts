@@ -21,6 +21,7 @@ export const configFields = {
     max: urlLengthMax,
   }),
   oidc_discovery_ca_pem: textField({
+    display: 'multiline',
     description: 'CA certificate for the discovery URL, in PEM',
     default: '',
     max: caBundleLengthMax,
@@ -31,11 +32,13 @@ export const configFields = {
   ),
   jwks_url: textField({ description: "URL of the issuer's JSON Web Key Set", default: '', max: urlLengthMax }),
   jwks_ca_pem: textField({
+    display: 'multiline',
     description: 'CA certificate for the JWKS URL, in PEM',
     default: '',
     max: caBundleLengthMax,
   }),
   jwt_validation_pubkeys: listField({
+    display: 'multiline',
     description: 'Public keys that verify tokens, in PEM; an alternative to the URLs',
     default: [],
   }),

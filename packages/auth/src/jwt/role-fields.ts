@@ -75,6 +75,7 @@ export const roleFields = {
   ),
   oidc_disable_confirmation: unsupportedField('direct logins always require confirmation', false),
   token_policies_template_claims: booleanField({
+    grantsPolicies: 'indirect',
     description: 'Substitute claims into policy names, as in repo-{{.repository}}',
   }),
   verbose_oidc_logging: unsupportedField('user claims are never logged', false),

@@ -31,6 +31,7 @@ export const configFields = {
     }),
   ),
   kubernetes_ca_cert: textField({
+    display: 'multiline',
     description: "CA certificate of the API server, in PEM; defaults to the pod's CA, or else the public CAs",
     default: '',
     max: caBundleLengthMax,
@@ -45,7 +46,11 @@ export const configFields = {
       }),
     ),
   ),
-  pem_keys: listField({ description: 'Public keys in PEM, one of which must have signed each token', default: [] }),
+  pem_keys: listField({
+    display: 'multiline',
+    description: 'Public keys in PEM, one of which must have signed each token',
+    default: [],
+  }),
   disable_local_ca_jwt: booleanField({ description: "Do not use the pod's CA certificate and token", default: false }),
   issuer: textField({ description: 'Required token issuer, if issuer validation is enabled', default: '' }),
   disable_iss_validation: booleanField({ description: 'Skip issuer validation', default: true }),

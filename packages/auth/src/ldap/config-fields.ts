@@ -41,6 +41,8 @@ const text = (description: string, max: number = ldapFieldLengthMax): FieldSpec<
   textField({ description, max });
 const textWithDefault = (description: string, value: string): FieldSpec<string | undefined> =>
   textField({ description, max: ldapFieldLengthMax, creationDefault: { value } });
+const pem = (description: string, max: number): FieldSpec<string | undefined> =>
+  textField({ description, max, display: 'multiline' });
 const flag = (description: string): FieldSpec<boolean | undefined> => booleanField({ description });
 const tlsVersions = ['tls10', 'tls11', 'tls12', 'tls13'];
 
@@ -69,9 +71,9 @@ const ldapFields = {
   bindpass: secretField(text('Password for binddn')),
   discoverdn: flag('Find the user DN with an anonymous search'),
   anonymous_group_search: flag('Search for groups with an anonymous bind'),
-  certificate: text('CA certificate of the LDAP server, in PEM', caBundleLengthMax),
-  client_tls_cert: text('Client certificate for the LDAP server, in PEM', pemLengthMax),
-  client_tls_key: secretField(text('Private key of the client certificate, in PEM', pemLengthMax)),
+  certificate: pem('CA certificate of the LDAP server, in PEM', caBundleLengthMax),
+  client_tls_cert: pem('Client certificate for the LDAP server, in PEM', pemLengthMax),
+  client_tls_key: secretField(pem('Private key of the client certificate, in PEM', pemLengthMax)),
   starttls: flag('Upgrade ldap:// connections with StartTLS'),
   insecure_tls: flag('Skip server certificate verification, which exposes passwords to interception'),
   tls_min_version: textField({

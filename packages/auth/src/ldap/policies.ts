@@ -68,11 +68,13 @@ export function findGroup(call: Pick<Call, 'state'>, name: string): LdapGroup | 
 
 const nameFields = { name: caseInsensitiveField(ldapNameField) };
 const policies = listField({
+  grantsPolicies: 'names',
   description: "Policies to grant in addition to the mount's token_policies",
   default: [],
   max: groupsOrPoliciesPerMappingMax,
 });
 const groups = listField({
+  grantsPolicies: 'indirect',
   description: 'Additional groups of the user',
   default: [],
   max: groupsOrPoliciesPerMappingMax,

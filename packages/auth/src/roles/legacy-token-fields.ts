@@ -18,7 +18,10 @@ type OldName = keyof typeof newNames;
 const oldNames = Object.keys(newNames) as readonly OldName[];
 
 export const legacyTokenFields = {
-  policies: aliasField('token_policies', listField({ description: 'Deprecated alias of token_policies' })),
+  policies: aliasField(
+    'token_policies',
+    listField({ grantsPolicies: 'names', description: 'Deprecated alias of token_policies' }),
+  ),
   ttl: aliasField('token_ttl', durationField({ description: 'Deprecated alias of token_ttl' })),
   max_ttl: aliasField('token_max_ttl', durationField({ description: 'Deprecated alias of token_max_ttl' })),
   period: aliasField('token_period', durationField({ description: 'Deprecated alias of token_period' })),

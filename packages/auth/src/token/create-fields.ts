@@ -8,7 +8,11 @@ export const createTokenFields = {
   id: secretField(
     textField({ description: 'Custom token value instead of a generated one (root or sudo)', default: '' }),
   ),
-  policies: listField({ description: "Token policies; defaults to the caller's", default: [] }),
+  policies: listField({
+    grantsPolicies: 'names',
+    description: "Token policies; defaults to the caller's",
+    default: [],
+  }),
   meta: mapField({ description: 'Metadata, shown in the audit log', default: {} }),
   no_parent: booleanField({ description: 'Create an orphan token (root or sudo)', default: false }),
   no_default_policy: booleanField({ description: 'Omit the `default` policy', default: false }),
@@ -27,6 +31,7 @@ export const createTokenFields = {
     oneOf: ['service', 'batch', 'default-service', 'default-batch'],
   }),
   entity_alias: textField({
+    grantsPolicies: 'indirect',
     description: "Entity alias to associate with the token; must match the role's allowed_entity_aliases",
     default: '',
     max: displayNameLengthMax,

@@ -22,13 +22,17 @@ const name = textField({ description: 'Name of the role', required: true, max: r
 const { token_ttl: _ttl, token_max_ttl: _max, token_policies: _policies, ...tokenSettings } = tokenSettingFields;
 const fields = {
   role_name: name,
-  allowed_policies: listField({ description: 'Policies that tokens may have' }),
-  disallowed_policies: listField({ description: 'Policies that tokens must not have' }),
-  allowed_policies_glob: listField({ description: 'Glob patterns for allowed policies' }),
-  disallowed_policies_glob: listField({ description: 'Glob patterns for disallowed policies' }),
+  allowed_policies: listField({ grantsPolicies: 'indirect', description: 'Policies that tokens may have' }),
+  disallowed_policies: listField({ grantsPolicies: 'indirect', description: 'Policies that tokens must not have' }),
+  allowed_policies_glob: listField({ grantsPolicies: 'indirect', description: 'Glob patterns for allowed policies' }),
+  disallowed_policies_glob: listField({
+    grantsPolicies: 'indirect',
+    description: 'Glob patterns for disallowed policies',
+  }),
   orphan: booleanField({ description: 'Create orphan tokens' }),
   renewable: booleanField({ description: 'Whether tokens can be renewed', creationDefault: { value: true } }),
   allowed_entity_aliases: listField({
+    grantsPolicies: 'indirect',
     description: 'Allowed values of entity_alias, with * wildcards',
   }),
   path_suffix: textField({ description: 'Suffix appended to the creation path of tokens' }),

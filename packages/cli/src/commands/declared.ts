@@ -6,7 +6,7 @@ import { findCallerLockoutInPlan } from '../declarative/lockout/find-lockout.ts'
 import { applyPlanStep, buildChangePlan, getFullPath, type PlanStep } from '../declarative/plan.ts';
 import { readClusterFile, readClusterFileForPlan } from '../declarative/read-file.ts';
 import { buildClusterFileSchema } from '../declarative/schema.ts';
-import { isSensitiveField } from '../declarative/sensitive.ts';
+import { findSensitiveFields } from '../declarative/sensitive.ts';
 import { readEngineTypes } from '../engine-types.ts';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
 import { requireCurrentNamespace } from '../namespaces.ts';
@@ -37,20 +37,22 @@ export function buildClusterFileCommands(connect: SessionFactory): readonly Comm
     make('plan', 'show what apply would change').action(async (options: FileOptions, self: Command) => {
       const session = connect(self);
       const steps = await planFile(session, options, readClusterFileForPlan);
-      printPlan(session, steps);
+      await printPlan(session, steps);
       const lockout = await findCallerLockoutInPlan(session.api, steps);
       if (lockout !== undefined) session.terminal.printError(`Warning: ${lockout}\n`);
     }),
     make('drift', 'like plan, but exits with 2 if anything differs').action(
       async (options: FileOptions, self: Command) => {
         const session = connect(self);
-        const steps = await planFile(session, options, readClusterFileForPlan).catch((error: unknown) => {
+        try {
+          const steps = await planFile(session, options, readClusterFileForPlan);
+          await printPlan(session, steps);
+          if (steps.length > 0) session.exitWith(exitDrifted);
+        } catch (error) {
           // `lockstep drift` exits with 2 when the cluster differs from the file, so report server errors with exit
           // code 1 instead.
           throw error instanceof CliError ? createLocalError(error.message, error.hint) : error;
-        });
-        printPlan(session, steps);
-        if (steps.length > 0) session.exitWith(exitDrifted);
+        }
       },
     ),
     make('apply', 'apply a cluster file; nothing is deleted without --prune')
@@ -59,7 +61,7 @@ export function buildClusterFileCommands(connect: SessionFactory): readonly Comm
       .action(async (options: ApplyOptions, self: Command) => {
         const session = connect(self);
         const steps = await planFile(session, options);
-        printPlan(session, steps);
+        await printPlan(session, steps);
         await approvePlan(session, steps, options);
         await applyPlanSteps(session, steps);
         await verifyChanges(session, steps);
@@ -166,15 +168,13 @@ async function verifyChanges({ api }: CommandSession, steps: readonly PlanStep[]
 const signs = { create: '+', change: '~', delete: '-' } as const;
 
 /** Prints the plan. Sensitive fields are listed without their values. */
-function printPlan({ terminal, format }: CommandSession, steps: readonly PlanStep[]): void {
-  const rows = steps.map(({ declared, kind, differences, ...step }) => ({
+async function printPlan({ api, terminal, format }: CommandSession, steps: readonly PlanStep[]): Promise<void> {
+  const rows = [...(await findSensitiveFields(api, steps))].map(([step, sensitive]) => ({
     path: getFullPath(step),
-    change: kind,
-    fields: differences.map(({ field, now, wanted: desired }) => {
-      if (declared?.kind === 'secret' || declared?.hidden.has(field) === true) return { field };
-      if (isSensitiveField(field, desired) || isSensitiveField(field, now)) return { field };
-      return { field, now: now ?? null, wanted: desired };
-    }),
+    change: step.kind,
+    fields: step.differences.map(({ field, now, wanted }) =>
+      sensitive.includes(field) ? { field } : { field, now: now ?? null, wanted },
+    ),
   }));
   if (format === 'json') return terminal.print(formatJson(rows));
   if (rows.length === 0) return terminal.print('Nothing differs.\n');

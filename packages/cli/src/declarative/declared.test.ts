@@ -260,3 +260,31 @@ test("server --print-config prints a node's configuration", async () => {
   const { out } = await lockstep('server', text, ['--node', 'a', '--print-config']);
   expect(JSON.parse(out)).toMatchObject({ node: { name: 'a' }, seal: { key_file: 'key' } });
 });
+
+test('plan hides declared secrets with any name, before and after their mount exists', async () => {
+  const mounts = 'auth: { sso: { type: jwt } }\nmounts: { db2: { type: database }, plain: { type: kv } }\n';
+  const objects = `objects:
+  auth/sso/config: { provider_config: { provider: canary }, default_role: shown }
+  db2/config/a: { plugin_name: shown, service_account_json: canary }
+  plain/a: { pin: canary }`;
+  const before = await lockstep('plan', mounts + objects);
+  await lockstep('apply', mounts);
+  for (const { out } of [before, await lockstep('plan', mounts + objects)]) {
+    for (const line of ['provider_config', 'default_role: n/a → shown', 'plugin_name: n/a → shown', 'pin'])
+      expect(out).toContain(`    ${line}\n`);
+    expect(out).not.toContain('canary');
+  }
+});
+
+test('plan shows a declared field that is only named like a secret', async () => {
+  expect((await lockstep('plan', 'objects: { identity/oidc/role/a: { key: signing } }')).out).toContain('signing');
+});
+
+test('export leaves a readable secret unmanaged', async () => {
+  const body = { jwt_validation_pubkeys: [rootCertificates[0] ?? ''], provider_config: { provider: 'azure' } };
+  expect((await node.call('POST', 'auth/sso/config', { body })).body['errors']).toBeUndefined();
+  const { out } = await lockstep('export');
+  expect(parse(out).objects['auth/sso/config']).toMatchObject({ ignore_changes: ['provider_config'] });
+  expect(out).not.toContain('azure');
+  expect((await lockstep('drift', out)).out).toBe('Nothing differs.\n');
+});

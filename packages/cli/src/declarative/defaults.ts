@@ -10,7 +10,7 @@ import { getNestedObject, isConfigurationPath, type RouteSchema } from './writab
  * @param current - The resource as read from the server. Fields that it lacks have no entry in the result.
  */
 export function getDefaultsForOmittedFields(
-  { template, fields, canResetFields }: Omit<RouteSchema, 'acceptsOtherFields'>,
+  { template, fields, canResetFields }: Pick<RouteSchema, 'template' | 'fields' | 'canResetFields'>,
   { path, data }: { readonly path: string; readonly data: JsonObject },
   current: JsonObject,
 ): JsonObject {

@@ -14,7 +14,7 @@ import { toTuneRequestConfig } from './kinds/mounts.ts';
 import { readIfExists } from './kinds/resource-handler.ts';
 import { genericResourceHandler } from './kinds/objects.ts';
 import { builtInPolicies, listResourceNames, listNonBuiltInMounts } from './list-resources.ts';
-import { isSensitiveField } from './sensitive.ts';
+import { isDeclaredSecret, looksLikeCredential } from './sensitive.ts';
 import { type WritablePath, listWritablePaths } from './writable-paths.ts';
 
 const heading = `# The cluster's configuration, for \`lockstep apply\`.
@@ -128,7 +128,7 @@ function mountFields({ type, description, options, config }: JsonObject): JsonOb
 /** Removes credentials from an audit device's options, which may include an `Authorization` header. */
 function withoutCredentials(options: Json | undefined): JsonObject {
   return Object.fromEntries(
-    Object.entries(isObject(options) ? options : {}).filter(([name, value]) => !isSensitiveField(name, value)),
+    Object.entries(isObject(options) ? options : {}).filter(([name, value]) => !looksLikeCredential(name, value)),
   );
 }
 
@@ -211,11 +211,18 @@ async function exportObjects(api: ApiClient): Promise<JsonObject> {
         current,
       );
       const emptied = Object.keys(pickChangedFields(current, defaults)).map((field) => [field, current[field]]);
-      const fields = { ...data, ...Object.fromEntries(emptied) };
+      const fields = withoutSecrets({ ...data, ...Object.fromEntries(emptied) }, path);
       if (Object.keys(fields).length > 0) all.push([name, fields]);
     }
   }
   return Object.fromEntries(all);
+}
+
+/** Moves declared secrets to `ignore_changes`. Otherwise, applying the file would reset them. */
+function withoutSecrets(data: JsonObject, { fields }: WritablePath): JsonObject {
+  const secrets = Object.keys(data).filter((name) => isDeclaredSecret(fields, name));
+  const others = Object.entries(data).filter(([name]) => !secrets.includes(name));
+  return { ...Object.fromEntries(others), ...omitEmpty({ ignore_changes: secrets }) };
 }
 
 function emptyResource(path: string): Parameters<typeof genericResourceHandler.read>[1] {

@@ -71,7 +71,7 @@ export async function buildChangePlan(
 }
 
 /** Returns the relative path of the namespace that a `namespace` resource declares. */
-function getChildNamespace({ namespace = '', path }: DeclaredResource): string {
+export function getChildNamespace({ namespace = '', path }: DeclaredResource): string {
   return `${namespace}${path.slice('sys/namespaces/'.length)}/`;
 }
 
@@ -93,10 +93,14 @@ async function planNamespace(
     const isNew = isNewNamespace || planned.some((mount) => `${resource.path}/`.startsWith(mount));
     const step = await planResource(api, resource, isNew);
     if (step !== undefined) steps.push({ ...step, namespace: resource.namespace ?? '' });
-    if (step?.kind === 'create' && resource.kind === 'mount')
-      planned.push(`${resource.path.replace(/^sys\/(mounts\/)?/, '')}/`);
+    if (step?.kind === 'create' && resource.kind === 'mount') planned.push(getMountPath(resource));
   }
   return steps;
+}
+
+/** Returns the path, with a trailing slash, at which a `mount` resource serves requests. */
+export function getMountPath({ path }: DeclaredResource): string {
+  return `${path.replace(/^sys\/(mounts\/)?/, '')}/`;
 }
 
 async function planResource(api: ApiClient, declared: DeclaredResource, isNew: boolean): Promise<PlanStep | undefined> {

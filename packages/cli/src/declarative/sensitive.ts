@@ -1,17 +1,91 @@
-import type { Json } from '@lockstep/client/client';
+import type { Json, JsonObject } from '@lockstep/client/client';
+import { type ApiClient, getObjectField, getStringArrayField } from '../api.ts';
+import { readEngineTypes } from '../engine-types.ts';
+import { formatValue } from '../output.ts';
+import { getChildNamespace, getMountPath, type PlanStep } from './plan.ts';
+import type { DeclaredResource } from './read-file.ts';
+import { getNestedObject, readRouteSchema, type RouteSchema } from './writable-paths.ts';
+
+type SecretDeclarations = Pick<RouteSchema, 'fields' | 'secretNames'>;
+const noDeclarations: SecretDeclarations = { fields: {}, secretNames: [] };
+
+/** Returns the fields of each step whose values must not be printed, because a plan often ends up in CI logs. */
+export async function findSensitiveFields(
+  api: ApiClient,
+  steps: readonly PlanStep[],
+): Promise<ReadonlyMap<PlanStep, readonly string[]>> {
+  const engineTypes = steps.some(({ declared }) => declared?.kind === 'object')
+    ? await readEngineTypes(api)
+    : undefined;
+  const created = steps.flatMap(({ kind, declared }) =>
+    kind === 'create' && (declared?.kind === 'mount' || declared?.kind === 'namespace') ? [declared] : [],
+  );
+  const found = new Map<PlanStep, readonly string[]>();
+  for (const step of steps) {
+    const { declared, differences } = step;
+    // A server that does not publish engine types does not publish its secret fields either.
+    const declarations =
+      declared?.kind === 'object' && engineTypes !== undefined
+        ? await readSecretDeclarations(api, step, created, engineTypes)
+        : noDeclarations;
+    const sensitive = differences.filter(
+      ({ field, now, wanted }) =>
+        declared?.kind === 'secret' ||
+        declared?.hidden.has(field) === true ||
+        [now, wanted].some((value) => isSensitiveField(declarations, field, value)),
+    );
+    found.set(
+      step,
+      sensitive.map(({ field }) => field),
+    );
+  }
+  return found;
+}
+
+/** Reads the declarations of an object's route, or of its engine type if its mount is among those to be `created`. */
+async function readSecretDeclarations(
+  api: ApiClient,
+  { namespace = '', path }: PlanStep,
+  created: readonly DeclaredResource[],
+  engineTypes: JsonObject,
+): Promise<SecretDeclarations> {
+  const mount = created.find(
+    (item) => item.kind === 'mount' && (item.namespace ?? '') === namespace && path.startsWith(getMountPath(item)),
+  );
+  if (mount === undefined) {
+    // A new namespace has only the built-in mounts, whose routes the current namespace has too.
+    const isNew = created.some((item) => item.kind === 'namespace' && getChildNamespace(item) === namespace);
+    return (await readRouteSchema(isNew ? api : api.inNamespace(namespace), path)) ?? noDeclarations;
+  }
+  // The type `kv` can mean either version, so assume the one in which every field is secret.
+  const type = formatValue(mount.data['type']).replace(/^kv(-v2)?$/, 'kv-v1');
+  const engine = getObjectField(getNestedObject(engineTypes, path.startsWith('auth/') ? 'auth' : 'secret'), type);
+  return { fields: {}, secretNames: engine === undefined ? ['.*'] : getStringArrayField(engine, 'secretNames') };
+}
+
+function isSensitiveField({ fields, secretNames }: SecretDeclarations, name: string, value: Json | undefined): boolean {
+  if (isDeclaredSecret(fields, name)) return true;
+  const { type = 'object' } = getNestedObject(fields, name);
+  if (type !== 'object') return looksLikeCredential('', value);
+  const isNamedSecret =
+    typeof value !== 'boolean' && secretNames.some((pattern) => new RegExp(pattern, 'i').test(name));
+  return (isNamedSecret && value !== undefined) || looksLikeCredential(name, value);
+}
+
+/** Reports whether the server declares a secret in the field `name`, given the JSON Schemas of a route's fields. */
+export function isDeclaredSecret(fields: JsonObject, name: string): boolean {
+  return getNestedObject(fields, name)['x-lockstep-secret'] === true;
+}
 
 const sensitiveName =
   /(?:^|_)(?:password|password_hash|bindpass|secret|secret_id|token|jwt|key|pem_bundle|credentials|headers|data)$/;
 /** Matches private keys, and `user:password@host`, `password=…` or `secret=…` unless the value is a template. */
 const sensitiveText = /:(?!\{\{)[^\s:@/]+@|(?:password|secret)=(?!\{\{)|PRIVATE KEY/i;
 
-/**
- * Returns whether a field looks like a credential. `lockstep plan` hides such values, because its output often ends up
- * in CI logs.
- */
-export function isSensitiveField(field: string, value: Json | undefined): boolean {
+/** Guesses from names and text whether free-form data, which has no declarations, holds a credential. */
+export function looksLikeCredential(name: string, value: Json | undefined): boolean {
   if (typeof value === 'boolean' || value === undefined || value === null) return false;
-  if (sensitiveName.test(field)) return true;
+  if (sensitiveName.test(name)) return true;
   if (typeof value !== 'object') return sensitiveText.test(String(value));
-  return Object.entries(value).some(([name, inner]) => isSensitiveField(name, inner));
+  return Object.entries(value).some(([key, inner]) => looksLikeCredential(key, inner));
 }

@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { type ApiClient, isObject } from '../api.ts';
+import { type ApiClient, getStringArrayField, isObject } from '../api.ts';
 import { readIfExists } from './kinds/resource-handler.ts';
 
 /** An API path that can be both read and written, according to the cluster's OpenAPI document. */
@@ -49,6 +49,8 @@ export interface RouteSchema {
   /** JSON Schemas of the writable fields. */
   readonly fields: JsonObject;
   readonly acceptsOtherFields: boolean;
+  /** Regular expressions for the names of the other fields that hold secrets. */
+  readonly secretNames: readonly string[];
   readonly canResetFields: boolean;
 }
 
@@ -63,6 +65,7 @@ export async function readRouteSchema(api: ApiClient, path: string): Promise<Rou
     template: template.slice(1),
     fields: getNestedObject(schema, 'properties'),
     acceptsOtherFields: schema['properties'] === undefined || schema['additionalProperties'] === true,
+    secretNames: getStringArrayField(schema, 'x-lockstep-secret-names'),
     canResetFields: canResetFields(document, template),
   };
 }

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { JsonObject } from '@lockstep/client/client';
-import { isObject } from '../api.ts';
-import { getObjectArrayField, getStringArrayField } from './identity.ts';
+import { isObject, getStringArrayField } from '../api.ts';
+import { getObjectArrayField } from './identity.ts';
 import type { Mount } from './mounts.ts';
 import { forEachConcurrently, type MigrationContext, listNames, reportUnenforcedRestriction } from './migration.ts';
 import { isEmpty } from './objects.ts';

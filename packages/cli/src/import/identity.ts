@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { getObjectField } from '../api.ts';
+import { getObjectField, getStringArrayField } from '../api.ts';
 import { forEachConcurrently, type MigrationContext, listNames, runImportStepAndReportFailure } from './migration.ts';
 import { writeObjectToTarget } from './objects.ts';
 import { type MigrationClient, getStringField } from './migration-client.ts';
@@ -149,9 +149,4 @@ async function readAuthAccessors(to: MigrationClient): Promise<ReadonlyMap<strin
 export function getObjectArrayField(object: JsonObject | undefined, name: string): readonly JsonObject[] {
   const value = object?.[name];
   return Array.isArray(value) ? value.filter((item) => typeof item === 'object' && item !== null) : [];
-}
-
-export function getStringArrayField(object: JsonObject, name: string): readonly string[] {
-  const value = object[name];
-  return Array.isArray(value) ? value.filter((item) => typeof item === 'string') : [];
 }

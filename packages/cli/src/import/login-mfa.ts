@@ -1,6 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { getObjectField, isObject } from '../api.ts';
-import { getStringArrayField } from './identity.ts';
+import { getObjectField, isObject, getStringArrayField } from '../api.ts';
 import { listNames, type MigrationContext, runImportStepAndReportFailure } from './migration.ts';
 import { getStringField, type MigrationClient } from './migration-client.ts';
 import { writeObjectToTarget } from './objects.ts';

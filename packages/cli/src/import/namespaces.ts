@@ -1,6 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { getObjectField } from '../api.ts';
-import { getStringArrayField, importIdentity } from './identity.ts';
+import { getObjectField, getStringArrayField } from '../api.ts';
+import { importIdentity } from './identity.ts';
 import { importLoginMfa } from './login-mfa.ts';
 import { type MigrationContext, runImportStepAndReportFailure } from './migration.ts';
 import { type MigrationClient, ResponseError } from './migration-client.ts';

@@ -1,7 +1,8 @@
+import { getStringArrayField } from '../api.ts';
 import type { JsonObject } from '@lockstep/client/client';
 import { diffFields } from '../declarative/compare.ts';
 import { reportIdentityDifferences } from './compare-identity.ts';
-import { getObjectArrayField, getStringArrayField } from './identity.ts';
+import { getObjectArrayField } from './identity.ts';
 import { importReportFindingsMax } from './limits.ts';
 import { importMfaEnforcement, importMfaMethod, mfaEnforcementsPath } from './login-mfa.ts';
 import { normalizeAuthType } from './kinds.ts';

@@ -45,7 +45,10 @@ export function declareResource(
       : needsSecretAgain(editForm, field, stored) || (field.name in values && !isDefault(field, values[field.name]));
   const declared = createForm.fields.filter(isDeclared);
   // A reference can replace only a whole string, so the file leaves other values that contain secrets unmanaged.
-  const withheld = declared.filter(({ name, type }) => type !== 'string' && containsSecret(name, values[name]));
+  const withheld = declared.filter(
+    ({ name, type, isSecret }) =>
+      type !== 'string' && (isSecret ? !isEmptyValue(values[name]) : containsSecret('', values[name])),
+  );
   const editOnly = editForm.fields.filter(
     ({ name }) => !createForm.fields.some((field) => field.name === name) && (changes[name] ?? stored?.[name]) === true,
   );
@@ -78,6 +81,7 @@ function declareField(path: string, field: Field, values: JsonObject): readonly 
 const secretText = /:(?!\{\{|\/\/)[^\s@]+@|(?:password|secret)\s*=\s*(?!['"]?\{\{)|PRIVATE KEY/i;
 const secretName = /(password|secret|private_key|token|credentials)$/i;
 
+/** Guesses from names and text whether free-form data, which has no declarations, holds a credential. */
 function containsSecret(name: string, value: unknown): boolean {
   if (typeof value === 'string') return value !== '' && (secretName.test(name) || secretText.test(value));
   return typeof value === 'object' && Object.entries(value ?? {}).some(([key, item]) => containsSecret(key, item));

@@ -13,6 +13,8 @@ export interface Field {
   readonly isCommon: boolean;
   /** The field holds a secret. Its stored value is never shown, resent or written to a cluster file. */
   readonly isSensitive: boolean;
+  /** The field holds a secret of any type. Unless it is also sensitive, the form shows it, but a cluster file omits it. */
+  readonly isSecret: boolean;
   readonly isMultiline: boolean;
   /** The default value, or undefined if the document does not state one. */
   readonly initial: unknown;
@@ -135,7 +137,7 @@ function toNoun(path: string, isCollection: boolean): string {
 
 /** A form with at most this many fields shows all of them, unless the document names the common ones. */
 const shortFormFieldsMax = 8;
-const usuallyCommon = /^(token_policies|token_ttl|bound_.*)$/;
+const usuallyCommon = /^(token_ttl|bound_.*)$/;
 
 function parseForm(mount: string, operation: JsonObject): FormSchema {
   const hints = getHints(operation);
@@ -150,7 +152,10 @@ function parseForm(mount: string, operation: JsonObject): FormSchema {
     .filter(([, schema]) => body['additionalProperties'] !== true || schema['type'] !== 'object');
   const names = schemas.map(([name]) => name);
   const required = asStringArray(body['required']);
-  const guessed = names.filter((name) => names.length <= shortFormFieldsMax || usuallyCommon.test(name));
+  const listsPolicies = (name: string): boolean => asObject(declared[name])['x-lockstep-grants-policies'] === 'names';
+  const guessed = names.filter(
+    (name) => names.length <= shortFormFieldsMax || listsPolicies(name) || usuallyCommon.test(name),
+  );
   const common = [...required, ...('common' in hints ? asStringArray(hints['common']) : guessed)];
   const fields = schemas.map(([name, schema]) => ({
     ...parseField(mount, name, schema),
@@ -179,6 +184,7 @@ function parseField(
     type: parseFieldType(schema),
     description: asString(schema['description']),
     isSensitive: display['sensitive'] === true,
+    isSecret: schema['x-lockstep-secret'] === true,
     isMultiline: display['editType'] === 'textarea',
     initial: schema['default'],
     allowed: asStringArray(schema['enum']),

@@ -9,6 +9,7 @@ export function createStatementsField(description: string): FieldSpec<readonly s
   return {
     type: 'list',
     description,
+    display: 'multiline',
     isRequired: false,
     initial: undefined,
     parse: (name, raw) => {

@@ -56,7 +56,9 @@ export const staticRoleFields = {
   password: secretField(
     textField({ description: "The account's current password, for skip_import_rotation", default: '' }),
   ),
-  self_managed_password: secretField(textField({ description: 'Not supported; must be empty', default: '' })),
+  self_managed_password: secretField(
+    textField({ display: 'hidden', description: 'Not supported; must be empty', default: '' }),
+  ),
   ...credentialFields,
 };
 

@@ -17,7 +17,12 @@ import { certificatesPerImportMax } from '../limits.ts';
 import { getRevocationCount, readRevocationPage } from '../revocation/revoked-entries.ts';
 
 const itemFields = {
-  certificate: textField({ description: 'Certificate in PEM', required: true, max: certificatePemLengthMax }),
+  certificate: textField({
+    display: 'multiline',
+    description: 'Certificate in PEM',
+    required: true,
+    max: certificatePemLengthMax,
+  }),
   revocation_time: integerField({ description: 'Unix time of the revocation; 0 if not revoked', default: 0 }),
 };
 type Item = FieldValues<typeof itemFields>;

@@ -27,11 +27,21 @@ import { buildSetDefaultIssuerFacts, createIssuerRecord } from './generate-root.
 export type PemBundleParams = FieldValues<typeof pemBundleFields>;
 export const pemBundleFields = {
   pem_bundle: secretField(
-    textField({ default: '', max: pemBundleLengthMax, description: 'certificates and private keys in PEM' }),
+    textField({
+      display: 'multiline',
+      default: '',
+      max: pemBundleLengthMax,
+      description: 'certificates and private keys in PEM',
+    }),
   ),
   certificate: aliasField(
     'pem_bundle',
-    textField({ default: '', max: pemBundleLengthMax, description: 'alias of pem_bundle, used by set-signed' }),
+    textField({
+      display: 'multiline',
+      default: '',
+      max: pemBundleLengthMax,
+      description: 'alias of pem_bundle, used by set-signed',
+    }),
   ),
 };
 
@@ -202,7 +212,7 @@ function resolveImportedIssuer(
 export type KeyImportParams = FieldValues<typeof keyImportFields>;
 export const keyImportFields = {
   pem_bundle: secretField(
-    textField({ required: true, max: pemBundleLengthMax, description: 'one private key in PEM' }),
+    textField({ display: 'multiline', required: true, max: pemBundleLengthMax, description: 'one private key in PEM' }),
   ),
   key_name: textField({ default: '', max: 128, description: 'name of the key' }),
 };

@@ -31,7 +31,12 @@ import { checkSignatureAlgorithm, issuerUpdateFields, mergeIssuerSettings } from
 const issuerFields = {
   ...issuerUpdateFields,
   issuer_id: importedIdField,
-  certificate: textField({ description: 'CA certificate in PEM', required: true, max: certificatePemLengthMax }),
+  certificate: textField({
+    display: 'multiline',
+    description: 'CA certificate in PEM',
+    required: true,
+    max: certificatePemLengthMax,
+  }),
   revocation_time: integerField({ description: 'Unix time of the revocation; 0 if not revoked', default: 0 }),
   crl_number: integerField({
     description: 'Number of the last CRL; later CRLs get higher numbers',

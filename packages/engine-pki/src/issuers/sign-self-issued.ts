@@ -18,6 +18,7 @@ import { getIssuerUrlExtensions, requireSigningIssuer, getIssuerSigningKey } fro
 export type SignSelfIssuedParams = FieldValues<typeof signSelfIssuedFields>;
 export const signSelfIssuedFields = {
   certificate: textField({
+    display: 'multiline',
     required: true,
     max: certificatePemLengthMax,
     description: 'PEM-encoded self-signed CA certificate',

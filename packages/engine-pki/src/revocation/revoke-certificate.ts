@@ -26,6 +26,7 @@ export const revokeFields = {
     normalizeSerial,
   ),
   certificate: textField({
+    display: 'multiline',
     max: certificatePemLengthMax,
     description: 'PEM-encoded certificate, which does not have to be stored',
   }),

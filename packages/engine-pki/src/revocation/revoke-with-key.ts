@@ -15,6 +15,7 @@ export const revokeWithKeyFields = {
   ...revokeFields,
   private_key: secretField(
     textField({
+      display: 'multiline',
       required: true,
       max: certificatePemLengthMax,
       description: "the certificate's PEM-encoded private key, as proof of possession",

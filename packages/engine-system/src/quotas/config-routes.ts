@@ -38,7 +38,11 @@ export const quotaConfigRoutes: readonly Route<SystemFact>[] = [
         description: 'Ignored: rate-limited requests are always audited',
         default: true,
       }),
-      enable_rate_limit_response_headers: booleanField({ description: 'Not supported', default: false }),
+      enable_rate_limit_response_headers: booleanField({
+        display: 'hidden',
+        description: 'Not supported',
+        default: false,
+      }),
     },
     handle: ({ state }, fields) => {
       if (fields.enable_rate_limit_response_headers)

@@ -58,6 +58,7 @@ const unsealFields = {
   }),
   reset: booleanField({ description: 'Discard the shares submitted so far', default: false }),
   migrate: booleanField({
+    display: 'hidden',
     description: 'Not supported: seals are changed while the cluster is running',
     default: false,
   }),

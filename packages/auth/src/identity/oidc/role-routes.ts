@@ -69,6 +69,7 @@ export const roleRoutes: readonly Route<IdentityFact>[] = [
         creationDefault: { isGenerated: true },
       }),
       template: textField({
+        display: 'multiline',
         description: 'JSON template for additional claims, with placeholders such as {{identity.entity.name}}',
       }),
       ttl: durationField({ description: 'Token lifetime; defaults to 24h', creationDefault: { value: daySeconds } }),

@@ -5,7 +5,7 @@ import { getObjectField } from '../../api.ts';
 import { formatValue } from '../../output.ts';
 import type { PlanStep } from '../plan.ts';
 import { type CallerAuthMethod, removesCallerAlias } from './caller-login.ts';
-import { isSameResource, parseNames, type PlannedStateReader } from './planned-state.ts';
+import { isSameResource, parseNames, type PlannedStateReader, type PolicyFieldsByPath } from './planned-state.ts';
 
 /** The client that applies a plan. */
 export interface CallerApplyingPlan {
@@ -15,6 +15,7 @@ export interface CallerApplyingPlan {
   readonly entityPath: string | undefined;
   readonly logins: readonly CallerAuthMethod[];
   readonly read: PlannedStateReader;
+  readonly policyFields: PolicyFieldsByPath;
 }
 
 /**
@@ -32,7 +33,11 @@ export async function predictAclAfterApply(
   if (/^(true|t|1)$/i.test(formatValue(entity?.['disabled']))) return buildAcl([]);
   const names = new Set([
     ...(subject === 'token' ? parseNames(token['policies']) : await predictLoginPolicies(caller, applied)),
-    ...replacePolicies(parseNames(token['identity_policies']), await predictIdentity(caller, [], applied), identity),
+    ...replacePolicies(
+      parseNames(token['identity_policies']),
+      (await predictIdentity(caller, [], applied)).flatMap((item) => listPolicies(item)),
+      identity.flatMap((item) => listPolicies(item)),
+    ),
   ]);
   const policies = [];
   for (const name of names) {
@@ -86,37 +91,38 @@ function includesName(list: JsonObject[string], name: JsonObject[string]): boole
 }
 
 async function predictLoginPolicies(
-  { token, logins, read }: CallerApplyingPlan,
+  { token, logins, read, policyFields }: CallerApplyingPlan,
   applied: readonly PlanStep[],
 ): Promise<readonly string[]> {
   const held = parseNames(token['policies']);
-  const before: JsonObject[] = [];
-  const after: JsonObject[] = [];
+  const before: string[] = [];
+  const after: string[] = [];
   for (const { path } of applied) {
     const isOwn = logins.some(({ resources }) => resources.some((own) => isSameResource(own, path)));
     if (!isOwn && !logins.some(({ mount }) => path.startsWith(`${mount}/groups/`))) continue;
-    const current = (await read(path, [])) ?? {};
+    const current = listPolicies(await read(path, []), policyFields.get(path));
     // Group membership is known only to the LDAP server. Assume that the caller is a member if the caller has one of
     // the group's policies.
-    if (!isOwn && !listPolicies(current).some((name) => held.includes(name))) continue;
-    before.push(current);
-    after.push((await read(path, applied)) ?? {});
+    if (!isOwn && !current.some((name) => held.includes(name))) continue;
+    before.push(...current);
+    after.push(...listPolicies(await read(path, applied), policyFields.get(path)));
   }
   return replacePolicies(held, before, after);
 }
 
-/** Replaces the policies that the resources in `before` grant with those that the resources in `after` grant. */
+/** Replaces the policies that resources granted `before` a change with those that they grant `after` it. */
 function replacePolicies(
   held: readonly string[],
-  before: readonly JsonObject[],
-  after: readonly JsonObject[],
+  before: readonly string[],
+  after: readonly string[],
 ): readonly string[] {
-  const removed = new Set(before.flatMap(listPolicies));
-  return [...held.filter((name) => !removed.has(name)), ...after.flatMap(listPolicies)];
+  return [...held.filter((name) => !before.includes(name)), ...after];
 }
 
-function listPolicies(resource: JsonObject): readonly string[] {
-  return parseNames(resource['token_policies'] ?? resource['policies']);
+/** Lists the policies in a resource's declared `fields`. Without a declaration, it uses Vault's field names. */
+function listPolicies(resource: JsonObject = {}, fields?: readonly string[]): readonly string[] {
+  if (fields === undefined) return parseNames(resource['token_policies'] ?? resource['policies']);
+  return fields.flatMap((name) => parseNames(resource[name]));
 }
 
 function toTemplateValues(resource: JsonObject): { id: string; name: string; metadata: Map<string, string> } {

@@ -53,13 +53,17 @@ const shortLifetime = /^[1-5]?[1-9]s?$|^[1-5]0s?$/;
  * Returns true if the change cannot make a login fail. All other changes are treated as risky, because the CLI cannot
  * test a login without the caller's credentials.
  */
-function isHarmless({ field, wanted }: FieldDifference): boolean {
+function isHarmless({ field, wanted }: FieldDifference, policyFields: readonly string[]): boolean {
   if (lifetimeField.test(field)) return !shortLifetime.test(formatValue(wanted));
-  return /^((token_)?policies|display_name)$/.test(field);
+  return policyFields.includes(field) || /^((token_)?policies|display_name)$/.test(field);
 }
 
 /** Describes how a plan step may prevent the caller from logging in, or returns undefined if it cannot. */
-export function findLoginLockoutReason(step: PlanStep, { mount, resources }: CallerAuthMethod): string | undefined {
+export function findLoginLockoutReason(
+  step: PlanStep,
+  { mount, resources }: CallerAuthMethod,
+  policyFields: readonly string[] = [],
+): string | undefined {
   if (step.kind === 'delete' && step.path === `sys/${mount}`) return 'removes the auth method that you log in with';
   if (step.kind !== 'delete' && step.path.startsWith(`${mfaEnforcementFolder}/`) && mount !== 'auth/token')
     return 'may prevent your next login, unless you have a secret for one of its MFA methods';
@@ -67,7 +71,9 @@ export function findLoginLockoutReason(step: PlanStep, { mount, resources }: Cal
   const isSubpath = resources.some((path) => step.path.startsWith(`${path}/`));
   if (!isSubpath && !resources.some((path) => isSameResource(step.path, path))) return undefined;
   if (step.kind === 'delete') return 'removes the user or role that you log in with';
-  const fields = step.differences.filter((item) => isSubpath || !isHarmless(item)).map(({ field }) => field);
+  const fields = step.differences
+    .filter((item) => isSubpath || !isHarmless(item, policyFields))
+    .map(({ field }) => field);
   return fields.length === 0 ? undefined : `may prevent your next login (${fields.join(', ')})`;
 }
 

@@ -7,7 +7,7 @@ import { formatValue } from '../../output.ts';
 import type { PlanStep } from '../plan.ts';
 import { type CallerApplyingPlan, predictAclAfterApply } from './caller-acl.ts';
 import { findLoginLockoutReason, listCallerAuthMethods } from './caller-login.ts';
-import { createPlannedStateReader, parseNames } from './planned-state.ts';
+import { createPlannedStateReader, parseNames, readPolicyFields } from './planned-state.ts';
 
 const accessControlPath = /^(auth|identity|sys\/(auth|policy|policies\/acl))\//;
 
@@ -27,10 +27,12 @@ export async function findCallerLockoutInPlan(api: ApiClient, plan: readonly Pla
     const own = parseNamespacePath(formatValue(token['namespace_path'] ?? ''));
     const steps = relevant.filter(({ namespace = '' }) => `${api.namespace}${namespace}` === own);
     if (steps.length === 0) return undefined;
-    const read = createPlannedStateReader(api.inNamespace(`/${own}`), steps);
+    const scoped = api.inNamespace(`/${own}`);
+    const read = createPlannedStateReader(scoped, steps);
+    const policyFields = await readPolicyFields(scoped, steps);
     const entityPath = await findEntityPath({ token, read }, steps);
     const logins = listCallerAuthMethods(token, entityPath === undefined ? undefined : await read(entityPath, []));
-    return await findLostAccess({ token, entityPath, logins, read }, steps);
+    return await findLostAccess({ token, entityPath, logins, read, policyFields }, steps);
   } catch (error) {
     if (!(error instanceof LockstepError || (error instanceof CliError && error.status === 403))) throw error;
     return `cannot check that you keep your access: ${error.message.replaceAll(/\s+/g, ' ')}`;
@@ -63,7 +65,9 @@ async function findLostAccess(caller: CallerApplyingPlan, steps: readonly PlanSt
   // Check after every step: a token that loses access midway cannot apply the step that would restore it.
   for (const [at, step] of steps.entries()) {
     const action = `${verbs[step.kind]} ${step.path}`;
-    const risk = caller.logins.map((login) => findLoginLockoutReason(step, login)).find((found) => found !== undefined);
+    const risk = caller.logins
+      .map((login) => findLoginLockoutReason(step, login, caller.policyFields.get(step.path)))
+      .find((found) => found !== undefined);
     if (risk !== undefined) return `${action} ${risk}`;
     // Skip changes to users and roles here. They affect later logins, but not the current token.
     if (step.path.startsWith('auth/')) continue;

@@ -4,6 +4,7 @@ import { CliError } from '../../failure.ts';
 import { formatValue } from '../../output.ts';
 import { readIfExists } from '../kinds/resource-handler.ts';
 import type { PlanStep } from '../plan.ts';
+import { getNestedObject, readRouteSchema } from '../writable-paths.ts';
 
 /**
  * Reads a resource as it will be after the given plan steps. Returns undefined if it does not exist or the caller lacks
@@ -46,6 +47,23 @@ export function getWrittenFields({ differences }: PlanStep): JsonObject {
     ...(policies === undefined ? {} : { token_policies: policies }),
     ...(fields['rules'] === undefined ? {} : { policy: fields['rules'] }),
   };
+}
+
+/** The fields that list the policies of a role, user or group of an auth method, by API path. */
+export type PolicyFieldsByPath = ReadonlyMap<string, readonly string[]>;
+
+/** Reads which fields the server declares as policy lists. Omits aliases, and paths without a declaration. */
+export async function readPolicyFields(api: ApiClient, plan: readonly PlanStep[]): Promise<PolicyFieldsByPath> {
+  const found = new Map<string, readonly string[]>();
+  for (const { path } of plan.filter((step) => step.path.startsWith('auth/'))) {
+    const { fields = {} } = (await readRouteSchema(api, path)) ?? {};
+    const names = Object.keys(fields).filter((name) => {
+      const schema = getNestedObject(fields, name);
+      return schema['x-lockstep-grants-policies'] === 'names' && !('x-alias-of' in schema);
+    });
+    if (names.length > 0) found.set(path, names);
+  }
+  return found;
 }
 
 /** Compares API paths, ignoring letter case and the legacy prefix of policies. */

@@ -93,6 +93,7 @@ function configureRoute(host: Pick<StateReader, 'areExternalCallsAllowed'>): Rou
         required: true,
       }),
       ca_cert: textField({
+        display: 'multiline',
         description: 'PEM CA certificates for verifying the source Vault',
         default: '',
         max: caBundleLengthMax,

@@ -35,7 +35,7 @@ const registration = {
   command: textField({ description: "The file's name in the plugin directory", default: '', max: 256 }),
   args: listField({ description: 'Command-line arguments', default: [], max: pluginArgsOrEnvVarsMax }),
   env: listField({ description: 'Environment variables, as NAME=value', default: [], max: pluginArgsOrEnvVarsMax }),
-  oci: booleanField({ description: 'Not supported: plugins must be local files', default: false }),
+  oci: booleanField({ display: 'hidden', description: 'Not supported: plugins must be local files', default: false }),
 };
 
 /** Returns the `sys/plugins` routes, which manage the catalog of database plugins. */
@@ -121,7 +121,11 @@ function writeRoutes(plugins: PluginCatalog): readonly Route<SystemFact>[] {
       summary: 'Restart a plugin on every node',
       fields: {
         plugin: textField({ description: 'Name of the plugin', default: '', max: 128 }),
-        mounts: listField({ description: 'Not supported: mounted engines are built in', default: [] }),
+        mounts: listField({
+          display: 'hidden',
+          description: 'Not supported: mounted engines are built in',
+          default: [],
+        }),
         scope: textField({ description: 'Ignored: a reload always applies to all nodes', default: '' }),
       },
       handle: (call, { plugin, mounts }) => {

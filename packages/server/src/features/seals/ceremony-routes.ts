@@ -31,7 +31,11 @@ const generateRootFields = {
     default: '',
     max: pgpKeyCharsMax,
   }),
-  otp: textField({ description: 'Not supported: the server generates the one-time password', default: '' }),
+  otp: textField({
+    display: 'hidden',
+    description: 'Not supported: the server generates the one-time password',
+    default: '',
+  }),
 };
 
 const keyShareFields = {

@@ -31,6 +31,7 @@ export function apiDescriptionRoutes(host: MountRouter): readonly Route<never>[]
         isPublic: true,
         fields: {
           generic_mount_paths: booleanField({
+            display: 'hidden',
             description: 'Not supported: the document uses actual mount paths',
             default: false,
           }),

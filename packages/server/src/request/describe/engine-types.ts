@@ -1,6 +1,7 @@
 import type { Engine } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import * as engines from '../../engines.ts';
+import { listSecretNamePatterns } from './field-display.ts';
 
 /**
  * Returns the `x-lockstep-engines` extension of the OpenAPI document, by engine class and type. It describes the build
@@ -13,7 +14,11 @@ export function describeEngineTypes(): JsonObject {
         .filter((engine) => engine.class === engineClass)
         .map((engine) => [
           engine.kind,
-          { irreplaceableLists: engine.irreplaceableLists, login: describeLogin(engine) },
+          {
+            irreplaceableLists: engine.irreplaceableLists,
+            secretNames: listSecretNamePatterns(engine),
+            login: describeLogin(engine),
+          },
         ]),
     );
   return { secret: describeClass('secret'), auth: describeClass('auth') };

@@ -5,7 +5,7 @@ import type { FieldSpec, FieldType } from '@lockstep/contract/fields';
 import { isJsonObject, type JsonObject } from '@lockstep/contract/json';
 import { chargeWorkBudget, mapYielding } from '@lockstep/contract/work-budget';
 import { describeEngineTypes } from './engine-types.ts';
-import { describeFieldDisplay } from './field-display.ts';
+import { describeFieldDisplay, listSecretNamePatterns } from './field-display.ts';
 
 /** The parts of a route that the API reference shows. */
 export type DocumentedRoute = Pick<
@@ -16,7 +16,7 @@ export type DocumentedRoute = Pick<
 export interface DocumentedMount {
   /** Mount path with a trailing slash. */
   readonly path: string;
-  readonly engine: Pick<Engine, 'class' | 'kind' | 'description' | 'secretFields'> & {
+  readonly engine: Pick<Engine, 'class' | 'kind' | 'description' | 'secretFields' | 'hasSecretBodies'> & {
     readonly routes: readonly DocumentedRoute[];
   };
 }
@@ -200,13 +200,16 @@ function buildRequestBody(
         description: field.description,
         ...describeDefault(field),
         ...(field.creationDefault === undefined ? {} : { 'x-lockstep-default': field.creationDefault }),
+        ...(field.grantsPolicies === undefined ? {} : { 'x-lockstep-grants-policies': field.grantsPolicies }),
         ...(field.oneOf === undefined ? {} : { enum: field.oneOf }),
         ...describeFieldDisplay(engine, name, field),
         ...(field.aliasOf === undefined ? {} : { 'x-alias-of': field.aliasOf }),
       },
     ]),
   );
-  const open = fields.some(([, field]) => field.type === 'body') ? { additionalProperties: true } : {};
+  const open = fields.some(([, field]) => field.type === 'body')
+    ? { additionalProperties: true, 'x-lockstep-secret-names': listSecretNamePatterns(engine) }
+    : {};
   const schema = { type: 'object', properties, ...open, ...(required.length > 0 ? { required } : {}) };
   return { required: required.length > 0, content: { 'application/json': { schema } } };
 }

@@ -34,6 +34,7 @@ export const webhookFields = {
   }),
   path: textField({ description: 'Send only events at or below this path', max: eventPathFilterLengthMax }),
   ca_cert: textField({
+    display: 'multiline',
     description: "PEM CA certificates to trust instead of the system's",
     max: caBundleLengthMax,
   }),
