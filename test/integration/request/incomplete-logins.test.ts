@@ -124,8 +124,26 @@ describe('a login that awaits MFA', () => {
     const stale = await logIn();
     await validate(await logIn({ groups: ['admins'] }));
     node.clock.advance(30_000);
-    await expect(validate(stale)).rejects.toThrow('log in again');
+    await expect(validate(stale)).rejects.toThrow('invalid request ID');
     expect((await readIdentity()).policies).toEqual(['admins']);
+  });
+
+  test.each(['complete', 'pending'])('does not add a group that a later %s login no longer reports', async (later) => {
+    const { logIn, readIdentity, validate } = await createJwtUser();
+    const stale = await logIn({ groups: ['staff', 'admins'] });
+    const current = await logIn();
+    if (later === 'complete') await validate(current);
+    node.clock.advance(30_000);
+    await expect(validate(stale)).rejects.toThrow('invalid request ID');
+    expect((await readIdentity()).policies).toEqual(['staff']);
+  });
+
+  test('does not undo the change of a later login that reported more groups', async () => {
+    const { logIn, validate } = await createJwtUser();
+    const stale = await logIn();
+    await validate(await logIn({ groups: ['staff', 'admins'] }));
+    node.clock.advance(30_000);
+    await expect(validate(stale)).rejects.toThrow('log in again');
   });
 
   test('creates no entity, and stores a bounded number of pending logins for a new user', async () => {

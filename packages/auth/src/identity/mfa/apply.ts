@@ -18,7 +18,7 @@ import {
   pendingLoginStorageKey,
 } from './keys.ts';
 import { pendingLoginsPerEntityMax } from './limits.ts';
-import { readMfaConfig, readMfaSecrets, readPendingLogin } from './records.ts';
+import { readMfaConfig, readMfaSecrets, readPendingLogin, readPendingLoginIds } from './records.ts';
 
 type MfaFact = Extract<IdentityFact, { readonly type: `mfa${string}` | `pendingLogin${string}` }>;
 type SecretReference = Pick<MfaSecret, 'entityId' | 'methodId'>;
@@ -103,11 +103,6 @@ function removePendingLogin(state: WritableState, id: string): undefined {
   state.wake(pendingLoginStorageKey(id), undefined);
   const remaining = readPendingLoginIds(state, login.entityId).filter((other) => other !== id);
   writePendingLoginIds(state, login.entityId, remaining);
-}
-
-function readPendingLoginIds(state: WritableState, entityId: string): readonly string[] {
-  const stored = state.get(pendingLoginIdsStorageKey(entityId));
-  return stored === undefined ? [] : pendingLoginIdsCodec.decode(stored).ids;
 }
 
 function writePendingLoginIds(state: WritableState, entityId: string, ids: readonly string[]): void {

@@ -6,8 +6,14 @@ import {
   mfaSecretsCodec,
   type PendingLogin,
   pendingLoginCodec,
+  pendingLoginIdsCodec,
 } from '../facts.generated.ts';
-import { mfaConfigStorageKey, mfaSecretsStorageKey, pendingLoginStorageKey } from './keys.ts';
+import {
+  mfaConfigStorageKey,
+  mfaSecretsStorageKey,
+  pendingLoginIdsStorageKey,
+  pendingLoginStorageKey,
+} from './keys.ts';
 
 type PointReader = Pick<ReadableState, 'get'>;
 
@@ -27,4 +33,10 @@ export function readMfaSecrets(state: PointReader, entityId: string): readonly M
 export function readPendingLogin(state: PointReader, id: string): PendingLogin | undefined {
   const stored = state.get(pendingLoginStorageKey(id));
   return stored === undefined ? undefined : pendingLoginCodec.decode(stored);
+}
+
+/** Returns the IDs of an entity's pending logins, oldest first. */
+export function readPendingLoginIds(state: PointReader, entityId: string): readonly string[] {
+  const stored = state.get(pendingLoginIdsStorageKey(entityId));
+  return stored === undefined ? [] : pendingLoginIdsCodec.decode(stored).ids;
 }

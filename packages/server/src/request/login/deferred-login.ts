@@ -1,10 +1,13 @@
 // A login that awaits MFA changes nothing but its bookkeeping. Its other changes are stored in the pending login, and
 // `sys/mfa/validate` commits them with the token.
-import type { DeferredChanges } from '@lockstep/auth/identity/facts.generated';
+import type { DeferredChanges, IdentityFact } from '@lockstep/auth/identity/facts.generated';
 import { groupMembershipsStorageKey } from '@lockstep/auth/identity/keys';
 import { type ResolvedLoginEntity, toMetadataPairs } from '@lockstep/auth/identity/log-in-entity';
-import type { Call, LoginGrant } from '@lockstep/contract/engine';
+import { derivePlaceholderEntityId } from '@lockstep/auth/identity/mfa/pending-login';
+import { readPendingLogin, readPendingLoginIds } from '@lockstep/auth/identity/mfa/records';
+import type { Call, LoginGrant, MountView } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import type { ReadableState } from '@lockstep/contract/state';
 
 /** An auth method's `completionFacts`, and the keys of its mount that they depend on. */
@@ -36,6 +39,26 @@ export function deferLoginChanges(
       "this login changes the user's groups; send its passcode in the X-Vault-MFA header, or run `lockstep upgrade finish`",
     );
   return undefined;
+}
+
+/**
+ * Returns the facts that remove the user's pending logins which report a group that `grant` does not. Their validation
+ * would otherwise add the user to a group that the provider has since withdrawn.
+ */
+export function removeOutdatedPendingLogins(
+  identities: ReadableState,
+  mount: MountView,
+  { grant, entity }: { readonly grant: LoginGrant; readonly entity: ResolvedLoginEntity },
+): readonly IdentityFact[] {
+  const state = ignoreConflicts(identities, 'neither of two concurrent logins is the later one');
+  const reported = new Set(grant.groups);
+  return [entity.entityId, derivePlaceholderEntityId(mount.accessor, grant.alias?.name ?? '')]
+    .flatMap((ownerId) => readPendingLoginIds(state, ownerId))
+    .filter((id) => {
+      const pending = readPendingLogin(state, id);
+      return pending?.mountId === mount.id && pending.deferred?.groups.some((name) => !reported.has(name)) === true;
+    })
+    .map((id) => ({ type: 'pendingLoginRemoved', id }));
 }
 
 /** Throws `failed-precondition` if a pending login would undo a change of groups that was made after it started. */

@@ -19,7 +19,7 @@ import { getMountClass, findMountById, readMountTable } from '@lockstep/engine-s
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import type { FactRecord } from '../../apply/transaction.ts';
 import type { ApiRequest } from '../api-request.ts';
-import { deferLoginChanges, type MethodCompletion } from './deferred-login.ts';
+import { deferLoginChanges, type MethodCompletion, removeOutdatedPendingLogins } from './deferred-login.ts';
 import type { StateReader } from '../host-interfaces.ts';
 import { getCallScope } from '../scope.ts';
 
@@ -78,9 +78,13 @@ export function checkLoginMfa(host: StateReader, login: AcceptedLogin): MfaOutco
   if (identity === undefined)
     throw new LoginFailedError('denied', 'permission denied', 'MFA is required, but the login has no entity');
   const entityId = identity.entity.id;
-  return passcodes === undefined
-    ? suspend(host, login, constraints)
-    : checkPasscodes(host, login, { entityId, constraints, passcodes });
+  const outcome =
+    passcodes === undefined
+      ? suspend(host, login, constraints)
+      : checkPasscodes(host, login, { entityId, constraints, passcodes });
+  if (validation !== undefined) return outcome;
+  const removals = removeOutdatedPendingLogins(host.state(mounts.identity), origin.mount, login);
+  return { ...outcome, facts: [...toIdentityRecords(call, removals), ...outcome.facts] };
 }
 
 function suspend(host: StateReader, login: AcceptedLogin, constraints: readonly MfaConstraint[]): MfaOutcome {
