@@ -1,5 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors';
+import { loadSymmetricKey } from '@lockstep/contract/symmetric-key';
 import type { FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { requireBase64 } from './base64.ts';
@@ -20,7 +21,6 @@ import {
   loadPrivateKey,
   requireDerivationContext,
   requireUsableKey,
-  loadSymmetricKey,
   type UsableKey,
   selectDecryptionVersion,
 } from './usable-key.ts';

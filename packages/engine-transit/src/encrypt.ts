@@ -1,6 +1,7 @@
 import { constants, publicEncrypt } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import { loadSymmetricKey } from '@lockstep/contract/symmetric-key';
 import { booleanField, textField, type FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { secretField } from '@lockstep/contract/secret-fields';
@@ -24,7 +25,6 @@ import {
   findUsableKey,
   loadPublicKey,
   requireDerivationContext,
-  loadSymmetricKey,
   type UsableKey,
   selectEncryptionVersion,
 } from './usable-key.ts';

@@ -1,5 +1,5 @@
 // Loads transit keys and selects their versions for cryptographic operations.
-import { createHmac, createSecretKey, type KeyObject } from 'node:crypto';
+import { createHmac, type KeyObject } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { memoizeParser } from '@lockstep/contract/state';
@@ -102,8 +102,6 @@ export function deriveContextKey(secret: Uint8Array, context: Buffer, bytes: num
     );
   return Buffer.concat(blocks, bytes);
 }
-
-export const loadSymmetricKey: (secret: Uint8Array) => KeyObject = memoizeParser((secret) => createSecretKey(secret));
 
 const loadPkcs8Key = memoizeParser(loadStoredPrivateKey);
 const loadSeedKey = memoizeParser((secret) => loadEd25519Key(secret.subarray(0, 32)));

@@ -40,6 +40,7 @@ export class LogEntryWriteBuffer {
   readonly #loaded = new Map<string, VersionedValue | undefined>();
   readonly #writes = new Map<string, BufferedWrite>();
   readonly #mounts = new Map<string, WritableState>();
+  readonly #prefixes = new Map<MountId, string>();
   readonly #undo: UndoRecord[] = [];
   #savepoint: number | undefined;
 
@@ -78,7 +79,7 @@ export class LogEntryWriteBuffer {
   mount(mount: MountId): WritableState {
     const cached = this.#mounts.get(mount);
     if (cached !== undefined) return cached;
-    const prefix = mountPrefix(mount);
+    const prefix = this.#getPrefix(mount);
     const state: WritableState = {
       get: (key) => this.#read(prefix + key),
       put: (key, value) => this.#put(mount, prefix, key, value),
@@ -103,7 +104,7 @@ export class LogEntryWriteBuffer {
 
   /** Returns a key's version, including this entry's writes, or 0 if the key is absent. */
   version(mount: MountId, key: string): number {
-    const fullKey = mountPrefix(mount) + key;
+    const fullKey = this.#getPrefix(mount) + key;
     const written = this.#writes.get(fullKey);
     if (written !== undefined) return written.value === undefined ? 0 : this.#version;
     return this.before(fullKey)?.version ?? 0;
@@ -123,6 +124,14 @@ export class LogEntryWriteBuffer {
   writes(): ReadonlyMap<string, BufferedWrite> {
     assert(this.#savepoint === undefined, 'the entry has an unfinished transaction');
     return this.#writes;
+  }
+
+  #getPrefix(mount: MountId): string {
+    const cached = this.#prefixes.get(mount);
+    if (cached !== undefined) return cached;
+    const prefix = mountPrefix(mount);
+    this.#prefixes.set(mount, prefix);
+    return prefix;
   }
 
   #read(fullKey: string): Uint8Array | undefined {

@@ -1,6 +1,7 @@
 import { readCounter } from '@lockstep/contract/counter';
 import type { Call } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { memoizeParser } from '@lockstep/contract/state';
 import { type AppRole, type IssuedSecretId, issuedSecretIdCodec } from './facts.generated.ts';
 import { readSalt } from './find-role.ts';
@@ -36,6 +37,15 @@ export function findSecretId(call: Call, presented: PresentedSecretId): IssuedSe
   return listPossibleHashes(call, presented)
     .map((name) => findByHash(call, name))
     .find((found) => found !== undefined);
+}
+
+/** Like {@link findSecretId}, but the decision depends only on the record that is found. */
+export function findSecretIdForLogin(call: Call, presented: PresentedSecretId): IssuedSecretId | undefined {
+  const state = ignoreConflicts(call.state, 'a secret ID that is stored later does not invalidate a login');
+  const [name] = listPossibleHashes(call, presented).filter((possible) =>
+    isSecretIdLive(call, state.get(secretIdStorageKey(possible))),
+  );
+  return name === undefined ? undefined : findByHash(call, name);
 }
 
 /** Reports whether a secret ID has expired but has not been purged yet. */

@@ -1,4 +1,5 @@
-import { createHmac, createSecretKey } from 'node:crypto';
+import { createHmac } from 'node:crypto';
+import { loadSymmetricKey } from '@lockstep/contract/symmetric-key';
 import { formatUuid } from '@lockstep/contract/uuid';
 
 /**
@@ -9,7 +10,7 @@ export function hashAppRoleCredential(
   salt: Uint8Array,
   { scope, id }: { readonly scope: string; readonly id: string },
 ): string {
-  return createHmac('sha256', createSecretKey(salt)).update(`${scope}\0${id}`).digest('base64url');
+  return createHmac('sha256', loadSymmetricKey(salt)).update(`${scope}\0${id}`).digest('base64url');
 }
 
 /** Prefix of the hashes of imported secret IDs. No other hash contains a colon. */

@@ -10,7 +10,7 @@ import {
   type IssuedSecretId,
 } from './facts.generated.ts';
 import { appRoles, findRoleByRoleId, readSalt } from './find-role.ts';
-import { findSecretId, findSecretIdForRetriedLogin, isSecretIdExpired } from './find-secret-id.ts';
+import { findSecretIdForLogin, findSecretIdForRetriedLogin, isSecretIdExpired } from './find-secret-id.ts';
 import { usedSecretIdRetryWindowMs } from './limits.ts';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
 
@@ -27,7 +27,7 @@ export function logIn(
   const role = findRoleByRoleId(call.state, { salt, roleId: fields.role_id });
   call.noteLogin({ role: role?.name });
   const credentials = { role, secretId: fields.secret_id };
-  const unspent = findSecretId(call, credentials);
+  const unspent = findSecretIdForLogin(call, credentials);
   const presented = unspent ?? findSecretIdForRetriedLogin(call, credentials);
   const needsSecretId = role?.needsSecretId ?? true;
   if (needsSecretId && fields.secret_id === '') throw new LockstepError('invalid-input', 'missing secret_id');

@@ -56,10 +56,12 @@ export function findAliasByName(
   criteria: Parameters<typeof aliasLookupKeys>[0],
   records: PointReader = state,
 ): Alias | undefined {
-  const id = aliasLookupKeys(criteria)
-    .map((key) => readText(state, key))
-    .find((found) => found !== undefined);
-  return id === undefined ? undefined : readAlias(records, id);
+  // Stop at the first match, because each key that is read becomes an expectation of the login.
+  for (const key of aliasLookupKeys(criteria)) {
+    const id = readText(state, key);
+    if (id !== undefined) return readAlias(records, id);
+  }
+  return undefined;
 }
 
 export function readGroup(state: PointReader, id: string): Group | undefined {

@@ -1,4 +1,5 @@
-import { createHmac, createSecretKey } from 'node:crypto';
+import { createHmac } from 'node:crypto';
+import { loadSymmetricKey } from '@lockstep/contract/symmetric-key';
 import type { Secret } from '@lockstep/contract/secret';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ReadableState } from '@lockstep/contract/state';
@@ -10,8 +11,7 @@ import { saltStorageKey } from './keys.ts';
  * tokens, and lookup timing reveals nothing about other tokens.
  */
 export function deriveTokenId(salt: Uint8Array, token: Secret): string {
-  // Wrap the key in a KeyObject, because `createHmac` takes 12 µs longer with raw key bytes.
-  return createHmac('sha256', createSecretKey(salt)).update(token.reveal()).digest('base64url');
+  return createHmac('sha256', loadSymmetricKey(salt)).update(token.reveal()).digest('base64url');
 }
 
 /** Returns the salt generated at cluster initialization. Throws `not-initialized` if there is none. */
