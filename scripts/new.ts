@@ -37,7 +37,7 @@ Try it:
   npm start                     then: scripts/lockstep ${kind === 'auth' ? 'auth' : 'secrets'} enable ${name}
 When its routes and facts are final, the full test suite needs two more steps:
   npm run generate -- api-docs
-  npm run generate -- recording     after you add the facts to test/integration/recordings/scenario.fixture.ts`);
+  npm run generate -- recording     after its recording.fixture.ts records each kind of fact`);
   return 0;
 }
 

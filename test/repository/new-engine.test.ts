@@ -117,6 +117,11 @@ it('adds the routes to the API reference', { timeout: timeoutMs }, () => {
   for (const path of ['greeting/items/{name}', 'auth/badge/login']) expect(page).toContain(`| \`${path}\` | POST |`);
 });
 
+it('adds every kind of fact to a new recording', { timeout: timeoutMs }, () => {
+  run('scripts/generate.ts', 'recording');
+  run('node_modules/vitest/vitest.mjs', 'run', '--reporter=dot', 'recordings/recorded.test.ts');
+});
+
 it('adds the routes to the generated security tests', async () => {
   const { engineMounts } = await importFromCopy<typeof probeFixtures>('test/compatibility/route-probes/fixtures.ts');
   const { engineMountRequests } = await importFromCopy<typeof fuzzRoutes>('test/faults/fuzz/routes.ts');

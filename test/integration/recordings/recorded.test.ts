@@ -132,7 +132,7 @@ describe('the set of recordings', () => {
     expect(kinds.filter((kind) => listFactNumbers(kind).length === 0)).toEqual([]);
   });
 
-  it('has every kind of fact (add it to scenario.fixture.ts, then: npm run generate -- recording)', async () => {
+  it('has every kind of fact (add it to a scenario, then: npm run generate -- recording)', async () => {
     const recorded = collectFactKinds(await transactions());
     const declared = kinds.flatMap((kind) => listFactNumbers(kind).map((number) => `${kind} ${number}`));
     expect(declared.filter((fact) => !recorded.has(fact))).toEqual([]);

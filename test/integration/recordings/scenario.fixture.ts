@@ -25,7 +25,7 @@ import { issuanceLimitScenarioFacts } from './backpressure-scenario.fixture.ts';
 import { runRawImportScenario } from './raw-import-scenario.fixture.ts';
 import { acmeScenarioFacts } from './acme-scenario.fixture.ts';
 import { databaseScenarioVerificationRequests, runDatabaseScenario } from './database-scenario.fixture.ts';
-import { awsScenarioVerificationRequests, runAwsScenario } from './aws-scenario.fixture.ts';
+import { runEngineScenarios } from './engine-scenarios.fixture.ts';
 import { testCaCertificatePem, loginScenarioVerificationRequests, runLoginScenario } from './login-scenario.fixture.ts';
 import {
   type RecordedRequest,
@@ -36,12 +36,13 @@ import {
 
 /**
  * Produces every type of fact, log entry and precondition, for backward compatibility tests. When you add a type, add
- * it here and run `npm run generate -- recording`. Keep the earlier recordings.
+ * it here or to its engine's `recording.fixture.ts`, and run `npm run generate -- recording`. Keep earlier recordings.
  */
 export class BackwardCompatibilityScenario {
   readonly #node: RecordReplayNode;
   readonly #rootToken: string;
   #savedFile: Buffer | undefined;
+  #engineQueries: readonly RecordedRequest[] = [];
 
   constructor(node: RecordReplayNode, rootToken: string) {
     this.#node = node;
@@ -78,7 +79,7 @@ export class BackwardCompatibilityScenario {
     const record = (path: string, facts: readonly Uint8Array[]): Promise<void> =>
       this.#recordFacts({ facts: facts.map((fact) => ({ mount: this.#mountId(path), factVersion: 5, fact })) });
     await runLoginScenario((request) => this.#send(request), record);
-    await runAwsScenario((request) => this.#send(request));
+    this.#engineQueries = await runEngineScenarios((request) => this.#send(request));
     await runNamespaceLimitsScenario((request) => this.#send(request));
     await runLdapScenario((request) => this.#send(request), record);
     await runDatabaseScenario((request) => this.#send(request), record);
@@ -137,7 +138,7 @@ export class BackwardCompatibilityScenario {
         return { operation: 'write', path: 'auth/token/lookup-accessor', data: { accessor } };
       }),
       ...loginScenarioVerificationRequests,
-      ...awsScenarioVerificationRequests,
+      ...this.#engineQueries,
       ...namespaceLimitsVerificationRequests,
       ...secretsScenarioVerificationRequests,
       ...databaseScenarioVerificationRequests,

@@ -162,7 +162,7 @@ function requireForwardable(request: ApiRequest): void {
  * Placeholder caller in the audit log for clients that only the source Vault can identify. The HMAC of their token is
  * still logged.
  */
-const oldCaller = { accessor: '', displayName: 'known to the old Vault', policies: [] };
+const oldCaller = { accessor: '', displayName: 'known to the source Vault', policies: [] };
 
 function isPublic(host: MountRouter, { operation, path }: ApiRequest): boolean {
   const mount = resolveMount(host, rootScope, operation, path);

@@ -1,7 +1,7 @@
-import type { RecordedRequest } from '../../support/recorded-node.fixture.ts';
+import type { RecordingScenario } from '@lockstep/contract/recording-scenario';
 
 /** Records every kind of fact of the AWS auth method, without a request to AWS. */
-export async function runAwsScenario(send: (request: RecordedRequest) => Promise<unknown>): Promise<void> {
+export const runScenario: RecordingScenario = async (send) => {
   const write = (path: string, data: { readonly [name: string]: unknown }): Promise<unknown> =>
     send({ operation: 'write', path, data });
   const client = { sts_endpoint: 'http://127.0.0.1:1', iam_endpoint: 'http://127.0.0.1:1' };
@@ -16,11 +16,6 @@ export async function runAwsScenario(send: (request: RecordedRequest) => Promise
   for (const role of ['web', 'gone'])
     await write(`auth/aws/role/${role}`, { bound_iam_principal_arn: 'arn:aws:iam::111122223333:role/*' });
   await send({ operation: 'delete', path: 'auth/aws/role/gone' });
-}
-
-export const awsScenarioVerificationRequests: readonly RecordedRequest[] = [
-  'config/client',
-  'config/identity',
-  'config/sts/111122223333',
-  'role/web',
-].map((path): RecordedRequest => ({ operation: 'read', path: `auth/aws/${path}` }));
+  const paths = ['config/client', 'config/identity', 'config/sts/111122223333', 'role/web'];
+  return paths.map((path) => ({ operation: 'read', path: `auth/aws/${path}` }));
+};
