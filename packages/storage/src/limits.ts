@@ -94,3 +94,9 @@ export const scrubIntervalMs: number = 6 * 3_600_000;
 export const scrubInitialDelayMs = 600_000;
 /** Interval at which the node checks whether to start an integrity scan. */
 export const scrubPollIntervalMs = 2_000;
+
+/**
+ * Bulk writers stop this far above the disk-full threshold, as a fraction of it, so that their writes in flight do not
+ * make the node refuse client writes.
+ */
+export const bulkWriteMarginRatio: number = 1 / 16;

@@ -1,10 +1,13 @@
 import type { KeyObject } from 'node:crypto';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
+import type { DiskBudget } from './disk-budget.ts';
 
 export interface StateDbOptions {
   /** Dedicated directory for the state and its snapshots. Created if missing. */
   readonly directory: string;
   readonly clusterId: string;
+  /** The node's disk budget. If omitted, space is unlimited. */
+  readonly diskBudget?: DiskBudget;
   /** Returns the cipher for state values, or undefined while the node is sealed. */
   readonly values: () => RecordSealer | undefined;
   /** Returns the secret key used to compute the state digest, or undefined while the node is sealed. */

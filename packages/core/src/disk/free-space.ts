@@ -21,8 +21,8 @@ export interface FreeSpaceMonitorOptions {
   readonly freeBytes: (directory: string) => Promise<number>;
   readonly clock: Pick<Clock, 'setTimer'>;
   readonly log: (event: string, fields: Readonly<Record<string, string | number>>) => void;
-  /** Called after each measurement. */
-  readonly onMeasured?: (space: DiskSpace) => void;
+  /** Called after each measurement, with the free bytes of each of `directories`. */
+  readonly onMeasured?: (space: DiskSpace, freeBytes: readonly number[]) => void;
 }
 
 /**
@@ -64,6 +64,7 @@ export class FreeSpaceMonitor {
     try {
       const free = await Promise.all(directories.map((directory) => freeBytes(directory)));
       this.#update(Math.min(...free));
+      this.#options.onMeasured?.(this.#space, free);
       this.#hasFailed = false;
     } catch (cause) {
       // Keep the last value. If the disk has failed, the next write will detect it.
@@ -79,7 +80,6 @@ export class FreeSpaceMonitor {
     const level = nextLevel(before, freeBytes, { warnBytes, stopBytes });
     this.#space = { level, freeBytes, warnBytes, stopBytes };
     if (level !== before) this.#options.log('disk-space', { disk: level, freeBytes, warnBytes, stopBytes });
-    this.#options.onMeasured?.(this.#space);
   }
 }
 

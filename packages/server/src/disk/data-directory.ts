@@ -6,6 +6,7 @@ import { isObject } from '@lockstep/contract/fields';
 import { NodeId } from '@lockstep/contract/ids';
 import type { LogIdentity } from '@lockstep/core/log/log-records';
 import { syncDirectory } from '@lockstep/core/log/sync-directory';
+import type { DiskArea } from '@lockstep/storage/disk-budget';
 
 // Layout of the data directory, in order of creation:
 // - `state/`: the state database.
@@ -54,6 +55,11 @@ export class DataDirectory {
     const hasState = existsSync(join(this.stateDirectory, statePointer));
     if (this.#stamp !== undefined && !this.hasLog) throw this.#incompleteError('its log is gone');
     this.isStateMissing = (this.#stamp !== undefined || this.hasLog) && !hasState;
+  }
+
+  /** The directory of each part that may have its own file system. */
+  get areas(): Readonly<Record<DiskArea, string>> {
+    return { data: this.#path, state: this.stateDirectory, log: this.logDirectory, restores: this.restoresDirectory };
   }
 
   /** Creates the directory if needed and checks its contents. Call it before opening the log or state. */

@@ -1,6 +1,7 @@
-import { statfs } from 'node:fs/promises';
+import { stat, statfs } from 'node:fs/promises';
 import { FreeSpaceMonitor } from '@lockstep/core/disk/free-space';
 import type { NodeOptions } from '@lockstep/core/node-options';
+import type { DiskArea, DiskBudget } from '@lockstep/storage/disk-budget';
 import type { Logger } from '../telemetry/log.ts';
 import { BallastFile } from './ballast.ts';
 import { PeerLogPositionFile } from './high-water-mark-file.ts';
@@ -16,9 +17,9 @@ export interface DiskConfig {
 }
 
 export interface DiskMonitoringOptions {
-  readonly directory: string;
-  /** Subdirectories that may be on separate file systems. */
-  readonly subdirectories: readonly string[];
+  /** The directory of each area. All must exist. */
+  readonly directories: Readonly<Record<DiskArea, string>>;
+  readonly diskBudget: DiskBudget;
   readonly config: DiskConfig;
   readonly log: Logger;
   readonly setTimer: (ms: number, run: () => void) => () => void;
@@ -38,19 +39,24 @@ export async function startDiskMonitoring(
   options: DiskMonitoringOptions,
   opened: AsyncDisposableStack,
 ): Promise<DiskMonitoring> {
-  const { directory, subdirectories, config, log, setTimer, freeBytes } = options;
+  const { directories, diskBudget, config, log, setTimer, freeBytes } = options;
+  const directory = directories.data;
+  const fileSystems = await groupByFileSystem(directories);
   const ballast = new BallastFile({ directory, bytes: config.ballastBytes, log });
   opened.defer(() => ballast.close());
   const memory = new PeerLogPositionFile(directory, log);
   opened.defer(() => memory.close());
   const space = await FreeSpaceMonitor.watch({
-    directories: [directory, ...subdirectories],
+    directories: fileSystems.map(({ path }) => path),
     warnBytes: config.warnFreeBytes,
     stopBytes: config.stopFreeBytes,
     freeBytes,
     clock: { setTimer },
     log: (event, fields) => logConsensusEvent(log, event, fields),
-    onMeasured: (measured) => ballast.maybeCreate(measured),
+    onMeasured: (measured, free) => {
+      diskBudget.update(fileSystems.map(({ areas }, at) => ({ areas, freeBytes: free[at] ?? 0 })));
+      ballast.maybeCreate(measured);
+    },
   });
   opened.defer(() => space.stop());
   return {
@@ -59,6 +65,20 @@ export async function startDiskMonitoring(
     quarantine: readQuarantineReason(directory),
     onQuarantine: (reason) => writeQuarantineReason(directory, reason),
   };
+}
+
+async function groupByFileSystem(
+  directories: DiskMonitoringOptions['directories'],
+): Promise<readonly { readonly path: string; readonly areas: readonly DiskArea[] }[]> {
+  const byDevice = new Map<number, { readonly path: string; readonly areas: DiskArea[] }>();
+  for (const area of ['data', 'state', 'log', 'restores'] as const) {
+    const path = directories[area];
+    const { dev } = await stat(path);
+    const fileSystem = byDevice.get(dev) ?? { path, areas: [] };
+    fileSystem.areas.push(area);
+    byDevice.set(dev, fileSystem);
+  }
+  return [...byDevice.values()];
 }
 
 /** Returns the bytes available to unprivileged processes on the directory's file system. */

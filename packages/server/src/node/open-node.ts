@@ -43,6 +43,7 @@ import { TraceExporter } from '../telemetry/tracing/traces.ts';
 import { recordRootToken } from '../features/seals/record-root-token.ts';
 import { startKeyManagement } from '../features/seals/start-key-management.ts';
 import { markMissingStateAsCorrupt } from '@lockstep/storage/corruption-marker';
+import { DiskBudget } from '@lockstep/storage/disk-budget';
 import { openStateDb, type StateDb } from '@lockstep/storage/state-db';
 import { StateScrubber } from '@lockstep/storage/state-scrubber';
 import { createPeerRequestHandlers, type PeerRequestHandlers } from './peer-handlers.ts';
@@ -82,8 +83,9 @@ export async function openNode(
 ): Promise<RunningNode> {
   const opened = new AsyncDisposableStack();
   const { wallMs = () => Date.now(), freeBytes = getFreeDiskBytes } = system;
+  const [metrics, diskBudget] = [new Metrics(), new DiskBudget(config.disk.stopFreeBytes)];
   try {
-    return await openComponents({ config, log, onFatal, wallMs, freeBytes, metrics: new Metrics(), opened });
+    return await openComponents({ config, log, onFatal, wallMs, freeBytes, metrics, diskBudget, opened });
   } catch (error) {
     await opened.disposeAsync();
     throw error;
@@ -102,12 +104,13 @@ interface NodeDependencies extends ClockAndDiskOverrides {
   readonly log: RootLogger;
   readonly onFatal: (error: unknown) => void;
   readonly metrics: Metrics;
+  readonly diskBudget: DiskBudget;
   /** Resources to close, in reverse order, on shutdown or a failed start. */
   readonly opened: AsyncDisposableStack;
 }
 
 async function openComponents(dependencies: NodeDependencies): Promise<RunningNode> {
-  const { config, log, freeBytes, opened } = dependencies;
+  const { config, log, opened } = dependencies;
   const directory = await DataDirectory.open(config.dataDirectory);
   const driverResources = opened.use(new AsyncDisposableStack());
   const logParts = { ...dependencies, directory };
@@ -125,9 +128,9 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
   };
   const components = await openMachine(dependencies, { directory, canResetState: isMultiNode }, callbacks);
   const { state, sealController, unsealer, machine, snapshots } = components;
-  const diskPaths = { directory: config.dataDirectory, subdirectories: [directory.stateDirectory] };
-  const diskOptions = { ...diskPaths, config: config.disk, log: log.named('storage'), setTimer, freeBytes };
-  const disk = await startDiskMonitoring(diskOptions, opened);
+  const raftLog = existingLog ?? (await openRaftLog(logParts, directory.canCreateLog(state), driverResources));
+  const diskOptions = { directories: directory.areas, config: config.disk, log: log.named('storage'), setTimer };
+  const disk = await startDiskMonitoring({ ...dependencies, ...diskOptions }, opened);
   const autopilot = createAutopilot(components, log);
   const handlers = createPeerRequestHandlers(log);
   const { consensus, pull } = await openConsensus({
@@ -138,7 +141,7 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
     restores: snapshots.restores,
     directory,
     disk,
-    opened: existingLog ?? (await openRaftLog(logParts, directory.canCreateLog(state), driverResources)),
+    opened: raftLog,
     driverResources,
   });
   opened.defer(async () => {
@@ -268,7 +271,7 @@ async function openMachine(
 }
 
 async function openStateDatabase(
-  { config, log, onFatal, opened }: NodeDependencies,
+  { config, log, onFatal, diskBudget, opened }: NodeDependencies,
   { directory, canResetState }: StateStorage,
   barrier: StateKeys,
   callbacks: StateCallbacks,
@@ -277,6 +280,7 @@ async function openStateDatabase(
   const state = await openStateDb({
     directory: directory.stateDirectory,
     clusterId: config.clusterId,
+    diskBudget,
     values: () => barrier.values(),
     hashKey: () => barrier.stateHashKey(),
     onFatal,
@@ -311,6 +315,7 @@ interface ServiceDependencies extends PeerRequestHandlers {
   readonly log: RootLogger;
   readonly wallMs: () => number;
   readonly metrics: Metrics;
+  readonly diskBudget: DiskBudget;
   readonly opened: AsyncDisposableStack;
 }
 

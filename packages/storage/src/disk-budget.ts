@@ -1,0 +1,136 @@
+import { LockstepError } from '@lockstep/contract/errors';
+import { bulkWriteMarginRatio } from './limits.ts';
+
+/** A part of the data directory that may have its own file system. `data` is the directory itself. */
+export type DiskArea = 'data' | 'state' | 'log' | 'restores';
+
+/** The free space of one file system. */
+export interface FileSystemSpace {
+  readonly areas: readonly DiskArea[];
+  readonly freeBytes: number;
+}
+
+/** Disk space that is set aside for one operation. The owner must release it. */
+export interface DiskReservation extends Disposable {
+  /**
+   * Aborts with a `disk-full` error shortly before the free space falls to `stop_free_bytes`, whoever used the space.
+   * The owner must then stop writing and delete its partial output.
+   */
+  readonly signal: AbortSignal;
+  /**
+   * Changes the total size, including the bytes already written.
+   *
+   * @throws {LockstepError} `disk-full` if an increase does not fit. The size is then unchanged.
+   */
+  readonly resize: (bytes: number) => void;
+  /** Records that `bytes` more bytes are on disk, so that they are not counted twice. May abort `signal`. */
+  readonly recordWritten: (bytes: number) => void;
+  /** Ends the reservation. Later calls do nothing. */
+  readonly release: () => void;
+}
+
+interface Claim {
+  readonly purpose: string;
+  readonly area: DiskArea;
+  readonly controller: AbortController;
+  bytes: number;
+  writtenBytes: number;
+}
+
+/**
+ * Divides a node's free disk space among its bulk writers, so that together they leave `stopBytes` free on each file
+ * system. Space is unlimited until the first call of `update`.
+ */
+export class DiskBudget {
+  /** Free space that bulk writers must leave. */
+  readonly #floorBytes: number;
+  readonly #claims = new Set<Claim>();
+  /** The last measurement, less the bytes that were recorded as written since. */
+  #fileSystems: { readonly areas: readonly DiskArea[]; freeBytes: number }[] = [];
+
+  /** @param stopBytes - Free space below which the node refuses client writes (`disk.stop_free_bytes`). */
+  constructor(stopBytes = 0) {
+    this.#floorBytes = Math.ceil(stopBytes * (1 + bulkWriteMarginRatio));
+  }
+
+  /**
+   * Sets space aside before a bulk write.
+   *
+   * @param purpose - A noun phrase for error messages, such as "a snapshot from node 2".
+   * @throws {LockstepError} `disk-full` if the space is not available.
+   */
+  reserve(purpose: string, bytes: number, area: DiskArea = 'state'): DiskReservation {
+    const claim: Claim = { purpose, area, controller: new AbortController(), bytes, writtenBytes: 0 };
+    this.#requireSpace(claim, bytes);
+    this.#claims.add(claim);
+    const release = (): void => void this.#claims.delete(claim);
+    return {
+      signal: claim.controller.signal,
+      resize: (total) => {
+        if (total > Math.max(claim.bytes, claim.writtenBytes)) this.#requireSpace(claim, total - claim.writtenBytes);
+        claim.bytes = total;
+      },
+      recordWritten: (written) => {
+        claim.writtenBytes += written;
+        const fileSystem = this.#findFileSystem(area);
+        if (fileSystem !== undefined) fileSystem.freeBytes -= written;
+        this.#abortAtFloor();
+      },
+      release,
+      [Symbol.dispose]: release,
+    };
+  }
+
+  /** Bytes that are reserved and not yet written, on all file systems. */
+  get reservedBytes(): number {
+    return sumUnwrittenBytes([...this.#claims]);
+  }
+
+  /** Records a measurement, and aborts the reservations on each file system that is almost full. */
+  update(fileSystems: readonly FileSystemSpace[]): void {
+    this.#fileSystems = fileSystems.map((fileSystem) => ({ ...fileSystem }));
+    this.#abortAtFloor();
+  }
+
+  #findFileSystem(area: DiskArea): { readonly areas: readonly DiskArea[]; freeBytes: number } | undefined {
+    return this.#fileSystems.find(({ areas }) => areas.includes(area));
+  }
+
+  #requireSpace(claim: Claim, neededBytes: number): void {
+    const fileSystem = this.#findFileSystem(claim.area);
+    if (fileSystem === undefined) return;
+    const others = [...this.#claims].filter((other) => other !== claim && fileSystem.areas.includes(other.area));
+    const reservedBytes = sumUnwrittenBytes(others);
+    if (neededBytes <= fileSystem.freeBytes - this.#floorBytes - reservedBytes) return;
+    const reserved = reservedBytes === 0 ? '' : ` and ${formatSize(reservedBytes)} are reserved for other operations`;
+    throw new LockstepError(
+      'disk-full',
+      `not enough disk space for ${claim.purpose}: it needs ${formatSize(neededBytes)}, and this node has ${formatSize(fileSystem.freeBytes)} free, of which ${formatSize(this.#floorBytes)} must stay free${reserved}; ${describeRemedy(claim.area)}`,
+    );
+  }
+
+  #abortAtFloor(): void {
+    for (const { purpose, area, controller } of this.#claims) {
+      const freeBytes = this.#findFileSystem(area)?.freeBytes ?? Number.POSITIVE_INFINITY;
+      if (freeBytes >= this.#floorBytes || controller.signal.aborted) continue;
+      controller.abort(
+        new LockstepError(
+          'disk-full',
+          `not enough disk space to continue with ${purpose}: this node has ${formatSize(freeBytes)} free, and ${formatSize(this.#floorBytes)} must stay free; ${describeRemedy(area)}`,
+        ),
+      );
+    }
+  }
+}
+
+function sumUnwrittenBytes(claims: readonly Claim[]): number {
+  return claims.reduce((sum, { bytes, writtenBytes }) => sum + Math.max(0, bytes - writtenBytes), 0);
+}
+
+function describeRemedy(area: DiskArea): string {
+  return `free space on the volume of its ${area} directory, or enlarge the volume`;
+}
+
+function formatSize(bytes: number): string {
+  return `${Math.ceil(Math.max(0, bytes) / (1024 * 1024))} MiB`;
+}
