@@ -1,13 +1,21 @@
+import type { KeyObject } from 'node:crypto';
 import { assert } from '@lockstep/contract/errors';
 import {
   AeadAdditionalDataBuilder,
   RecordBatchEncryptor,
   type RecordLocation,
   RecordDecryptor,
+  type RecordEncryptionContext,
   saltBytes,
 } from './aead.ts';
 import type { Keyring, KeyPurpose } from './keyring.ts';
 import type { Random } from './random.ts';
+
+/** The keys of one purpose, from which another thread can build a `RecordDecryptor`. */
+export interface RecordDecryptionKeys {
+  readonly context: RecordEncryptionContext;
+  readonly byVersion: ReadonlyMap<number, KeyObject>;
+}
 
 /** Encrypts and decrypts the records of one purpose (log, state or snapshot) with the current keyring. */
 export class RecordSealer {
@@ -45,6 +53,15 @@ export class RecordSealer {
   /** Decrypts a record. See `RecordDecryptor.open` for errors. */
   open(location: RecordLocation, record: Uint8Array): Buffer {
     return this.#opener.open(location, record);
+  }
+
+  /** Returns this purpose's key for every version of the keyring. The holder must drop them when the node is sealed. */
+  exportKeys(): RecordDecryptionKeys {
+    const keys = this.#keyring
+      .versions()
+      .flatMap(({ version }) => this.#keyring.getPurposeKey(this.#use, version) ?? []);
+    const context = { clusterId: this.#keyring.clusterId, purpose: this.#use };
+    return { context, byVersion: new Map(keys.map(({ version, key }) => [version, key])) };
   }
 
   clearCache(): void {

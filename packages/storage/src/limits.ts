@@ -56,6 +56,23 @@ export const snapshotChunkBytes: number = 256 * KiB;
  */
 export const snapshotHeaderBytesMax: number = 5 * MiB;
 
+/** Size of the blocks that a view's thread encodes. Large enough to amortize a LevelDB seek and a message. */
+export const viewBlockBytes: number = 1 * MiB;
+export const viewBlockRecordsMax = 8192;
+
+/** Maximum open views of the state, for followers and backups together. Each has a thread. */
+export const openViewsMax = 8;
+
+/** Time without progress after which a view closes. Long enough for its reader to reconnect several times. */
+export const viewStallTimeoutMs = 60_000;
+
+/**
+ * Disk space that a view reserves, as a fraction of the state's size and at most. It covers the values that are
+ * overwritten and the log that is held while the view is open. The view may use more while the disk has space.
+ */
+export const viewReservedRatio = 0.05;
+export const viewReservedBytesMax: number = 256 * MiB;
+
 /** Number of snapshots retained on disk: the newest, and one that a follower may still be reading. */
 export const retainedSnapshotsMax = 2;
 

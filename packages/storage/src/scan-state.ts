@@ -4,7 +4,7 @@ import { digestBytes, type StateRecordHasher } from './state-record-hasher.ts';
 import { stateScanChunkBytes, stateScanRecordsPerRead } from './limits.ts';
 import type { StateDatabase } from './state-directory.ts';
 import { getPrefixUpperBound, stateStorageKeyPrefix } from './state-key.ts';
-import { decryptStateValue } from './stored-value.ts';
+import { decryptStateValue, type VersionedValue } from './stored-value.ts';
 
 /** Returns the cipher and hasher for a state scan. Returns undefined once the node is sealed, which aborts the scan. */
 export type CipherAndHasherProvider = () =>
@@ -34,7 +34,8 @@ export class StateDigestScanner {
   }
 }
 
-function decryptRecord(sealer: RecordSealer, fullKey: string, value: Uint8Array): ReturnType<typeof decryptStateValue> {
+/** Like `decryptStateValue`, but throws a corruption error. */
+export function decryptRecord(sealer: Pick<RecordSealer, 'open'>, fullKey: string, value: Uint8Array): VersionedValue {
   try {
     return decryptStateValue(sealer, fullKey, value);
   } catch (cause) {

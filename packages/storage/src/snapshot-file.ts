@@ -31,6 +31,8 @@ export interface SnapshotRecord {
 
 const magic = Buffer.from('LKSS');
 const format = 1;
+/** Size of the magic number, the format and the header's length. */
+const prefixBytes = 9;
 const recordMark = 1;
 const endMark = 0;
 const hashBytes = 32;
@@ -55,6 +57,54 @@ export function parseSnapshotIndex(id: string): LogIndex | undefined {
 /** Returns the record count from the trailer of a snapshot file. */
 export function readRecordCountFromTrailer(trailer: Uint8Array): number {
   return Number(Buffer.from(trailer).readBigUInt64BE(1));
+}
+
+/** Encodes the part of a snapshot file that precedes the records. */
+export function encodeSnapshotHeader({ clusterId, applied, control, restored, digest }: SnapshotHeader): Buffer {
+  const controlIndex = control?.index ?? 0;
+  const body = snapshotHeaderCodec.encode({
+    clusterId,
+    applied,
+    controlIndex,
+    control: control?.data,
+    restored,
+    digest,
+  });
+  // Do not use Node's buffer pool: a message to another thread would copy the whole pool.
+  const data = Buffer.alloc(prefixBytes + body.length);
+  data.set(magic);
+  data[4] = format;
+  data.writeUInt32BE(body.length, 5);
+  data.set(body, prefixBytes);
+  return data;
+}
+
+/** Encodes pairs of a key and a value, which must be in byte order of their keys. */
+export function encodeSnapshotRecords(records: readonly (readonly [string, Uint8Array])[]): Buffer {
+  const data = Buffer.alloc(records.reduce((sum, [key, value]) => sum + 7 + Buffer.byteLength(key) + value.length, 0));
+  let offset = 0;
+  for (const [key, value] of records) {
+    const keyLength = data.write(key, offset + 3);
+    data[offset] = recordMark;
+    data.writeUInt16BE(keyLength, offset + 1);
+    data.writeUInt32BE(value.length, offset + 3 + keyLength);
+    data.set(value, offset + 7 + keyLength);
+    offset += 7 + keyLength + value.length;
+  }
+  return data;
+}
+
+/** Encodes the end of a snapshot file, and returns the file's hash. `preceding` has hashed all earlier bytes. */
+export function encodeSnapshotTrailer(
+  records: number,
+  preceding: Hash,
+): { readonly data: Buffer; readonly hash: Buffer } {
+  const data = Buffer.alloc(snapshotTrailerBytes);
+  data[0] = endMark;
+  data.writeBigUInt64BE(BigInt(records), 1);
+  const hash = preceding.update(data.subarray(0, 9)).digest();
+  data.set(hash, 9);
+  return { data, hash };
 }
 
 /** Writes a snapshot's file. `finish` makes it durable and returns the hash. */

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import type { KeyObject } from 'node:crypto';
 import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -500,7 +501,13 @@ describe('on disk', () => {
     const directory = createDirectory();
     await open(directory);
     expect(statSync(join(directory, 'state-1')).mode & 0o777).toBe(0o700);
-    await expect(open(directory)).rejects.toMatchObject({ code: 'failed-precondition' });
+    // Threads of one process share the database, so the second attempt needs its own process.
+    const script = `import { openCurrentDatabase } from './state-directory.ts'; await openCurrentDatabase(process.argv[1], 'c1');`;
+    const other = spawnSync(process.execPath, ['--input-type=module', '-e', script, directory], {
+      cwd: import.meta.dirname,
+      encoding: 'utf8',
+    });
+    expect(other.stderr).toMatch(/can't be opened: .*lock/);
   });
 
   it('persists the control record and ignores older ones', async () => {
@@ -811,7 +818,7 @@ describe('a replica', () => {
   }
 
   it('shows exactly the entries that it has received, whatever LevelDB holds', async () => {
-    const state = await open(createDirectory(), { isShared: true });
+    const state = await open(createDirectory());
     const { replica, deliver } = await attach(state);
     const names = ['a', 'b', 'c', 'd'];
     const history: Record<string, string>[] = [{}];
@@ -839,7 +846,7 @@ describe('a replica', () => {
   });
 
   it('switches to an installed snapshot, and drops its cached values', async () => {
-    const [source, state] = [await open(createDirectory()), await open(createDirectory(), { isShared: true })];
+    const [source, state] = [await open(createDirectory()), await open(createDirectory())];
     const { replica, deliver } = await attach(state);
     put(state, { a: 'old' });
     deliver();

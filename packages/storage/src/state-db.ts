@@ -3,6 +3,7 @@ import { assert, LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, type MountId } from '@lockstep/contract/ids';
 import type { KeyRange, ReadableState } from '@lockstep/contract/state';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
+import { DiskBudget } from './disk-budget.ts';
 import { LogEntryWriteBuffer } from './entry-writer.ts';
 import { StateValueReader } from './state-value-reader.ts';
 import { buildDatabaseFromSnapshot, buildDatabaseFromPeerSnapshot } from './install-snapshot.ts';
@@ -29,6 +30,8 @@ import { StateIntegrityTracker } from './state-integrity.ts';
 import { mountPrefix } from './state-key.ts';
 import type { SealConfigRecord, LastRestoreRecord } from './state-records.ts';
 import type { StateDbOptions } from './state-options.ts';
+import type { StateView } from './state-view.ts';
+import { OpenStateViews } from './state-views.ts';
 import { encryptStateValue, type VersionedValue } from './stored-value.ts';
 import { takeSnapshot } from './take-snapshot.ts';
 import { WriteQueue } from './write-queue.ts';
@@ -44,13 +47,13 @@ export type { LogEntryWriteBuffer } from './entry-writer.ts';
 export async function openStateDb(options: StateDbOptions): Promise<StateDb> {
   const { directory, clusterId, resetIfCorrupt = false } = options;
   try {
-    return new StateDb(options, await openCurrentDatabase(directory, clusterId, options));
+    return new StateDb(options, await openCurrentDatabase(directory, clusterId));
   } catch (error) {
     if (!resetIfCorrupt || !(error instanceof LockstepError) || error.code !== 'corrupt') throw error;
     // Record the corruption on disk before resetting the database. Otherwise, after a crash, the empty database would
     // be mistaken for that of a new node.
     new CorruptionMarker(directory).mark(error.message);
-    return new StateDb(options, await resetStateDatabase(directory, clusterId, options));
+    return new StateDb(options, await resetStateDatabase(directory, clusterId));
   }
 }
 
@@ -64,6 +67,7 @@ export class StateDb {
   readonly #values: StateValueReader;
   readonly integrity: StateIntegrityTracker;
   readonly #snapshots: SnapshotFolder;
+  readonly #views: OpenStateViews;
   readonly #mounts = new Map<string, ReadableState>();
   #replicas: readonly ReplicaLink[] = [];
   #database: StateDatabase;
@@ -102,12 +106,21 @@ export class StateDb {
     this.integrity = new StateIntegrityTracker(
       {
         ...options,
-        onCorruption: (reason) => options.onCorruption?.(reason),
+        onCorruption: (reason) => {
+          void this.#views.closeAll("this node's state is corrupt; try another node");
+          options.onCorruption?.(reason);
+        },
         flush: () => this.#queue.flush().then(() => this.#database),
         onDigestKnown: () => this.#queue.add(this.#applied, new Map(), this.integrity.digest),
       },
       opened.metadata,
     );
+    this.#views = new OpenStateViews({
+      clusterId: options.clusterId,
+      budget: options.diskBudget ?? new DiskBudget(),
+      integrity: this.integrity,
+      path: () => getDatabaseDirectory(options.directory, this.#generation),
+    });
   }
 
   /** Index of the last entry visible to reads. It may not be durable yet; see `sync`. */
@@ -203,11 +216,10 @@ export class StateDb {
   }
 
   /**
-   * Sends every later change to a replica in another thread. Requires `isShared`. The replica's thread must exit before
-   * `close` is called, because the first handle of a database owns its block cache.
+   * Sends every later change to a replica in another thread. The replica's thread must exit before `close` is
+   * called, because the first handle of a database owns its block cache.
    */
   attachReplica(replica: ReplicaLink): void {
-    assert(this.#options.isShared, 'a replica needs a shared database');
     this.#replacing = this.#replacing.then(async () => {
       await replica.open(getDatabaseDirectory(this.#options.directory, this.#generation));
       this.#replicas = [...this.#replicas, replica].filter((link) => !link.hasExited());
@@ -237,6 +249,19 @@ export class StateDb {
   clearPlaintext(): void {
     this.#values.clear();
     this.integrity.wipeKey();
+    this.#views.dropKeys();
+  }
+
+  /**
+   * Opens a view of the state, which the caller must close. Its index is at least the applied index at the time of the
+   * call, so a caller that needs the view's term holds the log from that index until the view is open.
+   *
+   * @param purpose - A noun phrase for error messages, such as "a backup".
+   * @throws {LockstepError} `disk-full`, or `unavailable` if the state is corrupt or too many views are open.
+   */
+  async openView(purpose: string): Promise<StateView> {
+    await this.#queue.flush();
+    return this.#views.open(purpose);
   }
 
   /**
@@ -327,6 +352,7 @@ export class StateDb {
   async close(): Promise<void> {
     if (!this.#queue.hasFailed) await this.#queue.sync();
     await this.#removing;
+    await this.#views.close();
     await this.#database.close();
     if (!this.#queue.hasFailed) await markCleanShutdown(this.#options.directory);
   }
@@ -422,7 +448,7 @@ export class StateDb {
     const { directory, clusterId } = this.#options;
     const path = getDatabaseDirectory(directory, number);
     await setCurrentDatabase(directory, number);
-    const database = await openDatabase(path, this.#options);
+    const database = await openDatabase(path, { isShared: true });
     const metadata = await readStateMetadata(database, clusterId);
     const isLater =
       metadata !== undefined && (metadata.applied > this.#applied || this.integrity.corruption !== undefined);
@@ -430,7 +456,8 @@ export class StateDb {
     for (const replica of this.#replicas) await replica.open(path);
     while (!this.#queue.isIdle) await this.#queue.flush();
     // Switch synchronously, so that readers see either the old state or the new one.
-    const old = { database: this.#database, path: getDatabaseDirectory(directory, this.#generation) };
+    const viewsClosed = this.#views.closeAll('the state was replaced during the snapshot; try again');
+    const old = { database: this.#database, path: getDatabaseDirectory(directory, this.#generation), viewsClosed };
     this.#queue.replace({ database, path, applied: metadata.applied });
     this.#database = database;
     this.#generation = number;
@@ -450,7 +477,12 @@ export class StateDb {
       .catch((error: unknown) => this.#queue.fail(error));
   }
 
-  async #removeDatabase(old: { readonly database: StateDatabase; readonly path: string }): Promise<void> {
+  async #removeDatabase(old: {
+    readonly database: StateDatabase;
+    readonly path: string;
+    readonly viewsClosed: Promise<void>;
+  }): Promise<void> {
+    await old.viewsClosed;
     await old.database.close();
     await rm(old.path, { recursive: true, force: true });
     await removeCorruptDatabaseCopy(this.#options.directory);

@@ -58,7 +58,7 @@ export interface OpenedDatabase {
   readonly metadata: StateMetadata;
 }
 
-export interface DatabaseSharing {
+interface DatabaseSharing {
   /** Whether other threads of this process may open the database too. */
   readonly isShared?: boolean;
 }
@@ -82,11 +82,7 @@ export function getSnapshotsDirectory(directory: string): string {
  * @throws {LockstepError} A corruption error if verification fails, or `failed-precondition` if the database belongs to
  * another cluster.
  */
-export async function openCurrentDatabase(
-  directory: string,
-  clusterId: string,
-  sharing: DatabaseSharing = {},
-): Promise<OpenedDatabase> {
+export async function openCurrentDatabase(directory: string, clusterId: string): Promise<OpenedDatabase> {
   await mkdir(getSnapshotsDirectory(directory), { recursive: true, mode: 0o700 });
   const number = (await readPointer(directory)) ?? (await createFirstPointer(directory));
   await removeStaleDatabases(directory, number);
@@ -96,7 +92,7 @@ export async function openCurrentDatabase(
   const tables = (await consumeCleanShutdownMarker(directory)) ? 'skip' : 'check';
   await scanLevelDb(path, { gapBetweenLogs: 'accept', tables });
   await quarantineLogsAfterGap(path);
-  const database = await openDatabase(path, sharing);
+  const database = await openDatabase(path, { isShared: true });
   try {
     const metadata =
       (await readStateMetadata(database, clusterId)) ??
@@ -168,15 +164,17 @@ export async function openDatabase(path: string, { isShared = false }: DatabaseS
 export async function readStateMetadata(
   database: StateDatabase,
   clusterId: string,
+  snapshot?: ReturnType<StateDatabase['snapshot']>,
 ): Promise<StateMetadata | undefined> {
-  const [identity, applied, control, installed, restored, digest] = await database.getMany([
+  const keys = [
     stateIdentityStorageKey,
     appliedIndexStorageKey,
     sealConfigStorageKey,
     installedSnapshotStorageKey,
     lastRestoreStorageKey,
     stateDigestStorageKey,
-  ]);
+  ];
+  const [identity, applied, control, installed, restored, digest] = await database.getMany(keys, { snapshot });
   if (identity === undefined || applied === undefined) {
     const [anyKey] = await database.keys({ limit: 1 }).all();
     if (anyKey === undefined) return undefined;
@@ -286,11 +284,7 @@ function createEmptyMetadata(): StateMetadata {
  * Moves a corrupt database aside and creates an empty one, to be replaced by a peer's snapshot. Requires an intact Raft
  * log and at least one peer.
  */
-export async function resetStateDatabase(
-  directory: string,
-  clusterId: string,
-  sharing: DatabaseSharing = {},
-): Promise<OpenedDatabase> {
+export async function resetStateDatabase(directory: string, clusterId: string): Promise<OpenedDatabase> {
   const found = await listDatabaseNumbers(directory);
   const number = Math.max(0, ...found) + 1;
   for (const old of found) {
@@ -298,7 +292,7 @@ export async function resetStateDatabase(
     await rename(getDatabaseDirectory(directory, old), quarantineDirectory(directory));
   }
   const path = getDatabaseDirectory(directory, number);
-  const database = await openDatabase(path, sharing);
+  const database = await openDatabase(path, { isShared: true });
   try {
     const metadata = createEmptyMetadata();
     await writeStateMetadata(database, clusterId, metadata);

@@ -5,6 +5,7 @@ import type { StateDigestAtIndex } from '@lockstep/core/peers/node-report';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
 import { type CipherAndHasherProvider, scanState } from './scan-state.ts';
 import { CorruptionMarker } from './corruption-marker.ts';
+import type { DigestKeys } from './digest-verifier.ts';
 import { decodeStateDigestIfCurrent, type StateDatabase, type StateMetadata } from './state-directory.ts';
 import { StateHash } from './state-hash.ts';
 import { appliedIndexStorageKey, stateDigestStorageKey } from './state-key.ts';
@@ -111,6 +112,12 @@ export class StateIntegrityTracker {
     const [sealer, key] = [this.#options.values(), this.#options.hashKey()];
     return sealer === undefined || key === undefined ? undefined : { sealer, hasher: this.#hash.getHasher(key) };
   };
+
+  /** Returns the keys for a scan in another thread, or undefined while the node is sealed. */
+  exportKeys(): DigestKeys | undefined {
+    const [sealer, hashKey] = [this.#options.values(), this.#options.hashKey()];
+    return sealer === undefined || hashKey === undefined ? undefined : { values: sealer.exportKeys(), hashKey };
+  }
 
   /**
    * Verifies the whole state on disk against the incremental digest, or computes the digest if it is unknown. Marks the

@@ -17,8 +17,6 @@ export interface StateDbOptions {
    * snapshot replaces it.
    */
   readonly resetIfCorrupt?: boolean;
-  /** Whether other threads may open the database; see `StateDb.attachReplica`. */
-  readonly isShared?: boolean;
   /** Called once when corruption is detected in an open state. Reads and writes fail until the state is replaced. */
   readonly onCorruption?: (reason: string) => void;
   /** Called on the first unrecoverable failure. The process must exit with code 74 and acknowledge no more writes. */

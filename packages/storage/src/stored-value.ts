@@ -29,7 +29,11 @@ export function encryptStateValue(batch: RecordBatchEncryptor, fullKey: string, 
 }
 
 /** Decrypts a stored value. Throws `internal` if it was modified or moved from another key. */
-export function decryptStateValue(sealer: RecordSealer, fullKey: string, stored: Uint8Array): VersionedValue {
+export function decryptStateValue(
+  sealer: Pick<RecordSealer, 'open'>,
+  fullKey: string,
+  stored: Uint8Array,
+): VersionedValue {
   if (stored.length === versionBytes) return { value: emptyValue, version: readVersion(stored) };
   const plain = sealer.open(fullKey, stored);
   if (plain.length <= versionBytes) throw new LockstepError('internal', 'decrypted state value is too short');

@@ -50,7 +50,6 @@ import { createPeerRequestHandlers, type PeerRequestHandlers } from './peer-hand
 import { registerFeatures } from './register-features.ts';
 import { LoginFailureLog } from '../request/login/login-failures.ts';
 import { createReplicatedLog } from '../request/replicated-log.ts';
-import { countRequestWorkers } from './workers/request-workers.ts';
 
 export interface RunningNode {
   readonly httpPort: number;
@@ -287,7 +286,6 @@ async function openStateDatabase(
     onCaughtUp: () => callbacks.resumeApply(),
     // A node with peers can discard a corrupt state and fetch a new one. A single node must keep it for repair.
     resetIfCorrupt: canResetState,
-    isShared: countRequestWorkers(config) > 0,
     onCorruption: (reason) => {
       log.named('storage').error('state-corrupt', { reason });
       callbacks.corrupt();

@@ -1,0 +1,40 @@
+import type { KeyObject } from 'node:crypto';
+import { RecordDecryptor } from '@lockstep/seal/aead';
+import type { RecordDecryptionKeys } from '@lockstep/seal/record-sealer';
+import { decryptRecord } from './scan-state.ts';
+import { digestBytes, StateRecordHasher } from './state-record-hasher.ts';
+
+/** The keys that another thread needs to compute the state digest. */
+export interface DigestKeys {
+  readonly values: RecordDecryptionKeys;
+  readonly hashKey: KeyObject;
+}
+
+/** Computes the digest of a snapshot's records in a storage thread. */
+export class DigestVerifier {
+  readonly #digest: Buffer = Buffer.alloc(digestBytes);
+  #tools: { readonly decryptor: RecordDecryptor; readonly hasher: StateRecordHasher } | undefined;
+
+  /** Without `keys`, as on a sealed node, nothing is verified. */
+  constructor(keys: DigestKeys | undefined) {
+    if (keys === undefined) return;
+    const { context, byVersion } = keys.values;
+    const decryptor = new RecordDecryptor({ context, getKey: (version) => byVersion.get(version) });
+    this.#tools = { decryptor, hasher: new StateRecordHasher(keys.hashKey) };
+  }
+
+  /** Digest of the records so far. Undefined if the keys are missing or were dropped. */
+  get digest(): Buffer | undefined {
+    return this.#tools === undefined ? undefined : this.#digest;
+  }
+
+  /** Adds a record. Throws a corruption error if it fails to decrypt. */
+  add(fullKey: string, value: Uint8Array): void {
+    this.#tools?.hasher.toggle(this.#digest, fullKey, decryptRecord(this.#tools.decryptor, fullKey, value));
+  }
+
+  dropKeys(): void {
+    this.#tools?.hasher.wipe();
+    this.#tools = undefined;
+  }
+}
