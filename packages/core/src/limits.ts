@@ -124,6 +124,27 @@ export const statusReportAgeMsMax = 5_000;
 /** Interval between leadership transfer attempts by a leader with a full disk. A transfer takes a few round trips. */
 export const leaderTransferRetryMs = 2_000;
 
+/**
+ * How long a leader's stalled disk may keep a quorum of its followers waiting before the leader transfers leadership, as
+ * a number of election timeouts. A transfer makes the outcome of writes in flight unknown, so a brief stall is cheaper.
+ */
+export const stallBeforeTransferElectionTimeouts = 1.5;
+
+/** Fraction of a tick that each tick without a stall subtracts from the leader's accumulated stall time. */
+export const stallDecayPerTick = 0.25;
+
+/**
+ * How long a node that took part in a leadership transfer starts none because of a stall, as a number of election
+ * timeouts. This limits the rate of transfers if the nodes' disks are slow in turn.
+ */
+export const stallTransferBackoffElectionTimeouts = 60;
+
+/**
+ * Length of a stall after which a leader gives up leadership unconditionally, as a number of election timeouts. It is
+ * well above the few seconds that an fsync can take on a busy shared disk.
+ */
+export const hungDiskElectionTimeouts = 10;
+
 /** How long a disk is treated as unhealthy after a stall, as a number of election timeouts. */
 export const diskStallCooldownElectionTimeouts = 5;
 

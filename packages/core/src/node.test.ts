@@ -145,6 +145,13 @@ test.for([
   expect(nodes.time.nowMs - startMs).toBe(2 * roundTrips);
 });
 
+test('a read on a follower takes one round trip with three voters', () => {
+  const nodes = startCluster();
+  const result = read(nodes.get(2));
+  nodes.time.pass(2);
+  expect(result.outcome?.kind).toBe('confirmed');
+});
+
 test('a read on a follower is not confirmed if the follower and the leader are a minority', () => {
   const nodes = startCluster(5);
   for (const id of [3, 4, 5]) nodes.partitioned.add(nodes.get(id).id);

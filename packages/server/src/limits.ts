@@ -335,3 +335,12 @@ export const caConfigMapWriteRetryMs = 2_000;
 export const caConfigMapWriteTimeoutMs = 10_000;
 /** Maximum number of configured names in a node's certificate, which is sent in every TLS handshake. */
 export const nodeCertificateNamesMax = 64;
+
+/** Shortest configurable election timeout. With less, a garbage collection or one slow fsync causes an election. */
+export const electionTimeoutMsMin = 500;
+
+/** Longest configurable election timeout. An election takes up to twice as long, and must fit a request's deadline. */
+export const electionTimeoutMsMax = 10_000;
+
+/** Minimum number of heartbeat intervals in an election timeout, so that a lost heartbeat causes no election (etcd: 5). */
+export const heartbeatsPerElectionTimeoutMin = 5;

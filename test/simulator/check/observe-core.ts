@@ -1,4 +1,4 @@
-import type { LogIndex, NodeId } from '@lockstep/contract/ids';
+import type { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { Raft } from '@lockstep/core/raft/raft';
 import type { Ready } from '@lockstep/core/raft/types';
 
@@ -27,8 +27,12 @@ export function observeRaftInstances(observer: RaftObserver): () => void {
     observer.onReadRequest(id);
     originalRead.call(this, id);
   };
-  Raft.prototype.confirmFollowerRead = function observed(this: Raft, follower: NodeId): LogIndex | undefined {
-    const index = originalConfirm.call(this, follower);
+  Raft.prototype.confirmFollowerRead = function observed(
+    this: Raft,
+    follower: NodeId,
+    term: Term | undefined,
+  ): LogIndex | undefined {
+    const index = originalConfirm.call(this, follower, term);
     if (index !== undefined) observer.onFollowerReadConfirmed(follower);
     return index;
   };

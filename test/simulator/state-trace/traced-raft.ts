@@ -40,7 +40,7 @@ export function createTracedRaft(options: RaftOptions, emit: (event: StateTraceE
     ready: raft.ready.bind(raft),
   };
   raft.step = (message) => tracer.trace(() => untraced.step(message), message);
-  raft.tick = () => tracer.trace(() => untraced.tick());
+  raft.tick = (periods) => tracer.trace(() => untraced.tick(periods));
   raft.propose = (data, type) => tracer.trace(() => untraced.propose(data, type));
   raft.campaign = () => tracer.trace(() => untraced.campaign());
   raft.transferLeader = (to) => tracer.trace(() => untraced.transferLeader(to));

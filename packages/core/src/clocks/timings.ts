@@ -26,6 +26,8 @@ export interface RaftTimings {
   readonly snapshotOfferMs: number;
   /** How long the leader postpones compaction while a follower catches up from a snapshot. A large state extends it. */
   readonly snapshotHoldMs: number;
+  /** Interval and timeout of the keepalive pings on peer connections. */
+  readonly keepaliveMs: number;
 }
 
 /**
@@ -43,6 +45,28 @@ export const defaultRaftTimings: RaftTimings = {
   forwardTimeoutMs: 10_000,
   readDeadlineMs: 5_000,
   readResendMs: 1_000,
+  keepaliveMs: 2_000,
   snapshotOfferMs: 10_000,
   snapshotHoldMs: 600_000,
 };
+
+/**
+ * Returns the timings for an election timeout and a heartbeat interval, both multiples of the default `tickMs`. The
+ * timeouts that must outlast an election grow with the election timeout, and never fall below their defaults.
+ */
+export function deriveRaftTimings(electionTimeoutMs: number, heartbeatIntervalMs: number): RaftTimings {
+  const defaults = defaultRaftTimings;
+  const electionTicks = electionTimeoutMs / defaults.tickMs;
+  const scale = (ms: number): number => Math.max(ms, (ms * electionTicks) / defaults.electionTicks);
+  return {
+    ...defaults,
+    electionTicks,
+    heartbeatTicks: heartbeatIntervalMs / defaults.tickMs,
+    leaderWaitMs: scale(defaults.leaderWaitMs),
+    forwardTimeoutMs: scale(defaults.forwardTimeoutMs),
+    readDeadlineMs: scale(defaults.readDeadlineMs),
+    readResendMs: scale(defaults.readResendMs),
+    snapshotOfferMs: scale(defaults.snapshotOfferMs),
+    keepaliveMs: scale(defaults.keepaliveMs),
+  };
+}

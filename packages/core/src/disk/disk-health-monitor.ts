@@ -1,5 +1,6 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import { DiskStallDetector } from './disk-stall.ts';
+import { StallTransferPolicy } from './stall-transfer-policy.ts';
 import { PersistedTermTracker } from './durable-term.ts';
 import { findMostUpToDateVoter } from '../driver/leadership.ts';
 import {
@@ -36,6 +37,7 @@ export class DiskHealthMonitor {
   readonly #options: DiskHealthMonitorOptions;
   readonly quarantine: DiskRollbackQuarantine;
   readonly #stall: DiskStallDetector;
+  readonly #transfers: StallTransferPolicy;
   readonly #reports: StatusReportExchange;
   readonly #gate: DiskFullWriteGuard;
   readonly #durableTerm: PersistedTermTracker;
@@ -46,6 +48,7 @@ export class DiskHealthMonitor {
     const { id, clock, store, stored, log, memory } = node;
     this.quarantine = new DiskRollbackQuarantine({ ...node, ...options });
     this.#stall = new DiskStallDetector({ store, clock, timings, log });
+    this.#transfers = new StallTransferPolicy(core, timings);
     this.#durableTerm = new PersistedTermTracker(stored.hardState.term);
     this.#reports = new StatusReportExchange({
       id,
@@ -76,6 +79,11 @@ export class DiskHealthMonitor {
     return this.#stall.isStalled;
   }
 
+  /** Whether a log write has been stalled for so long that this node must not remain the leader. */
+  get isHung(): boolean {
+    return this.#stall.isHung;
+  }
+
   /** Whether free space is so low that only essential writes, such as votes, are stored. */
   get isExhausted(): boolean {
     return this.#gate.isExhausted;
@@ -91,16 +99,18 @@ export class DiskHealthMonitor {
     return this.#gate.refusesWrites;
   }
 
-  /** Runs the disk checks and transfers leadership if the disk is stalled. Call once per tick. */
+  /** Runs the disk checks and transfers leadership after a sustained stall. Call once per tick. */
   tick(): void {
     const { core } = this.#options;
     this.#reports.maybeBroadcast();
     this.quarantine.tick();
     this.#stall.tick();
     this.#gate.tick();
-    if (!this.#stall.isStalled) return;
+    if (!this.#transfers.tick(this.#stall.isStalled) && !this.#stall.isHung) return;
     const target = this.successor();
-    if (core.role === 'leader' && target !== undefined) core.transferLeader(target);
+    if (core.role !== 'leader' || target === undefined) return;
+    this.#transfers.recordTransfer();
+    core.transferLeader(target);
   }
 
   /** Returns the best target for a leadership transfer, preferring voters with free disk space. */
@@ -158,6 +168,7 @@ export class DiskHealthMonitor {
    */
   admits(from: NodeId, message: Message): boolean {
     if (!this.#reports.isTrusted(from)) return false;
+    if (message.type === 'timeout-now') this.#transfers.recordTransfer();
     if (message.type === 'heartbeat' && this.#isCommitBeyondLog(message)) return false;
     if (!this.#gate.isExhausted) return true;
     return message.type !== 'snapshot' && (message.type !== 'append' || message.entries.length === 0);

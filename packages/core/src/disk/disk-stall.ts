@@ -1,4 +1,4 @@
-import { diskStallCooldownElectionTimeouts } from '../limits.ts';
+import { diskStallCooldownElectionTimeouts, hungDiskElectionTimeouts } from '../limits.ts';
 import type { LogStore } from '../log/log-store.ts';
 import type { Clock, RaftTimings } from '../clocks/timings.ts';
 
@@ -10,12 +10,17 @@ export interface DiskStallDetectorOptions {
 }
 
 /**
- * Detects disk stalls: log writes that take longer than half the minimum election timeout. This threshold gives a
- * stalled leader time to transfer leadership before its followers start an election.
+ * Detects disk stalls: a log write is pending, and the store completes nothing for half an election timeout.
+ *
+ * The detector counts ticks instead of reading a clock. The disk works in another thread, and the event loop handles
+ * its completions between any two ticks. A blocked event loop or a paused process therefore adds one tick, however long
+ * the delay is.
  */
 export class DiskStallDetector {
   readonly #options: DiskStallDetectorOptions;
   #isStalled = false;
+  #completedCalls = 0;
+  #ticksWithoutProgress = 0;
   #stalledMs = Number.NEGATIVE_INFINITY;
   /** Number of stalls since the process started. */
   count = 0;
@@ -29,17 +34,25 @@ export class DiskStallDetector {
     return this.#isStalled;
   }
 
+  /** Whether the current stall has lasted for `hungDiskElectionTimeouts`. */
+  get isHung(): boolean {
+    return this.#ticksWithoutProgress > this.#options.timings.electionTicks * hungDiskElectionTimeouts;
+  }
+
   /** Whether the disk has had no recent stall. While this is false, the node delays starting elections. */
   get isStable(): boolean {
     const { clock } = this.#options;
     return !this.#isStalled && clock.nowMs() - this.#stalledMs >= this.#timeoutMs * diskStallCooldownElectionTimeouts;
   }
 
-  /** Checks the age of the oldest pending write. Call once per tick. */
+  /** Checks the store's progress. Call once per tick. */
   tick(): void {
-    const { store, clock, log } = this.#options;
-    const { oldestPendingMs } = store.stats();
-    const isStalled = oldestPendingMs > this.#timeoutMs / 2;
+    const { store, clock, timings, log } = this.#options;
+    const { oldestPendingMs, completedCalls } = store.stats();
+    const isWaiting = oldestPendingMs > 0 && completedCalls === this.#completedCalls;
+    this.#completedCalls = completedCalls;
+    this.#ticksWithoutProgress = isWaiting ? this.#ticksWithoutProgress + 1 : 0;
+    const isStalled = this.#ticksWithoutProgress >= timings.electionTicks / 2;
     if (isStalled) this.#stalledMs = clock.nowMs();
     if (isStalled === this.#isStalled) return;
     this.#isStalled = isStalled;

@@ -230,15 +230,15 @@ describe('a stalled disk', () => {
     expect(listAppliedTexts(again).at(-1)).toBe('b');
   });
 
-  test('causes a leadership transfer and delays re-election, even after a brief stall', () => {
+  test('causes a leadership transfer and delays re-election after a sustained stall', () => {
     const slow = { ms: 1 };
     const nodes = startCluster();
     nodes.diskLatencies.set(1, () => slow.ms);
-    slow.ms = electionMs;
+    slow.ms = 2.5 * electionMs;
     propose(nodes.get(1), 'slow');
-    nodes.time.pass(electionMs + 100);
-    slow.ms = 1;
     nodes.time.pass(electionMs);
+    slow.ms = 1;
+    nodes.time.pass(2.5 * electionMs);
     const stalls = nodes.get(1).events.filter((event) => event.startsWith('disk-'));
     expect(stalls.slice(0, 2)).toEqual(['disk-stalled', 'disk-recovered']);
     expect(stalls.length).toBe(2 * nodes.get(1).node.status().diskStalls);

@@ -36,7 +36,7 @@ export function dispatchPeerMessage(handlers: PeerMessageHandlers, from: NodeId,
       return handlers.proposals.receive(from, message.id, message.transactions);
     case 'read-index':
       handlers.onPeerRequest(from);
-      return handlers.reads.receive(from, message.id);
+      return handlers.reads.receive(from, message.id, message.term);
     case 'proposed':
       return handlers.proposals.handleResponse(message.id, message.outcome);
     case 'read-index-reply':

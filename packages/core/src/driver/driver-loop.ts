@@ -25,6 +25,8 @@ export class RaftDriverLoop {
   #cancelTimer: () => void = () => undefined;
   turnCount = 0;
   lateTickCount = 0;
+  /** Number of whole tick periods that the latest tick took. It exceeds 1 while the event loop is busy. */
+  tickPeriods = 1;
 
   constructor(options: RaftDriverLoopOptions) {
     this.#options = options;
@@ -87,6 +89,7 @@ export class RaftDriverLoop {
     if (this.#isStopped) return;
     const nowMs = this.#options.clock.nowMs();
     const isLate = nowMs - this.#lastTimerMs > this.#options.tickMs * processPauseThresholdTicks;
+    this.tickPeriods = Math.max(1, Math.floor((nowMs - this.#lastTimerMs) / this.#options.tickMs));
     this.#lastTimerMs = nowMs;
     this.#armTimer();
     if (!isLate) return this.#tickDue();

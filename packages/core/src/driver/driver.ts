@@ -289,7 +289,7 @@ export class Driver {
 
   #tick(): void {
     this.#disk.tick();
-    if (!this.#isFenced) this.core.tick();
+    if (!this.#isFenced) this.core.tick(this.loop.tickPeriods);
     this.leaderRequests.expire();
     this.proposals.expire();
     this.reads.expire();
@@ -417,8 +417,8 @@ export class Driver {
 
   #sendAll(messages: readonly Message[]): void {
     for (const message of messages) {
-      // Stop sending heartbeats and appends while the local disk is stalled, so that the followers elect a new leader.
-      if (this.#disk.isStalled && (message.type === 'heartbeat' || message.type === 'append')) continue;
+      // Stop sending heartbeats and appends while the local disk is hung, so that the followers elect a new leader.
+      if (this.#disk.isHung && (message.type === 'heartbeat' || message.type === 'append')) continue;
       if (message.to === this.#options.id) this.core.step(message);
       else this.#messenger.outbox.add(message.to, { kind: 'raft', message });
     }

@@ -68,6 +68,7 @@ export class LevelDbLogStore implements LogStore {
   #markedMs: number;
   #markerTimer: NodeJS.Timeout | undefined;
   #lastSyncMs = 0;
+  #completedCalls = 0;
   #writes = 0;
   #syncs = 0;
 
@@ -146,7 +147,13 @@ export class LevelDbLogStore implements LogStore {
     // stall.
     const oldest = this.#calls.find((call) => call.kind !== 'read');
     const oldestPendingMs = oldest === undefined ? 0 : this.#now() - oldest.enqueuedMs;
-    return { lastSyncMs: this.#lastSyncMs, oldestPendingMs, writes: this.#writes, syncs: this.#syncs };
+    return {
+      lastSyncMs: this.#lastSyncMs,
+      oldestPendingMs,
+      completedCalls: this.#completedCalls,
+      writes: this.#writes,
+      syncs: this.#syncs,
+    };
   }
 
   /** Completes the queued calls and releases the directory. Later calls are ignored. */
@@ -183,6 +190,7 @@ export class LevelDbLogStore implements LogStore {
       for (let call = this.#calls[0]; call !== undefined; call = this.#calls[0]) {
         const callback = await call.run();
         this.#calls.shift();
+        this.#completedCalls++;
         if (call.kind !== 'maintenance') this.#waiting--;
         callback();
       }

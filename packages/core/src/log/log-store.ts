@@ -50,6 +50,8 @@ export interface LogStore {
 export interface LogStoreStats {
   readonly lastSyncMs: number;
   readonly oldestPendingMs: number;
+  /** Number of calls of any kind that have completed. */
+  readonly completedCalls: number;
   readonly writes: number;
   readonly syncs: number;
 }

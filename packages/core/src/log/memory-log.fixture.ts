@@ -66,6 +66,7 @@ export class MemoryLog implements LogStore {
   /** Maximum number of unsynced changes that can survive a crash. Changes after a failed write are always lost. */
   #survivingMax = Number.POSITIVE_INFINITY;
   #failure: Error | undefined;
+  #completedCalls = 0;
   #writes = 0;
   #syncs = 0;
   #lastSyncMs = 0;
@@ -106,7 +107,13 @@ export class MemoryLog implements LogStore {
   stats(): LogStoreStats {
     const oldest = this.#calls.find((call) => call.work !== 'read');
     const oldestPendingMs = oldest === undefined ? 0 : this.#now() - oldest.enqueuedMs;
-    return { lastSyncMs: this.#lastSyncMs, oldestPendingMs, writes: this.#writes, syncs: this.#syncs };
+    return {
+      lastSyncMs: this.#lastSyncMs,
+      oldestPendingMs,
+      completedCalls: this.#completedCalls,
+      writes: this.#writes,
+      syncs: this.#syncs,
+    };
   }
 
   /** Stops all callbacks, without syncing pending changes. */
@@ -174,6 +181,7 @@ export class MemoryLog implements LogStore {
     }
     if (call.work === 'sync') this.#lastSyncMs = this.#now() - call.enqueuedMs;
     this.#calls.shift();
+    this.#completedCalls++;
     this.#isBusy = false;
     call.finish();
     this.#next();

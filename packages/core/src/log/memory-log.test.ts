@@ -115,7 +115,7 @@ describe('MemoryLog', () => {
     nowMs = 130;
     expect(log.stats().oldestPendingMs).toBe(30);
     next();
-    expect(log.stats()).toEqual({ lastSyncMs: 30, oldestPendingMs: 0, writes: 1, syncs: 1 });
+    expect(log.stats()).toEqual({ lastSyncMs: 30, oldestPendingMs: 0, completedCalls: 1, writes: 1, syncs: 1 });
   });
 });
 

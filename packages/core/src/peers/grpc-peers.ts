@@ -1,7 +1,9 @@
 import { randomInt } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
+import { defaultRaftTimings } from '../clocks/timings.ts';
 import { PeerHandshakeValidator, buildHelloFrame, type PeerIdentity } from './handshake.ts';
+import { decodeHello } from './hello.ts';
 import { removedPeerDisconnectDelayMs, handshakeTimeoutMs } from './limits.ts';
 import { createPeerDialer, type PeerDialer } from './peer-dialer.ts';
 import { type PeerLog, RefusedConnectionLogger } from './peer-log.ts';
@@ -21,6 +23,8 @@ export interface GrpcPeersOptions {
   readonly events: PeerEvents;
   readonly snapshot: SnapshotSource;
   readonly log: PeerLog;
+  /** Keepalive ping interval and timeout; see `RaftTimings.keepaliveMs`. */
+  readonly keepaliveMs?: number;
   /** Returns a random integer in [0, below), for reconnect jitter. */
   readonly random?: (below: number) => number;
   /** Returns monotonic time in milliseconds. */
@@ -45,10 +49,11 @@ export interface GrpcPeers {
  */
 export async function openGrpcPeers(options: GrpcPeersOptions): Promise<GrpcPeers> {
   const connections = new PeerConnections(options);
-  const { listen, tls } = options;
+  const { listen, tls, keepaliveMs = defaultRaftTimings.keepaliveMs } = options;
   const server = await openPeerServer({
     listen,
     tls,
+    keepaliveMs,
     pins: connections.pins,
     refusals: connections.refusals,
     onReceive: (from) => connections.acceptStream(from),
@@ -92,7 +97,7 @@ class PeerConnections {
   constructor(options: GrpcPeersOptions) {
     this.#options = options;
     this.#handshake = new PeerHandshakeValidator(options.self);
-    this.#dialer = createPeerDialer(options.tls, this.pins);
+    this.#dialer = createPeerDialer(options.tls, this.pins, options.keepaliveMs);
     this.refusals = new RefusedConnectionLogger(options.log, options.now ?? (() => performance.now()));
   }
 
@@ -160,7 +165,7 @@ class PeerConnections {
         this.refuse(from, error);
         return;
       }
-      stream = this.#startSending(from);
+      stream = this.#startSending(from, decodeHello(frame).versionMax);
     });
     call.on('end', () => stream?.close('the peer ended the stream'));
     call.on('cancelled', () => {
@@ -209,7 +214,7 @@ class PeerConnections {
     return new ReceivingStream({ self, peer, dialer: this.#dialer, verifyHello, events, log, random });
   }
 
-  #startSending(from: AuthenticatedPeerCall<FrameStream>): SendingStream {
+  #startSending(from: AuthenticatedPeerCall<FrameStream>, peerVersionMax: number): SendingStream {
     const { self, log, events } = this.#options;
     const { node, call } = from;
     this.#sending.get(node)?.close('the peer opened another stream');
@@ -217,7 +222,7 @@ class PeerConnections {
       if (this.#sending.get(node) === stream) this.#sending.delete(node);
       events.onDisconnected(node);
     };
-    const stream = new SendingStream({ node, call, log, onClose });
+    const stream = new SendingStream({ node, call, log, peerVersionMax, onClose });
     this.#sending.set(node, stream);
     stream.sendHello(buildHelloFrame(self));
     stream.send(events.greeting?.(node) ?? []);

@@ -42,7 +42,10 @@ export const smallEntryCopyThresholdRatio = 0.25;
 
 /** Oldest supported peer protocol version. Earlier versions let an attacker write data with only a stolen TLS key. */
 export const peerProtocolVersionMin = 3;
-export const peerProtocolVersionMax = 3;
+export const peerProtocolVersionMax = 4;
+
+/** First peer protocol version in which a ReadIndex request has a term. Older nodes cannot decode such a request. */
+export const readIndexTermProtocolVersion = 4;
 
 /** Maximum size of a snapshot chunk. Amortizes per-message overhead without stalling the event loop. */
 export const snapshotChunkBytesMax: number = 256 * KiB;
@@ -106,10 +109,6 @@ export const removedPeerDisconnectDelayMs = 1000;
  * fixed at 64 KiB.
  */
 export const flowControlWindowBytes: number = 8 * MiB;
-
-/** Keepalive ping interval and timeout. A dead peer is detected within one or two election timeouts. */
-export const keepaliveTimeMs = 2000;
-export const keepaliveTimeoutMs = 2000;
 
 /** Bounds of the exponential reconnect backoff. Jitter shortens each delay by up to half. */
 export const reconnectDelayMsMin = 50;

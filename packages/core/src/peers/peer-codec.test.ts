@@ -236,6 +236,7 @@ const peerMessage: fc.Arbitrary<PeerMessage> = fc.oneof(
     ),
   }),
   fc.record({ kind: fc.constant('read-index' as const), from: nodeId, id: u53 }),
+  fc.record({ kind: fc.constant('read-index' as const), from: nodeId, id: u53, term: u53.map(Term) }),
   fc.record({ kind: fc.constant('clock-request' as const), from: nodeId, id: u53 }),
   fc.record({ kind: fc.constant('clock' as const), from: nodeId, id: u53, wallMs: u53 }),
   fc.record({ kind: fc.constant('report' as const), from: nodeId, report }),

@@ -25,6 +25,7 @@ import { readSnapshotMeta, writeSnapshotMeta } from './snapshot-meta-codec.ts';
  *            |  34 from:u53 id:u53                       read-index
  *            |  35 id:u53 (0 index:u53 timeMs:u53 | 1 reason:u8)
  *            |  36 from:u53 sequence:u53 about:u8 id:u53 bytes    sealed: a frame of one message
+ *            |  37 from:u53 id:u53 term:u53              read-index, since protocol 4
  *            |  40 from:u53 id:u53                       clock-ask
  *            |  41 from:u53 id:u53 wallMs:u53            clock
  *            |  42 from:u53 id:u53 ask                   see leader-request-codec.ts
@@ -78,6 +79,7 @@ const proposedKind = 33;
 const readIndexKind = 34;
 const readIndexReplyKind = 35;
 const sealedKind = 36;
+const readIndexWithTermKind = 37;
 const clockRequestKind = 40;
 const clockKind = 41;
 const leaderRequestKind = 42;
@@ -149,10 +151,7 @@ function writeMessage(writer: FrameWriter, message: PeerMessage): void {
       writeProposed(writer, message.outcome);
       return;
     case 'read-index':
-      writer.u8(readIndexKind);
-      writer.u53('from', message.from);
-      writer.u53('id', message.id);
-      return;
+      return writeReadIndex(writer, message);
     case 'read-index-reply':
       writer.u8(readIndexReplyKind);
       writer.u53('id', message.id);
@@ -223,6 +222,13 @@ function writeProposed(writer: FrameWriter, outcome: Extract<PeerMessage, { kind
   writer.u53('index', outcome.index);
   writer.u53('term', outcome.term);
   writer.u53('first ordinal', outcome.firstOrdinal);
+}
+
+function writeReadIndex(writer: FrameWriter, { from, id, term }: Extract<PeerMessage, { kind: 'read-index' }>): void {
+  writer.u8(term === undefined ? readIndexKind : readIndexWithTermKind);
+  writer.u53('from', from);
+  writer.u53('id', id);
+  if (term !== undefined) writer.u53('term', term);
 }
 
 function writeReadOutcome(
@@ -306,6 +312,8 @@ function readMessage(reader: FrameReader): PeerMessage {
       return { kind: 'proposed', id: reader.u53('id'), outcome: readProposed(reader) };
     case readIndexKind:
       return { kind: 'read-index', from: reader.node('from'), id: reader.u53('id') };
+    case readIndexWithTermKind:
+      return { kind: 'read-index', from: reader.node('from'), id: reader.u53('id'), term: reader.term('term') };
     case readIndexReplyKind:
       return { kind: 'read-index-reply', id: reader.u53('id'), outcome: readReadOutcome(reader) };
     case clockRequestKind:

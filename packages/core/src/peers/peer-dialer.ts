@@ -1,12 +1,7 @@
 import { Client } from '@grpc/grpc-js';
 import type { NodeId } from '@lockstep/contract/ids';
-import {
-  flowControlWindowBytes,
-  frameBytesMax,
-  keepaliveTimeMs,
-  keepaliveTimeoutMs,
-  peerRequestBytesMax,
-} from './limits.ts';
+import { defaultRaftTimings } from '../clocks/timings.ts';
+import { flowControlWindowBytes, frameBytesMax, peerRequestBytesMax } from './limits.ts';
 import type { PeerAddress } from './peers.ts';
 import { createPeerTlsContext, peerServerName, type PeerTls, PinnedCredentials } from './pinned-credentials.ts';
 
@@ -15,7 +10,11 @@ export interface PeerDialer {
   readonly dial: (peer: PeerAddress) => Client;
 }
 
-export function createPeerDialer(tls: PeerTls, pins: ReadonlyMap<NodeId, string>): PeerDialer {
+export function createPeerDialer(
+  tls: PeerTls,
+  pins: ReadonlyMap<NodeId, string>,
+  keepaliveMs: number = defaultRaftTimings.keepaliveMs,
+): PeerDialer {
   const context = createPeerTlsContext(tls);
   return {
     dial: ({ node, address }) => {
@@ -27,8 +26,8 @@ export function createPeerDialer(tls: PeerTls, pins: ReadonlyMap<NodeId, string>
         'grpc.max_receive_message_length': frameBytesMax,
         'grpc.max_send_message_length': peerRequestBytesMax,
         'grpc-node.flow_control_window': flowControlWindowBytes,
-        'grpc.keepalive_time_ms': keepaliveTimeMs,
-        'grpc.keepalive_timeout_ms': keepaliveTimeoutMs,
+        'grpc.keepalive_time_ms': keepaliveMs,
+        'grpc.keepalive_timeout_ms': keepaliveMs,
         'grpc.use_local_subchannel_pool': 1,
         'grpc.enable_retries': 0,
         'grpc.service_config_disable_resolution': 1,

@@ -9,8 +9,6 @@ import {
   streamsPerConnectionMax,
   frameBytesMax,
   handshakeTimeoutMs,
-  keepaliveTimeMs,
-  keepaliveTimeoutMs,
   peerConnectionsMax,
   peerRequestBytesMax,
   http2SessionMemoryMegabytesMax,
@@ -35,6 +33,7 @@ export interface AuthenticatedPeerCall<Call> {
 export interface PeerServerOptions {
   readonly listen: { readonly host: string; readonly port: number };
   readonly tls: PeerTls;
+  readonly keepaliveMs: number;
   readonly pins: ReadonlyMap<NodeId, string>;
   readonly refusals: RefusedConnectionLogger;
   readonly onReceive: (from: AuthenticatedPeerCall<FrameStream>) => void;
@@ -131,8 +130,8 @@ function createGrpcServer(options: PeerServerOptions): Server {
     'grpc.max_send_message_length': frameBytesMax,
     'grpc.max_concurrent_streams': streamsPerConnectionMax,
     'grpc-node.max_session_memory': http2SessionMemoryMegabytesMax,
-    'grpc.keepalive_time_ms': keepaliveTimeMs,
-    'grpc.keepalive_timeout_ms': keepaliveTimeoutMs,
+    'grpc.keepalive_time_ms': options.keepaliveMs,
+    'grpc.keepalive_timeout_ms': options.keepaliveMs,
     'grpc.enable_channelz': 0,
   });
   const encoder = new FrameEncoder();

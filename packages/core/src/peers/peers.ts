@@ -1,4 +1,4 @@
-import type { LogIndex, NodeId } from '@lockstep/contract/ids';
+import type { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import type { Message, MemberList, SnapshotMeta } from '../raft/types.ts';
 import type { LeaderResponse, LeaderRequest } from './leader-messages.ts';
 import type { NodeStatusReport } from './node-report.ts';
@@ -26,7 +26,8 @@ export type PeerMessage =
         | { readonly kind: 'appended'; readonly index: number; readonly term: number; readonly firstOrdinal: number }
         | { readonly kind: 'refused'; readonly reason: RequestRefusalReason };
     }
-  | { readonly kind: 'read-index'; readonly from: NodeId; readonly id: number }
+  /** `term` is the sender's term. It is absent on a connection that uses peer protocol 3. */
+  | { readonly kind: 'read-index'; readonly from: NodeId; readonly id: number; readonly term?: Term }
   | {
       readonly kind: 'read-index-reply';
       readonly id: number;

@@ -57,9 +57,9 @@ export class ReadIndexQueue {
   #nextId: number;
   #refusedBy: NodeId | undefined;
   /**
-   * The term of each peer's latest heartbeat or append on its current connection. A leader counts a request as proof
-   * that the follower's term is not later than its own. So the term must not come from an earlier connection, which an
-   * attacker with the leader's TLS key may have made.
+   * The term of each peer's latest heartbeat or append on its current connection. A leader with peer protocol 3 gets
+   * no term, and counts any request as proof that the follower's term is not later than its own. So the term must not
+   * come from an earlier connection, which an attacker with the leader's TLS key may have made.
    */
   readonly #leaderTerms = new Map<NodeId, Term>();
   /** Whether Raft is dropping reads because of a leadership transfer. Reset on each tick. */
@@ -82,11 +82,11 @@ export class ReadIndexQueue {
     this.#options.wake();
   }
 
-  /** Handles a follower's ReadIndex request. */
-  receive(node: NodeId, id: number): void {
+  /** Handles a follower's ReadIndex request. Unless it has this node's term, a round of heartbeats confirms it. */
+  receive(node: NodeId, id: number, term: Term | undefined): void {
     if (!this.#options.leadership.isLeader()) return this.#respond(node, id, { kind: 'refused', reason: 'no-leader' });
     const { core, leadership, time, acceptsRaftFrom } = this.#options;
-    const index = leadership.isReady() && acceptsRaftFrom(node) ? core.confirmFollowerRead(node) : undefined;
+    const index = leadership.isReady() && acceptsRaftFrom(node) ? core.confirmFollowerRead(node, term) : undefined;
     if (index !== undefined) return this.#respond(node, id, { kind: 'confirmed', index, timeMs: time.now() });
     if (this.#peerWaiting.length >= queuedFollowerReadsMax) {
       return this.#respond(node, id, { kind: 'refused', reason: 'busy' });
@@ -194,11 +194,11 @@ export class ReadIndexQueue {
 
   #beginWithLeader(leader: NodeId): void {
     if (this.#waiting.length === 0 || this.#countRounds('leader') >= readIndexRoundsInFlightMax) return;
-    const { clock, timings, send, id: from } = this.#options;
+    const { core, clock, timings, send, id: from } = this.#options;
     const id = this.#nextId++;
     this.#begin(id, { with: 'leader', leader, reads: this.#waiting, resendMs: clock.nowMs() + timings.readResendMs });
     this.#waiting = [];
-    send(leader, { kind: 'read-index', from, id });
+    send(leader, { kind: 'read-index', from, id, term: core.term });
   }
 
   #begin(id: number, round: Round): void {

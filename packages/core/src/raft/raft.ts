@@ -105,12 +105,17 @@ export class Raft {
     else stepFollower(core, message);
   }
 
-  /** Advances the logical clock by one tick. After a pause, call it once rather than once per missed tick. */
-  tick(): void {
+  /**
+   * Advances the logical clock by one tick. After a pause, call it once rather than once per missed tick.
+   *
+   * @param periods - Tick periods since the last call. Only the heartbeat interval counts them all, because the
+   * followers' election timers keep running while the leader is busy.
+   */
+  tick(periods = 1): void {
     const core = this.#core;
     core.electionElapsed += 1;
     if (core.role === 'leader') {
-      tickLeader(core);
+      tickLeader(core, periods);
     } else if (core.electionElapsed >= core.electionTimeout) {
       handleElectionTimeout(core);
     }
@@ -145,12 +150,15 @@ export class Raft {
    * Returns the read index for a follower's ReadIndex request if no round of heartbeats is needed. Otherwise returns
    * undefined, and the caller must use `readIndex`.
    *
-   * A follower sends its request after the reads arrived, and only to the leader of its current term. So the request
-   * proves as much as a heartbeat reply: the follower had not voted in a later term. If the follower and this node are a
-   * quorum, no other leader can have been elected before the reads arrived (Raft thesis §6.4).
+   * A follower sends its request after the reads arrived. So a request with this node's term proves as much as a
+   * heartbeat reply: the follower had not voted in a later term. If the follower and this node are a quorum, no other
+   * leader can have been elected before the reads arrived (Raft thesis §6.4).
+   *
+   * @param term - The follower's term when it sent the request, or undefined if the request has none.
    */
-  confirmFollowerRead(follower: NodeId): LogIndex | undefined {
+  confirmFollowerRead(follower: NodeId, term: Term | undefined): LogIndex | undefined {
     const core = this.#core;
+    if (term !== core.term) return undefined;
     if (core.role !== 'leader' || core.transferee !== noNodeId || !hasCommittedInTerm(core)) return undefined;
     const isQuorum = tallyVotes(core.voters, (node) => node === core.id || node === follower) === 'won';
     return isQuorum ? core.log.commit : undefined;
@@ -393,8 +401,8 @@ function handleElectionTimeout(core: RaftState): void {
   if (core.role === 'follower') core.leader = noNodeId;
 }
 
-function tickLeader(core: RaftState): void {
-  core.heartbeatElapsed += 1;
+function tickLeader(core: RaftState, periods: number): void {
+  core.heartbeatElapsed += periods;
   if (core.electionElapsed >= core.electionTicks) {
     core.electionElapsed = 0;
     if (core.checkQuorum) checkQuorum(core);

@@ -1,4 +1,4 @@
-import { LogIndex, NodeId } from '@lockstep/contract/ids';
+import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
 import { ReadIndexTracker } from './reads.ts';
 import { encodeText, TestCluster } from './test-cluster.fixture.ts';
@@ -170,7 +170,7 @@ describe('a read', () => {
 
 describe("a follower's request", () => {
   test('confirms the commit index if the follower and the leader are a quorum', () => {
-    expect(createElectedCluster([1, 2, 3]).raft(1).confirmFollowerRead(NodeId(2))).toBe(1);
+    expect(createElectedCluster([1, 2, 3]).raft(1).confirmFollowerRead(NodeId(2), Term(1))).toBe(1);
   });
 
   test.for([
@@ -178,14 +178,22 @@ describe("a follower's request", () => {
     { name: 'from a node that is not a voter', voters: [1, 2, 3], leader: 1, follower: 4 },
     { name: 'on another follower', voters: [1, 2, 3], leader: 3, follower: 2 },
   ])('confirms nothing $name', ({ voters, leader, follower }) => {
-    expect(createElectedCluster(voters).raft(leader).confirmFollowerRead(NodeId(follower))).toBeUndefined();
+    expect(createElectedCluster(voters).raft(leader).confirmFollowerRead(NodeId(follower), Term(1))).toBeUndefined();
+  });
+
+  test.for([
+    { name: 'a later term', term: Term(2) },
+    { name: 'an earlier term', term: Term(0) },
+    { name: 'no term', term: undefined },
+  ])('confirms nothing if it has $name', ({ term }) => {
+    expect(createElectedCluster([1, 2, 3]).raft(1).confirmFollowerRead(NodeId(2), term)).toBeUndefined();
   });
 
   test('confirms nothing before the first commit of the leader’s term', () => {
     const cluster = new TestCluster([1, 2, 3]);
     cluster.shouldDrop = (message) => message.type === 'append';
     cluster.elect(1);
-    expect(cluster.raft(1).confirmFollowerRead(NodeId(2))).toBeUndefined();
+    expect(cluster.raft(1).confirmFollowerRead(NodeId(2), Term(1))).toBeUndefined();
   });
 });
 

@@ -41,6 +41,7 @@ import {
 } from './listener-config.ts';
 import type { DiskConfig } from '../disk/node-disk.ts';
 import { logFormatSchema, logLevelSchema } from '../telemetry/log-config.ts';
+import { raftConfigSchema } from './raft-config.ts';
 import { requestWorkersMax } from './workers/limits.ts';
 
 /** Environment variables for running in a pod: the Kubernetes API server's address and the token directory. */
@@ -207,6 +208,7 @@ function commonKeys(context: ConfigParseOptions) {
   return {
     data_dir: createFilePathSchema(file).describe('Directory for the Raft log and the state.'),
     disk: diskSchema(isDev).describe('Free space thresholds for the data directory.'),
+    raft: raftConfigSchema.describe('Election timings. Use the same values on every node.'),
     seal: createSealsSchema(context).describe(
       'One seal or a list. Default: the type in `LOCKSTEP_SEAL_TYPE` or `VAULT_SEAL_TYPE`, or else `shamir`.',
     ),
@@ -247,6 +249,7 @@ function toCommonConfig(
   return {
     dataDirectory: given.data_dir,
     disk: given.disk,
+    raftTimings: given.raft,
     seals: given.seal,
     audit: given.audit,
     auditBounds: given.audit_by_api,

@@ -1,4 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
+import type { RaftTimings } from '@lockstep/core/clocks/timings';
 import { isObject } from '@lockstep/contract/fields';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 import type { Secret } from '@lockstep/contract/secret';
@@ -76,6 +77,8 @@ export interface NodeConfig {
   readonly node: { readonly id: NodeId; readonly name: string };
   readonly dataDirectory: string;
   readonly disk: DiskConfig;
+  /** Undefined means the default timings. */
+  readonly raftTimings?: RaftTimings;
   readonly http: ListenerConfig;
   readonly grpc: ListenerConfig;
   readonly peer: {

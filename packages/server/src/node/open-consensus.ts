@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import type { AutopilotHost } from '@lockstep/core/autopilot/autopilot';
+import { defaultRaftTimings } from '@lockstep/core/clocks/timings';
 import { type OpenedLog, openLevelLog } from '@lockstep/core/log/level-log';
 import { type ConsensusNode, startNode } from '@lockstep/core/node';
 import { openGrpcPeers } from '@lockstep/core/peers/grpc-peers';
@@ -80,11 +81,13 @@ export async function openConsensus(dependencies: ConsensusDependencies): Promis
   // Only a node with peers can recover if its state is older than the start of its Raft log. A single node fails to
   // start in that case.
   if (hasPeers(config, opened)) machine.checkLogGap(stored.snapshot.index);
+  const timings = config.raftTimings ?? defaultRaftTimings;
   let events: PeerEvents | undefined;
   const { peers, pullSnapshot } = await openGrpcPeers({
     self: { node: config.node.id, clusterId: config.clusterId, incarnation: identity.incarnation },
     listen: { host: config.peer.host, port: config.peer.port },
     tls: config.peer,
+    keepaliveMs: timings.keepaliveMs,
     // Drop peer events that arrive before Raft has started. Raft retransmits lost messages.
     events: {
       onMessages: (from, messages) => events?.onMessages(from, messages),
@@ -101,6 +104,7 @@ export async function openConsensus(dependencies: ConsensusDependencies): Promis
   const consensus = startNode({
     id: config.node.id,
     clock: { nowMs: () => performance.now(), wallMs, setTimer },
+    timings,
     random: (below) => randomInt(below),
     store,
     stored,

@@ -324,7 +324,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
   const { audit, auditFiles, auditRoutes, startHeadPublisher } = await openAudit(auditOptions);
   const resourceCache = new MountResourceCache((error) => log.error('close-failed', toErrorLogFields(error)));
   opened.defer(() => resourceCache.close());
-  const members = { ...config, readBootstrapCa: createBootstrapCaReader(config) };
+  const members = { ...config, raftTimings: config.raftTimings, readBootstrapCa: createBootstrapCaReader(config) };
   const host = new Host({
     ...dependencies,
     replicatedLog: createReplicatedLog(consensus, pendingWrites),

@@ -39,7 +39,7 @@ export interface FeatureOptions {
   /** The routes of `sys/audit`. */
   readonly auditRoutes: Engine;
   readonly plugins: PluginSettings;
-  readonly members: Pick<MemberRouteDependencies, 'clusterId' | 'readBootstrapCa' | 'autoJoin'>;
+  readonly members: Pick<MemberRouteDependencies, 'clusterId' | 'readBootstrapCa' | 'autoJoin' | 'raftTimings'>;
 }
 
 /** Creates the features of one node and returns their routes and hooks. */

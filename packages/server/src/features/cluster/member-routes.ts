@@ -7,7 +7,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import { getDefaultMembershipChangeRules } from '@lockstep/core/members/plan-change';
 import type { Consensus } from '@lockstep/core/port';
 import type { MembershipStep } from '@lockstep/core/raft/types';
-import { defaultRaftTimings } from '@lockstep/core/clocks/timings';
+import { defaultRaftTimings, type RaftTimings } from '@lockstep/core/clocks/timings';
 import type { ReadableState } from '@lockstep/contract/state';
 import { readAutopilotSettings, readDesiredMemberRole } from '@lockstep/engine-system/cluster-state';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
@@ -25,6 +25,8 @@ export interface MemberRouteDependencies extends Omit<JoinRouteDependencies, 'ru
   readonly consensus: Consensus;
   /** Id of the local node. */
   readonly id: NodeId;
+  /** Undefined means the default timings. */
+  readonly raftTimings?: RaftTimings | undefined;
   /** Returns the system mount's state, for reads outside a request. */
   readonly state: () => ReadableState;
 }
@@ -61,9 +63,10 @@ export function memberRoutes(options: MemberRouteDependencies): Engine {
 const route = createRouteFactory<SystemFact>();
 
 /** Builds the dependencies of a membership change. Autopilot's `min_quorum` also applies to manual changes. */
-function buildChangeDependencies({ consensus, state, record }: MemberRouteDependencies): MembershipChangeDependencies {
+function buildChangeDependencies(options: MemberRouteDependencies): MembershipChangeDependencies {
+  const { consensus, state, record, raftTimings = defaultRaftTimings } = options;
   const votersMin = Math.max(1, readAutopilotSettings(state()).minQuorum);
-  const rules = { ...getDefaultMembershipChangeRules(defaultRaftTimings), votersMin };
+  const rules = { ...getDefaultMembershipChangeRules(raftTimings), votersMin };
   return { consensus, rules, recordIntent: async (steps) => await record(steps.flatMap(buildIntentFacts), []) };
 }
 
