@@ -52,3 +52,26 @@ tests:
         eval_time: 6m
         exp_samples:
           - { labels: '{alertname="LockstepIssuanceLimited", job="vault"}', value: 1 }
+  - name: a lack of failure tolerance persists across a change of leader; a short restart raises nothing
+    interval: 1m
+    input_series:
+      - { series: 'lockstep_autopilot_failure_tolerance{job="vault", instance="a"}', values: 0 0 0 NaN NaN NaN NaN }
+      - { series: 'lockstep_autopilot_failure_tolerance{job="vault", instance="b"}', values: NaN NaN NaN 0 0 0 0 }
+      - { series: 'lockstep_autopilot_failure_tolerance{job="other", instance="c"}', values: 1 1 1 1 0 0 0 }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{alertname="LockstepNoFailureTolerance", job="vault"}', value: 1 }
+  - name: 1.5 GiB of free space is too little for 2 GiB of state, and enough for a small state
+    interval: 1m
+    input_series:
+      - { series: 'lockstep_disk_free_bytes{instance="large"}', values: 1610612736+0x6 }
+      - { series: 'lockstep_disk_warn_bytes{instance="large"}', values: 2952790016+0x6 }
+      - { series: 'lockstep_disk_free_bytes{instance="small"}', values: 1610612736+0x6 }
+      - { series: 'lockstep_disk_warn_bytes{instance="small"}', values: 1073741824+0x6 }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{alertname="LockstepDiskSpaceLow", instance="large"}', value: 1 }

@@ -31,12 +31,12 @@ groups:
           summary: '{{ $labels.job }} has no leader: writes are rejected'
           description: 'A quorum of the voters must reach each other. If quorum is permanently lost, see docs/operations/recovery.md.'
       - alert: LockstepNoFailureTolerance
-        expr: lockstep_autopilot_failure_tolerance == 0
-        for: 10m
+        expr: min by (job) (lockstep_autopilot_failure_tolerance) == 0
+        for: 5m
         labels: { severity: page }
         annotations:
           summary: 'one more failed node stops {{ $labels.job }}'
-          description: '`lockstep cluster members` shows the missing nodes; docs/operations/membership.md says how to add one.'
+          description: 'A voter is down, lagging, receiving a snapshot or out of disk space. `lockstep cluster members` names it. Restart no other node.'
       - alert: LockstepAuditFailing
         expr: increase(lockstep_audit_sink_failures_total[5m]) > 0
         labels: { severity: page }
@@ -55,8 +55,8 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: 'the disk of {{ $labels.instance }} is almost full'
-          description: 'At `lockstep_disk_stop_bytes` it refuses writes: docs/operations/disk.md.'
+          summary: 'the disk of {{ $labels.instance }} is almost full, or too small for a second copy of the state'
+          description: 'Snapshots and restores may fail. At `lockstep_disk_stop_bytes` it refuses writes: docs/operations/disk.md.'
       - alert: LockstepStateCorrupt
         expr: lockstep_state_corrupt == 1 or lockstep_quarantined == 1
         labels: { severity: page }

@@ -2289,7 +2289,10 @@ export interface Quorum {
   readonly reachable: number;
   /** Number of voter failures tolerated when all voters are reachable. */
   readonly failures_tolerated: number;
-  /** Number of additional voter failures tolerated now. Negative if the quorum is lost. */
+  /**
+   * Number of additional voter failures tolerated now. Negative if the quorum is lost. In the list of members, only
+   * healthy voters count.
+   */
   readonly failures_left: number;
 }
 
@@ -2311,6 +2314,11 @@ export interface Member {
   readonly is_caught_up: boolean;
   /** Whether the member is a voter or will be promoted once it has caught up. */
   readonly is_intended_voter: boolean;
+  /**
+   * Why the member is unhealthy: it is unreachable, lagging, receiving a snapshot or out of disk space. Empty if it is
+   * healthy.
+   */
+  readonly unhealthy_reason: string;
 }
 
 export interface ClusterChangeMemberRequest {

@@ -9,6 +9,7 @@ import type { Terminal } from '../terminal.ts';
 import { buildAutopilotCommand } from './cluster-autopilot.ts';
 import { buildBootstrapCommand } from './cluster-bootstrap.ts';
 import { buildRecoverCommand } from './cluster-recover.ts';
+import { listUnhealthyMembers } from '../unhealthy-members.ts';
 
 /** Builds the `lockstep cluster` command, which manages cluster membership. */
 export function buildClusterCommand(connect: SessionFactory, terminal: Terminal): Command {
@@ -72,9 +73,10 @@ function formatMembers(data: JsonObject): string {
     formatValue(member['api_address']),
   ]);
   const { voters = 0, quorum, failures_tolerated: tolerated, failures_left: left } = getQuorum(data, 'quorum');
+  const unhealthy = listUnhealthyMembers(data).map((reason) => `${reason}.\n`);
   return `${formatMultiColumnTable(['Id', 'Name', 'Role', 'Reachable', 'Behind', 'Peers', 'API'], rows)}
 ${formatValue(voters)} voters, ${formatValue(quorum)} are a quorum: ${formatValue(tolerated)} may fail, ${formatValue(left)} more as things are now.
-Membership ${formatValue(data['membership_index'])}${data['is_joint'] === true ? ', which is being changed' : ''}, epoch ${formatValue(data['epoch'])}.
+${unhealthy.join('')}Membership ${formatValue(data['membership_index'])}${data['is_joint'] === true ? ', which is being changed' : ''}, epoch ${formatValue(data['epoch'])}.
 `;
 }
 

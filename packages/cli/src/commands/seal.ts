@@ -13,6 +13,8 @@ import {
 } from '../output.ts';
 import { parseWholeNumber } from '../option-values.ts';
 import { readPgpKeys } from './pgp-key-files.ts';
+import { getObjectField } from '../api.ts';
+import { listUnhealthyMembers } from '../unhealthy-members.ts';
 
 /** Builds `status`, `init`, `unseal` and `seal`. */
 export function buildSealCommands(connect: SessionFactory): readonly Command[] {
@@ -28,7 +30,8 @@ function status(connect: SessionFactory): Command {
     const { data = {} } = await session.api.call('read', 'sys/seal-status').catch(rethrowAsLocalFailure);
     const leader = data['sealed'] === false ? await fetchLeader(session) : {};
     if (session.format === 'json') session.terminal.print(formatJson({ ...data, ...leader }));
-    else session.terminal.print(formatTable(statusRows(data, leader)));
+    else
+      session.terminal.print(formatTable([...statusRows(data, leader), ...(await fetchHealthRows(session, leader))]));
     if (data['sealed'] !== false) session.exitWith(remoteErrorExitCode);
   });
 }
@@ -46,6 +49,27 @@ async function fetchLeader({ api }: CommandSession): Promise<JsonObject> {
     if (error instanceof CliError) return { leader_address: '' };
     throw error;
   }
+}
+
+/** Returns rows for a disk that is short of space and, if the token may list the members, the failure tolerance. */
+async function fetchHealthRows({ api }: CommandSession, leader: JsonObject): Promise<readonly TableRow[]> {
+  if (typeof leader['leader_address'] !== 'string' || leader['leader_address'] === '') return [];
+  const root = api.inNamespace('/');
+  const read = async (path: string, query?: JsonObject): Promise<JsonObject> => {
+    try {
+      return (await root.call('read', path, query)).data ?? {};
+    } catch (error) {
+      if (error instanceof CliError) return {};
+      throw error;
+    }
+  };
+  const { disk = 'ok' } = await read('sys/health', { standbyok: true });
+  const members = api.hasToken ? await read('sys/cluster/members') : {};
+  const left = getObjectField(members, 'quorum')?.['failures_left'];
+  const rows: TableRow[] = disk === 'ok' ? [] : [['Disk Space', disk]];
+  if (typeof left === 'number')
+    rows.push(['Failure Tolerance', left > 0 ? left : '0 (the cluster cannot lose another node)']);
+  return [...rows, ...listUnhealthyMembers(members).map((reason): TableRow => ['Unhealthy Member', reason])];
 }
 
 function statusRows(seal: JsonObject, leader: JsonObject): readonly TableRow[] {

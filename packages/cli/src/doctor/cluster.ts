@@ -1,6 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { isObject, getObjectField } from '../api.ts';
 import { formatValue } from '../output.ts';
+import { listUnhealthyMembers } from '../unhealthy-members.ts';
 import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 
 /** The API responses that `doctor` uses for its cluster-wide checks. */
@@ -21,7 +22,7 @@ export interface ClusterState {
 
 export function diagnoseCluster(state: ClusterState): readonly DoctorFinding[] {
   return [
-    quorumFinding(getObjectField(state.members, 'quorum') ?? {}),
+    quorumFinding(state.members),
     ...upgradeFindings(state.upgrade),
     ...sealFindings(state.seals),
     ...keyShareFindings(state.sealStatus),
@@ -31,7 +32,8 @@ export function diagnoseCluster(state: ClusterState): readonly DoctorFinding[] {
   ];
 }
 
-function quorumFinding(quorum: JsonObject): DoctorFinding {
+function quorumFinding(members: JsonObject): DoctorFinding {
+  const quorum = getObjectField(members, 'quorum') ?? {};
   const voters = Array.isArray(quorum['voters']) ? quorum['voters'].length : 0;
   const left = Number(quorum['failures_left']);
   if (Number(quorum['failures_tolerated']) === 0)
@@ -39,8 +41,12 @@ function quorumFinding(quorum: JsonObject): DoctorFinding {
       `the cluster can't tolerate a failure (voters: ${voters}); three voters tolerate one`,
       'lockstep cluster invite -field=token > join-token   (docs/operations/membership.md)',
     );
-  if (left <= 0) return createProblemFinding('one more voter failure will stop all writes', 'lockstep cluster members');
-  return createOkFinding(`${voters} voters, of which ${left} more may fail`);
+  const reasons = listUnhealthyMembers(members)
+    .map((reason) => ` (${reason})`)
+    .join('');
+  if (left <= 0)
+    return createProblemFinding(`one more voter failure will stop all writes${reasons}`, 'lockstep cluster members');
+  return createOkFinding(`${voters} voters, of which ${left} more may fail${reasons}`);
 }
 
 function upgradeFindings({

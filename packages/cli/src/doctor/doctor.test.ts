@@ -63,6 +63,19 @@ test.each([
   for (const { fix } of found) expect(fix).toMatch(/^(lockstep |add )/);
 });
 
+test('names the voter that leaves the cluster without failure tolerance', () => {
+  const members = {
+    quorum: { voters: ['1', '2', '3'], failures_tolerated: 1, failures_left: 0 },
+    members: [
+      { name: 'node-1', unhealthy_reason: '' },
+      { name: 'node-2', unhealthy_reason: 'receiving a snapshot' },
+    ],
+  };
+  expect(diagnoseCluster({ ...healthyCluster, members })[0]?.message).toBe(
+    'one more voter failure will stop all writes (node-2: receiving a snapshot)',
+  );
+});
+
 test('reports a key file that others can read, and suggests chmod', () => {
   const home = mkdtempSync(join(tmpdir(), 'lockstep-doctor-'));
   const config = join(home, 'node.json');

@@ -156,7 +156,7 @@ function diagnoseDisks(name: string, health: JsonObject): readonly DoctorFinding
   if (typeof health['disk'] === 'string' && health['disk'] !== 'ok')
     found.push(
       (health['disk'] === 'low' ? createWarningFinding : createProblemFinding)(
-        `${name}: its disk is ${health['disk']}`,
+        `${name}: its disk is ${health['disk']}${health['disk'] === 'low' ? '; it may lack the space for a snapshot or a restore' : ''}`,
         `on ${name}: df -h; docs/operations/disk.md`,
       ),
     );

@@ -46,7 +46,7 @@ function FailureTolerance({ quorum }: { readonly quorum: JsonObject }): JSX.Elem
       ? `${left} more ${left === 1 ? 'node' : 'nodes'} can fail without loss of quorum.`
       : voters === 1
         ? 'A cluster with one voter cannot tolerate a failure.'
-        : 'Another failure would lose quorum. Recover any unreachable nodes first.';
+        : 'Another failure would lose quorum. Recover any unhealthy nodes first.';
   return (
     <p class={left > 0 ? 'verdict yes' : 'verdict no'}>
       {reachable} of {voters} voters are reachable. {message}
@@ -103,6 +103,8 @@ function renderMemberState(member: JsonObject): JSX.Element {
   if (member['is_reachable'] !== true)
     return <em class="gone">unreachable for {Math.round(asNumber(member['last_contact_ms']) / 1000)} s</em>;
   const behind = asNumber(member['entries_behind']);
+  const reason = asString(member['unhealthy_reason']);
+  if (reason !== '') return <em class="gone">{reason}</em>;
   return <>{member['is_caught_up'] === true ? 'up to date' : `${behind.toLocaleString()} entries behind`}</>;
 }
 

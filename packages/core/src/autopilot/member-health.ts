@@ -18,7 +18,11 @@ export function findUnhealthyReason(
     view,
     getReport,
     rules,
-  }: { readonly view: LeaderClusterView; readonly getReport: MemberReportLookup; readonly rules: AutopilotRules },
+  }: {
+    readonly view: LeaderClusterView;
+    readonly getReport: MemberReportLookup;
+    readonly rules: Pick<AutopilotRules, 'lastContactMs' | 'lagEntriesMax'>;
+  },
 ): string | undefined {
   const health = findMemberHealth(view, node);
   const silentMs = health?.silentMs;

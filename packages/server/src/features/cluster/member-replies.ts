@@ -1,4 +1,7 @@
 import type { JsonObject } from '@lockstep/contract/json';
+import { computeClusterHealth } from '@lockstep/core/autopilot/autopilot-state';
+import { findUnhealthyReason } from '@lockstep/core/autopilot/member-health';
+import type { FreeSpaceLevel } from '@lockstep/core/peers/node-report';
 import { findMemberHealth, type LeaderClusterView } from '@lockstep/core/members/members-view';
 import {
   type MembershipChangePlan,
@@ -15,11 +18,19 @@ export interface MembersReplyOptions {
   readonly rules: MembershipChangeRules;
   /** Returns whether a member should be a voter, or undefined if no desired role is stored for it. */
   readonly isIntendedVoter: (node: NodeId) => boolean | undefined;
+  /** The members' latest status reports to this node. */
+  readonly reports: ReadonlyMap<NodeId, { readonly disk: FreeSpaceLevel }>;
 }
 
 /** Builds the response of `sys/cluster/members`: the members, their health and the quorum. */
 export function buildMembersReply(view: LeaderClusterView, context: MembersReplyOptions): JsonObject {
   const { membership, leader, lastIndex } = view;
+  const quorum = getCurrentQuorum(view, context.rules);
+  // A voter that is reachable but cannot store the next entry does not help to survive a failure.
+  const { failureTolerance } = computeClusterHealth(
+    membership,
+    listMemberIds(membership).map((node) => ({ node, isHealthy: describeProblem(view, node, context) === '' })),
+  );
   return {
     membership_index: getMembershipIndex(membership),
     epoch: membership.memberList?.epoch ?? 0,
@@ -28,17 +39,24 @@ export function buildMembersReply(view: LeaderClusterView, context: MembersReply
     commit_index: view.commit,
     is_joint: membership.votersOutgoing.length > 0,
     is_change_pending: view.isChangePending,
-    quorum: buildQuorumReply(getCurrentQuorum(view, context.rules)),
+    quorum: buildQuorumReply({ ...quorum, failuresLeft: Math.min(quorum.failuresLeft, failureTolerance) }),
     members: listMemberIds(membership).map((node) => buildMemberReply(view, node, context)),
     removed: (membership.memberList?.removed ?? []).map(({ node }) => String(node)),
   };
 }
 
-function buildMemberReply(
-  view: LeaderClusterView,
-  node: NodeId,
-  { rules, isIntendedVoter: isMeantToVote }: MembersReplyOptions,
-): JsonObject {
+/** Returns why a member is unhealthy, or an empty string. Only the leader's view decides whether it is reachable. */
+function describeProblem(view: LeaderClusterView, node: NodeId, { rules, reports }: MembersReplyOptions): string {
+  const reason = findUnhealthyReason(node, {
+    view,
+    getReport: () => ({ term: view.term, disk: reports.get(node)?.disk ?? 'ok' }),
+    rules: { lastContactMs: rules.silentMsMax, lagEntriesMax: rules.lagEntriesMax },
+  });
+  return reason ?? '';
+}
+
+function buildMemberReply(view: LeaderClusterView, node: NodeId, context: MembersReplyOptions): JsonObject {
+  const { rules, isIntendedVoter: isMeantToVote } = context;
   const record = findMemberById(view.membership, node);
   const health = findMemberHealth(view, node);
   const silentMs = health?.silentMs;
@@ -57,6 +75,7 @@ function buildMemberReply(
     last_contact_ms: silentMs ?? null,
     is_reachable: silentMs !== undefined && silentMs <= rules.silentMsMax,
     is_caught_up: health?.isBehindLog === false && lag <= rules.lagEntriesMax,
+    unhealthy_reason: describeProblem(view, node, context),
   };
 }
 

@@ -99,7 +99,8 @@ function clusterRoutes(options: MemberRouteDependencies): readonly Route<SystemF
       handle: async ({ state }) => {
         const isIntendedVoter = (member: NodeId): boolean | undefined => readDesiredMemberRole(state, member)?.isVoter;
         const { rules } = buildChangeDependencies(options);
-        const data = buildMembersReply(await fetchMembers(options.consensus), { rules, isIntendedVoter });
+        const view = await fetchMembers(options.consensus);
+        const data = buildMembersReply(view, { rules, isIntendedVoter, reports: options.consensus.status().reports });
         return { reply: { data: { ...data, recoveries: buildRecoveryHistoryReply(state) } } };
       },
     }),

@@ -1,0 +1,38 @@
+import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
+import { defaultRaftTimings } from '@lockstep/core/clocks/timings';
+import type { MemberHealth } from '@lockstep/core/members/members-view';
+import { getDefaultMembershipChangeRules } from '@lockstep/core/members/plan-change';
+import { expect, test } from 'vitest';
+import { buildMembersReply } from './member-replies.ts';
+
+const voters = [NodeId(1), NodeId(2), NodeId(3)];
+const lastIndex = LogIndex(50_000);
+
+test.each<[string, Partial<MemberHealth>, 'low' | 'full', number]>([
+  ['', {}, 'low', 1],
+  ['last contact was 9000 ms ago; the limit is 2000 ms', { silentMs: 9_000 }, 'low', 0],
+  ['40000 entries behind; the limit is 1000', { match: LogIndex(10_000) }, 'low', 0],
+  ['receiving a snapshot', { isBehindLog: true }, 'low', 0],
+  ['its disk is full', {}, 'full', 0],
+])('counts only healthy voters toward the failures left: "%s"', (reason, third, disk, left) => {
+  const healthy = { match: lastIndex, silentMs: 0, isBehindLog: false };
+  const view = {
+    leader: NodeId(1),
+    term: Term(1),
+    commit: lastIndex,
+    lastIndex,
+    membership: { voters, votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false },
+    isReady: true,
+    isChangePending: false,
+    health: voters.map((node) => ({ node, ...healthy, ...(node === 3 ? third : {}) })),
+  };
+  const reply = buildMembersReply(view, {
+    rules: getDefaultMembershipChangeRules(defaultRaftTimings),
+    isIntendedVoter: () => true,
+    reports: new Map([[NodeId(3), { disk }]]),
+  });
+  expect(reply).toMatchObject({
+    quorum: { failures_left: left },
+    members: [{ unhealthy_reason: '' }, { unhealthy_reason: '' }, { unhealthy_reason: reason }],
+  });
+});
