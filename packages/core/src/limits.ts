@@ -53,14 +53,18 @@ export const logCompactionIntervalEntries = 10_000;
 /** Number of bytes of applied entries that triggers a Raft log compaction. */
 export const logCompactionIntervalBytes: number = 64 * MiB;
 
-/** Entries retained after compaction, so that a briefly disconnected follower needs no snapshot (etcd: 5,000). */
-export const logEntriesRetainedAfterCompaction = 5_000;
+/**
+ * Maximum number and size of the applied entries that a node retains for lagging followers. They bound the time that a
+ * node needs to verify its log at startup. The disk budget usually sets a lower size.
+ */
+export const retainedLogEntriesMax = 500_000;
+export const retainedLogBytesMax: number = 2048 * MiB;
 
-/** Maximum size of the entries retained after compaction. */
-export const logBytesRetainedAfterCompaction: number = 32 * MiB;
+/** Size of the applied entries that a node retains however little disk space it has. */
+export const retainedLogBytesMin: number = 32 * MiB;
 
-/** The log's total size is sampled once per this many entries. The samples are used for size-based compaction. */
-export const logSizeSampleIntervalEntries = 64;
+/** The log is also compacted when it exceeds its retained size by this fraction, so that a small limit is kept. */
+export const retainedLogExcessRatioMax = 0.25;
 
 /**
  * Number of election timeouts that a node waits before campaigning if it is sealed or its disk is unhealthy. The delay

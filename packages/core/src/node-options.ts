@@ -1,9 +1,10 @@
 import type { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import type { AutopilotHost } from './autopilot/autopilot.ts';
 import type { ClusterHealth } from './autopilot/autopilot-state.ts';
-import type { CompactionPolicy } from './state/compaction.ts';
+import type { CompactionPolicy, LogSpaceLimits, LogSpaceUsage } from './state/compaction.ts';
 import type { DiskSpace } from './disk/free-space.ts';
 import type { RaftNodeLoad } from './driver/node-load.ts';
+import type { LogSizeIndex } from './log/log-sizes.ts';
 import type { LogStore, StoredLog } from './log/log-store.ts';
 import type { PeerTermAndCommitIndexStore } from './members/member-reports.ts';
 import type { BootstrapMember } from './members/bootstrap.ts';
@@ -43,6 +44,10 @@ export interface NodeOptions {
   readonly onFatal: (error: unknown) => void;
   readonly timings?: Partial<RaftTimings>;
   readonly compaction?: CompactionPolicy;
+  /** Sizes of the stored entries. If omitted, only entries that are applied from now on count toward the log's size. */
+  readonly logSizes?: LogSizeIndex;
+  /** Returns the log's share of the disk. Called once per tick. If omitted, only `compaction` limits the log. */
+  readonly planLogSpace?: (usage: LogSpaceUsage) => LogSpaceLimits;
   readonly raftLimits?: RaftLimits;
   /** Factory for the Raft core, for example to add tracing. Defaults to a plain `Raft`. */
   readonly newRaft?: (options: RaftOptions) => Raft;
@@ -103,6 +108,8 @@ export interface NodeStatusWithMetrics extends NodeStatus {
   readonly proposalsForwarded: number;
   readonly outcomesUnknown: number;
   readonly compactions: number;
+  /** Estimated disk space of the log's entries. */
+  readonly logBytes: number;
   readonly snapshotsTaken: number;
   readonly snapshotsInstalled: number;
   readonly isDiskStalled: boolean;

@@ -55,6 +55,27 @@ test('aborts a writer that exceeds its estimate, without waiting for a measureme
   expect(reservation.signal.reason).toMatchObject({ code: 'disk-full' });
 });
 
+test.each([
+  ['a small state', { state: 10, free: 100_000 }, 512],
+  ['a large state', { state: 1_500, free: 100_000 }, 1_500],
+  ['a small disk', { state: 1_500, free: 968 }, 300],
+  ['a full disk', { state: 1_500, free: 10 }, 32],
+])('sizes the retained log for %s', (_name, { state, free }, retained) => {
+  const budget = new DiskBudget(64 * MiB);
+  budget.update([{ areas: ['log'], freeBytes: free * MiB }], state * MiB);
+  expect(budget.planLogSpace({ sizeBytes: 0, reclaimableBytes: 0 }).retainedBytes).toBe(retained * MiB);
+});
+
+test('gives the space of the retained log to a reservation, but not that of held entries', () => {
+  const budget = createBudget(668);
+  const usage = { sizeBytes: 300 * MiB, reclaimableBytes: 300 * MiB };
+  budget.planLogSpace({ ...usage, reclaimableBytes: 0 });
+  expect(() => budget.reserve('a snapshot', 780 * MiB)).toThrow('not enough disk space');
+  expect(budget.planLogSpace(usage)).toEqual({ retainedBytes: 300 * MiB, bytesMax: 675 * MiB });
+  budget.reserve('a snapshot', 780 * MiB);
+  expect(budget.planLogSpace(usage)).toEqual({ retainedBytes: 40 * MiB, bytesMax: 90 * MiB });
+});
+
 test('accounts for each file system separately', () => {
   const budget = new DiskBudget(64 * MiB);
   const measure = (logMiB: number): void =>

@@ -1,5 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { bulkWriteMarginRatio } from './limits.ts';
+import { retainedLogBytesMin } from '@lockstep/core/limits';
+import type { LogSpaceLimits, LogSpaceUsage } from '@lockstep/core/state/compaction';
+import { bulkWriteMarginRatio, heldLogSpaceRatio, retainedLogSpaceRatio, wantedLogBytesMin } from './limits.ts';
 
 /** A part of the data directory that may have its own file system. `data` is the directory itself. */
 export type DiskArea = 'data' | 'state' | 'log' | 'restores';
@@ -39,7 +41,8 @@ interface Claim {
 
 /**
  * Divides a node's free disk space among its bulk writers, so that together they leave `stopBytes` free on each file
- * system. Space is unlimited until the first call of `update`.
+ * system. The retained log gets a share of the rest, and yields to reservations. Space is unlimited until the first
+ * call of `update`.
  */
 export class DiskBudget {
   /** Free space that bulk writers must leave. */
@@ -47,6 +50,9 @@ export class DiskBudget {
   readonly #claims = new Set<Claim>();
   /** The last measurement, less the bytes that were recorded as written since. */
   #fileSystems: { readonly areas: readonly DiskArea[]; freeBytes: number }[] = [];
+  /** Bytes that the log would give up for a reservation. */
+  #reclaimableLogBytes = 0;
+  #stateBytes = 0;
 
   /** @param stopBytes - Free space below which the node refuses client writes (`disk.stop_free_bytes`). */
   constructor(stopBytes = 0) {
@@ -86,8 +92,28 @@ export class DiskBudget {
     return sumUnwrittenBytes([...this.#claims]);
   }
 
+  /** Size of the state on disk at the last measurement. */
+  get stateBytes(): number {
+    return this.#stateBytes;
+  }
+
+  /** Records the log's disk usage, and returns its share of the space that is neither reserved nor must stay free. */
+  planLogSpace({ sizeBytes, reclaimableBytes }: LogSpaceUsage): LogSpaceLimits {
+    this.#reclaimableLogBytes = Math.max(0, Math.min(reclaimableBytes, sizeBytes - retainedLogBytesMin));
+    const { areas = [], freeBytes = Number.POSITIVE_INFINITY } = this.#findFileSystem('log') ?? {};
+    const reservedBytes = sumUnwrittenBytes([...this.#claims].filter(({ area }) => areas.includes(area)));
+    const spareBytes = freeBytes + sizeBytes - this.#floorBytes - reservedBytes;
+    // Beyond the size of the state, a snapshot is cheaper than the entries.
+    const wantedBytes = Math.max(wantedLogBytesMin, this.#stateBytes);
+    return {
+      retainedBytes: Math.max(retainedLogBytesMin, Math.min(wantedBytes, spareBytes * retainedLogSpaceRatio)),
+      bytesMax: Math.max(retainedLogBytesMin, spareBytes * heldLogSpaceRatio),
+    };
+  }
+
   /** Records a measurement, and aborts the reservations on each file system that is almost full. */
-  update(fileSystems: readonly FileSystemSpace[]): void {
+  update(fileSystems: readonly FileSystemSpace[], stateBytes = 0): void {
+    this.#stateBytes = stateBytes;
     this.#fileSystems = fileSystems.map((fileSystem) => ({ ...fileSystem }));
     this.#abortAtFloor();
   }
@@ -101,7 +127,8 @@ export class DiskBudget {
     if (fileSystem === undefined) return;
     const others = [...this.#claims].filter((other) => other !== claim && fileSystem.areas.includes(other.area));
     const reservedBytes = sumUnwrittenBytes(others);
-    if (neededBytes <= fileSystem.freeBytes - this.#floorBytes - reservedBytes) return;
+    const reclaimableBytes = fileSystem.areas.includes('log') ? this.#reclaimableLogBytes : 0;
+    if (neededBytes <= fileSystem.freeBytes + reclaimableBytes - this.#floorBytes - reservedBytes) return;
     const reserved = reservedBytes === 0 ? '' : ` and ${formatSize(reservedBytes)} are reserved for other operations`;
     throw new LockstepError(
       'disk-full',

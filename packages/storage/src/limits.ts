@@ -117,3 +117,22 @@ export const scrubPollIntervalMs = 2_000;
  * make the node refuse client writes.
  */
 export const bulkWriteMarginRatio: number = 1 / 16;
+
+/**
+ * Size of the log that a node retains even for a small state, if it has the space. It covers a restart of one or two
+ * minutes at the highest measured write rate.
+ */
+export const wantedLogBytesMin: number = 512 * MiB;
+
+/** Share of the spare disk space that the retained log may use. The rest lets writers start before the log shrinks. */
+export const retainedLogSpaceRatio: number = 1 / 3;
+
+/** Share of the spare disk space that the log may use while a snapshot transfer holds it. */
+export const heldLogSpaceRatio: number = 3 / 4;
+
+/**
+ * Size of the newest table files that are verified before the state opens after a crash. It covers the last flush and
+ * compaction. The other files are verified in the background, at `deferredTableCheckBytesPerSecond`.
+ */
+export const tablesCheckedAfterCrashBytes: number = 64 * MiB;
+export const deferredTableCheckBytesPerSecond: number = 64 * MiB;

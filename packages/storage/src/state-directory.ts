@@ -1,4 +1,4 @@
-import { mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises';
+import { mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
@@ -12,6 +12,7 @@ import {
   levelDbTableFileBytes,
   levelDbWriteBufferBytes,
 } from './limits.ts';
+import { checkTablesAfterCrash } from './table-check.ts';
 import { digestBytes } from './state-record-hasher.ts';
 import {
   appliedIndexStorageKey,
@@ -38,6 +39,7 @@ import {
 // - damaged: corruption marker, present until the state is replaced
 // - set-aside/: the quarantined corrupt database
 // - closed: clean shutdown marker, which lets the next open skip verifying table files
+// - unchecked: the table files that have not been verified since a crash; see table-check.ts
 // - snapshots/: Raft snapshots
 
 export type StateDatabase = Level<string, Uint8Array>;
@@ -87,10 +89,9 @@ export async function openCurrentDatabase(directory: string, clusterId: string):
   const number = (await readPointer(directory)) ?? (await createFirstPointer(directory));
   await removeStaleDatabases(directory, number);
   const path = getDatabaseDirectory(directory, number);
-  // Some corruption makes LevelDB abort the process, so verify the table files after an unclean shutdown. Doing so on
-  // every start would be too slow.
-  const tables = (await consumeCleanShutdownMarker(directory)) ? 'skip' : 'check';
-  await scanLevelDb(path, { gapBetweenLogs: 'accept', tables });
+  const wasClosed = await consumeCleanShutdownMarker(directory);
+  const { tables } = await scanLevelDb(path, { gapBetweenLogs: 'accept', tables: 'skip' });
+  if (!wasClosed) await checkTablesAfterCrash(path, tables);
   await quarantineLogsAfterGap(path);
   const database = await openDatabase(path, { isShared: true });
   try {
@@ -122,6 +123,23 @@ export async function inspectCurrentDatabase(directory: string, clusterId: strin
   } finally {
     await database.close();
   }
+}
+
+/**
+ * Returns the disk space of the largest database in the state directory, in bytes. While the state is being replaced,
+ * that is the best estimate of its size.
+ */
+export async function measureStateBytes(directory: string): Promise<number> {
+  const paths = (await listDatabaseNumbers(directory)).map((number) => getDatabaseDirectory(directory, number));
+  let largest = 0;
+  for (const path of [...paths, quarantineDirectory(directory)]) {
+    let bytes = 0;
+    // LevelDB deletes files at any time. One call at a time leaves the thread pool free for the log's writes.
+    for (const name of await readdir(path).catch(() => []))
+      bytes += (await stat(join(path, name)).catch(() => undefined))?.size ?? 0;
+    largest = Math.max(largest, bytes);
+  }
+  return largest;
 }
 
 /** Makes database `number` the active one by atomically and durably replacing the pointer file. */

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ChannelCredentials, Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -83,6 +83,20 @@ test('low disk space only warns, and writes resume when space is freed', async (
   await setFreeSpace(180 * MiB, 'full');
   await setFreeSpace(600 * MiB, 'low');
   expect(await readMetric('lockstep_disk_level')).toBe(1);
+});
+
+test('warns if a second copy of the state would not fit', async () => {
+  await setFreeSpace(1536 * MiB, 'ok');
+  // A sparse file stands in for 2 GiB of tables.
+  const file = join(node.config.dataDirectory, 'state', 'state-1', 'sparse');
+  writeFileSync(file, '');
+  truncateSync(file, 2048 * MiB);
+  await setFreeSpace(1536 * MiB, 'low');
+  expect(await readMetric('lockstep_state_size_bytes')).toBeGreaterThan(2048 * MiB);
+  expect(await readMetric('lockstep_disk_warn_bytes')).toBeGreaterThan(stopFreeBytes + 2560 * MiB);
+  expect(node.logged).toMatch(/"event":"disk-space","disk":"low","freeBytes":1610612736,.*"stateBytes":21\d{8}/);
+  rmSync(file);
+  await setFreeSpace(1536 * MiB, 'ok');
 });
 
 test('an exhausted disk rejects even deletes', async () => {

@@ -17,7 +17,7 @@ async function startMonitor(free: Record<string, number | Error>): Promise<{
   const events: string[] = [];
   const watch = await FreeSpaceMonitor.watch({
     directories: Object.keys(free),
-    warnBytes,
+    warnBytes: (directory) => (directory === 'large-state' ? 10 * warnBytes : warnBytes),
     stopBytes,
     freeBytes: async (directory) => {
       const found = free[directory] ?? 0;
@@ -59,6 +59,14 @@ test.each([
 
 test('uses the disk with the least free space', async () => {
   expect((await startMonitor({ a: 5_000, b: 399 })).watch.space).toMatchObject({ level: 'full', freeBytes: 399 });
+});
+
+test('warns about a disk below its own threshold, unless another is full', async () => {
+  const free = { a: 2_000, 'large-state': 9_000 };
+  const { watch, next } = await startMonitor(free);
+  expect(watch.space).toMatchObject({ level: 'low', freeBytes: 9_000, warnBytes: 10_000 });
+  Object.assign(free, { a: 399, 'large-state': 500 });
+  expect(await next()).toBe('full');
 });
 
 test('degrades immediately, but recovers only 10% above the threshold', async () => {

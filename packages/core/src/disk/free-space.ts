@@ -13,9 +13,10 @@ export interface DiskSpace {
 }
 
 export interface FreeSpaceMonitorOptions {
-  /** Directories to monitor. The lowest free space among them is reported. */
+  /** Directories to monitor. The one that is closest to its next threshold is reported. */
   readonly directories: readonly string[];
-  readonly warnBytes: number;
+  /** Returns the free space below which a directory is `low`. Called for each measurement. */
+  readonly warnBytes: (directory: string) => number;
   readonly stopBytes: number;
   /** Returns the bytes available to this process in a directory. Production uses `fs.statfs`. */
   readonly freeBytes: (directory: string) => Promise<number>;
@@ -37,9 +38,9 @@ export class FreeSpaceMonitor {
   #hasFailed = false;
 
   private constructor(options: FreeSpaceMonitorOptions) {
-    const { warnBytes, stopBytes } = options;
+    const { stopBytes } = options;
     this.#options = options;
-    this.#space = { level: 'ok', freeBytes: Number.MAX_SAFE_INTEGER, warnBytes, stopBytes };
+    this.#space = { level: 'ok', freeBytes: Number.MAX_SAFE_INTEGER, warnBytes: stopBytes, stopBytes };
   }
 
   /** Starts a monitor and resolves after its first measurement. */
@@ -63,7 +64,7 @@ export class FreeSpaceMonitor {
     const { directories, freeBytes, clock, log } = this.#options;
     try {
       const free = await Promise.all(directories.map((directory) => freeBytes(directory)));
-      this.#update(Math.min(...free));
+      this.#update(free);
       this.#options.onMeasured?.(this.#space, free);
       this.#hasFailed = false;
     } catch (cause) {
@@ -75,8 +76,15 @@ export class FreeSpaceMonitor {
     if (!this.#isStopped) this.#cancelTimer = clock.setTimer(freeSpaceCheckIntervalMs, () => void this.#measure());
   }
 
-  #update(freeBytes: number): void {
-    const { level: before, warnBytes, stopBytes } = this.#space;
+  #update(free: readonly number[]): void {
+    const { level: before, stopBytes } = this.#space;
+    const measured = this.#options.directories.map((directory, at) => ({
+      freeBytes: free[at] ?? 0,
+      warnBytes: this.#options.warnBytes(directory),
+    }));
+    const isAnyFull = Math.min(...free) < stopBytes * freeSpaceHysteresisFactor;
+    const rank = (space: (typeof measured)[number]): number => space.freeBytes / (isAnyFull ? 1 : space.warnBytes);
+    const { freeBytes, warnBytes } = measured.reduce((worst, space) => (rank(space) < rank(worst) ? space : worst));
     const level = nextLevel(before, freeBytes, { warnBytes, stopBytes });
     this.#space = { level, freeBytes, warnBytes, stopBytes };
     if (level !== before) this.#options.log('disk-space', { disk: level, freeBytes, warnBytes, stopBytes });

@@ -108,10 +108,12 @@ export class Driver {
     this.#offers = new FollowerSnapshotProvider(parts);
     this.#install = new SnapshotInstaller({ ...parts, pull: createSnapshotPuller(options, this.loop) });
     this.compaction = new LogCompactor({
+      ...options,
       ...parts,
       policy: options.compaction ?? defaultCompactionPolicy,
       floor: stored.snapshot.index,
       heldAt: () => this.state.heldAt() ?? this.#offers.heldAt(),
+      isHoldRequired: () => this.state.isRefetching,
       onCompacted: (snapshot) => this.#compacted(snapshot),
     });
     this.state = new StateCorruptionMonitor({ ...parts, install: this.#install, floor: () => this.compaction.floor });

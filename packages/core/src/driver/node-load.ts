@@ -26,7 +26,7 @@ interface CounterSources {
   readonly loop: Pick<RaftDriverLoop, 'turnCount' | 'lateTickCount'>;
   readonly feed: Pick<EntryApplier, 'applied'>;
   readonly proposals: Pick<ProposalQueue, 'waitingCount' | 'forwardedTotal' | 'unknownCount'>;
-  readonly compaction: Pick<LogCompactor, 'count'>;
+  readonly compaction: Pick<LogCompactor, 'count' | 'sizeBytes'>;
   readonly state: Pick<StateCorruptionMonitor, 'isRefetching' | 'refetchedCount'>;
 }
 
@@ -46,6 +46,7 @@ export function collectRaftDriverCounters({
   | 'proposalsForwarded'
   | 'outcomesUnknown'
   | 'compactions'
+  | 'logBytes'
   | 'isStateRefetching'
   | 'statesRefetched'
 > {
@@ -57,6 +58,7 @@ export function collectRaftDriverCounters({
     proposalsForwarded: proposals.forwardedTotal,
     outcomesUnknown: proposals.unknownCount,
     compactions: compaction.count,
+    logBytes: compaction.sizeBytes,
     isStateRefetching: state.isRefetching,
     statesRefetched: state.refetchedCount,
   };

@@ -3,25 +3,26 @@
  * zlib has only CRC-32.
  */
 export function crc32c(bytes: Uint8Array, from: number, until: number): number {
-  let crc = 0xffff_ffff;
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const table = tables;
+  let crc = -1;
   let at = from;
-  for (; at + 4 <= until; at += 4) {
-    // Process four bytes at a time (slicing-by-4). This is three times as fast, which matters for files of up to 64
-    // MiB.
-    crc ^=
-      (readByte(bytes, at) |
-        (readByte(bytes, at + 1) << 8) |
-        (readByte(bytes, at + 2) << 16) |
-        (readByte(bytes, at + 3) << 24)) >>>
-      0;
+  // Process eight bytes at a time (slicing-by-8), in signed 32-bit arithmetic. A node checks its whole log at startup.
+  for (; at + 8 <= until; at += 8) {
+    const low = crc ^ view.getInt32(at, true);
+    const high = view.getInt32(at + 4, true);
     crc =
-      lookup(768 + (crc & 255)) ^
-      lookup(512 + ((crc >>> 8) & 255)) ^
-      lookup(256 + ((crc >>> 16) & 255)) ^
-      lookup(crc >>> 24);
+      (table[1792 + (low & 255)] ?? 0) ^
+      (table[1536 + ((low >>> 8) & 255)] ?? 0) ^
+      (table[1280 + ((low >>> 16) & 255)] ?? 0) ^
+      (table[1024 + (low >>> 24)] ?? 0) ^
+      (table[768 + (high & 255)] ?? 0) ^
+      (table[512 + ((high >>> 8) & 255)] ?? 0) ^
+      (table[256 + ((high >>> 16) & 255)] ?? 0) ^
+      (table[high >>> 24] ?? 0);
   }
-  for (; at < until; at++) crc = lookup((crc ^ readByte(bytes, at)) & 255) ^ (crc >>> 8);
-  return (crc ^ 0xffff_ffff) >>> 0;
+  for (; at < until; at++) crc = (table[(crc ^ view.getUint8(at)) & 255] ?? 0) ^ (crc >>> 8);
+  return ~crc >>> 0;
 }
 
 /** Recovers the original CRC from the masked form that LevelDB stores (rotated, plus a constant). */
@@ -32,8 +33,8 @@ export function unmaskCrc(masked: number): number {
 
 const tables = buildCastagnoliTables();
 
-function buildCastagnoliTables(): Uint32Array {
-  const table = new Uint32Array(4 * 256);
+function buildCastagnoliTables(): Int32Array {
+  const table = new Int32Array(8 * 256);
   for (let value = 0; value < 256; value++) {
     let crc = value;
     for (let bit = 0; bit < 8; bit++) crc = (crc & 1) === 1 ? (crc >>> 1) ^ 0x82f6_3b78 : crc >>> 1;
@@ -44,12 +45,4 @@ function buildCastagnoliTables(): Uint32Array {
     table[at] = (table[previous & 255] ?? 0) ^ (previous >>> 8);
   }
   return table;
-}
-
-function lookup(at: number): number {
-  return tables[at] ?? 0;
-}
-
-function readByte(bytes: Uint8Array, at: number): number {
-  return bytes[at] ?? 0;
 }

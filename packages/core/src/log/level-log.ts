@@ -29,6 +29,7 @@ import {
   type LogMeta,
   logMetadataStorageKey,
 } from './log-records.ts';
+import type { LogSizeIndex } from './log-sizes.ts';
 import type { LogStore, StoredLog } from './log-store.ts';
 import { type SyncedLogState, SyncedLogStateFile } from './synced-log-state-file.ts';
 import { scanLevelDb } from './scan-leveldb.ts';
@@ -72,6 +73,7 @@ export const defaultLogStorageTuning: LogStorageTuning = {
 
 export interface OpenedLog {
   readonly stored: StoredLog;
+  readonly sizes: LogSizeIndex;
   readonly store: LogStore;
   readonly identity: LogIdentity;
 }
@@ -123,7 +125,7 @@ async function validateAndOpen(options: LevelLogOptions): Promise<OpenedLog> {
     const reclaimer = new LevelDbSpaceReclaimer(database, layout.reclaimBytesMin);
     const parts = { database, recordSize, marker, meta: header.meta, recovered, reclaimer };
     const store = new LevelDbLogStore({ ...parts, onFatal, now, onSync });
-    return { stored: recovered.stored, store, identity: header.meta.identity };
+    return { stored: recovered.stored, sizes: recovered.sizes, store, identity: header.meta.identity };
   } catch (error) {
     await marker?.close();
     await database.close();

@@ -44,7 +44,14 @@ export const levelDbBlockBytes = 4096;
 export const logRecordsDeletedPerBatchMax = 512;
 
 /** Disk space is reclaimed once deleted log records occupy this many bytes. */
-export const diskReclaimThresholdBytes: number = 256 * MiB;
+export const diskReclaimThresholdBytes: number = 32 * MiB;
+
+/** The log's size is sampled after this many entries or bytes, whichever comes first. */
+export const logSizeSampleIntervalEntries = 256;
+export const logSizeSampleIntervalBytes: number = 256 * KiB;
+
+/** Estimated disk space of an entry beyond its data: the record's header, its key and LevelDB's index. */
+export const storedEntryOverheadBytes = 48;
 
 /** Records read per LevelDB iterator call. Balances the cost of thread switches against reading too far ahead. */
 export const logRecordsPerRead = 64;

@@ -4,6 +4,7 @@ import type { Entry, HardState } from '../raft/types.ts';
 import { logRecoveryBytesPerRead, logRecoveryRecordsPerRead, cachedLogTailBytesMax } from './limits.ts';
 import { decodeLogRecord } from './entry-records.ts';
 import { createCorruptionError, LogEntryKeyEncoder, decodeLogIndexFromKey, type LogMeta } from './log-records.ts';
+import { LogSizeIndex } from './log-sizes.ts';
 import type { StoredLog } from './log-store.ts';
 import type { SyncedLogState } from './synced-log-state-file.ts';
 
@@ -17,6 +18,7 @@ export interface RecoveredLog {
   readonly lastTerm: Term;
   /** First index of each record, ascending. The first record may include compacted entries. */
   readonly starts: readonly number[];
+  readonly sizes: LogSizeIndex;
   /** Start indexes of compacted records that were not yet deleted when the process exited. */
   readonly pendingDeletes: readonly number[];
 }
@@ -60,6 +62,7 @@ export async function recoverLog(
     lastChecksum: scan.lastChecksum,
     lastTerm: scan.lastTerm,
     starts: scan.starts,
+    sizes: scan.sizes,
     pendingDeletes: await listRecordsBefore(database, from),
   };
 }
@@ -83,6 +86,7 @@ export async function forEachLogEntryAfter(
 class LogScan {
   readonly termRuns: { firstIndex: LogIndex; term: Term }[] = [];
   readonly starts: number[] = [];
+  readonly sizes: LogSizeIndex;
   lastIndex: number;
   lastTerm: Term;
   lastChecksum: number;
@@ -91,6 +95,7 @@ class LogScan {
   #tailBytes = 0;
 
   constructor(meta: LogMeta) {
+    this.sizes = new LogSizeIndex(meta.snapshot.index);
     this.lastIndex = meta.snapshot.index;
     this.lastTerm = meta.snapshot.term;
     this.lastChecksum = meta.chain;
@@ -117,6 +122,7 @@ class LogScan {
     if (this.termRuns.at(-1)?.term !== term) this.termRuns.push({ firstIndex: index, term });
     this.lastIndex = index;
     this.lastTerm = term;
+    this.sizes.add(entry);
     this.#addToTail(entry);
   }
 

@@ -14,9 +14,16 @@ export interface ScannedFile {
   readonly tornTailAt: number | undefined;
 }
 
+export interface TableFile {
+  readonly name: string;
+  readonly bytes: number;
+}
+
 export interface LevelDbScan {
   /** The write-ahead log files, oldest first. */
   readonly files: readonly ScannedFile[];
+  /** The table files in use, newest first. */
+  readonly tables: readonly TableFile[];
 }
 
 export interface LevelDbScanOptions {
@@ -56,20 +63,20 @@ export async function scanLevelDb(directory: string, rules: LevelDbScanOptions):
     files.push({ file: scanned.file, records: scanned.records, tornTailAt: scanned.tornTailAt });
   }
   const current = await readCurrentManifestName(directory, names);
+  let tables: readonly TableFile[] = [];
   for (const name of names.filter((name) => /^MANIFEST-\d+$/.test(name))) {
     const { file, edits } = await scanFile(join(directory, name), 'manifest');
-    if (name === current && rules.tables === 'check') await scanTables(directory, { file, edits });
+    if (name === current) tables = listTableFiles(file, edits);
   }
-  return { files };
+  if (rules.tables === 'check')
+    for (const { name, bytes } of tables) await scanLevelDbTable(join(directory, name), bytes);
+  return { files, tables };
 }
 
-async function scanTables(
-  directory: string,
-  manifest: { readonly file: string; readonly edits: readonly Uint8Array[] },
-): Promise<void> {
-  for (const [number, size] of listLiveTables(manifest.file, manifest.edits)) {
-    await scanLevelDbTable(join(directory, `${String(number).padStart(6, '0')}.ldb`), size);
-  }
+function listTableFiles(manifest: string, edits: readonly Uint8Array[]): readonly TableFile[] {
+  return [...listLiveTables(manifest, edits)]
+    .toSorted(([a], [b]) => b - a)
+    .map(([number, bytes]) => ({ name: `${String(number).padStart(6, '0')}.ldb`, bytes }));
 }
 
 /**

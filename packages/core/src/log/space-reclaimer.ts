@@ -16,6 +16,8 @@ export class LevelDbSpaceReclaimer {
    */
   #thresholdBytes: number;
   #running: Promise<void> | undefined;
+  /** Last index of the deleted records that have not been considered yet. */
+  #pendingLast: number | undefined;
 
   constructor(database: LogDatabase, bytesMin: number) {
     this.#database = database;
@@ -24,12 +26,13 @@ export class LevelDbSpaceReclaimer {
   }
 
   /**
-   * Compacts the deleted records through index `last` if their size has reached the threshold. Returns at once if a
-   * compaction is running. Rejects if LevelDB fails.
+   * Compacts the deleted records through index `last` if their size has reached the threshold. If a
+   * compaction is running, returns at once, and another one follows it. Rejects if LevelDB fails.
    */
   async reclaimThrough(last: number): Promise<void> {
+    this.#pendingLast = last;
     if (this.#running !== undefined) return;
-    this.#running = this.#reclaim(last);
+    this.#running = this.#reclaimPending();
     try {
       await this.#running;
     } finally {
@@ -40,6 +43,14 @@ export class LevelDbSpaceReclaimer {
   /** Resolves when no compaction is running. */
   async waitUntilIdle(): Promise<void> {
     await this.#running?.catch(() => undefined);
+  }
+
+  async #reclaimPending(): Promise<void> {
+    while (this.#pendingLast !== undefined) {
+      const last = this.#pendingLast;
+      this.#pendingLast = undefined;
+      await this.#reclaim(last);
+    }
   }
 
   async #reclaim(last: number): Promise<void> {

@@ -18,6 +18,11 @@ export class MembershipHistory {
     return this.#last.index;
   }
 
+  /** Lowest index whose membership is known. */
+  get firstIndex(): LogIndex {
+    return (this.#changes[0] ?? this.#last).index;
+  }
+
   get #last(): { readonly index: LogIndex; readonly membership: Membership } {
     const last = this.#changes.at(-1);
     if (last === undefined) throw new Error('invariant broken: a membership history is never empty');

@@ -3,15 +3,17 @@ import type { EntryApplier } from './apply-feed.ts';
 import {
   logCompactionIntervalBytes,
   logCompactionIntervalEntries,
-  logSizeSampleIntervalEntries,
-  logBytesRetainedAfterCompaction,
-  logEntriesRetainedAfterCompaction,
+  retainedLogBytesMax,
+  retainedLogEntriesMax,
+  retainedLogExcessRatioMax,
 } from '../limits.ts';
+import { LogSizeIndex } from '../log/log-sizes.ts';
 import type { LogStore } from '../log/log-store.ts';
 import type { MembershipHistory } from '../members/membership-history.ts';
+import type { NodeOptions } from '../node-options.ts';
 import type { Entry, SnapshotMeta } from '../raft/types.ts';
 
-/** Thresholds for log compaction, and how many recent entries to keep. The simulator uses small values. */
+/** Thresholds for log compaction, and the most entries to keep. The simulator uses small values. */
 export interface CompactionPolicy {
   readonly everyEntries: number;
   readonly everyBytes: number;
@@ -22,11 +24,28 @@ export interface CompactionPolicy {
 export const defaultCompactionPolicy: CompactionPolicy = {
   everyEntries: logCompactionIntervalEntries,
   everyBytes: logCompactionIntervalBytes,
-  tailEntries: logEntriesRetainedAfterCompaction,
-  tailBytes: logBytesRetainedAfterCompaction,
+  tailEntries: retainedLogEntriesMax,
+  tailBytes: retainedLogBytesMax,
 };
 
-export interface LogCompactorOptions {
+/** The log's disk usage, in bytes. */
+export interface LogSpaceUsage {
+  readonly sizeBytes: number;
+  /** The part that a compaction could discard now. */
+  readonly reclaimableBytes: number;
+}
+
+/** The log's share of the disk, in bytes. */
+export interface LogSpaceLimits {
+  /** Size of the applied entries to retain for lagging followers. */
+  readonly retainedBytes: number;
+  /** Size up to which the log may grow while a snapshot transfer holds it. */
+  readonly bytesMax: number;
+}
+
+const unlimitedSpace: LogSpaceLimits = { retainedBytes: Number.POSITIVE_INFINITY, bytesMax: Number.POSITIVE_INFINITY };
+
+export interface LogCompactorOptions extends Pick<NodeOptions, 'logSizes' | 'planLogSpace'> {
   readonly store: LogStore;
   readonly feed: EntryApplier;
   readonly memberships: MembershipHistory;
@@ -35,6 +54,8 @@ export interface LogCompactorOptions {
   readonly floor: LogIndex;
   /** Returns the highest index that may be compacted during snapshot transfers, or undefined for no limit. */
   readonly heldAt: () => LogIndex | undefined;
+  /** Whether this node needs the held entries itself, so that they must be kept even if space is short. */
+  readonly isHoldRequired: () => boolean;
   readonly enter: (run: () => void) => void;
   readonly onCompacted: (snapshot: SnapshotMeta) => void;
 }
@@ -42,26 +63,27 @@ export interface LogCompactorOptions {
 /**
  * Discards old log entries. It keeps:
  * - entries that the state machine has not durably applied;
- * - entries that follow a snapshot being transferred;
- * - recent entries, for briefly disconnected followers.
+ * - entries that follow a snapshot being transferred, while they fit on the disk;
+ * - recent entries, so that a follower that restarts needs no snapshot. Every node keeps them, since any may lead.
  */
 export class LogCompactor {
   readonly #options: LogCompactorOptions;
   #floor: LogIndex;
   #synced: LogIndex = LogIndex(0);
-  #bytes = 0;
   #isRunning = false;
-  /**
-   * Running total of applied bytes, sampled at regular log indexes. Used to limit the size of the log kept after
-   * compaction.
-   */
-  readonly #sizes: { readonly index: LogIndex; readonly bytesBefore: number }[] = [];
-  #bytesTotal = 0;
+  #sizes: LogSizeIndex;
   count = 0;
 
   constructor(options: LogCompactorOptions) {
     this.#options = options;
     this.#floor = options.floor;
+    this.#sizes = options.logSizes ?? new LogSizeIndex(options.floor);
+    this.#sizes.dropThrough(options.floor);
+  }
+
+  /** Estimated disk space of the log, in bytes. Entries that arrived since the start count once they are applied. */
+  get sizeBytes(): number {
+    return this.#sizes.getBytesAfter(this.#floor);
   }
 
   /** Index of the last compacted entry, including any compaction in progress. */
@@ -80,26 +102,32 @@ export class LogCompactor {
   }
 
   applied(entries: readonly Entry[]): void {
-    for (const entry of entries) {
-      if (entry.index % logSizeSampleIntervalEntries === 0)
-        this.#sizes.push({ index: entry.index, bytesBefore: this.#bytesTotal });
-      this.#bytesTotal += entry.data.length;
-      this.#bytes += entry.data.length;
-    }
+    for (const entry of entries) this.#sizes.add(entry);
   }
 
   logReset(index: LogIndex): void {
     this.#floor = index;
-    this.#sizes.length = 0;
-    this.#bytes = 0;
+    this.#sizes = new LogSizeIndex(index);
   }
 
   /** Compacts if a policy threshold is reached. Call once per tick. */
   maybeCompact(): void {
-    const { feed, policy } = this.#options;
+    const { feed, policy, memberships, planLogSpace, isHoldRequired } = this.#options;
+    const { sizeBytes } = this;
+    const limit = this.#getCompactionLimit();
+    const reclaimableBytes = sizeBytes - this.#sizes.getBytesAfter(limit);
+    const limits = planLogSpace?.({ sizeBytes, reclaimableBytes }) ?? unlimitedSpace;
+    const retainedBytes = Math.min(policy.tailBytes, limits.retainedBytes);
     const isDue =
-      feed.applied - this.#floor >= policy.everyEntries + policy.tailEntries || this.#bytes >= policy.everyBytes;
-    if (isDue) this.#compactTo(Math.min(this.#getCompactionLimit(), feed.applied - this.#tailEntries()));
+      feed.applied - this.#floor >= policy.everyEntries + policy.tailEntries ||
+      sizeBytes - retainedBytes >= Math.min(policy.everyBytes, retainedBytes * retainedLogExcessRatioMax);
+    if (!isDue) return;
+    const target = Math.max(feed.applied - policy.tailEntries, this.#sizes.findIndexKeeping(retainedBytes));
+    if (sizeBytes <= limits.bytesMax || isHoldRequired()) return this.#compactTo(Math.min(limit, target));
+    // The log does not fit on the disk. If the held entries alone are too many, their follower needs another snapshot.
+    const highest = sizeBytes - reclaimableBytes > limits.bytesMax ? this.#getCompactionLimit(() => undefined) : limit;
+    // Do not wait for `target` to reach an index whose membership is known.
+    this.#compactTo(Math.min(highest, Math.max(target, memberships.firstIndex)));
   }
 
   /** Compacts the log immediately, without keeping recent entries for followers. Returns the last compacted index. */
@@ -108,17 +136,11 @@ export class LogCompactor {
     return this.#floor;
   }
 
-  #getCompactionLimit(): number {
-    const { feed, heldAt } = this.#options;
+  #getCompactionLimit(heldAt = this.#options.heldAt): number {
+    const { feed } = this.#options;
     // Do not compact past the log's commit index (`feed.known`). Just after a snapshot is installed, the applied index
     // can be ahead of the log.
     return Math.min(this.#synced, feed.applied, feed.known, heldAt() ?? Number.POSITIVE_INFINITY);
-  }
-
-  #tailEntries(): number {
-    const { policy, feed } = this.#options;
-    const tooOld = this.#sizes.findLast((size) => this.#bytesTotal - size.bytesBefore > policy.tailBytes);
-    return tooOld === undefined ? policy.tailEntries : Math.min(policy.tailEntries, feed.applied - tooOld.index);
   }
 
   #compactTo(target: number): void {
@@ -131,15 +153,13 @@ export class LogCompactor {
     const snapshot: SnapshotMeta = { id: '', index, term: this.#options.feed.termAt(index), membership };
     this.#isRunning = true;
     this.#floor = index;
-    this.#bytes = 0;
+    this.#sizes.dropThrough(index);
     this.#options.store.compact(snapshot, () => this.#options.enter(() => this.#compacted(snapshot)));
   }
 
   #compacted(snapshot: SnapshotMeta): void {
     this.#isRunning = false;
     this.count++;
-    const keep = this.#sizes.findIndex((size) => size.index > snapshot.index);
-    this.#sizes.splice(0, keep === -1 ? this.#sizes.length : keep);
     this.#options.onCompacted(snapshot);
   }
 }

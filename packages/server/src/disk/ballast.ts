@@ -3,10 +3,18 @@ import { open, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DiskSpace } from '@lockstep/core/disk/free-space';
 import { syncDirectory } from '@lockstep/core/log/sync-directory';
+import type { DiskBudget, DiskReservation } from '@lockstep/storage/disk-budget';
 import type { Logger } from '../telemetry/log.ts';
 import { ballastFileChunkBytes, freeSpaceToBallastSizeRatioMin } from './limits.ts';
 
 export const ballastFileName = 'ballast';
+
+interface BallastFileOptions {
+  readonly directory: string;
+  readonly bytes: number;
+  readonly diskBudget: DiskBudget;
+  readonly log: Logger;
+}
 
 /**
  * A filler file that reserves disk space. An operator can delete it on a full disk to make room for cleanup. It is
@@ -15,13 +23,15 @@ export const ballastFileName = 'ballast';
 export class BallastFile {
   readonly #directory: string;
   readonly #bytes: number;
+  readonly #diskBudget: DiskBudget;
   readonly #log: Logger;
   #creation: Promise<void> | undefined;
   #isClosed = false;
 
-  constructor(options: { readonly directory: string; readonly bytes: number; readonly log: Logger }) {
+  constructor(options: BallastFileOptions) {
     this.#directory = options.directory;
     this.#bytes = options.bytes;
+    this.#diskBudget = options.diskBudget;
     this.#log = options.log;
   }
 
@@ -31,7 +41,8 @@ export class BallastFile {
    */
   maybeCreate({ level, freeBytes, warnBytes }: DiskSpace): void {
     if (this.#bytes === 0 || this.#isClosed || this.#creation !== undefined) return;
-    if (level !== 'ok' || freeBytes < warnBytes + freeSpaceToBallastSizeRatioMin * this.#bytes) return;
+    const unreservedBytes = freeBytes - this.#diskBudget.reservedBytes;
+    if (level !== 'ok' || unreservedBytes < warnBytes + freeSpaceToBallastSizeRatioMin * this.#bytes) return;
     this.#creation = this.#create()
       // The ballast file is optional, so the node continues without it.
       .catch((cause: unknown) => this.#log.error('ballast-failed', { error: String(cause) }))
@@ -48,21 +59,29 @@ export class BallastFile {
     const path = join(this.#directory, ballastFileName);
     if (await fileExists(path)) return;
     const tempPath = `${path}.new`;
-    const file = await open(tempPath, 'w', 0o600);
+    using reservation = this.#diskBudget.reserve('the ballast file', this.#bytes, 'data');
     try {
-      for (let written = 0; written < this.#bytes && !this.#isClosed; ) {
-        const length = Math.min(ballastFileChunkBytes, this.#bytes - written);
-        // Write random bytes, because a file system may compress zeros or store them sparsely.
-        written += (await file.write(randomBytes(length))).bytesWritten;
-        await file.datasync();
-      }
+      await this.#fill(tempPath, reservation);
+      if (this.#isClosed) return;
+      await rename(tempPath, path);
     } finally {
-      await file.close();
+      await rm(tempPath, { force: true });
     }
-    if (this.#isClosed) return await rm(tempPath, { force: true });
-    await rename(tempPath, path);
     await syncDirectory(this.#directory);
     this.#log.info('ballast-created', { file: path, bytes: this.#bytes });
+  }
+
+  async #fill(path: string, reservation: DiskReservation): Promise<void> {
+    await using file = await open(path, 'w', 0o600);
+    for (let written = 0; written < this.#bytes && !this.#isClosed; ) {
+      reservation.signal.throwIfAborted();
+      const length = Math.min(ballastFileChunkBytes, this.#bytes - written);
+      // Write random bytes, because a file system may compress zeros or store them sparsely.
+      const { bytesWritten } = await file.write(randomBytes(length));
+      await file.datasync();
+      written += bytesWritten;
+      reservation.recordWritten(bytesWritten);
+    }
   }
 }
 

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { NodeId } from '@lockstep/contract/ids';
 import type { DiskSpace } from '@lockstep/core/disk/free-space';
+import { DiskBudget } from '@lockstep/storage/disk-budget';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { createLogger } from '../telemetry/log.ts';
 import { BallastFile, ballastFileName } from './ballast.ts';
@@ -65,15 +66,16 @@ describe('quarantine file', () => {
 
 describe('ballast file', () => {
   const bytes = 1_500_000;
+  const diskBudget = new DiskBudget();
   const space = (freeBytes: number): DiskSpace => ({ level: 'ok', freeBytes, warnBytes: 1_000, stopBytes: 500 });
   const enough = 1_000 + freeSpaceToBallastSizeRatioMin * bytes;
 
   test('is created only if twice its size is free above the warning threshold', async () => {
-    const ballast = new BallastFile({ directory, bytes, log });
+    const ballast = new BallastFile({ directory, bytes, diskBudget, log });
     ballast.maybeCreate(space(enough - 1));
     await ballast.close();
     expect(readdirSync(directory)).toEqual([]);
-    const another = new BallastFile({ directory, bytes, log });
+    const another = new BallastFile({ directory, bytes, diskBudget, log });
     another.maybeCreate(space(enough));
     await expect.poll(() => existsSync(join(directory, ballastFileName)), { timeout: 5_000 }).toBe(true);
     expect(readFileSync(join(directory, ballastFileName)).length).toBe(bytes);
@@ -82,21 +84,31 @@ describe('ballast file', () => {
   });
 
   test('is not created if its size is zero', async () => {
-    const ballast = new BallastFile({ directory, bytes: 0, log });
+    const ballast = new BallastFile({ directory, bytes: 0, diskBudget, log });
     ballast.maybeCreate(space(2 ** 40));
     await ballast.close();
     expect(readdirSync(directory)).toEqual([]);
   });
 
   test('leaves no partial file if the node stops during creation', async () => {
-    const ballast = new BallastFile({ directory, bytes: 200 * bytes, log });
+    const ballast = new BallastFile({ directory, bytes: 200 * bytes, diskBudget, log });
     ballast.maybeCreate(space(2 ** 40));
     await ballast.close();
     expect(readdirSync(directory)).toEqual([]);
   });
 
+  test('stops and leaves no partial file if the disk fills up during creation', async () => {
+    const shrinking = new DiskBudget(500);
+    const ballast = new BallastFile({ directory, bytes: 200 * bytes, diskBudget: shrinking, log });
+    ballast.maybeCreate(space(2 ** 40));
+    await expect.poll(() => shrinking.reservedBytes, { interval: 1 }).toBeGreaterThan(0);
+    shrinking.update([{ areas: ['data'], freeBytes: 500 }]);
+    await expect.poll(() => logged.join()).toContain('not enough disk space to continue with the ballast file');
+    expect([readdirSync(directory), shrinking.reservedBytes]).toEqual([[], 0]);
+  });
+
   test('logs a creation failure without throwing', async () => {
-    const ballast = new BallastFile({ directory: join(directory, 'none'), bytes, log });
+    const ballast = new BallastFile({ directory: join(directory, 'none'), bytes, diskBudget, log });
     ballast.maybeCreate(space(enough));
     await ballast.close();
     expect(logged.join()).toContain('ballast-failed');

@@ -4,6 +4,15 @@ const MiB = 1024 * 1024;
 export const defaultLowDiskWarningBytes: number = 1024 * MiB;
 
 /**
+ * A node also warns unless this multiple of its state's size is free above the disk-full threshold. Installing a
+ * snapshot needs a second copy of the state, and LevelDB needs room to compact it.
+ */
+export const freeSpaceToStateSizeRatioMin = 1.25;
+
+/** Interval between measurements of the state's size. One reads the size of every file, 130 for each GiB. */
+export const stateSizeCheckIntervalMs = 5_000;
+
+/**
  * Default disk-full threshold: client writes are rejected if less space is free. It leaves room for LevelDB's write
  * buffers (96 MiB), one compaction, and one second of writes at the peak rate.
  */

@@ -2,9 +2,11 @@ import { stat, statfs } from 'node:fs/promises';
 import { FreeSpaceMonitor } from '@lockstep/core/disk/free-space';
 import type { NodeOptions } from '@lockstep/core/node-options';
 import type { DiskArea, DiskBudget } from '@lockstep/storage/disk-budget';
+import { measureStateBytes } from '@lockstep/storage/state-directory';
 import type { Logger } from '../telemetry/log.ts';
 import { BallastFile } from './ballast.ts';
 import { PeerLogPositionFile } from './high-water-mark-file.ts';
+import { freeSpaceToStateSizeRatioMin, stateSizeCheckIntervalMs } from './limits.ts';
 import { readQuarantineReason, writeQuarantineReason } from './quarantine-file.ts';
 import { logConsensusEvent } from '../telemetry/consensus-log.ts';
 
@@ -30,7 +32,7 @@ export interface DiskMonitoringOptions {
 /**
  * Options that let the Raft node monitor free disk space and detect disks that were rolled back to an earlier state.
  */
-export type DiskMonitoring = Required<Pick<NodeOptions, 'diskSpace' | 'memory' | 'onQuarantine'>> & {
+export type DiskMonitoring = Required<Pick<NodeOptions, 'diskSpace' | 'planLogSpace' | 'memory' | 'onQuarantine'>> & {
   readonly quarantine: string | undefined;
 };
 
@@ -42,29 +44,54 @@ export async function startDiskMonitoring(
   const { directories, diskBudget, config, log, setTimer, freeBytes } = options;
   const directory = directories.data;
   const fileSystems = await groupByFileSystem(directories);
-  const ballast = new BallastFile({ directory, bytes: config.ballastBytes, log });
+  const ballast = new BallastFile({ directory, bytes: config.ballastBytes, diskBudget, log });
   opened.defer(() => ballast.close());
   const memory = new PeerLogPositionFile(directory, log);
   opened.defer(() => memory.close());
+  const getStateBytes = await watchStateSize(options, opened);
+  const statePath = fileSystems.find(({ areas }) => areas.includes('state'))?.path;
+  const getStateWarnBytes = (): number =>
+    config.stopFreeBytes + Math.ceil(freeSpaceToStateSizeRatioMin * getStateBytes());
   const space = await FreeSpaceMonitor.watch({
     directories: fileSystems.map(({ path }) => path),
-    warnBytes: config.warnFreeBytes,
+    warnBytes: (path) => Math.max(config.warnFreeBytes, path === statePath ? getStateWarnBytes() : 0),
     stopBytes: config.stopFreeBytes,
     freeBytes,
     clock: { setTimer },
-    log: (event, fields) => logConsensusEvent(log, event, fields),
+    log: (event, fields) => logConsensusEvent(log, event, { ...fields, stateBytes: getStateBytes() }),
     onMeasured: (measured, free) => {
-      diskBudget.update(fileSystems.map(({ areas }, at) => ({ areas, freeBytes: free[at] ?? 0 })));
+      diskBudget.update(
+        fileSystems.map(({ areas }, at) => ({ areas, freeBytes: free[at] ?? 0 })),
+        getStateBytes(),
+      );
       ballast.maybeCreate(measured);
     },
   });
   opened.defer(() => space.stop());
   return {
     diskSpace: () => space.space,
+    planLogSpace: (usage) => diskBudget.planLogSpace(usage),
     memory,
     quarantine: readQuarantineReason(directory),
     onQuarantine: (reason) => writeQuarantineReason(directory, reason),
   };
+}
+
+/** Measures the state's size now and periodically. Returns a function that gives the latest size, in bytes. */
+async function watchStateSize(
+  { directories, setTimer }: DiskMonitoringOptions,
+  opened: AsyncDisposableStack,
+): Promise<() => number> {
+  let bytes = 0;
+  let cancelTimer: (() => void) | undefined;
+  const measure = async (): Promise<void> => {
+    // Keep the last value after a failure. If the disk has failed, the next write will detect it.
+    bytes = await measureStateBytes(directories.state).catch(() => bytes);
+    if (!opened.disposed) cancelTimer = setTimer(stateSizeCheckIntervalMs, () => void measure());
+  };
+  opened.defer(() => cancelTimer?.());
+  await measure();
+  return () => bytes;
 }
 
 async function groupByFileSystem(

@@ -291,7 +291,7 @@ function diskSchema(isDev: boolean): z.ZodType<DiskConfig> {
   const threshold = z.int(rule(diskFullThresholdBytesMin)).min(diskFullThresholdBytesMin).nullish();
   return createConfigSectionSchema({
     warn_free_bytes: threshold.describe(
-      `Free space below which the node warns. Default: ${defaultLowDiskWarningBytes}.`,
+      `Free space below which the node warns. It also warns if a second copy of its state would not fit. Default: ${defaultLowDiskWarningBytes}.`,
     ),
     stop_free_bytes: threshold.describe(
       `Free space below which the disk counts as full. Default: ${defaultDiskFullThresholdBytes}.`,

@@ -1,4 +1,5 @@
 import type { ConsensusNode } from '@lockstep/core/node';
+import type { DiskBudget } from '@lockstep/storage/disk-budget';
 import type { StateDb } from '@lockstep/storage/state-db';
 import type { StateScrubber } from '@lockstep/storage/state-scrubber';
 import type { PendingWrites } from '../apply/pending-writes.ts';
@@ -13,6 +14,7 @@ import type { AuditFileStatus } from './open-audit.ts';
 
 interface MeasuredComponents {
   readonly state: StateDb;
+  readonly diskBudget: DiskBudget;
   readonly consensus: ConsensusNode;
   readonly sealController: SealController;
   readonly pendingWrites: PendingWrites;
@@ -35,6 +37,8 @@ export function createMetricsSource(options: MeasuredComponents): MetricsSource 
     isQuarantined: () => Number(consensus.quarantine() !== undefined),
     waitingWrites: () => pendingWrites.waitingCount,
     statePendingBytes: () => state.pendingBytes,
+    stateBytes: () => options.diskBudget.stateBytes,
+    reservedDiskBytes: () => options.diskBudget.reservedBytes,
     auditQueue: () => audit.waitingCount,
     auditDeviceFailures: () => audit.deviceFailures,
     auditFilesDeleted: options.auditFiles.deletedCount,

@@ -121,6 +121,8 @@ export async function openConsensus(dependencies: ConsensusDependencies): Promis
     log: (event, fields) => logConsensusEvent(log.named('raft'), event, fields),
     onFatal,
     diskSpace: disk.diskSpace,
+    logSizes: opened.sizes,
+    planLogSpace: disk.planLogSpace,
     memory: disk.memory,
     onQuarantine: disk.onQuarantine,
     autopilot,

@@ -46,6 +46,7 @@ import { markMissingStateAsCorrupt } from '@lockstep/storage/corruption-marker';
 import { DiskBudget } from '@lockstep/storage/disk-budget';
 import { openStateDb, type StateDb } from '@lockstep/storage/state-db';
 import { StateScrubber } from '@lockstep/storage/state-scrubber';
+import { startDeferredTableCheck } from '@lockstep/storage/table-check';
 import { createPeerRequestHandlers, type PeerRequestHandlers } from './peer-handlers.ts';
 import { registerFeatures } from './register-features.ts';
 import { LoginFailureLog } from '../request/login/login-failures.ts';
@@ -161,6 +162,13 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
   unsealer.wake();
   const scrubber = createScrubber(components, log);
   opened.defer(() => scrubber.close());
+  opened.use(
+    startDeferredTableCheck({
+      directory: directory.stateDirectory,
+      onCorruption: (reason) => state.integrity.markCorrupt(reason),
+      onFault: (error) => logTaskFailure(log.named('storage'), 'scrub-failed', error),
+    }),
+  );
   callbacks.differs = () => scrubber.requestUrgentScrub();
   return await startServices({ ...dependencies, ...components, ...handlers, pull, consensus, scrubber, autopilot });
 }

@@ -10,6 +10,8 @@ export interface MetricsSource {
   readonly isQuarantined: () => number;
   readonly waitingWrites: () => number;
   readonly statePendingBytes: () => number;
+  readonly stateBytes: () => number;
+  readonly reservedDiskBytes: () => number;
   readonly auditQueue: () => number;
   readonly auditDeviceFailures: () => { readonly request: number; readonly response: number };
   readonly auditFilesDeleted: () => number;
@@ -198,6 +200,9 @@ function diskGauges(source: MetricsSource): readonly MetricDefinition[] {
     ['lockstep_disk_free_bytes', 'Free space on the data disk', () => space()?.freeBytes ?? 0],
     ['lockstep_disk_warn_bytes', 'Free space below which the disk is reported as low', () => space()?.warnBytes ?? 0],
     ['lockstep_disk_stop_bytes', 'Free space below which client writes are rejected', () => space()?.stopBytes ?? 0],
+    ['lockstep_disk_reserved_bytes', 'Free space reserved for transfers and restores', source.reservedDiskBytes],
+    ['lockstep_state_size_bytes', 'Disk space of the state', source.stateBytes],
+    ['lockstep_log_size_bytes', 'Estimated disk space of the entries in the log', () => source.status().logBytes],
     [
       'lockstep_audit_disk_free_bytes',
       'Free space on the fullest audit volume; NaN without a file device',
