@@ -1,5 +1,6 @@
 import { copyFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import type { DiskBudget } from '@lockstep/storage/disk-budget';
 import { LogIndex } from '@lockstep/contract/ids';
 import type { MemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import type { Entry, Membership, SnapshotMeta } from '@lockstep/core/raft/types';
@@ -31,7 +32,7 @@ export async function playRecording(
     readonly from: LogReplayStartPoint;
     /** Overrides the recorded membership. */
     readonly membership?: Membership;
-    readonly freeBytes?: (directory: string) => Promise<number>;
+    readonly diskBudget?: DiskBudget;
     /** Receives the state machine's fatal errors. The first one ends the wait. */
     readonly fatalErrors?: unknown[];
   },
@@ -53,7 +54,7 @@ export async function playRecording(
     staticKey: Buffer.from(staticKey, 'hex'),
     startMs: endMs,
     ...(fatalErrors === undefined ? {} : { onFatal: (error: unknown) => void fatalErrors.push(error) }),
-    ...(options.freeBytes === undefined ? {} : { freeBytes: options.freeBytes }),
+    ...(options.diskBudget === undefined ? {} : { diskBudget: options.diskBudget }),
   });
   await waitForCondition(
     'the log is applied',

@@ -19,7 +19,7 @@ import type { AuditSubsystem } from '@lockstep/server/node/open-audit';
 import { RequestAuditor } from '@lockstep/server/request/audit/request-auditor';
 import { decodeActiveSealConfiguration } from '@lockstep/server/apply/control-entry';
 import type { ApiRequest } from '@lockstep/server/request/api-request';
-import { getFreeDiskBytes } from '@lockstep/server/disk/node-disk';
+import { DiskBudget } from '@lockstep/storage/disk-budget';
 import { createReplicatedLog } from '@lockstep/server/request/replicated-log';
 import { Host } from '@lockstep/server/request/host';
 import { NodeStateMachine } from '@lockstep/server/apply/state-machine';
@@ -78,7 +78,7 @@ export interface RecordReplayNodeOptions {
   readonly clusterId: string;
   readonly staticKey: Uint8Array;
   readonly startMs: number;
-  readonly freeBytes?: (directory: string) => Promise<number>;
+  readonly diskBudget?: DiskBudget;
   /** Receives the state machine's fatal errors, which are thrown by default. */
   readonly onFatal?: (error: unknown) => void;
   /** Creates additional built-in mounts. */
@@ -185,7 +185,9 @@ async function openMachine(
 > {
   let resume = (): void => undefined;
   const barrier = new Barrier({ clusterId: options.clusterId, random: randomBytes });
+  const { diskBudget = new DiskBudget() } = options;
   const state = await openStateDb({
+    diskBudget,
     directory: join(options.directory, 'state'),
     clusterId: options.clusterId,
     values: () => barrier.values(),
@@ -204,13 +206,11 @@ async function openMachine(
   const failures: unknown[] = [];
   const failed = (error: unknown): void => void failures.push(error);
   const onSealConfiguration = (): void => void sealController.autoUnseal(new AbortController().signal).catch(failed);
-  const folder = await RestoreFileStore.open(
-    join(options.directory, 'restores'),
-    options.freeBytes ?? getFreeDiskBytes,
-  );
+  const folder = await RestoreFileStore.open(join(options.directory, 'restores'));
   const restores = new RestoreInstaller({
     folder,
     state,
+    diskBudget,
     sealer: () => barrier.snapshots(),
     onRestored: (restored) => {
       machine.restored(restored);

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Reply } from '@lockstep/contract/engine';
 import type { Membership } from '@lockstep/core/raft/types';
+import type { DiskBudget } from '@lockstep/storage/disk-budget';
 import { playRecording } from './play-recording.fixture.ts';
 import { type RecordedRequest, scenarioStepTimeoutMs, type RecordReplayNode } from './recorded-node.fixture.ts';
 import { readRecording, oldestRecording } from './recording.fixture.ts';
@@ -17,7 +18,7 @@ export interface RestoreTestNode {
   readonly directory: string;
   readonly restorer: SnapshotRestorer;
   readonly ask: (request: Omit<RecordedRequest, 'token'>) => Promise<Reply>;
-  readonly save: () => Promise<Buffer>;
+  readonly save: (factVersion?: number) => Promise<Buffer>;
   readonly restore: (
     file: Uint8Array,
     request?: { readonly force?: boolean; readonly verifiedId?: string },
@@ -27,7 +28,7 @@ export interface RestoreTestNode {
 
 /** Opens a single-node cluster from a recording, with helpers to save and restore snapshots. */
 export async function openRestoreTestNode(
-  options: { readonly membership?: Membership; readonly freeBytes?: (directory: string) => Promise<number> } = {},
+  options: { readonly membership?: Membership; readonly diskBudget?: DiskBudget } = {},
 ): Promise<RestoreTestNode> {
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-restoring-'));
   const { rootToken } = readRecording(recording);
@@ -53,7 +54,7 @@ export async function openRestoreTestNode(
     directory,
     restorer,
     ask: (request) => node.send({ ...request, token: rootToken }),
-    save: () => saveSnapshotToBuffer(node),
+    save: (factVersion) => saveSnapshotToBuffer(node, factVersion),
     restore: (file, { force = false, verifiedId } = {}) =>
       restorer.restore({ data: splitIntoChunks(file), force, verifiedId, signal: new AbortController().signal }),
     close: async () => {
@@ -64,6 +65,6 @@ export async function openRestoreTestNode(
 }
 
 async function* splitIntoChunks(file: Uint8Array): AsyncGenerator<Uint8Array> {
-  const pieceBytes = 1000;
+  const pieceBytes = 10_000;
   for (let offset = 0; offset < file.length; offset += pieceBytes) yield file.subarray(offset, offset + pieceBytes);
 }

@@ -267,7 +267,7 @@ export const envelopedRootKeyCodec: wire.MessageCodec<EnvelopedRootKey> = wire.m
 export interface SavedSnapshot {
   /** ID of the source cluster. */
   readonly clusterId: string;
-  /** ID of the enclosed Raft snapshot, consisting of its index and hash. */
+  /** ID of the enclosed Raft snapshot, consisting of its index and hash. File format 2 has it in its trailer. */
   readonly snapshotId: string;
   /** Index of the last entry included in the snapshot. */
   readonly index: number;
@@ -278,7 +278,7 @@ export interface SavedSnapshot {
    */
   readonly logTimeMs: number;
   readonly savedMs: number;
-  /** Size of the enclosed snapshot before encryption. */
+  /** Size of the enclosed snapshot before encryption. File format 2 has this and `records` in its trailer. */
   readonly bytes: number;
   readonly records: number;
   /** Newest fact version whose data the snapshot may contain. */

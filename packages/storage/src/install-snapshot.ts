@@ -40,7 +40,13 @@ export async function buildDatabaseFromPeerSnapshot(options: {
     hasNewerKeyring = (control?.index ?? 0) > options.controlIndex;
     return { applied, control, installed: meta, restored, digest };
   };
-  await buildDatabaseFromSnapshot({ snapshotPath, id: meta.id, clusterId, target, buildMetadata, keys });
+  await buildDatabaseFromSnapshot({
+    openReader: () => SnapshotReader.open(snapshotPath, meta.id),
+    clusterId,
+    target,
+    buildMetadata,
+    keys,
+  });
 }
 
 /**
@@ -50,21 +56,20 @@ export async function buildDatabaseFromPeerSnapshot(options: {
  * Works on a sealed node. If `keys` are available, also throws a corruption error if a value fails to decrypt or the
  * digest does not match.
  *
- * @throws {LockstepError} `invalid-input` if the file is corrupt, truncated or does not match `id`. Errors from
+ * @throws {LockstepError} `invalid-input` if the file is corrupt, truncated or does not match its id. Errors from
  * `buildMetadata` propagate.
  */
 export async function buildDatabaseFromSnapshot(options: {
-  readonly snapshotPath: string;
-  readonly id: string;
+  readonly openReader: () => Promise<SnapshotReader>;
   /** ID of the local cluster, which may differ from the ID in the snapshot. */
   readonly clusterId: string;
   readonly target: string;
   readonly buildMetadata: (header: SnapshotHeader) => StateMetadata;
   readonly keys?: CipherAndHasherProvider;
 }): Promise<void> {
-  const { snapshotPath, id, clusterId, target, buildMetadata, keys = () => undefined } = options;
+  const { openReader, clusterId, target, buildMetadata, keys = () => undefined } = options;
   await rm(target, { recursive: true, force: true });
-  const reader = await SnapshotReader.open(snapshotPath, id);
+  const reader = await openReader();
   try {
     const metadata = buildMetadata(reader.header);
     const database = await openDatabase(target);

@@ -1,4 +1,5 @@
 import { createHash, type Hash, timingSafeEqual } from 'node:crypto';
+import { createReadStream } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
@@ -36,7 +37,7 @@ const prefixBytes = 9;
 const recordMark = 1;
 const endMark = 0;
 const hashBytes = 32;
-export const snapshotTrailerBytes: number = 1 + 8 + hashBytes;
+const snapshotTrailerBytes: number = 1 + 8 + hashBytes;
 const storedValueBytesMax: number = stateValueBytesMax + recordOverheadBytes + 8;
 
 /** Formats a snapshot ID. The index is padded to 16 digits so that IDs sort by index. */
@@ -52,11 +53,6 @@ export function parseSnapshotIndex(id: string): LogIndex | undefined {
   const digits = /^(\d{16})-[0-9a-f]{64}$/.exec(id)?.[1];
   const index = digits === undefined ? Number.NaN : Number(digits);
   return Number.isSafeInteger(index) ? LogIndex(index) : undefined;
-}
-
-/** Returns the record count from the trailer of a snapshot file. */
-export function readRecordCountFromTrailer(trailer: Uint8Array): number {
-  return Number(Buffer.from(trailer).readBigUInt64BE(1));
 }
 
 /** Encodes the part of a snapshot file that precedes the records. */
@@ -190,39 +186,46 @@ export class SnapshotWriter {
  * Throws `invalid-input` if the file is malformed, truncated or does not match `id`.
  */
 export class SnapshotReader {
-  readonly #file: FileHandle;
-  readonly #id: string;
+  readonly #chunks: AsyncIterator<Buffer>;
+  readonly #id: string | undefined;
   readonly #hash: Hash = createHash('sha256');
   #buffer: Buffer = Buffer.alloc(0);
   #offset = 0;
   readonly header: SnapshotHeader;
 
   private constructor(
-    file: FileHandle,
-    id: string,
-    opened: { readonly header: SnapshotHeader; readonly head: Buffer },
+    chunks: AsyncIterator<Buffer>,
+    id: string | undefined,
+    opened: { readonly header: SnapshotHeader; readonly head: Buffer; readonly rest: Buffer },
   ) {
-    this.#file = file;
+    this.#chunks = chunks;
     this.#id = id;
     this.header = opened.header;
     this.#hash.update(opened.head);
+    this.#buffer = opened.rest;
   }
 
-  static async open(path: string, id: string): Promise<SnapshotReader> {
-    const file = await open(path, 'r');
+  static open(path: string, id: string): Promise<SnapshotReader> {
+    return SnapshotReader.from(createReadStream(path, { highWaterMark: snapshotChunkBytes }), id);
+  }
+
+  /** Reads a snapshot from a stream. Without `id`, the caller must know by other means that it is the right one. */
+  static async from(stream: AsyncIterable<Buffer>, id?: string): Promise<SnapshotReader> {
+    const chunks = stream[Symbol.asyncIterator]();
     try {
-      const head = await readExactly(file, 9);
-      if (!head.subarray(0, 4).equals(magic)) throw invalidSnapshotError('has an invalid magic number');
-      if (head[4] !== format) throw invalidSnapshotError(`has format ${head[4]}, not ${format}`);
-      const length = head.readUInt32BE(5);
+      let data = await appendChunks(chunks, Buffer.alloc(0), prefixBytes);
+      if (!data.subarray(0, 4).equals(magic)) throw invalidSnapshotError('has an invalid magic number');
+      if (data[4] !== format) throw invalidSnapshotError(`has format ${data[4]}, not ${format}`);
+      const length = data.readUInt32BE(5);
       if (length > snapshotHeaderBytesMax) throw invalidSnapshotError(`has a header of ${length} bytes`);
-      const body = await readExactly(file, length);
-      const header = decodeHeader(body);
-      if (header.applied !== parseSnapshotIndex(id))
+      const end = prefixBytes + length;
+      data = await appendChunks(chunks, data, end);
+      const header = decodeHeader(Buffer.from(data.subarray(prefixBytes, end)));
+      if (id !== undefined && header.applied !== parseSnapshotIndex(id))
         throw invalidSnapshotError('has an index that differs from its id');
-      return new SnapshotReader(file, id, { header, head: Buffer.concat([head, body]) });
+      return new SnapshotReader(chunks, id, { header, head: data.subarray(0, end), rest: data.subarray(end) });
     } catch (error) {
-      await file.close();
+      await chunks.return?.();
       throw error;
     }
   }
@@ -248,7 +251,7 @@ export class SnapshotReader {
   }
 
   async close(): Promise<void> {
-    await this.#file.close();
+    await this.#chunks.return?.();
   }
 
   /** Returns the next record, or undefined if the buffer has no complete record. */
@@ -274,33 +277,32 @@ export class SnapshotReader {
   }
 
   async #fill(): Promise<void> {
-    const chunk = Buffer.allocUnsafe(snapshotChunkBytes);
-    const { bytesRead } = await this.#file.read(chunk, 0, chunk.length, null);
-    if (bytesRead === 0) throw invalidSnapshotError('is truncated');
-    // Allocate a new buffer, because records already yielded are views of the old one.
-    this.#buffer = Buffer.concat([this.#buffer.subarray(this.#offset), chunk.subarray(0, bytesRead)]);
+    const rest = this.#buffer.subarray(this.#offset);
+    this.#buffer = await appendChunks(this.#chunks, rest, rest.length + 1);
     this.#offset = 0;
   }
 
   async #checkTrailer(count: number): Promise<void> {
     const trailer = this.#buffer.subarray(this.#offset);
-    const { bytesRead } = await this.#file.read(Buffer.alloc(1), 0, 1, null);
-    if (trailer.length !== snapshotTrailerBytes || bytesRead > 0) throw invalidSnapshotError('has trailing data');
+    const { done } = await this.#chunks.next();
+    if (trailer.length !== snapshotTrailerBytes || done !== true) throw invalidSnapshotError('has trailing data');
     if (trailer.readBigUInt64BE(1) !== BigInt(count)) throw invalidSnapshotError('has an incorrect record count');
     const hash = this.#hash.update(trailer.subarray(0, 9)).digest();
     if (!timingSafeEqual(hash, trailer.subarray(9))) throw invalidSnapshotError('does not match its hash');
-    if (formatSnapshotId(this.header.applied, hash) !== this.#id) throw invalidSnapshotError('does not match its id');
+    if (this.#id !== undefined && formatSnapshotId(this.header.applied, hash) !== this.#id)
+      throw invalidSnapshotError('does not match its id');
   }
 }
 
-async function readExactly(file: FileHandle, length: number): Promise<Buffer> {
-  const target = Buffer.alloc(length);
-  for (let offset = 0; offset < length; ) {
-    const { bytesRead } = await file.read(target, offset, length - offset, null);
-    if (bytesRead === 0) throw invalidSnapshotError('is truncated');
-    offset += bytesRead;
+/** Appends chunks to `start` until it has at least `length` bytes. Never overwrites a buffer, as records are views. */
+async function appendChunks(chunks: AsyncIterator<Buffer>, start: Buffer, length: number): Promise<Buffer> {
+  let data = start;
+  while (data.length < length) {
+    const next = await chunks.next();
+    if (next.done === true) throw invalidSnapshotError('is truncated');
+    data = Buffer.concat([data, next.value]);
   }
-  return target;
+  return data;
 }
 
 function decodeHeader(body: Buffer): SnapshotHeader {

@@ -10,6 +10,7 @@ import { buildDatabaseFromSnapshot, buildDatabaseFromPeerSnapshot } from './inst
 import { cachedMountStatesMax } from './limits.ts';
 import { listKeysInRange } from './range-keys.ts';
 import { packEntryWrites, type ReplicaLink } from './replica-link.ts';
+import { SnapshotReader } from './snapshot-file.ts';
 import { SnapshotFolder } from './snapshot-folder.ts';
 import {
   resetStateDatabase,
@@ -324,12 +325,12 @@ export class StateDb {
    * entry may be applied until this resolves. Throws the errors of `buildDatabaseFromSnapshot`, leaving the state unchanged.
    */
   async restore(source: {
-    readonly snapshotPath: string;
-    readonly id: string;
+    /** The bytes of a snapshot file (see snapshot-file.ts), which the caller has authenticated. */
+    readonly chunks: AsyncIterable<Buffer>;
     readonly control: SealConfigRecord;
     readonly restored: LastRestoreRecord;
   }): Promise<void> {
-    const { snapshotPath, id, control, restored } = source;
+    const { chunks, control, restored } = source;
     const { directory, clusterId } = this.#options;
     await this.#replace(async (number) => {
       this.#requireNewerIndex(restored.index);
@@ -344,7 +345,12 @@ export class StateDb {
         restored,
         digest: undefined,
       });
-      await buildDatabaseFromSnapshot({ snapshotPath, id, clusterId, target, buildMetadata });
+      await buildDatabaseFromSnapshot({
+        openReader: () => SnapshotReader.from(chunks),
+        clusterId,
+        target,
+        buildMetadata,
+      });
     });
   }
 

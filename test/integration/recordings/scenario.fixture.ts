@@ -301,7 +301,7 @@ export class BackwardCompatibilityScenario {
   async #restore(): Promise<void> {
     const { consensus, folder, machine, restores, state } = this.#node;
     this.#savedFile = await saveSnapshotToBuffer(this.#node);
-    const { id: savedId } = await folder.write(once(this.#savedFile), () => undefined);
+    const { id: savedId } = await folder.write(once(this.#savedFile));
     await this.#write('secret/data/undone', { data: { by: 'the restore' } });
     const restore = { savedId, timeMs: machine.lastTimeMs(), versionOffset: 0 };
     const data = encodeControlEntry({ seal: undefined, bootstrap: new Uint8Array(0), restore });

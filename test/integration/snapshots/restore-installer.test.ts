@@ -68,7 +68,7 @@ async function* once(file: Uint8Array): AsyncGenerator<Uint8Array> {
 }
 
 /** Stores the file on the node, as if a peer had sent it. */
-const deliverFile = (file: Buffer): Promise<unknown> => node.folder.write(once(file), () => undefined);
+const deliverFile = (file: Buffer): Promise<unknown> => node.folder.write(once(file));
 const isPending = (): boolean => node.restores.pending !== undefined;
 /** Ignores the restore that the recording itself contains. */
 const isRestored = (): boolean => (node.state.restored?.index ?? 0) > recordedEntryCount;

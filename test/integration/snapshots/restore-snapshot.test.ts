@@ -22,7 +22,8 @@ import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 import { policyFacts } from '@lockstep/policy/facts.generated';
 import { verifySnapshotWithShares } from '@lockstep/storage/snapshot-archive/verify-with-shares';
 import { encodeTransaction } from '@lockstep/server/apply/transaction';
-import { restoreDiskReserveBytes } from '@lockstep/server/features/snapshots/restore/limits';
+import { DiskBudget } from '@lockstep/storage/disk-budget';
+import { savedSnapshotChunkBytes } from '@lockstep/storage/snapshot-archive/limits';
 import { encodeFactVersionUpgrade } from '@lockstep/engine-system/fact-version';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
@@ -38,7 +39,7 @@ const open = async (options?: Parameters<typeof openRestoreTestNode>[0]): Promis
 
 /** Parses a snapshot file and returns its header. */
 function readHeader(file: Uint8Array): SavedSnapshot {
-  const parser = new SavedSnapshotParser({ onHeader: () => undefined });
+  const parser = new SavedSnapshotParser();
   parser.push(file);
   return parser.finish().saved;
 }
@@ -46,14 +47,14 @@ function readHeader(file: Uint8Array): SavedSnapshot {
 /** Returns the file with a modified header and a recomputed checksum. */
 function withHeader(file: Buffer, change: Partial<SavedSnapshot>): Buffer {
   const saved = readHeader(file);
-  const chunks = file.subarray(encodeSavedSnapshotHeader(saved).length, -32);
-  const body = Buffer.concat([encodeSavedSnapshotHeader({ ...saved, ...change }), chunks]);
+  const chunks = file.subarray(encodeSavedSnapshotHeader(saved, 1).length, -32);
+  const body = Buffer.concat([encodeSavedSnapshotHeader({ ...saved, ...change }, 1), chunks]);
   return Buffer.concat([body, sha256(body)]);
 }
 
 /** Builds a complete snapshot file, encrypted with the given cipher. */
 function buildEncryptedFile(snapshot: Uint8Array, saved: SavedSnapshot, sealer: RecordSealer): Buffer {
-  const head = encodeSavedSnapshotHeader({ ...saved, bytes: snapshot.length });
+  const head = encodeSavedSnapshotHeader({ ...saved, bytes: snapshot.length }, 1);
   const sealed = sealer.startBatch().seal(buildChunkAssociatedData(sha256(head), 0, true), snapshot);
   const length = Buffer.alloc(4);
   length.writeUInt32BE(sealed.length);
@@ -64,14 +65,8 @@ function buildEncryptedFile(snapshot: Uint8Array, saved: SavedSnapshot, sealer: 
 /** Decrypts a file's chunks and returns the snapshot. */
 function decryptFile(file: Uint8Array, sealer: RecordSealer | undefined): Buffer {
   const pieces: Buffer[] = [];
-  let headHash: Uint8Array = new Uint8Array(0);
   const parser = new SavedSnapshotParser({
-    onHeader: (_saved, hash) => {
-      headHash = hash;
-    },
-    onChunk: (sealed, { number, isLast }) => {
-      pieces.push((sealer ?? expect.unreachable()).open(buildChunkAssociatedData(headHash, number, isLast), sealed));
-    },
+    onChunk: (sealed, associatedData) => pieces.push((sealer ?? expect.unreachable()).open(associatedData, sealed)),
   });
   parser.push(file);
   parser.finish();
@@ -189,19 +184,56 @@ describe('a restore is rejected without changes', () => {
     await node.sealController.autoUnseal(new AbortController().signal);
   });
 
-  test('if it would fill the disk', async () => {
-    let free = Number.MAX_SAFE_INTEGER;
-    const { save, restore } = await open({ freeBytes: async () => free });
+  test('if the file and its database do not fit, and holds no space afterwards', async () => {
+    const diskBudget = new DiskBudget();
+    const { save, restore } = await open({ diskBudget });
     const file = await save();
-    const { bytes } = readHeader(file);
+    await restoring.node.folder.keepOnly(new Set());
     const before = await captureState(restoring);
-    free = restoreDiskReserveBytes - 1;
-    await expect(restore(file)).rejects.toMatchObject({ code: 'disk-full' });
-    free = restoreDiskReserveBytes + 3 * bytes - 1;
-    await expect(restore(file)).rejects.toMatchObject({ code: 'disk-full' });
-    expect(await captureState(restoring)).toEqual(before);
-    free += 1;
+    for (const freeBytes of [0, file.length, 2 * file.length]) {
+      diskBudget.update([{ areas: ['state', 'restores'], freeBytes }]);
+      await expect(restore(file)).rejects.toThrow(/^not enough disk space for the (file of a restore|restored state)/);
+      expect([await captureState(restoring), diskBudget.reservedBytes]).toEqual([before, 0]);
+    }
+    diskBudget.update([{ areas: ['state', 'restores'], freeBytes: 2.2 * file.length }]);
     await expect(restore(file)).resolves.toMatchObject({ isSealed: false });
+    expect(diskBudget.reservedBytes).toBe(0);
+  });
+
+  test.each([oldestFactVersion, newestFactVersion])(
+    'for a file of fact version %i that is cut at any boundary, even with a new end and checksum',
+    async (factVersion) => {
+      const { ask, save, restore } = await open();
+      const data = { data: { blob: 'x'.repeat(savedSnapshotChunkBytes / 2) } };
+      for (const name of 'abcd') await ask({ operation: 'write', path: `secret/data/${name}`, data });
+      const file = await save(factVersion);
+      const chunkStarts = [9 + file.readUInt32BE(5)];
+      for (let at = chunkStarts[0]!; file.readUInt32BE(at) > 0; chunkStarts.push(at)) at += 4 + file.readUInt32BE(at);
+      const end = chunkStarts.at(-1)!;
+      expect(chunkStarts.length).toBeGreaterThan(3);
+      const before = await captureState(restoring);
+      const trailer = [end + 12, end + 20, end + 52, file.length - 32, file.length - 1].filter(
+        (at) => at < file.length,
+      );
+      for (const cut of [4, 5, 9, ...chunkStarts.flatMap((at) => [at, at + 4]), ...trailer])
+        await expect(restore(file.subarray(0, cut)), `cut at ${cut}`).rejects.toThrow('the file is truncated');
+      for (const [chunks, cut] of chunkStarts.slice(0, -1).entries()) {
+        const body = Buffer.concat([file.subarray(0, cut), file.subarray(end, -32)]);
+        if (file[4] === 2) body.writeBigUInt64BE(BigInt(chunks * savedSnapshotChunkBytes), cut + 4);
+        await expect(restore(Buffer.concat([body, sha256(body)]))).rejects.toThrow(/header declares|was modified/);
+      }
+      expect(await captureState(restoring)).toEqual(before);
+      await expect(restore(file)).resolves.toMatchObject({ saved: { factVersion } });
+    },
+  );
+
+  test('for a modified record count in the trailer', async () => {
+    const { save, restore } = await open();
+    const file = await save(newestFactVersion);
+    const records = Buffer.alloc(8);
+    records.writeBigUInt64BE(BigInt(readHeader(file).records));
+    const body = flipBit(file, file.lastIndexOf(records) + 7).subarray(0, -32);
+    await expect(restore(Buffer.concat([body, sha256(body)]))).rejects.toThrow(/was modified/);
   });
 
   test('while another restore is in progress', async () => {

@@ -1,7 +1,5 @@
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { createHash } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { ChannelCredentials, Client, Metadata, status } from '@grpc/grpc-js';
@@ -9,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 import { extractSnapshotArchive } from '@lockstep/storage/snapshot-archive/archive';
-import { inspectSnapshotFile } from '@lockstep/storage/snapshot-archive/inspect-snapshot';
+import { inspectSnapshotStream } from '@lockstep/storage/snapshot-archive/inspect-snapshot';
 import { savedSnapshotChunkBytes } from '@lockstep/storage/snapshot-archive/limits';
 
 const path = 'sys/storage/raft/snapshot';
@@ -71,9 +69,7 @@ describe('a saved snapshot', () => {
   ])('over %s is a complete file with correct metadata', async (_transport, save) => {
     const before = Date.now();
     const bytes = await save();
-    const file = join(node.config.dataDirectory, 'saved');
-    writeFileSync(file, bytes);
-    const metadata = await inspectSnapshotFile(file);
+    const metadata = await inspectSnapshotStream(Readable.from([bytes]));
     const inner = await buffer(Readable.from(extractSnapshotArchive(Readable.from([bytes]))));
     expect(metadata).toMatchObject({
       clusterId: node.config.clusterId,
@@ -99,13 +95,11 @@ describe('a saved snapshot', () => {
   });
 
   test('includes every acknowledged write and can span several chunks', async () => {
-    const file = join(node.config.dataDirectory, 'saved');
     for (let n = 1; n <= 4; n++) {
       const body = { data: { blob: 'x'.repeat(savedSnapshotChunkBytes / 3) } };
       expect((await node.call('POST', `secret/data/large/${n}`, { body })).status).toBe(200);
       const { body: leader } = await node.call('GET', 'sys/leader');
-      writeFileSync(file, await overGrpc());
-      const { index, bytes } = await inspectSnapshotFile(file);
+      const { index, bytes } = await inspectSnapshotStream(Readable.from([await overGrpc()]));
       expect(index).toBeGreaterThanOrEqual(Number(leader['raft_applied_index']));
       expect(bytes).toBeGreaterThan((n * savedSnapshotChunkBytes) / 3);
     }

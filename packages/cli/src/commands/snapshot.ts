@@ -1,3 +1,4 @@
+import { stat } from 'node:fs/promises';
 import type { JsonObject } from '@lockstep/client/client';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { InspectedSnapshot } from '@lockstep/storage/snapshot-archive/inspect-snapshot';
@@ -19,6 +20,7 @@ import {
   withSnapshotFile,
 } from '../snapshots/snapshot-store.ts';
 import { type UnsealMethod, withRestoredNode } from '../snapshots/temporary-node.ts';
+import { startProgress } from '../snapshots/progress.ts';
 import { restorePaths } from '../snapshots/restore-paths.ts';
 import type { Terminal } from '../terminal.ts';
 import { readFileChunks } from '../snapshots/read-file-chunks.ts';
@@ -49,11 +51,11 @@ function save(connect: SessionFactory): Command {
     .argument('<file>', 'the output file; must not exist yet')
     .action(async (file: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const { writeNewFileAtomically } = await import('@lockstep/server/features/snapshots/stores/directory-store');
+      const { writeBackupFile } = await import('@lockstep/server/features/snapshots/stores/directory-store');
       let saved: InspectedSnapshot | undefined;
       await withBackupErrorsAsCliErrors(async () => {
-        await writeNewFileAtomically(file, async (write) => {
-          saved = await downloadVerifiedSnapshot(api, write);
+        await writeBackupFile(file, async (write) => {
+          saved = await downloadVerifiedSnapshot({ api, terminal }, write);
         });
       });
       if (saved !== undefined) printSnapshot(terminal, snapshotToJson(saved), format);
@@ -93,14 +95,17 @@ function backup(connect: SessionFactory, terminal: Terminal): Command {
     const name = formatBackupName(new Date());
     await withBackupErrorsAsCliErrors(async () => {
       await store.add(name, async (write) => {
-        await downloadVerifiedSnapshot(api, write);
+        await downloadVerifiedSnapshot({ api, terminal }, write);
       });
     });
     terminal.print(`saved ${store.location}/${name}\n`);
     const { testRestore: configFile } = options;
     if (configFile !== undefined) {
       // Test the restore with a downloaded copy, to verify the data that the backup store actually holds.
-      await withDownloadedSnapshot(store, name, async (file) => await testRestore(terminal, file, configFile));
+      await withDownloadedSnapshot(
+        { terminal, store, name },
+        async (file) => await testRestore(terminal, file, configFile),
+      );
       await withBackupErrorsAsCliErrors(async () => await markBackupVerified(store, name));
       terminal.print('verified: it was restored, opened, and served\n');
     }
@@ -141,7 +146,7 @@ function testCommand(terminal: Terminal): Command {
   return addS3BucketOptions(cmd).action(
     async (location: string, options: S3BucketOptions & { readonly config: string }) => {
       await withSnapshotFile({ terminal, at: location, options }, async (file) => {
-        await inspectFile(file, location);
+        await inspectFile(terminal, file, location);
         await testRestore(terminal, file, options.config);
       });
       terminal.print(`${location} was restored, opened, and served\n`);
@@ -162,7 +167,7 @@ function inspect(terminal: Terminal): Command {
     const global: GlobalOptions = self.optsWithGlobals();
     const metadata = await withSnapshotFile(
       { terminal, at: location, options },
-      async (file) => await inspectFile(file, location),
+      async (file) => await inspectFile(terminal, file, location),
     );
     printSnapshot(terminal, metadata, resolveOutputFormat(global, terminal));
   });
@@ -210,7 +215,7 @@ function restore(connect: SessionFactory): Command {
       throw createLocalError('--verify requires --force', 'Other restores always verify the snapshot.');
     await withSnapshotFile({ terminal, at: location, options }, async (file) => {
       // Validate the file before uploading it.
-      const { file_bytes: bytes } = await inspectFile(file, location);
+      const { file_bytes: bytes } = await inspectFile(terminal, file, location);
       if (options.path !== undefined)
         return await restoreSelectedPaths(session, { file, options, self, paths: options.path });
       if ([options.config, options.dryRun, options.overwrite].some((input) => input !== undefined))
@@ -227,9 +232,15 @@ async function restoreFull(
 ): Promise<void> {
   const headers = verify ? { 'X-Lockstep-Verified-Snapshot': await verifyFile(terminal, file) } : {};
   const leader = await connectToLeader(api);
+  using progress = startProgress(
+    terminal,
+    'uploading',
+    bytes,
+    'waiting for the cluster to verify, copy and install the snapshot',
+  );
   const response = await leader.upload(force ? `${snapshotApiPath}-force` : snapshotApiPath, {
     bytes,
-    data: readFileChunks(file),
+    data: progress.count(readFileChunks(file)),
     headers,
   });
   const restored = response.data ?? {};
@@ -310,10 +321,11 @@ async function connectToLeader(api: ApiClient): Promise<ApiClient> {
 }
 
 /** Returns a snapshot's metadata. Throws if the file is incomplete or invalid. */
-async function inspectFile(file: string, location: string): Promise<JsonObject> {
-  const { inspectSnapshotFile } = await import('@lockstep/storage/snapshot-archive/inspect-snapshot');
+async function inspectFile(terminal: Terminal, file: string, location: string): Promise<JsonObject> {
+  const { inspectSnapshotStream } = await import('@lockstep/storage/snapshot-archive/inspect-snapshot');
   try {
-    return snapshotToJson(await inspectSnapshotFile(file));
+    using progress = startProgress(terminal, 'checking', (await stat(file)).size);
+    return snapshotToJson(await inspectSnapshotStream(progress.count(readFileChunks(file))));
   } catch (error) {
     if (!(error instanceof Error)) throw error;
     throw createLocalError(`${location} can't be used: ${error.message}`);
@@ -325,6 +337,7 @@ function snapshotToJson(found: InspectedSnapshot): JsonObject {
   return {
     file_sha256: found.fileId,
     file_bytes: found.fileBytes,
+    file_format: found.format,
     cluster_id: found.clusterId,
     index: found.index,
     term: found.term,

@@ -5,6 +5,6 @@ import { createReadStream } from 'node:fs';
  * its body, so a plain read stream would stay open, and an error on it would crash the process.
  */
 export async function* readFileChunks(file: string): AsyncGenerator<Uint8Array> {
-  const chunks: AsyncIterable<Buffer> = createReadStream(file);
+  const chunks: AsyncIterable<Buffer> = createReadStream(file, { highWaterMark: 256 * 1024 });
   yield* chunks;
 }

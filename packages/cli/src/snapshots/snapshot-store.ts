@@ -5,9 +5,10 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { BackupStore, ChunkSink } from '@lockstep/server/features/snapshots/stores/backup-store';
 import type { InspectedSnapshot } from '@lockstep/storage/snapshot-archive/inspect-snapshot';
 import type { Command } from 'commander';
-import type { ApiClient } from '../api.ts';
+import type { CommandSession } from '../command.ts';
 import { localErrorExitCode, remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
 import type { Terminal } from '../terminal.ts';
+import { startProgress } from './progress.ts';
 import { withTemporaryFolder } from './temporary-folder.ts';
 
 export const snapshotApiPath = 'sys/storage/raft/snapshot';
@@ -52,18 +53,22 @@ export async function withSnapshotFile<T>(
   if (!isS3Location(source.at)) return await use(source.at);
   const name = basename(source.at);
   const store = await openBackupLocation(source.terminal, source.at.slice(0, -name.length - 1), source.options);
-  return await withDownloadedSnapshot(store, name, use);
+  return await withDownloadedSnapshot({ terminal: source.terminal, store, name }, use);
 }
 
 export async function withDownloadedSnapshot<T>(
-  store: BackupStore,
-  name: string,
+  { terminal, store, name }: { readonly terminal: Terminal; readonly store: BackupStore; readonly name: string },
   use: (file: string) => Promise<T>,
 ): Promise<T> {
-  const { writeNewFileAtomically } = await import('@lockstep/server/features/snapshots/stores/directory-store');
+  const { writeBackupFile } = await import('@lockstep/server/features/snapshots/stores/directory-store');
   return await withTemporaryFolder('lockstep-snapshot-', async (folder) => {
     const file = join(folder, name);
-    await withBackupErrorsAsCliErrors(() => writeNewFileAtomically(file, (write) => store.read(name, write)));
+    await withBackupErrorsAsCliErrors(() =>
+      writeBackupFile(file, async (write) => {
+        using progress = startProgress(terminal, 'downloading');
+        await store.read(name, (data) => write(data).then(() => progress.add(data.length)));
+      }),
+    );
     return await use(file);
   });
 }
@@ -72,9 +77,13 @@ export async function withDownloadedSnapshot<T>(
  * Downloads a snapshot, passes its chunks to `write` and verifies its checksums. Throws if the snapshot is truncated or
  * modified.
  */
-export async function downloadVerifiedSnapshot(api: ApiClient, write: ChunkSink): Promise<InspectedSnapshot> {
+export async function downloadVerifiedSnapshot(
+  { api, terminal }: Pick<CommandSession, 'api' | 'terminal'>,
+  write: ChunkSink,
+): Promise<InspectedSnapshot> {
   const { inspectSnapshotStream } = await import('@lockstep/storage/snapshot-archive/inspect-snapshot');
   const copy = new PassThrough();
+  using progress = startProgress(terminal, 'saving');
   const inspected = inspectSnapshotStream(copy).catch((error: unknown) => {
     throw error instanceof LockstepError
       ? new CliError(remoteErrorExitCode, `the received snapshot can't be used: ${error.message}`)
@@ -85,6 +94,7 @@ export async function downloadVerifiedSnapshot(api: ApiClient, write: ChunkSink)
       inspected,
       api.download(snapshotApiPath, async (data) => {
         await write(data);
+        progress.add(data.length);
         if (!copy.write(data)) await Promise.race([once(copy, 'drain'), inspected]);
       }),
     ]);

@@ -14,7 +14,9 @@ import type { Terminal } from '../terminal.ts';
 import { withTemporaryFolder } from './temporary-folder.ts';
 import { readFileChunks } from './read-file-chunks.ts';
 
-const timeoutMs = 180_000;
+/** Timeout of each step: a fixed part, and two minutes per GiB of the file, for installing the state. */
+const timeoutMsMin = 180_000;
+const timeoutMsPerByte = 120_000 / 2 ** 30;
 const pollIntervalMs = 100;
 const uploadTriesMax = 20;
 const logTailMax = 2_000;
@@ -61,6 +63,7 @@ async function initializeAndRestore(
   { file, opener }: { readonly file: string; readonly opener: UnsealMethod },
   { requireRunning, allow }: TemporaryNode,
 ): Promise<void> {
+  const timeoutMs = timeoutMsMin + statSync(file).size * timeoutMsPerByte;
   const until = async (description: string, condition: () => Promise<boolean>): Promise<void> => {
     const deadline = performance.now() + timeoutMs;
     while (!(await condition())) {
@@ -68,7 +71,7 @@ async function initializeAndRestore(
       if (performance.now() > deadline)
         throw new CliError(
           remoteErrorExitCode,
-          `the snapshot is not verified: timed out after ${timeoutMs / 1_000} s waiting until ${description}`,
+          `the snapshot is not verified: timed out after ${Math.round(timeoutMs / 1_000)} s waiting until ${description}`,
           log,
         );
       await new Promise((done) => setTimeout(done, pollIntervalMs));

@@ -32,6 +32,6 @@ export function createNodeQuarantinedError(reason: string): LockstepError {
   );
 }
 
-function formatMebibytes(bytes: number): string {
+export function formatMebibytes(bytes: number): string {
   return `${Math.floor(bytes / (1024 * 1024))} MiB`;
 }

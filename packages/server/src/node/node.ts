@@ -180,8 +180,7 @@ async function handleNodeRequest(
 
 function toAuditReply(reply: ApiResponse): Reply {
   if (reply.kind === 'reply') return reply.reply;
-  if (reply.kind === 'stream')
-    return reply.file === undefined ? {} : { data: { file: reply.file.name, bytes: reply.file.bytes } };
+  if (reply.kind === 'stream') return reply.fileName === undefined ? {} : { data: { file: reply.fileName } };
   if (reply.kind === 'events') return { data: { after: reply.subscription.position() } };
   return reply.kind === 'flat' ? { data: reply.body } : {};
 }

@@ -16,7 +16,7 @@ import type { DiskMonitoring } from '../disk/node-disk.ts';
 import type { Logger } from '../telemetry/log.ts';
 import type { NodeStateMachine } from '../apply/state-machine.ts';
 import type { Metrics } from '../telemetry/metrics/metrics.ts';
-import { listOtherMembers, createSnapshotSource } from '../features/snapshots/open-snapshots.ts';
+import { createRestorePeerTransport, createSnapshotSource } from '../features/snapshots/open-snapshots.ts';
 import type { RestoreInstaller } from '../features/snapshots/restore/restore-installer.ts';
 import { logConsensusEvent } from '../telemetry/consensus-log.ts';
 import { quorumCheckIntervalMs } from '../telemetry/limits.ts';
@@ -131,7 +131,7 @@ export async function openConsensus(dependencies: ConsensusDependencies): Promis
     ...(disk.quarantine === undefined ? {} : { quarantine: disk.quarantine }),
   });
   driverResources.move();
-  restores.connect({ pull: pullSnapshot, others: () => listOtherMembers(consensus) });
+  restores.connect(createRestorePeerTransport(consensus, pullSnapshot));
   return { consensus, pull: pullSnapshot };
 }
 

@@ -228,7 +228,7 @@ async function openMachine(
   storage: StateStorage,
   callbacks: StateCallbacks,
 ): Promise<StateComponents> {
-  const { config, log, onFatal, freeBytes, metrics, opened, wallMs } = dependencies;
+  const { config, log, onFatal, diskBudget, metrics, opened, wallMs } = dependencies;
   const barrier = new Barrier({ clusterId: config.clusterId, random: createPooledRandom() });
   // Withhold the decryption keys while a forced restore is being installed. The snapshot's keys cannot decrypt the
   // pre-restore state, which would therefore appear corrupt.
@@ -257,7 +257,7 @@ async function openMachine(
     log,
     onRestored,
     setTimer,
-    freeBytes,
+    diskBudget,
   });
   const { restores } = snapshots;
   opened.defer(async () => restores.close());

@@ -73,8 +73,8 @@ export type ApiResponse =
       readonly kind: 'stream';
       readonly requestId: string;
       readonly contentType: string;
-      /** Name and size of a download. Absent for a stream of unknown length. */
-      readonly file?: { readonly name: string; readonly bytes: number };
+      /** Name of a download. Absent for a stream without an end, such as a log. */
+      readonly fileName?: string;
       readonly chunks: AsyncIterable<Uint8Array>;
       readonly close: () => Promise<void>;
     }

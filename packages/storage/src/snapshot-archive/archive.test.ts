@@ -1,11 +1,12 @@
 import { execFileSync } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { createSnapshotArchive, extractSnapshotArchive } from './archive.ts';
+import { archiveEntryBytes } from './limits.ts';
 
 async function* splitIntoChunks(data: Uint8Array, size: number): AsyncGenerator<Uint8Array> {
   for (let offset = 0; offset < data.length; offset += size) yield data.subarray(offset, offset + size);
@@ -17,47 +18,64 @@ async function collect(data: AsyncIterable<Uint8Array>): Promise<Buffer> {
   return Buffer.concat(all);
 }
 
-test.each([0, 1, 511, 512, 65_023, 65_535, 200_000])(
-  'round-trips a file of %i bytes and predicts the archive size',
+function buildArchive(file: Buffer, chunks = splitIntoChunks(file, 70_001)): Promise<Buffer> {
+  return collect(createSnapshotArchive({ chunks, digest: () => createHash('sha256').update(file).digest() }));
+}
+
+test.each([0, 1, 511, 512, 65_023, 65_535, 200_000, archiveEntryBytes, 2 * archiveEntryBytes + 200_000])(
+  'round-trips a file of %i bytes',
   async (size) => {
     const file = randomBytes(size);
-    const { bytes, chunks } = createSnapshotArchive({ bytes: size, chunks: splitIntoChunks(file, 70_001) });
-    const archive = await collect(chunks);
-    expect(archive.length).toBe(bytes);
-    for (const step of [1_000, 70_000])
+    const archive = await buildArchive(file);
+    for (const step of [10_000, 70_000])
       expect((await collect(extractSnapshotArchive(splitIntoChunks(archive, step)))).equals(file)).toBe(true);
     expect((await collect(extractSnapshotArchive(splitIntoChunks(file, 1_000)))).equals(file)).toBe(true);
   },
 );
 
-test('tar extracts the archive and its checksums match', async () => {
+test('tar extracts a file of several entries, and its checksum matches', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-archive-'));
-  const { chunks } = createSnapshotArchive({ bytes: 100_000, chunks: splitIntoChunks(randomBytes(100_000), 4_096) });
-  writeFileSync(join(folder, 'a.snapshot'), await collect(chunks));
-  execFileSync('tar', ['-xzf', 'a.snapshot'], { cwd: folder });
-  expect(execFileSync('sha256sum', ['-c', 'SHA256SUMS'], { cwd: folder, encoding: 'utf8' })).toBe(
-    'state.lockstep: OK\n',
-  );
+  writeFileSync(join(folder, 'a.snapshot'), await buildArchive(randomBytes(2.5 * archiveEntryBytes)));
+  const script = 'tar -xzf a.snapshot && tar -xzOf a.snapshot state.lockstep | sha256sum -c SHA256SUMS';
+  expect(execFileSync('sh', ['-c', script], { cwd: folder, encoding: 'utf8' })).toBe('-: OK\n');
   expect(readFileSync(join(folder, 'SHA256SUMS.sealed')).length).toBeGreaterThan(0);
   rmSync(folder, { recursive: true });
 });
 
+test('sends bytes for each empty chunk, before the file has begun', async () => {
+  const file = randomBytes(100);
+  const sent: Uint8Array[] = [];
+  async function* wait(): AsyncGenerator<Uint8Array> {
+    for (let count = 1; count <= 3; count++) {
+      expect(sent.filter(({ length }) => length > 0)).toHaveLength(count);
+      yield new Uint8Array(0);
+    }
+    yield file;
+  }
+  for await (const piece of createSnapshotArchive({ chunks: wait(), digest: () => Buffer.alloc(32) })) sent.push(piece);
+  expect(await collect(extractSnapshotArchive(splitIntoChunks(Buffer.concat(sent), 100)))).toEqual(file);
+});
+
+test('rejects an archive that ends after any of its blocks, or inside its end', async () => {
+  const chunks = splitIntoChunks(randomBytes(1.5 * archiveEntryBytes), archiveEntryBytes / 2);
+  const pieces: Uint8Array[] = [];
+  for await (const piece of createSnapshotArchive({ chunks, digest: () => Buffer.alloc(32) })) pieces.push(piece);
+  const archive = Buffer.concat(pieces);
+  const ends = pieces.slice(1).map((_, at) => Buffer.concat(pieces.slice(0, at + 1)).length);
+  for (const end of [...ends, archive.length - 8, archive.length - 4, archive.length - 1])
+    await expect(collect(extractSnapshotArchive(splitIntoChunks(archive.subarray(0, end), 2 ** 20)))).rejects.toThrow(
+      'the file is truncated',
+    );
+});
+
 test.each([
-  [
-    'a truncated archive',
-    async () =>
-      (await collect(createSnapshotArchive({ bytes: 9, chunks: splitIntoChunks(randomBytes(9), 9) }).chunks)).subarray(
-        0,
-        900,
-      ),
-  ],
   ['an archive without a snapshot', () => gzipSync(Buffer.alloc(10_240))],
   [
     'an oversized unrelated entry',
     () => gzipSync(Buffer.concat([Buffer.from('a'), Buffer.alloc(123), Buffer.from('77777777777'), Buffer.alloc(377)])),
   ],
 ])('rejects %s', async (_, make) => {
-  await expect(collect(extractSnapshotArchive(splitIntoChunks(await make(), 100)))).rejects.toMatchObject({
+  await expect(collect(extractSnapshotArchive(splitIntoChunks(make(), 100)))).rejects.toMatchObject({
     code: 'invalid-input',
   });
 });
@@ -83,8 +101,6 @@ test('accepts a recompressed archive', async () => {
 });
 
 test('a header has an empty link name, followed by the ustar magic', async () => {
-  const tar = gunzipSync(
-    await collect(createSnapshotArchive({ bytes: 1, chunks: splitIntoChunks(randomBytes(1), 1) }).chunks),
-  );
+  const tar = gunzipSync(await buildArchive(randomBytes(1)));
   expect(tar.toString('latin1', 157, 263)).toBe(`${'\0'.repeat(100)}ustar\0`);
 });

@@ -1,13 +1,19 @@
-import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { crc32, createGunzip } from 'node:zlib';
 import { LockstepError } from '@lockstep/contract/errors';
-import { decompressionOverheadBytesMax, decompressionRatioMax } from './limits.ts';
+import {
+  archiveEntryBytes,
+  decompressionOverheadBytesMax,
+  decompressionRatioMax,
+  savedSnapshotChunkBytes,
+} from './limits.ts';
 import { padToBlock, tarBlockBytes, tarHeader } from '../tar.ts';
 
 // Wraps a snapshot file in the archive format that Vault clients expect: a gzipped tar with a non-empty
 // SHA256SUMS.sealed. The gzip blocks are uncompressed (RFC 1951, section 3.2.4), because ciphertext does not compress.
-// This also makes the archive's size predictable.
+//
+// A tar entry starts with its size, so the file is split into entries of the same name. A reader concatenates them, as
+// `tar -xO` does.
 
 const fileName = 'state.lockstep';
 const [sumsName, sealedName] = ['SHA256SUMS', 'SHA256SUMS.sealed'];
@@ -16,70 +22,72 @@ const storedBytesMax = 65_535;
 const otherEntryBytesMax = 1024 * 1024;
 const gzipHead = Buffer.from([0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 255]);
 
-interface SizedStream {
-  readonly bytes: number;
+/** A snapshot file that is being written. */
+export interface SnapshotFileStream {
+  /** The file's content. An empty chunk means that the writer is still working. */
   readonly chunks: AsyncIterable<Uint8Array>;
+  /** Returns the SHA-256 of the content, after `chunks` has ended. */
+  readonly digest: () => Buffer;
 }
 
-/** Wraps a snapshot file in a Vault-compatible archive, and returns the stream and its total size. */
-export function createSnapshotArchive(saved: SizedStream): SizedStream {
-  const sums = tarBlockBytes + padToBlock(sumsLine(Buffer.alloc(32)).length);
-  const tar = tarBlockBytes + padToBlock(saved.bytes) + 2 * sums + 2 * tarBlockBytes;
-  const bytes = gzipHead.length + tar + 5 * Math.ceil(tar / storedBytesMax) + 8;
-  return { bytes, chunks: encodeStoredGzip(encodeTar(saved), tar) };
-}
-
-function sumsLine(hash: Buffer): Buffer {
-  return Buffer.from(`${hash.toString('hex')}  ${fileName}\n`);
-}
-
-async function* encodeTar({ bytes, chunks }: SizedStream): AsyncGenerator<Uint8Array> {
-  const hash = createHash('sha256');
-  yield tarHeader(fileName, bytes);
-  for await (const chunk of chunks) {
-    hash.update(chunk);
-    yield chunk;
-  }
-  yield Buffer.alloc(padToBlock(bytes) - bytes);
-  const line = sumsLine(hash.digest());
-  // The snapshot file is already authenticated and checksummed. Clients only check that SHA256SUMS.sealed is present.
-  for (const name of [sumsName, sealedName]) {
-    yield tarHeader(name, line.length);
-    yield Buffer.concat([line, Buffer.alloc(padToBlock(line.length) - line.length)]);
-  }
-  yield Buffer.alloc(2 * tarBlockBytes);
-}
-
-/** Encodes data as gzip (RFC 1952) with uncompressed blocks. */
-async function* encodeStoredGzip(data: AsyncIterable<Uint8Array>, total: number): AsyncGenerator<Uint8Array> {
+/**
+ * Wraps a snapshot file in a Vault-compatible archive (RFC 1952). Yields the first bytes at once, and an empty block for
+ * each empty chunk, which keeps the connection from becoming idle. If `chunks` throws, the archive has no end.
+ */
+export async function* createSnapshotArchive(file: SnapshotFileStream): AsyncGenerator<Uint8Array> {
   yield gzipHead;
   let sum = 0;
-  let left = total;
-  let buffered: Uint8Array[] = [];
-  let bufferedBytes = 0;
-  const block = (): Buffer => {
-    const body = Buffer.concat(buffered);
-    const slice = body.subarray(0, storedBytesMax);
-    buffered = slice.length === body.length ? [] : [body.subarray(slice.length)];
-    bufferedBytes -= slice.length;
-    left -= slice.length;
-    sum = crc32(slice, sum);
-    const head = Buffer.alloc(5);
-    head[0] = left === 0 ? 1 : 0;
-    head.writeUInt16LE(slice.length, 1);
-    head.writeUInt16LE(~slice.length & 0xffff, 3);
-    return Buffer.concat([head, slice]);
-  };
-  for await (const piece of data) {
-    buffered.push(piece);
-    bufferedBytes += piece.length;
-    while (bufferedBytes >= storedBytesMax) yield block();
+  let total = 0;
+  for await (const data of encodeTar(file)) {
+    sum = data.length === 0 ? sum : crc32(data, sum);
+    total += data.length;
+    yield encodeStoredBlocks(data);
   }
-  if (bufferedBytes > 0) yield block();
   const end = Buffer.alloc(8);
   end.writeUInt32LE(sum, 0);
   end.writeUInt32LE(total % 2 ** 32, 4);
-  yield end;
+  yield Buffer.concat([encodeBlockHeader(0, true), end]);
+}
+
+async function* encodeTar({ chunks, digest }: SnapshotFileStream): AsyncGenerator<Uint8Array> {
+  const pieces: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const chunk of chunks) {
+    if (chunk.length === 0) yield chunk;
+    else pieces.push(chunk);
+    bytes += chunk.length;
+    if (bytes < archiveEntryBytes) continue;
+    yield* encodeTarEntry(fileName, pieces.splice(0));
+    bytes = 0;
+  }
+  yield* encodeTarEntry(fileName, pieces);
+  // The snapshot file is already authenticated and checksummed. Clients only check that SHA256SUMS.sealed is present.
+  const line = Buffer.from(`${digest().toString('hex')}  -\n`);
+  for (const name of [sumsName, sealedName]) yield* encodeTarEntry(name, [line]);
+  yield Buffer.alloc(2 * tarBlockBytes);
+}
+
+function encodeTarEntry(name: string, pieces: readonly Uint8Array[]): readonly Uint8Array[] {
+  const bytes = pieces.reduce((sum, piece) => sum + piece.length, 0);
+  return [tarHeader(name, bytes), ...pieces, Buffer.alloc(padToBlock(bytes) - bytes)];
+}
+
+/** Encodes data as uncompressed blocks, or as one empty block. */
+function encodeStoredBlocks(data: Uint8Array): Buffer {
+  const blocks: Uint8Array[] = [];
+  for (let offset = 0; offset === 0 || offset < data.length; offset += storedBytesMax) {
+    const slice = data.subarray(offset, offset + storedBytesMax);
+    blocks.push(encodeBlockHeader(slice.length, false), slice);
+  }
+  return Buffer.concat(blocks);
+}
+
+function encodeBlockHeader(bytes: number, isFinal: boolean): Buffer {
+  const head = Buffer.alloc(5);
+  head[0] = isFinal ? 1 : 0;
+  head.writeUInt16LE(bytes, 1);
+  head.writeUInt16LE(~bytes & 0xffff, 3);
+  return head;
 }
 
 /**
@@ -104,7 +112,7 @@ export async function* extractSnapshotArchive(data: AsyncIterable<Uint8Array>): 
 
 async function* decompress(data: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer> {
   const from = Readable.from(data);
-  const gunzip = createGunzip();
+  const gunzip = createGunzip({ chunkSize: savedSnapshotChunkBytes });
   from.on('error', (error) => gunzip.destroy(error));
   try {
     const pieces: AsyncIterable<Buffer> = from.pipe(gunzip);

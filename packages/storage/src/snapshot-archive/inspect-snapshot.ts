@@ -1,4 +1,3 @@
-import { createReadStream } from 'node:fs';
 import { decodeSealConfiguration, findShamirSeal } from '@lockstep/seal/seal-configuration';
 import { extractSnapshotArchive } from './archive.ts';
 import { SavedSnapshotParser } from './saved-file.ts';
@@ -6,6 +5,8 @@ import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 
 /** Snapshot file metadata that is readable without decryption. */
 export interface InspectedSnapshot extends SavedSnapshot {
+  /** Version of the file format. */
+  readonly format: number;
   /** Hex SHA-256 checksum that identifies the file. */
   readonly fileId: string;
   readonly fileBytes: number;
@@ -19,13 +20,9 @@ export interface InspectedSnapshot extends SavedSnapshot {
  * Reads a snapshot file offline, verifies its checksums and returns its metadata. Throws `invalid-input` if the file is
  * malformed or truncated.
  */
-export async function inspectSnapshotFile(path: string): Promise<InspectedSnapshot> {
-  return await inspectSnapshotStream(createReadStream(path));
-}
-
-/** Verifies a snapshot stream's checksums and returns its metadata, like `inspectSnapshotFile`. */
 export async function inspectSnapshotStream(file: AsyncIterable<Uint8Array>): Promise<InspectedSnapshot> {
-  const parser = new SavedSnapshotParser({ onHeader: () => undefined });
+  let format = 0;
+  const parser = new SavedSnapshotParser({ onHeader: (_saved, found) => (format = found) });
   let fileBytes = 0;
   const countBytes = async function* (): AsyncGenerator<Uint8Array> {
     for await (const data of file) {
@@ -38,5 +35,5 @@ export async function inspectSnapshotStream(file: AsyncIterable<Uint8Array>): Pr
   const seal = decodeSealConfiguration(saved.seal);
   const { shares = 0, threshold = 0 } = findShamirSeal(seal) ?? {};
   const sealKinds = seal.seals.map(({ kind }) => kind);
-  return { ...saved, fileId: id, fileBytes, sealKinds, unsealShares: shares, unsealThreshold: threshold };
+  return { ...saved, format, fileId: id, fileBytes, sealKinds, unsealShares: shares, unsealThreshold: threshold };
 }

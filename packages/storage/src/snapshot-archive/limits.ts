@@ -9,10 +9,11 @@ export const savedSnapshotChunkBytes: number = 256 * KiB;
 /** Maximum concurrent snapshot saves per node, because each reads the disk at full speed. */
 export const concurrentSnapshotSavesMax = 2;
 
-/** Interval at which a save retries while another snapshot is being taken for a follower. */
-export const takeSnapshotRetryMs = 250;
-/** Maximum time that a save waits to take its snapshot. */
-export const takeSnapshotTimeoutMs = 60_000;
+/** Size at which a tar entry of an archive ends. A save buffers one entry. */
+export const archiveEntryBytes: number = 1024 * KiB;
+
+/** Interval at which a save sends an empty block while it has no data. Far below the idle timeouts of proxies. */
+export const saveKeepAliveIntervalMs = 1_000;
 
 /**
  * Bytes that a decompressed archive may have beyond `decompressionRatioMax` times its compressed size. This allows for

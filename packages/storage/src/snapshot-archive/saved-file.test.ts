@@ -3,13 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { recordOverheadBytes } from '@lockstep/seal/aead';
 import { savedSnapshotChunkBytes, savedSnapshotHeaderBytesMax } from './limits.ts';
-import {
-  buildChunkAssociatedData,
-  computeSnapshotFileBytes,
-  SavedSnapshotParser,
-  encodeSavedSnapshotHeader,
-  sha256,
-} from './saved-file.ts';
+import { buildChunkAssociatedData, SavedSnapshotParser, encodeSavedSnapshotHeader, sha256 } from './saved-file.ts';
 import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 
 const saved = (bytes: number): SavedSnapshot => ({
@@ -30,7 +24,7 @@ const saved = (bytes: number): SavedSnapshot => ({
 
 /** Builds a file with dummy ciphertext, which the parser does not decrypt. */
 function buildFile(bytes: number, change: (sections: Buffer[]) => void = () => undefined): Buffer {
-  const deps = [encodeSavedSnapshotHeader(saved(bytes))];
+  const deps = [encodeSavedSnapshotHeader(saved(bytes), 1)];
   for (let left = bytes; left > 0 || deps.length === 1; left -= savedSnapshotChunkBytes) {
     const sealed = Buffer.alloc(Math.min(left, savedSnapshotChunkBytes) + recordOverheadBytes, deps.length);
     const length = Buffer.alloc(4);
@@ -49,9 +43,8 @@ function parseFile(
 ): ReturnType<SavedSnapshotParser['finish']> & { chunks: string[] } {
   const chunks: string[] = [];
   const parser = new SavedSnapshotParser({
-    onHeader: () => undefined,
-    onChunk: (sealed, { number, isLast }) =>
-      chunks.push(`${number} ${sealed[0]} ${sealed.length}${isLast ? ' last' : ''}`),
+    onChunk: (sealed, associatedData) =>
+      chunks.push(`${associatedData[39]} ${sealed[0]} ${sealed.length}${associatedData[40] === 1 ? ' last' : ''}`),
   });
   for (let offset = 0; offset < file.length; offset += pieceBytes) {
     // Overwrite the buffer afterwards, to simulate a stream that reuses it.
@@ -84,12 +77,12 @@ describe('rejects a snapshot file', () => {
 
   test('with a newer format version', () => {
     const newer = Buffer.from(small);
-    newer[4] = 2;
-    expect(() => parseFile(newer)).toThrow('the file has format 2; this version reads format 1');
+    newer[4] = 3;
+    expect(() => parseFile(newer)).toThrow('the file has format 3; this version reads formats 1 and 2');
   });
 
   test('as soon as the magic bytes differ', () => {
-    const parser = new SavedSnapshotParser({ onHeader: () => undefined });
+    const parser = new SavedSnapshotParser();
     expect(() => parser.push(Buffer.from('PK'))).toThrow('the file is not a saved snapshot');
   });
 
@@ -112,10 +105,9 @@ describe('rejects a snapshot file', () => {
 
 describe('a snapshot file', () => {
   test.each([1, 100, savedSnapshotChunkBytes, savedSnapshotChunkBytes + 1, 3 * savedSnapshotChunkBytes])(
-    'with %d bytes of content has the predicted size',
+    'with %d bytes of content has its header',
     (bytes) => {
       const file = buildFile(bytes);
-      expect(file.length).toBe(computeSnapshotFileBytes(encodeSavedSnapshotHeader(saved(bytes)).length, bytes));
       expect(parseFile(file).saved).toEqual(saved(bytes));
     },
   );

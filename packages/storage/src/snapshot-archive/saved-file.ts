@@ -1,25 +1,37 @@
 import { createHash, type Hash, timingSafeEqual } from 'node:crypto';
-import { LockstepError } from '@lockstep/contract/errors';
+import { assert, LockstepError } from '@lockstep/contract/errors';
+import { LogIndex } from '@lockstep/contract/ids';
 import { WireError } from '@lockstep/contract/wire';
 import { type SavedSnapshot, savedSnapshotCodec } from '@lockstep/contract/log.generated';
 import { recordOverheadBytes } from '@lockstep/seal/aead';
+import { formatSnapshotId } from '../snapshot-file.ts';
 import { savedSnapshotChunkBytes, savedSnapshotHeaderBytesMax } from './limits.ts';
 
 // Format of a saved snapshot file, in order:
 // - Header: "LKOS", format (u8), length (u32), and a SavedSnapshot (protos/lockstep/log/v1/saved.proto).
-// - Chunks: length (u32), then 256 KiB of the snapshot, encrypted. The last chunk may be shorter.
-// - Trailer: zero (u32), then the SHA-256 of all preceding bytes, which is also the file's id.
+// - Chunks: length (u32), then 256 KiB of a Raft snapshot (snapshot-file.ts), encrypted. The last chunk may be shorter.
+// - End mark: zero (u32).
+// - Totals, in format 2 only: the snapshot's bytes (u64), records (u64) and hash, then an encrypted empty message.
+// - The SHA-256 of all preceding bytes, which is also the file's id.
 //
-// Each chunk is encrypted with the `snapshot` key and bound to the header's hash, its number and a last-chunk flag. No
-// state keys or values are in plaintext. The hash detects corruption without a key, and the AEAD detects tampering.
+// Format 1 has the totals in its header, so its writer must read the snapshot twice.
+//
+// Each chunk is encrypted with the `snapshot` key and bound to the header's hash, its number and a last-chunk flag. In
+// format 2, the empty message counts as the last chunk, and is also bound to the totals. No state keys or values are in
+// plaintext. The hash detects corruption without a key, and the AEAD detects tampering.
+
+export type SavedSnapshotFormat = 1 | 2;
+
+/** The header fields that are known only after the whole snapshot has been read. */
+export type SavedSnapshotTotals = Pick<SavedSnapshot, 'bytes' | 'records' | 'snapshotId'>;
 
 const magic = Buffer.from('LKOS');
-const format = 1;
+const newestFormat = 2;
 const headStartBytes = 9;
 const hashBytes = 32;
-const trailerBytes: number = 4 + hashBytes;
+const totalsBytes = 16 + hashBytes;
 
-export function encodeSavedSnapshotHeader(saved: SavedSnapshot): Buffer {
+export function encodeSavedSnapshotHeader(saved: SavedSnapshot, format: SavedSnapshotFormat): Buffer {
   const body = savedSnapshotCodec.encode(saved);
   const head = Buffer.alloc(headStartBytes + body.length);
   head.set(magic);
@@ -29,13 +41,16 @@ export function encodeSavedSnapshotHeader(saved: SavedSnapshot): Buffer {
   return head;
 }
 
-/** Returns the total size of a snapshot file in bytes. */
-export function computeSnapshotFileBytes(headBytes: number, snapshotBytes: number): number {
-  const chunks = countSnapshotChunks(snapshotBytes);
-  return headBytes + chunks * (4 + recordOverheadBytes) + snapshotBytes + trailerBytes;
+/** Encodes the totals of a format 2 file. */
+export function encodeSavedSnapshotTotals({ bytes, records, snapshotId }: SavedSnapshotTotals): Buffer {
+  const totals = Buffer.alloc(totalsBytes);
+  totals.writeBigUInt64BE(BigInt(bytes));
+  totals.writeBigUInt64BE(BigInt(records), 8);
+  totals.write(snapshotId.slice(-2 * hashBytes), 16, 'hex');
+  return totals;
 }
 
-/** Returns the number of chunks needed for a snapshot of the given size. */
+/** Returns the number of chunks in a format 1 file whose snapshot has the given size. */
 export function countSnapshotChunks(snapshotBytes: number): number {
   return Math.max(1, Math.ceil(snapshotBytes / savedSnapshotChunkBytes));
 }
@@ -55,9 +70,10 @@ export function sha256(data: Uint8Array): Buffer {
 
 /** Parser callbacks, invoked for the header and then for each encrypted chunk in order. */
 export interface SavedSnapshotParserEvents {
-  readonly onHeader: (saved: SavedSnapshot, headHash: Buffer) => void;
-  /** Receives an encrypted chunk. The buffer is valid only during the call. */
-  readonly onChunk?: (sealed: Uint8Array, chunk: { readonly number: number; readonly isLast: boolean }) => void;
+  /** Receives the header. In format 2, it lacks the totals. */
+  readonly onHeader?: (saved: SavedSnapshot, format: SavedSnapshotFormat) => void;
+  /** Receives an encrypted chunk, and the associated data that opens it. The buffer is valid only during the call. */
+  readonly onChunk?: (sealed: Uint8Array, associatedData: Buffer) => void;
 }
 
 type ParserState =
@@ -65,6 +81,7 @@ type ParserState =
   | { readonly wants: 'head'; readonly bytes: number }
   | { readonly wants: 'length' }
   | { readonly wants: 'chunk'; readonly bytes: number }
+  | { readonly wants: 'totals' }
   | { readonly wants: 'hash' }
   | { readonly wants: 'nothing'; readonly id: string };
 
@@ -82,10 +99,12 @@ export class SavedSnapshotParser {
   #buffered: Buffer[] = [];
   #bufferedBytes = 0;
   #saved: SavedSnapshot | undefined;
+  #format: SavedSnapshotFormat = newestFormat;
+  #headHash: Uint8Array = new Uint8Array(0);
   #chunks = 0;
   #plainBytes = 0;
 
-  constructor(events: SavedSnapshotParserEvents) {
+  constructor(events: SavedSnapshotParserEvents = {}) {
     this.#events = events;
   }
 
@@ -98,7 +117,7 @@ export class SavedSnapshotParser {
     if (last !== undefined) this.#buffered.push(Buffer.from(last));
   }
 
-  /** Returns the header and the file's id, its hex checksum. Throws `invalid-input` if the file is truncated. */
+  /** Returns the header with the totals, and the file's id, its hex checksum. Throws `invalid-input` if it is truncated. */
   finish(): { readonly id: string; readonly saved: SavedSnapshot } {
     if (this.#step.wants !== 'nothing' || this.#saved === undefined) throw invalidFileError('is truncated');
     return { id: this.#step.id, saved: this.#saved };
@@ -133,6 +152,8 @@ export class SavedSnapshotParser {
         return step.bytes;
       case 'length':
         return 4;
+      case 'totals':
+        return totalsBytes + recordOverheadBytes;
       case 'hash':
         return hashBytes;
       case 'nothing':
@@ -160,14 +181,19 @@ export class SavedSnapshotParser {
         return;
       case 'head':
         this.#saved = decodeHeader(field);
-        this.#events.onHeader(this.#saved, sha256(Buffer.concat([this.#start, field])));
+        this.#headHash = sha256(Buffer.concat([this.#start, field]));
+        this.#events.onHeader?.(this.#saved, this.#format);
         this.#step = { wants: 'length' };
         return;
       case 'length':
-        this.#beginChunk(field.readUInt32BE());
+        if (this.#format === 1) this.#beginDeclaredChunk(field.readUInt32BE());
+        else this.#beginStreamedChunk(field.readUInt32BE());
         return;
       case 'chunk':
         this.#chunk(field);
+        return;
+      case 'totals':
+        this.#readTotals(field);
         return;
       case 'hash': {
         const hash = this.#hash.digest();
@@ -184,13 +210,36 @@ export class SavedSnapshotParser {
 
   #validatePreamble(start: Buffer): void {
     if (!start.subarray(0, magic.length).equals(magic)) throw invalidFileError('is not a saved snapshot');
-    if (start[4] !== format) throw invalidFileError(`has format ${start[4]}; this version reads format ${format}`);
+    const format = start[4];
+    if (format !== 1 && format !== newestFormat)
+      throw invalidFileError(`has format ${format}; this version reads formats 1 and ${newestFormat}`);
+    this.#format = format;
     const length = start.readUInt32BE(5);
     if (length > savedSnapshotHeaderBytesMax)
       throw invalidFileError(`has a header of ${length} bytes, at most ${savedSnapshotHeaderBytesMax} are allowed`);
   }
 
-  #beginChunk(length: number): void {
+  #beginStreamedChunk(length: number): void {
+    const plain = length - recordOverheadBytes;
+    const followsShortChunk = this.#plainBytes % savedSnapshotChunkBytes !== 0;
+    if (length !== 0 && (plain < 1 || plain > savedSnapshotChunkBytes || followsShortChunk))
+      throw invalidFileError(`has a chunk with an unexpected size of ${length} bytes`);
+    this.#step = length === 0 ? { wants: 'totals' } : { wants: 'chunk', bytes: length };
+  }
+
+  #readTotals(field: Buffer): void {
+    assert(this.#saved !== undefined, 'the header must precede the totals');
+    const [bytes, records] = [Number(field.readBigUInt64BE()), Number(field.readBigUInt64BE(8))];
+    if (bytes !== this.#plainBytes)
+      throw invalidFileError(`has ${this.#plainBytes} bytes of content, but its trailer declares ${bytes}`);
+    const position = buildChunkAssociatedData(this.#headHash, this.#chunks, true);
+    this.#events.onChunk?.(field.subarray(totalsBytes), Buffer.concat([position, field.subarray(0, totalsBytes)]));
+    const snapshotId = formatSnapshotId(LogIndex(this.#saved.index), field.subarray(16, totalsBytes));
+    this.#saved = { ...this.#saved, bytes, records, snapshotId };
+    this.#step = { wants: 'hash' };
+  }
+
+  #beginDeclaredChunk(length: number): void {
     const expected = countSnapshotChunks(this.#saved?.bytes ?? 0);
     if (length === 0) {
       if (this.#chunks !== expected)
@@ -208,8 +257,8 @@ export class SavedSnapshotParser {
   }
 
   #chunk(sealed: Buffer): void {
-    const expected = countSnapshotChunks(this.#saved?.bytes ?? 0);
-    this.#events.onChunk?.(sealed, { number: this.#chunks, isLast: this.#chunks === expected - 1 });
+    const isLast = this.#format === 1 && this.#chunks === countSnapshotChunks(this.#saved?.bytes ?? 0) - 1;
+    this.#events.onChunk?.(sealed, buildChunkAssociatedData(this.#headHash, this.#chunks, isLast));
     this.#chunks++;
     this.#plainBytes += sealed.length - recordOverheadBytes;
     this.#step = { wants: 'length' };

@@ -8,7 +8,7 @@ import { decodeSealConfiguration, type SealConfiguration, findShamirSeal } from 
 import { UnsealShareCollector } from '@lockstep/seal/shamir/share-collection';
 import { extractSnapshotArchive } from './archive.ts';
 import { inspectSnapshotStream } from './inspect-snapshot.ts';
-import { buildChunkAssociatedData, SavedSnapshotParser } from './saved-file.ts';
+import { SavedSnapshotParser } from './saved-file.ts';
 
 type NextShare = (submitted: number, threshold: number) => Promise<string>;
 
@@ -31,14 +31,8 @@ export async function verifySnapshotWithShares(
     barrier.unseal(seal, rootKey);
     const sealer = barrier.snapshots();
     assert(sealer !== undefined);
-    let headHash: Uint8Array = new Uint8Array(0);
     const parser = new SavedSnapshotParser({
-      onHeader: (_saved, hash) => {
-        headHash = hash;
-      },
-      onChunk: (ciphertext, { number, isLast }) => {
-        sealer.open(buildChunkAssociatedData(headHash, number, isLast), ciphertext).fill(0);
-      },
+      onChunk: (ciphertext, associatedData) => sealer.open(associatedData, ciphertext).fill(0),
     });
     for await (const data of extractSnapshotArchive(openFile())) parser.push(data);
     return parser.finish().id;

@@ -1,4 +1,4 @@
-import type { NodeId } from '@lockstep/contract/ids';
+import type { LogIndex, NodeId } from '@lockstep/contract/ids';
 import type { ConsensusNode, NodeStatusWithMetrics } from '@lockstep/core/node';
 import type { SnapshotDownloader, SnapshotSource } from '@lockstep/core/peers/snapshot-transfer';
 import { listMemberIds } from '@lockstep/core/raft/membership';
@@ -9,9 +9,11 @@ import type { PendingWrites } from '../../apply/pending-writes.ts';
 import { MembershipPreserver, type MembershipPreserverOptions } from './restore/membership-carryover.ts';
 import { RestoreFileStore } from './restore/restore-file-store.ts';
 import { SnapshotRestorer } from './restore/restore-snapshot.ts';
-import { parseRestoreResource, RestoreInstaller } from './restore/restore-installer.ts';
+import { RestoreInstaller, type RestorePeerTransport } from './restore/restore-installer.ts';
+import { parseRestoreResource } from './restore/restore-resource.ts';
 import { SnapshotSaver } from './save-snapshot.ts';
 import type { SealController } from '../../apply/seal-controller.ts';
+import type { DiskBudget } from '@lockstep/storage/disk-budget';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { PendingRestore } from '../../apply/control-entry.ts';
@@ -30,13 +32,14 @@ export async function openRestoreInstallerAndFileStore(options: {
   readonly log: Logger;
   readonly onRestored: (restored: PendingRestore) => void;
   readonly setTimer: (ms: number, run: () => void) => () => void;
-  readonly freeBytes: (directory: string) => Promise<number>;
+  readonly diskBudget: DiskBudget;
 }): Promise<RestoreInstallerAndFileStore> {
-  const { state, sealController, log, onRestored, setTimer } = options;
-  const folder = await RestoreFileStore.open(options.directory, options.freeBytes);
+  const { state, diskBudget, sealController, log, onRestored, setTimer } = options;
+  const folder = await RestoreFileStore.open(options.directory);
   const restores = new RestoreInstaller({
     folder,
     state,
+    diskBudget,
     sealer: () => sealController.barrier.snapshots(),
     onRestored: (restored) => {
       log.named('storage').info('restored', { index: restored.index, saved: restored.restore.savedId });
@@ -68,8 +71,22 @@ export function createSnapshotSource(options: {
   };
 }
 
+/** Gives the restore installer access to the other members. */
+export function createRestorePeerTransport(consensus: ConsensusNode, pull: SnapshotDownloader): RestorePeerTransport {
+  const listApplied = (index: LogIndex): readonly boolean[] => {
+    const { reports } = consensus.status();
+    return listOtherMembers(consensus).map((node) => (reports.get(node)?.checkpoint?.index ?? 0) >= index);
+  };
+  return {
+    pull,
+    others: () => listOtherMembers(consensus),
+    isAppliedByPeer: (index) => listApplied(index).includes(true),
+    mayBeReplayed: (index) => consensus.status().raft.firstIndex <= index || listApplied(index).includes(false),
+  };
+}
+
 /** Lists the other members, leader first, because it is the most likely to have a restore file. */
-export function listOtherMembers(consensus: ConsensusNode): readonly NodeId[] {
+function listOtherMembers(consensus: ConsensusNode): readonly NodeId[] {
   const { id, membership, raft } = consensus.status();
   const others = [...membership.voters, ...membership.learners].filter((node) => node !== id && node !== raft.leader);
   return raft.leader === 0 || raft.leader === id ? others : [raft.leader, ...others];

@@ -1,27 +1,20 @@
-import { createHash } from 'node:crypto';
-import type { FileHandle } from 'node:fs/promises';
-import { assert, LockstepError } from '@lockstep/contract/errors';
-import type { LogIndex } from '@lockstep/contract/ids';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 import type { ConsensusNode } from '@lockstep/core/node';
 import { encodeSealConfiguration } from '@lockstep/seal/seal-configuration';
-import type { SealController } from '../../apply/seal-controller.ts';
-import { readRecordCountFromTrailer, snapshotTrailerBytes } from '@lockstep/storage/snapshot-file';
+import type { SnapshotFileStream } from '@lockstep/storage/snapshot-archive/archive';
+import { type ChunkSealer, encryptSnapshot } from '@lockstep/storage/snapshot-archive/encrypt-snapshot';
+import { concurrentSnapshotSavesMax } from '@lockstep/storage/snapshot-archive/limits';
 import type { StateDb } from '@lockstep/storage/state-db';
+import type { StateView } from '@lockstep/storage/state-view';
+import type { SealController } from '../../apply/seal-controller.ts';
 import { version } from '../../version.ts';
-import {
-  savedSnapshotChunkBytes,
-  concurrentSnapshotSavesMax,
-  takeSnapshotTimeoutMs,
-  takeSnapshotRetryMs,
-} from '@lockstep/storage/snapshot-archive/limits';
-import {
-  buildChunkAssociatedData,
-  countSnapshotChunks,
-  computeSnapshotFileBytes,
-  encodeSavedSnapshotHeader,
-  sha256,
-} from '@lockstep/storage/snapshot-archive/saved-file';
-import type { SavedSnapshot } from '@lockstep/contract/log.generated';
+
+/**
+ * First fact version whose builds all read file format 2. Below it, the operator may still revert the upgrade, so a
+ * save writes format 1.
+ */
+const streamedFormatFactVersion = 6;
 
 export interface SnapshotSaverDependencies {
   readonly state: StateDb;
@@ -34,14 +27,14 @@ export interface SnapshotSaverDependencies {
   readonly clusterId: string;
 }
 
-/** An encrypted snapshot file that is being streamed to a client. */
-export interface SavedSnapshotStream {
+/**
+ * An encrypted snapshot file that is being streamed to a client. Iteration throws if the node is sealed, the state is
+ * replaced or corrupt, the disk is almost full, or the client has stalled.
+ */
+export interface SavedSnapshotStream extends SnapshotFileStream {
+  /** The file's header, without the totals. */
   readonly saved: SavedSnapshot;
-  /** Total size of `chunks` in bytes. */
-  readonly bytes: number;
-  /** The file's content. Iteration throws `sealed` if the node is sealed during the download. */
-  readonly chunks: AsyncIterable<Uint8Array>;
-  /** Closes the underlying file. The caller must always call this. */
+  /** Closes the view of the state. The caller must always call this. */
   readonly close: () => Promise<void>;
 }
 
@@ -55,11 +48,11 @@ export class SnapshotSaver {
   }
 
   /**
-   * Returns an encrypted snapshot of the current state as a stream that buffers one chunk. The caller must first
-   * confirm that the local state is up to date. The stream counts toward the concurrency limit until it is closed.
+   * Returns an encrypted snapshot of the current state as a stream, without a file. The caller must first
+   * confirm that the local state is up to date. The stream counts toward the concurrency limit until its view closes.
    *
-   * @throws {LockstepError} `sealed`, `rate-limited` above `concurrentSnapshotSavesMax`, or `unavailable` if no
-   * snapshot can be taken.
+   * @throws {LockstepError} `sealed`, `rate-limited` above `concurrentSnapshotSavesMax`, or an error of
+   * `StateDb.openView`.
    */
   async save(): Promise<SavedSnapshotStream> {
     if (this.#inFlight >= concurrentSnapshotSavesMax)
@@ -67,127 +60,62 @@ export class SnapshotSaver {
         'rate-limited',
         `${concurrentSnapshotSavesMax} snapshots are being saved from this node already`,
       );
+    const { state, sealController } = this.#deps;
     this.#inFlight++;
-    let isOpen = true;
-    const end = (): void => {
-      if (isOpen) this.#inFlight--;
-      isOpen = false;
-    };
+    let view: StateView | undefined;
     try {
-      const stream = await openStream(this.#deps);
-      return { ...stream, close: () => stream.close().finally(end) };
+      const { seal, requireKeys } = pinSnapshotKey(sealController);
+      view = await state.openView('a backup');
+      view.signal.throwIfAborted();
+      const saved = buildHeader(this.#deps, view);
+      const format = saved.factVersion >= streamedFormatFactVersion ? 2 : 1;
+      const file = encryptSnapshot({ view, saved, format, seal, requireKeys });
+      view.signal.addEventListener('abort', () => this.#inFlight--);
+      return { ...file, saved, close: async () => await view?.close() };
     } catch (error) {
-      end();
+      this.#inFlight--;
+      await view?.close();
       throw error;
     }
   }
 }
 
-async function openStream(deps: SnapshotSaverDependencies): Promise<SavedSnapshotStream> {
-  const { id, index } = await takeSnapshotWithRetry(deps.state);
-  const term = deps.consensus.termAt(index);
-  const file = await deps.state.openSnapshot(id);
-  try {
-    if (file === undefined || term === undefined)
-      throw new LockstepError('unavailable', 'the snapshot was superseded before it could be read; try again');
-    const { size: bytes } = await file.stat();
-    const trailer = Buffer.alloc(snapshotTrailerBytes);
-    await file.read(trailer, 0, snapshotTrailerBytes, bytes - snapshotTrailerBytes);
-    const { saved, keyVersion } = buildHeader(deps, {
-      snapshotId: id,
-      index,
-      term,
-      bytes,
-      records: readRecordCountFromTrailer(trailer),
-    });
-    const head = encodeSavedSnapshotHeader(saved);
-    return {
-      saved,
-      bytes: computeSnapshotFileBytes(head.length, bytes),
-      chunks: encryptChunks({ file, head, bytes, sealController: deps.sealController, keyVersion }),
-      close: () => file.close(),
-    };
-  } catch (error) {
-    await file?.close();
-    throw error;
-  }
-}
-
-type SnapshotInfo = Pick<SavedSnapshot, 'snapshotId' | 'index' | 'term' | 'bytes' | 'records'>;
-
-function buildHeader(
-  deps: SnapshotSaverDependencies,
-  snapshot: SnapshotInfo,
-): { readonly saved: SavedSnapshot; readonly keyVersion: number } {
-  const barrier = deps.sealController.barrier.state;
+function buildHeader(deps: SnapshotSaverDependencies, { header }: StateView): SavedSnapshot {
+  const { consensus, sealController } = deps;
+  const barrier = sealController.barrier.state;
   if (barrier.state === 'sealed') throw new LockstepError('sealed', 'Vault is sealed');
-  const saved = {
-    ...snapshot,
+  return {
     clusterId: deps.clusterId,
+    index: header.applied,
+    // A restore does not use the term, so a compaction while the view opened must not fail the save.
+    term: consensus.termAt(header.applied) ?? consensus.status().raft.term,
     logTimeMs: deps.logTimeMs(),
     savedMs: deps.wallMs(),
     factVersion: deps.factVersion(),
     program: version,
     node: deps.nodeName,
     seal: encodeSealConfiguration(barrier.configuration),
-    versionOffset: deps.state.restored?.versionOffset ?? 0,
+    versionOffset: header.restored?.versionOffset ?? 0,
+    snapshotId: '',
+    bytes: 0,
+    records: 0,
   };
-  return { saved, keyVersion: barrier.keyring.activeVersion };
 }
 
-/** Takes a snapshot, retrying while another is in progress, for example for a follower. */
-async function takeSnapshotWithRetry(state: StateDb): Promise<{ readonly id: string; readonly index: LogIndex }> {
-  const deadline = performance.now() + takeSnapshotTimeoutMs;
-  while (performance.now() < deadline) {
-    const snapshot = await new Promise<{ readonly id: string; readonly index: LogIndex } | undefined>((resolve) =>
-      state.takeSnapshot(resolve),
-    );
-    if (snapshot !== undefined) return snapshot;
-    await new Promise((resolve) => setTimeout(resolve, takeSnapshotRetryMs));
-  }
-  throw new LockstepError('unavailable', "no snapshot could be taken: check the node's log and try again");
-}
-
-async function* encryptChunks(options: {
-  readonly file: FileHandle;
-  readonly head: Buffer;
-  readonly bytes: number;
-  readonly sealController: SealController;
-  readonly keyVersion: number;
-}): AsyncGenerator<Uint8Array> {
-  const { file, head, bytes, sealController } = options;
-  const hash = createHash('sha256').update(head);
-  const headHash = sha256(head);
-  yield head;
-  const count = countSnapshotChunks(bytes);
-  // Keep using the same key version even if the keyring rotates during the download, because a forced restore has only
-  // the keyring stored in the file's header.
-  const { keyVersion } = options;
-  for (let number = 0; number < count; number++) {
-    const plain = await readExactly(file, Math.min(savedSnapshotChunkBytes, bytes - number * savedSnapshotChunkBytes));
-    // Get the cipher again for each chunk, because the node may be sealed at any time.
-    const sealer = sealController.barrier.snapshots();
-    if (sealer === undefined) throw new LockstepError('sealed', 'Vault is sealed');
-    const sealed = sealer
-      .startBatch(keyVersion)
-      .seal(buildChunkAssociatedData(headHash, number, number === count - 1), plain);
-    const length = Buffer.alloc(4);
-    length.writeUInt32BE(sealed.length);
-    hash.update(length).update(sealed);
-    yield length;
-    yield sealed;
-  }
-  const end = Buffer.alloc(4);
-  yield end;
-  yield hash.update(end).digest();
-}
-
-async function readExactly(file: FileHandle, length: number): Promise<Buffer> {
-  const target = Buffer.alloc(length);
-  for (let offset = 0; offset < length; ) {
-    const { bytesRead } = await file.read(target, offset, length - offset, null);
-    assert(bytesRead > 0, 'the snapshot file was truncated while being read');
-    offset += bytesRead;
-  }
-  return target;
+/**
+ * Returns a cipher for the key version that is active now. A forced restore has only the keyring in the file's header,
+ * so a rotation during the download must not change the key.
+ */
+function pinSnapshotKey({ barrier }: SealController): { readonly seal: ChunkSealer; readonly requireKeys: () => void } {
+  const sealer = barrier.snapshots();
+  if (sealer === undefined || barrier.state.state === 'sealed') throw new LockstepError('sealed', 'Vault is sealed');
+  const { activeVersion } = barrier.state.keyring;
+  // Each unseal creates a new sealer. After a forced restore, that sealer has another cluster's keys.
+  const requireKeys = (): void => {
+    if (barrier.snapshots() !== sealer) throw new LockstepError('sealed', 'Vault is sealed');
+  };
+  return {
+    requireKeys,
+    seal: (associatedData, plaintext) => sealer.startBatch(activeVersion).seal(associatedData, plaintext),
+  };
 }

@@ -26,15 +26,21 @@ export const snapshotRoutes: readonly NodeRoute<SnapshotContext>[] = [
 /** Streams an encrypted snapshot that includes every acknowledged write. Works on any unsealed node. */
 async function save(node: SnapshotContext, request: ApiRequest): Promise<NodeReply> {
   const { saved, close, ...file } = await node.saver.save();
-  const { bytes, chunks } = createSnapshotArchive(file);
-  node.log.named('storage').info('snapshot-saved', { index: saved.index, bytes });
+  async function* send(): AsyncGenerator<Uint8Array> {
+    let bytes = 0;
+    for await (const chunk of createSnapshotArchive(file)) {
+      bytes += chunk.length;
+      yield chunk;
+    }
+    node.log.named('storage').info('snapshot-saved', { index: saved.index, bytes });
+  }
   const fileName = `lockstep-${saved.clusterId.slice(0, 8)}-${saved.index}.snapshot`;
   return {
     kind: 'stream',
     requestId: request.requestId,
     contentType: 'application/gzip',
-    file: { name: fileName, bytes },
-    chunks,
+    fileName,
+    chunks: send(),
     close,
   };
 }
@@ -52,6 +58,7 @@ async function restore(node: SnapshotContext, request: ApiRequest, force: boolea
   const verifiedId = request.headerValues?.('x-lockstep-verified-snapshot')[0];
   const { index, saved, isSealed } = await node.restorer.restore({
     data: extractSnapshotArchive(body),
+    expectedBytes: request.transport === 'http' ? Number(request.headerValues?.('content-length')[0] ?? 0) : 0,
     force,
     verifiedId,
     signal,

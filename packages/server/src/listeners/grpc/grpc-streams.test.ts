@@ -79,7 +79,7 @@ const createStreamResponse = (request: ApiRequest, chunks: AsyncIterable<Uint8Ar
   kind: 'stream',
   requestId: request.requestId,
   contentType: 'application/octet-stream',
-  file: { name: 'a.snapshot', bytes: 0 },
+  fileName: 'a.snapshot',
   chunks,
   close: async () => void closed++,
 });

@@ -13,7 +13,7 @@ import {
   type RouteRequest,
 } from './grpc-request.ts';
 import { UndecodableMessage } from './strict-message.ts';
-import { grpcStreamChunkBytes } from '../limits.ts';
+import { grpcStreamChunkBytes, socketIdleTimeoutMs } from '../limits.ts';
 
 /** The listener callbacks that streaming calls use. */
 export interface GrpcStreamCallbacks {
@@ -55,7 +55,7 @@ export async function serveSnapshotDownload(
       if (call.cancelled) return;
       for (let at = 0; at < chunk.length; at += grpcStreamChunkBytes) {
         const canWriteMore = call.write({ data: chunk.subarray(at, at + grpcStreamChunkBytes) });
-        if (!canWriteMore) await once(call, 'drain', { signal: abortController.signal });
+        if (!canWriteMore) await waitForDrain(call, abortController.signal);
       }
     }
     call.end();
@@ -64,6 +64,20 @@ export async function serveSnapshotDownload(
     if (!call.cancelled) call.emit('error', toStreamError(listener, error, requestId));
   } finally {
     await reply.close();
+  }
+}
+
+/** Waits until the client has read the buffered messages. Throws `unavailable` if it stalls, as HTTP closes an idle socket. */
+async function waitForDrain(call: DownloadCall, cancelled: AbortSignal): Promise<void> {
+  const stalled = new AbortController();
+  const timer = setTimeout(() => stalled.abort(), socketIdleTimeoutMs);
+  try {
+    await once(call, 'drain', { signal: AbortSignal.any([cancelled, stalled.signal]) });
+  } catch (cause) {
+    if (!stalled.signal.aborted) throw cause;
+    throw new LockstepError('unavailable', 'the client stopped reading the snapshot; save it again', { cause });
+  } finally {
+    clearTimeout(timer);
   }
 }
 

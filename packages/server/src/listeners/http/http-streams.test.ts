@@ -124,19 +124,18 @@ test('applies the body size limit to other paths', async () => {
 });
 
 let closed = 0;
-function createStreamResponse(request: ApiRequest, bytes: number, chunks: AsyncIterable<Uint8Array>): ApiResponse {
+function createStreamResponse(request: ApiRequest, chunks: AsyncIterable<Uint8Array>): ApiResponse {
   closed = 0;
   const { requestId } = request;
   const close = async (): Promise<void> => void closed++;
   const contentType = 'application/octet-stream';
-  return { kind: 'stream', requestId, contentType, file: { name: 'a.snapshot', bytes }, chunks, close };
+  return { kind: 'stream', requestId, contentType, fileName: 'a.snapshot', chunks, close };
 }
 
 test('sends a complete streamed response', async () => {
   handler = async (request) =>
     createStreamResponse(
       request,
-      6_000_000,
       (async function* () {
         for (let i = 0; i < 60; i++) yield Buffer.alloc(100_000, i);
       })(),
@@ -144,9 +143,9 @@ test('sends a complete streamed response', async () => {
   const received = await fetch(url());
   expect([
     received.status,
-    received.headers.get('content-length'),
+    received.headers.get('transfer-encoding'),
     received.headers.get('content-disposition'),
-  ]).toEqual([200, '6000000', 'attachment; filename="a.snapshot"']);
+  ]).toEqual([200, 'chunked', 'attachment; filename="a.snapshot"']);
   expect((await received.arrayBuffer()).byteLength).toBe(6_000_000);
   expect(closed).toBe(1);
 });
@@ -156,7 +155,6 @@ test('aborts a streamed response that fails midway and reports the error', async
   handler = async (request) =>
     createStreamResponse(
       request,
-      200_000,
       (async function* () {
         yield Buffer.alloc(100_000);
         throw new LockstepError('sealed', 'Vault is sealed');
@@ -174,7 +172,6 @@ test('ends the stream when the client disconnects', async () => {
   handler = async (request) =>
     createStreamResponse(
       request,
-      1e12,
       (async function* () {
         try {
           for (;;) yield Buffer.alloc(100_000);

@@ -74,12 +74,12 @@ export async function sendStream(
   response.writeHead(200, {
     'Cache-Control': 'no-store',
     'Content-Type': reply.contentType,
-    ...(reply.file === undefined
+    ...(reply.fileName === undefined
       ? { Connection: 'close' }
-      : { 'Content-Length': reply.file.bytes, 'Content-Disposition': `attachment; filename="${reply.file.name}"` }),
+      : { 'Content-Disposition': `attachment; filename="${reply.fileName}"` }),
   });
-  // Send the headers now if the stream's length is unknown, because its first chunk may come much later.
-  if (reply.file === undefined) response.flushHeaders();
+  // Send the headers now, because the first chunk may come much later.
+  response.flushHeaders();
   try {
     await pipeline(reply.chunks, response);
   } catch (error) {

@@ -8,7 +8,6 @@ import { type MemberConfig, type NodeConfig, readStartConfig } from '../config.t
 import { encodeControlEntry } from '../../apply/control-entry.ts';
 import type { Recovery } from '@lockstep/contract/log.generated';
 import { DataDirectory } from '../../disk/data-directory.ts';
-import { getFreeDiskBytes } from '../../disk/node-disk.ts';
 import { readQuarantineReason } from '../../disk/quarantine-file.ts';
 import { NodeIdentityStore } from '../bootstrap/node-identity.ts';
 import { RestoreFileStore } from '../../features/snapshots/restore/restore-file-store.ts';
@@ -140,7 +139,7 @@ async function inspectDisk(
   { node, clusterId }: LogIdentity,
   plan: ForceMembershipPlan,
 ): Promise<Parameters<typeof planRecovery>[0]> {
-  const folder = await RestoreFileStore.open(dataDirectory.restoresDirectory, getFreeDiskBytes);
+  const folder = await RestoreFileStore.open(dataDirectory.restoresDirectory);
   return {
     ...plan,
     node,

@@ -4,14 +4,26 @@ const MiB = 1024 * KiB;
 /** Maximum size of a snapshot file received from an operator or a peer. Far above any practical state size. */
 export const restoreFileBytesMax: number = 1024 * 1024 * MiB;
 
-/** Disk space that a restore must leave free, because a full disk stops the node. */
-export const restoreDiskReserveBytes: number = 256 * MiB;
+/** Size of a restored database as a multiple of its file's size. LevelDB adds index blocks and a write-ahead log. */
+export const restoredDatabaseSizeRatio = 1.1;
 
-/** Number of copies of a snapshot on disk during a restore: encrypted, decrypted, and as a database. */
-export const snapshotCopiesDuringRestore = 3;
+/** Copies of a snapshot that a node of commit 827e6a6b writes in a restore: encrypted, decrypted, and as a database. */
+export const restoreCopiesOfOlderBuild = 3;
 
-/** Bytes received between checks of the free disk space. */
-export const freeSpaceCheckIntervalBytes: number = 64 * MiB;
+/** Bytes of a restore file between syncs. One sync of a whole file would delay the log's syncs for seconds. */
+export const restoreSyncIntervalBytes: number = 16 * MiB;
+
+/** Time until the space of a deleted file shows in the disk budget, which is measured every second. */
+export const freedSpaceDelayMs = 2_000;
+
+/** Timeout for a member's response to a request for disk space. The member may first delete a large file. */
+export const restoreSpaceTimeoutMs = 20_000;
+
+/** Interval at which a node deletes the restore files that it no longer needs. */
+export const restorePruneIntervalMs = 60_000;
+
+/** Failed downloads of a restore file from all peers, after which a node fetches a peer's restored state instead. */
+export const restoreDownloadRoundsMax = 5;
 
 /** Timeout for replicating a restore file to a quorum. A gigabyte takes minutes over a slow link. */
 export const restoreReplicationTimeoutMs: number = 20 * 60_000;

@@ -3,7 +3,6 @@ import { NodeId } from '@lockstep/contract/ids';
 import type { SnapshotPullHandlers } from '@lockstep/core/peers/snapshot-transfer';
 import type { Membership } from '@lockstep/core/raft/types';
 import { expect, test } from 'vitest';
-import { formatRestoreReceiptResourceName } from './restore-installer.ts';
 import { replicateRestoreFile } from './replicate-restore-file.ts';
 
 const id = 'ab'.repeat(32);
@@ -83,7 +82,7 @@ test('sends no requests if already aborted', async () => {
 
 test('requests a receipt from each voter and succeeds with a majority, counting the leader', async () => {
   const { holds, done, names, asked: requests } = startReplication(voters(1, 2, 3));
-  expect([[...requests.keys()], new Set(names)]).toEqual([[2, 3], new Set([formatRestoreReceiptResourceName(id)])]);
+  expect([[...requests.keys()], new Set(names)]).toEqual([[2, 3], new Set([`held/${id}`])]);
   holds(3);
   expect(await done).toBe(true);
 });

@@ -2,7 +2,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import type { SnapshotDownloader } from '@lockstep/core/peers/snapshot-transfer';
 import type { Membership } from '@lockstep/core/raft/types';
 import { restoreReplicationRetryMs } from './limits.ts';
-import { formatRestoreReceiptResourceName } from './restore-installer.ts';
+import { formatRestoreResource } from './restore-resource.ts';
 
 export interface RestoreReplicationOptions {
   readonly id: string;
@@ -32,7 +32,7 @@ export function replicateRestoreFile(options: RestoreReplicationOptions): Promis
     if (signal.aborted) return end(false);
     signal.addEventListener('abort', () => end(false), { once: true });
     const requestReceipt = (node: NodeId): void => {
-      const { cancel } = pull(node, formatRestoreReceiptResourceName(id), 0, {
+      const { cancel } = pull(node, formatRestoreResource({ kind: 'receipt', id }), 0, {
         onChunk: (_data, _offset, _total, next) => {
           holders.add(node);
           next();

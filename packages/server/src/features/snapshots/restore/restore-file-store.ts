@@ -1,36 +1,45 @@
 import { createReadStream, statSync } from 'node:fs';
-import { mkdir, open, readdir, rename, rm } from 'node:fs/promises';
+import { type FileHandle, mkdir, open, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
+import { savedSnapshotChunkBytes } from '@lockstep/storage/snapshot-archive/limits';
 import { SavedSnapshotParser } from '@lockstep/storage/snapshot-archive/saved-file';
 import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 import { syncPath } from '@lockstep/storage/state-directory';
-import { restoreDiskReserveBytes, restoreFileBytesMax, freeSpaceCheckIntervalBytes } from './limits.ts';
+import { restoreFileBytesMax, restoreSyncIntervalBytes } from './limits.ts';
 
 // Files in the restore directory:
 // - `<id>.saved`: a complete, verified file, whose id is its hash.
 // - `<id>.part`: a partial download from a peer.
-// - `<id>.opened`: the decrypted snapshot, in the state database's format.
 // - `uploading`: a partial upload from an operator.
+
+export interface UploadHooks {
+  /** Called with the file's header. Throws to reject the upload early. */
+  readonly validateHeader?: (saved: SavedSnapshot) => void;
+  /** Called before each write, with the bytes stored so far and the bytes to add. Throws if they do not fit. */
+  readonly beforeWrite?: (storedBytes: number, bytes: number) => Promise<void>;
+}
+
+/** A complete restore file. */
+export interface RestoreFile {
+  readonly id: string;
+  readonly saved: SavedSnapshot;
+  readonly bytes: number;
+}
 
 /** Stores snapshot files for restores on this node and for download by peers. Works while the node is sealed. */
 export class RestoreFileStore {
   readonly #path: string;
-  readonly #freeBytes: (directory: string) => Promise<number>;
 
-  private constructor(path: string, freeBytes: (directory: string) => Promise<number>) {
+  private constructor(path: string) {
     this.#path = path;
-    this.#freeBytes = freeBytes;
   }
 
-  /**
-   * Opens or creates the directory.
-   *
-   * @param freeBytes - Returns the bytes available to this process in a directory.
-   */
-  static async open(path: string, freeBytes: (directory: string) => Promise<number>): Promise<RestoreFileStore> {
+  /** Opens or creates the directory, and deletes an upload that a crash interrupted. */
+  static async open(path: string): Promise<RestoreFileStore> {
     await mkdir(path, { recursive: true, mode: 0o700 });
-    return new RestoreFileStore(path, freeBytes);
+    await rm(join(path, 'uploading'), { force: true });
+    return new RestoreFileStore(path);
   }
 
   has(id: string): boolean {
@@ -41,25 +50,15 @@ export class RestoreFileStore {
     return this.#file(id, 'saved');
   }
 
-  decryptedPath(id: string): string {
-    return this.#file(id, 'opened');
-  }
-
   /**
    * Stores an uploaded file and runs all checks that need no key. Deletes the partial file on failure.
    *
-   * @param validateHeader - Called with the file's header. Throws to reject the upload early.
-   * @throws {LockstepError} `invalid-input` if the file is malformed, `too-large`, or `disk-full` if free space runs
-   * low.
+   * @throws {LockstepError} `invalid-input` if the file is malformed, `too-large`, or an error of a hook.
    */
-  async write(
-    data: AsyncIterable<Uint8Array>,
-    validateHeader: (saved: SavedSnapshot) => void,
-  ): Promise<{ readonly id: string; readonly saved: SavedSnapshot }> {
+  async write(data: AsyncIterable<Uint8Array>, hooks: UploadHooks = {}): Promise<RestoreFile> {
     const uploading = join(this.#path, 'uploading');
-    await rm(uploading, { force: true });
     try {
-      const result = await this.#writeUpload(data, { uploading, validateHeader });
+      const result = await writeUpload(data, uploading, hooks);
       await rename(uploading, this.savedPath(result.id));
       await syncPath(this.#path);
       return result;
@@ -69,50 +68,16 @@ export class RestoreFileStore {
     }
   }
 
-  async #writeUpload(
-    data: AsyncIterable<Uint8Array>,
-    to: { readonly uploading: string; readonly validateHeader: (saved: SavedSnapshot) => void },
-  ): Promise<{ readonly id: string; readonly saved: SavedSnapshot }> {
-    const parser = new SavedSnapshotParser({ onHeader: to.validateHeader });
-    const file = await open(to.uploading, 'wx', 0o600);
-    try {
-      let bytes = 0;
-      let checked = 0;
-      await this.requireSpace(0);
-      for await (const piece of data) {
-        parser.push(piece);
-        bytes += piece.length;
-        if (bytes > restoreFileBytesMax)
-          throw new LockstepError('too-large', `the file has more than ${restoreFileBytesMax} bytes`);
-        if (bytes - checked >= freeSpaceCheckIntervalBytes) {
-          checked = bytes;
-          await this.requireSpace(0);
-        }
-        for (let at = 0; at < piece.length; ) at += (await file.write(piece, at)).bytesWritten;
-      }
-      const result = parser.finish();
-      await file.sync();
-      return result;
-    } finally {
-      await file.close();
-    }
-  }
-
-  /** Throws `disk-full` if writing `bytes` more would leave less than the reserve. */
-  async requireSpace(bytes: number): Promise<void> {
-    const free = await this.#freeBytes(this.#path);
-    if (free < bytes + restoreDiskReserveBytes)
-      throw new LockstepError(
-        'disk-full',
-        `the disk has ${free} bytes free, the restore needs ${bytes} and leaves ${restoreDiskReserveBytes}; nothing was changed`,
-      );
+  /** Returns the bytes of a file that are on disk, whether it is complete or not. */
+  storedBytes(id: string): number {
+    return getFileSize(this.savedPath(id)) ?? this.receivedBytes(id);
   }
 
   receivedBytes(id: string): number {
     return getFileSize(this.#file(id, 'part')) ?? 0;
   }
 
-  /** Appends a chunk from a peer. Throws `invalid-input` for an unexpected offset, `too-large` or `disk-full`. */
+  /** Appends a chunk from a peer. Throws `invalid-input` for an unexpected offset, or `too-large`. */
   async receive(at: { readonly id: string; readonly offset: number; readonly data: Uint8Array }): Promise<void> {
     const { id, offset, data } = at;
     if (offset !== this.receivedBytes(id))
@@ -120,12 +85,9 @@ export class RestoreFileStore {
         'invalid-input',
         `chunk offset ${offset} does not match the ${this.receivedBytes(id)} bytes received`,
       );
-    if (offset + data.length > restoreFileBytesMax)
-      throw new LockstepError('too-large', `the file has more than ${restoreFileBytesMax} bytes`);
-    if (offset % freeSpaceCheckIntervalBytes < data.length) await this.requireSpace(0);
     const file = await open(this.#file(id, 'part'), 'a', 0o600);
     try {
-      for (let done = 0; done < data.length; ) done += (await file.write(data, done)).bytesWritten;
+      await append(file, offset, data);
     } finally {
       await file.close();
     }
@@ -165,25 +127,27 @@ export class RestoreFileStore {
   }
 
   async remove(id: string): Promise<void> {
-    for (const kind of ['saved', 'part', 'opened'] as const) await rm(this.#file(id, kind), { force: true });
+    for (const kind of ['saved', 'part'] as const) await rm(this.#file(id, kind), { force: true });
   }
 
-  async removeDecrypted(id: string): Promise<void> {
-    await rm(this.decryptedPath(id), { force: true });
+  async removePartial(id: string): Promise<void> {
+    await rm(this.#file(id, 'part'), { force: true });
   }
 
-  /** Deletes all files except those with the given ids and any upload in progress. */
-  async keepOnly(ids: ReadonlySet<string>): Promise<void> {
-    for (const name of await readdir(this.#path)) {
+  /** Deletes all files except those with the given ids and any upload in progress. Returns true if there were any. */
+  async keepOnly(ids: ReadonlySet<string>): Promise<boolean> {
+    const names = (await readdir(this.#path)).filter((name) => {
       const id = /^([0-9a-f]{64})\./.exec(name)?.[1];
-      if (id !== undefined && !ids.has(id)) await rm(join(this.#path, name), { force: true });
-    }
+      return id !== undefined && !ids.has(id);
+    });
+    for (const name of names) await rm(join(this.#path, name), { force: true });
+    return names.length > 0;
   }
 
   async #computeId(path: string): Promise<string | undefined> {
-    const parser = new SavedSnapshotParser({ onHeader: () => undefined });
+    const parser = new SavedSnapshotParser();
     try {
-      const file: AsyncIterable<Buffer> = createReadStream(path);
+      const file: AsyncIterable<Buffer> = createReadStream(path, { highWaterMark: savedSnapshotChunkBytes });
       for await (const data of file) parser.push(data);
       return parser.finish().id;
     } catch (error) {
@@ -192,11 +156,39 @@ export class RestoreFileStore {
     }
   }
 
-  #file(id: string, kind: 'saved' | 'part' | 'opened'): string {
+  #file(id: string, kind: 'saved' | 'part'): string {
     if (!/^[0-9a-f]{64}$/.test(id))
       throw new LockstepError('invalid-input', 'the id of a saved snapshot must be a hexadecimal SHA-256 hash');
     return join(this.#path, `${id}.${kind}`);
   }
+}
+
+async function writeUpload(data: AsyncIterable<Uint8Array>, path: string, hooks: UploadHooks): Promise<RestoreFile> {
+  const parser = new SavedSnapshotParser({ onHeader: (saved) => hooks.validateHeader?.(saved) });
+  const file = await open(path, 'wx', 0o600);
+  try {
+    let bytes = 0;
+    for await (const piece of data) {
+      parser.push(piece);
+      await hooks.beforeWrite?.(bytes, piece.length);
+      await append(file, bytes, piece);
+      bytes += piece.length;
+    }
+    const parsed = parser.finish();
+    await file.sync();
+    return { ...parsed, bytes };
+  } finally {
+    await file.close();
+  }
+}
+
+/** Appends data to a file of `offset` bytes, and syncs it at intervals. */
+async function append(file: FileHandle, offset: number, data: Uint8Array): Promise<void> {
+  const end = offset + data.length;
+  if (end > restoreFileBytesMax)
+    throw new LockstepError('too-large', `the file has more than ${restoreFileBytesMax} bytes`);
+  for (let done = 0; done < data.length; ) done += (await file.write(data, done)).bytesWritten;
+  if (end % restoreSyncIntervalBytes < data.length) await file.datasync();
 }
 
 function getFileSize(path: string): number | undefined {

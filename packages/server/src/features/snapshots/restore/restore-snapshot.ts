@@ -1,10 +1,11 @@
 import { randomBytes } from 'node:crypto';
-import { rm } from 'node:fs/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import { newestFactVersion, oldestFactVersion, oldestSupportedBuild } from '@lockstep/contract/fact-version';
 import { LogIndex } from '@lockstep/contract/ids';
 import type { ConsensusNode } from '@lockstep/core/node';
 import type { SnapshotDownloader } from '@lockstep/core/peers/snapshot-transfer';
+import { listMemberIds } from '@lockstep/core/raft/membership';
+import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { Barrier } from '@lockstep/seal/barrier';
 import { unwrapRootKeyWithAutoSeals } from '@lockstep/seal/open-root-key';
@@ -15,12 +16,14 @@ import type { PendingWrites } from '../../../apply/pending-writes.ts';
 import { decryptSnapshotFile } from '@lockstep/storage/snapshot-archive/decrypt-snapshot';
 import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 import type { SealController } from '../../../apply/seal-controller.ts';
+import { SnapshotReader } from '@lockstep/storage/snapshot-file';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { namespaceCountKey } from '@lockstep/engine-system/namespaces/keys';
 import { requestDeadlineMs } from '../../../limits.ts';
-import { restoreInstallTimeoutMs, snapshotCopiesDuringRestore, restoreReplicationTimeoutMs } from './limits.ts';
+import { restoreInstallTimeoutMs, restoreReplicationTimeoutMs } from './limits.ts';
 import type { MembershipPreserver } from './membership-carryover.ts';
-import type { RestoreFileStore } from './restore-file-store.ts';
+import { type MemberSpaceOptions, releaseMemberSpace, reserveMemberSpace } from './reserve-member-space.ts';
+import type { RestoreFile, RestoreFileStore } from './restore-file-store.ts';
 import type { RestoreInstaller } from './restore-installer.ts';
 import { replicateRestoreFile } from './replicate-restore-file.ts';
 
@@ -43,6 +46,8 @@ export interface SnapshotRestorerDependencies {
 
 export interface RestoreRequest {
   readonly data: AsyncIterable<Uint8Array>;
+  /** Approximate size of `data`, if known. A restore that cannot fit is then refused before the upload. */
+  readonly expectedBytes?: number | undefined;
   /**
    * Accepts a file that this cluster's keys cannot decrypt, such as one from another cluster or from before a forced
    * restore.
@@ -87,22 +92,61 @@ export class SnapshotRestorer {
       return await this.#restore(request);
     } finally {
       this.#isRestoring = false;
+      if (this.#deps.restores.pending === undefined) this.#deps.restores.space.release();
     }
   }
 
-  async #restore({ data, force, verifiedId, signal }: RestoreRequest): Promise<RestoreResult> {
-    const { folder, clusterId, carryover } = this.#deps;
-    const { id, saved } = await folder.write(data, (head) => validateHeader(head, { clusterId, force }));
-    const { seal, needsShares } = await this.#prepare(saved, { id, force, verifiedId, signal }).catch(
-      async (error: unknown) => {
-        if (this.#deps.state.restored?.savedId !== id) await folder.remove(id);
-        throw error;
-      },
-    );
+  async #restore(request: RestoreRequest): Promise<RestoreResult> {
+    const { folder, carryover } = this.#deps;
+    const { force } = request;
+    const file = await this.#receive(request);
+    const { id, saved } = file;
+    const { seal, needsShares } = await this.#prepare(file, request).catch(async (error: unknown) => {
+      const needed = [this.#deps.state.restored?.savedId, this.#deps.restores.pending?.restore.savedId];
+      if (!needed.includes(id)) await folder.remove(id);
+      await releaseMemberSpace(this.#getMembers(), id);
+      throw error;
+    });
     const index = await carryover.preserveAcross(() => this.#commit({ id, saved, seal, needsShares }), {
       isForced: force,
     });
     return { index, saved, isSealed: needsShares };
+  }
+
+  /** Stores the upload, and reserves space for it as it grows. */
+  async #receive({ data, force, expectedBytes = 0 }: RestoreRequest): Promise<RestoreFile> {
+    const { folder, restores, clusterId } = this.#deps;
+    await restores.reserve({ bytes: expectedBytes, storedBytes: 0 });
+    return await folder.write(data, {
+      validateHeader: (saved) => {
+        validateHeader(saved, { clusterId, force });
+        this.#requireMembersSupport(saved);
+      },
+      beforeWrite: async (storedBytes, bytes) => {
+        if (storedBytes + bytes > expectedBytes) await restores.reserve({ bytes: storedBytes + bytes, storedBytes });
+        restores.space.recordWritten(bytes);
+      },
+    });
+  }
+
+  /** Throws if the file would raise the fact version while a member may be unable to read it. */
+  #requireMembersSupport({ factVersion }: SavedSnapshot): void {
+    const { state, consensus } = this.#deps;
+    if (factVersion <= readFactVersion(state.mountState(rootNamespaceMounts.system))) return;
+    const { id, membership, members, reports } = consensus.status();
+    const behind = listMemberIds(membership)
+      .filter((node) => node !== id && (reports.get(node)?.build.supportedVersion ?? 0) < factVersion)
+      .map((node) => members.find((member) => member.node === node)?.name ?? node);
+    if (behind.length > 0)
+      throw new LockstepError(
+        'failed-precondition',
+        `the file was saved after an upgrade to fact version ${factVersion}, and these nodes are unreachable or run an older version: ${behind.join(', ')}; upgrade and start them, or restore a snapshot from before the upgrade`,
+      );
+  }
+
+  #getMembers(): MemberSpaceOptions {
+    const { consensus, pull, setTimer } = this.#deps;
+    return { status: consensus.status(), pull, setTimer };
   }
 
   /**
@@ -110,15 +154,22 @@ export class SnapshotRestorer {
    * configuration, and sets `needsShares` if operators will have to unseal the cluster with the snapshot's key shares.
    */
   async #prepare(
-    saved: SavedSnapshot,
-    options: { readonly id: string } & Pick<RestoreRequest, 'force' | 'verifiedId' | 'signal'>,
+    file: RestoreFile,
+    { force, verifiedId, signal }: RestoreRequest,
   ): Promise<{ readonly seal: SealConfiguration | undefined; readonly needsShares: boolean }> {
-    await this.#deps.folder.requireSpace(snapshotCopiesDuringRestore * saved.bytes);
-    const seal = options.force ? this.#buildRestoredSeal(saved) : undefined;
-    const needsShares = seal !== undefined && !(await this.#verifyWithSeal(options.id, seal));
-    if (seal === undefined) await this.#requireDecrypts(options.id, this.#deps.sealController.barrier);
-    else if (needsShares && options.verifiedId !== options.id) await this.#verifyWithoutShares(options.id, saved);
-    await this.#replicate(options.id, options.signal);
+    const { id, saved } = file;
+    await this.#deps.restores.retainFile(id);
+    this.#requireReady();
+    await reserveMemberSpace(this.#getMembers(), file);
+    const seal = force ? this.#buildRestoredSeal(saved) : undefined;
+    const needsShares = seal !== undefined && !(await this.#verifyWithSeal(id, seal));
+    if (seal === undefined) await this.#requireDecrypts(id, this.#deps.sealController.barrier);
+    else if (needsShares && verifiedId !== id) await this.#verifyWithoutShares(id, saved);
+    await this.#replicate(id, signal);
+    // Replication takes a while, in which a disk may have filled or a member may have been replaced.
+    await this.#deps.restores.reserve({ id, bytes: file.bytes, storedBytes: file.bytes });
+    await reserveMemberSpace(this.#getMembers(), file);
+    this.#requireMembersSupport(saved);
     this.#requireReady();
     return { seal, needsShares };
   }
@@ -217,20 +268,18 @@ export class SnapshotRestorer {
 
   /** Decrypts the whole file once, to ensure that every node with the keys can install it. */
   async #requireDecrypts(id: string, barrier: Barrier): Promise<void> {
-    const { folder } = this.#deps;
-    const sealer = barrier.snapshots();
-    if (sealer === undefined) throw new LockstepError('sealed', 'Vault is sealed');
-    const target = `${folder.decryptedPath(id)}.check`;
+    const reader = await SnapshotReader.from(
+      decryptSnapshotFile(this.#deps.folder.savedPath(id), () => barrier.snapshots()),
+    );
     try {
-      await decryptSnapshotFile({ path: folder.savedPath(id), target, sealer });
+      for await (const _records of reader.records());
     } finally {
-      await rm(target, { force: true });
+      await reader.close();
     }
   }
 
   async #replicate(id: string, signal: AbortSignal): Promise<void> {
-    const { consensus, restores, pull, setTimer } = this.#deps;
-    await restores.retainFile(id);
+    const { consensus, pull, setTimer } = this.#deps;
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(restoreReplicationTimeoutMs)]);
     const membership = (): ReturnType<ConsensusNode['status']>['membership'] => consensus.status().membership;
     const { id: self } = consensus.status();

@@ -1,9 +1,10 @@
 import { createReadStream } from 'node:fs';
-import { access, type FileHandle, open, readdir, rename, rm, stat } from 'node:fs/promises';
+import { access, type FileHandle, open, readdir, rename, rm, stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isBackupFileName } from './backup-file-name.ts';
 import type { BackupFile, BackupStore, ChunkSink } from './backup-store.ts';
+import { backupFreeBytesMin, backupSpaceCheckIntervalBytes } from './limits.ts';
 
 export const partialFileSuffix = '.part';
 
@@ -19,7 +20,7 @@ export function createDirectoryBackupStore(folder: string): BackupStore {
       }
       return files;
     },
-    add: async (name, fill) => await writeNewFileAtomically(join(folder, name), fill),
+    add: async (name, fill) => await writeBackupFile(join(folder, name), fill),
     read: async (name, sink) => {
       const file: AsyncIterable<Buffer> = createReadStream(join(folder, name));
       for await (const data of file) await sink(data);
@@ -33,6 +34,38 @@ export function createDirectoryBackupStore(folder: string): BackupStore {
       }
     },
   };
+}
+
+/**
+ * Creates a backup file like `writeNewFileAtomically`. The directory may share a volume with a node, whose disk budget
+ * this process cannot reach. So the file is abandoned, with `disk-full`, before it leaves less than `freeBytesMin`.
+ */
+export async function writeBackupFile(
+  file: string,
+  fill: (sink: ChunkSink) => Promise<void>,
+  freeBytesMin: number = backupFreeBytesMin,
+): Promise<void> {
+  let uncheckedBytes = 0;
+  await writeNewFileAtomically(file, (write) =>
+    fill(async (data) => {
+      uncheckedBytes += data.length;
+      if (uncheckedBytes >= backupSpaceCheckIntervalBytes) {
+        uncheckedBytes = 0;
+        await requireFreeSpace(dirname(file), freeBytesMin);
+      }
+      await write(data);
+    }),
+  );
+}
+
+async function requireFreeSpace(folder: string, freeBytesMin: number): Promise<void> {
+  const { bavail, bsize } = await statfs(folder);
+  if (bavail * bsize >= freeBytesMin) return;
+  throw new LockstepError(
+    'disk-full',
+    `not enough disk space for the snapshot: it would leave less than ${Math.ceil(freeBytesMin / 2 ** 20)} MiB free in ${folder}`,
+    { hint: 'Free space there, or choose another volume or a bucket. The partial file was deleted.' },
+  );
 }
 
 /**

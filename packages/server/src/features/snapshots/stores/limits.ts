@@ -1,4 +1,12 @@
+import { defaultDiskFullThresholdBytes } from '../../../disk/limits.ts';
+
 const MiB = 1024 * 1024;
+
+/** Bytes of a backup file between checks of the free space. */
+export const backupSpaceCheckIntervalBytes: number = 4 * MiB;
+
+/** Space that a backup file must leave free, so that a node on the same volume keeps accepting writes. */
+export const backupFreeBytesMin: number = defaultDiskFullThresholdBytes + 64 * MiB;
 
 /**
  * Size of one multipart upload part, which is buffered in memory. S3 allows 10,000 parts, each at least 5 MiB except
