@@ -20,6 +20,7 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
   cluster: [
     'packages/cli/src/bootstrap/first-start.test.ts',
     'packages/cli/src/commands/audit-cluster.test.ts',
+    'packages/cli/src/commands/cluster-recover-old-copy.test.ts',
     'packages/cli/src/commands/debug.test.ts',
     'packages/cli/src/shamir-cluster.test.ts',
     'packages/cli/src/snapshots/temporary-node.test.ts',

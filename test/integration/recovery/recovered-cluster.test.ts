@@ -272,7 +272,7 @@ test('a node that was left behind is fenced only by an unsealed node, even after
   expect(readFileSync(nodeAt(2).logFile, 'utf8')).toContain('"event":"excluded"');
   await nodeAt(2).process.kill();
   const again = recover({ target: { configFile: nodeAt(2).configFile } });
-  await expect(again).rejects.toThrow(/was removed from its cluster/);
+  await expect(again).rejects.toThrow(/this node is fenced/);
   expect((await call(survivor(), 'GET', 'secret/data/after')).status).toBe(200);
 });
 

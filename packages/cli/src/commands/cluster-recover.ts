@@ -13,6 +13,7 @@ interface RecoverCommandOptions extends GlobalOptions {
   readonly config?: string;
   readonly dir?: string;
   readonly surviving?: readonly string[];
+  readonly allowFenced?: boolean;
   readonly dryRun?: boolean;
   readonly yesLoseUnreplicatedWrites?: boolean;
 }
@@ -26,6 +27,7 @@ export function buildRecoverCommand(terminal: Terminal): Command {
     .option('--config <file>', "the node's configuration")
     .option('--dir <directory>', "the node's data directory, if you have no configuration file")
     .option('--surviving <node>', 'another surviving node, by id or name; can be repeated', collectRepeatedOption)
+    .option('--allow-fenced', 'recover this node although the recovery of another node has fenced it')
     .option('--dry-run', 'only show what is on this disk and what would change')
     .option('--yes-lose-unreplicated-writes', 'confirm that writes held only by the lost nodes are discarded')
     .action(async (_options: object, self: Command) => {
@@ -49,19 +51,21 @@ export function buildRecoverCommand(terminal: Terminal): Command {
 }
 
 async function recover(options: RecoverCommandOptions, isConfirmed: boolean): Promise<RecoveryResult> {
-  const { surviving = [] } = options;
+  const { surviving = [], allowFenced: allowsFenced = false } = options;
   const at = parseTarget(options);
   // Use the server's umask, because it determines the permissions of LevelDB's files.
   process.umask(0o077);
   const { recoverNode } = await import('@lockstep/server/node/recovery/recover-node');
   const targetFlag = 'configFile' in at ? `--config ${at.configFile}` : `--dir ${at.directory}`;
   const commandLine = ['lockstep cluster recover', targetFlag, ...surviving.map((node) => `--surviving ${node}`)];
+  if (allowsFenced) commandLine.push('--allow-fenced');
   const by = `${getUserName()}@${hostname()}`;
   const uid = process.getuid?.();
   try {
     return await recoverNode({
       target: at,
       surviving,
+      allowsFenced,
       isConfirmed,
       nowMs: Date.now(),
       command: commandLine.join(' '),
@@ -99,6 +103,7 @@ function recoveryToJson(recovery: RecoveryResult): JsonObject {
     node_id: String(self.node),
     node_name: self.name,
     data_dir: recovery.dataDirectory,
+    fenced: forced.isFenced,
     last_term: forced.lastTerm,
     ...(forced.impossibleTerm === undefined ? {} : { impossible_term: forced.impossibleTerm }),
     last_index: forced.lastIndex,
@@ -113,6 +118,7 @@ function recoveryToJson(recovery: RecoveryResult): JsonObject {
       id: String(node),
       name,
       peer_address: peerAddress,
+      probe: getProbeResult(recovery, node),
     })),
   };
 }
@@ -136,9 +142,14 @@ function formatRecovery(recovery: RecoveryResult): string {
     member.name,
     getPreviousRole(recovery, member.node),
     member.peerAddress,
+    getProbeResult(recovery, member.node),
     member.node === self.node ? 'the only member' : 'removed permanently',
   ]);
-  return `${formatTable(rows)}\n${formatMultiColumnTable(['Id', 'Name', 'Role', 'Peers', 'Then'], members)}\n${recovery.isDone ? nextSteps : describeConsequences(recovery)}`;
+  return `${formatTable(rows)}\n${formatMultiColumnTable(['Id', 'Name', 'Role', 'Peers', 'Probe', 'Then'], members)}\n${recovery.isDone ? nextSteps : describeConsequences(recovery)}`;
+}
+
+function getProbeResult({ probes }: RecoveryResult, node: number): string {
+  return probes.find(({ member }) => member.node === node)?.condition ?? 'no-answer';
 }
 
 function getPreviousRole({ forced }: RecoveryResult, node: number): string {

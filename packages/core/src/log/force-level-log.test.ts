@@ -121,7 +121,7 @@ describe('forcing the membership fails', () => {
     await expect(force(await createLog(others))).rejects.toThrow('does not know of its cluster yet');
     const { memberList } = membershipWithLearner;
     if (memberList === undefined) return expect.unreachable();
-    const afterRemoval = { ...threeVoters, memberList: { ...memberList, removed: [{ node, pin: '' }] } };
+    const afterRemoval = { ...others, memberList: { ...memberList, removed: [{ node, pin: '' }] } };
     return expect(force(await createLog(afterRemoval))).rejects.toThrow('node 1 was removed from its cluster');
   });
 

@@ -5,8 +5,8 @@ import type { StoredLog } from '../log/log-store.ts';
 import { listMemberIds } from '../raft/membership.ts';
 import { removedMemberRecordsMax } from '../raft/limits.ts';
 import { decodeMembers } from '../raft/member-list-codec.ts';
-import { isRemovedMember } from '../raft/member-list.ts';
 import type { HardState, Member, Membership, MembershipChange } from '../raft/types.ts';
+import { getMembershipStatus } from './membership-status.ts';
 
 /** Plan for a forced recovery that reduces the cluster to one node. */
 export interface ForcedRecoveryPlan {
@@ -19,6 +19,8 @@ export interface ForcedRecoveryPlan {
   readonly commit: LogIndex;
   /** The stored term, if a forged message raised it above `raftTermMax`. The recovery replaces it with a lower term. */
   readonly impossibleTerm: Term | undefined;
+  /** Whether an earlier forced recovery of another node excluded this one. The new epoch supersedes that recovery. */
+  readonly isFenced: boolean;
   /** Members that the recovery excludes. They can rejoin only with new ids. */
   readonly leftBehind: readonly Member[];
   /**
@@ -46,14 +48,17 @@ export function planForcedMembership(
   const refuse = (rule: string): never => {
     throw new LockstepError('failed-precondition', `node ${node} ${rule}`);
   };
-  if (isRemovedMember(before.memberList, node)) refuse('was removed from its cluster: recover another one');
-  if (!listMemberIds(before).includes(node)) refuse('does not know of its cluster yet: recover another one');
+  const status = getMembershipStatus(before, node);
+  if (status === 'removed') refuse('was removed from its cluster: recover another one');
+  if (status === 'joining') refuse('does not know of its cluster yet: recover another one');
+  const isFenced = status === 'excluded';
   const isAlone = before.voters.length === 1 && before.voters[0] === node && before.votersOutgoing.length === 0;
   const { lastIndex, hardState } = stored;
   const impossibleTerm = hardState.term > raftTermMax ? hardState.term : undefined;
   const lastTerm = stored.termRuns.at(-1)?.term ?? stored.snapshot.term;
   if (lastTerm > raftTermMax) refuse('has entries with an implausibly high term: restore a saved snapshot');
-  if (isAlone && impossibleTerm === undefined) refuse('is its cluster’s only voter: no recovery is needed');
+  if (isAlone && !isFenced && impossibleTerm === undefined)
+    refuse('is its cluster’s only voter: no recovery is needed');
   // Normally use the next term. If the stored term was forged, choose a term far enough past the last log entry to
   // exceed the other nodes' legitimate terms.
   const term = Term(impossibleTerm === undefined ? hardState.term + 1 : lastTerm + raftTermIncreaseMax);
@@ -65,7 +70,10 @@ export function planForcedMembership(
     index: position.index,
     epoch: known.epoch + 1,
     members: known.members.filter((member) => member.node === node),
-    removed: [...tombstones, ...known.removed].slice(0, removedMemberRecordsMax),
+    removed: [...tombstones, ...known.removed.filter((tombstone) => tombstone.node !== node)].slice(
+      0,
+      removedMemberRecordsMax,
+    ),
   };
   return {
     before,
@@ -73,6 +81,7 @@ export function planForcedMembership(
     lastIndex,
     lastTerm,
     impossibleTerm,
+    isFenced,
     commit: hardState.commit,
     leftBehind,
     place: position,

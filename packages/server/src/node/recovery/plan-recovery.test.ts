@@ -3,7 +3,8 @@ import { planForcedMembership } from '@lockstep/core/members/force-membership';
 import type { Member, Membership, SnapshotMeta } from '@lockstep/core/raft/types';
 import { describe, expect, test } from 'vitest';
 import { encodeControlEntry } from '../../apply/control-entry.ts';
-import { type DiskStateBeforeRecovery, planRecovery } from './plan-recovery.ts';
+import { type DiskStateBeforeRecovery, planRecovery, type RecoveryPlan } from './plan-recovery.ts';
+import type { MemberCondition } from './probe-members.ts';
 
 const ids = (...nodes: readonly number[]): readonly NodeId[] => nodes.map((node) => NodeId(node));
 
@@ -53,6 +54,10 @@ function disk(
     hasRestoreFile: () => false,
     ...overrides,
   };
+}
+
+function plan(state: DiskStateBeforeRecovery, surviving: readonly string[]): RecoveryPlan {
+  return planRecovery(state, { surviving, probes: [], allowsFenced: false });
 }
 
 const installed = (index: number, term: number): SnapshotMeta => ({
@@ -125,13 +130,11 @@ describe('rejects a recovery', () => {
       /give --config/,
     ],
   ])('%s', (_, diskState, surviving, reason) => {
-    expect(planRecovery(diskState, surviving).refusals).toEqual([expect.stringMatching(reason)]);
+    expect(plan(diskState, surviving).refusals).toEqual([expect.stringMatching(reason)]);
   });
 
   test('if a listed survivor is not a member', () => {
-    expect(() => planRecovery(disk(), ['node-9'])).toThrow(
-      'surviving: "node-9" is not a member; the members are 1, 2, 3',
-    );
+    expect(() => plan(disk(), ['node-9'])).toThrow('surviving: "node-9" is not a member; the members are 1, 2, 3');
   });
 });
 
@@ -151,11 +154,11 @@ describe('allows a recovery', () => {
     ],
     ['after a completed restore', disk({ controls: [restore(2)] }), []],
   ])('%s', (_, diskState, surviving) => {
-    expect(planRecovery(diskState, surviving).refusals).toEqual([]);
+    expect(plan(diskState, surviving).refusals).toEqual([]);
   });
 
   test('and reports the remaining member, retained entries and removed nodes', () => {
-    const { self, forced, unconfirmed, stateApplied } = planRecovery(disk(), []);
+    const { self, forced, unconfirmed, stateApplied } = plan(disk(), []);
     expect([self, unconfirmed, stateApplied]).toEqual([member(1), 3, 15]);
     expect(forced.after).toMatchObject({ voters: [1], memberList: { epoch: 1, index: 21, members: [member(1)] } });
     expect(forced.after.memberList?.removed).toEqual([
@@ -166,5 +169,16 @@ describe('allows a recovery', () => {
 });
 
 test('allows a recovery despite a surviving quorum if the term is too high for an election', () => {
-  expect(planRecovery(disk({ term: Number.MAX_SAFE_INTEGER }), ['node-2', 'node-3']).refusals).toEqual([]);
+  expect(plan(disk({ term: Number.MAX_SAFE_INTEGER }), ['node-2', 'node-3']).refusals).toEqual([]);
+});
+
+test.for<readonly [MemberCondition, readonly unknown[]]>([
+  ['leader', [expect.stringContaining('is the leader')]],
+  ['follower', [expect.stringContaining('is in contact with a leader')]],
+  ['no-leader', [expect.stringContaining('are a quorum of the voters')]],
+  ['out-of-service', []],
+  ['no-answer', []],
+])('decides by a voter whose probe finds %s', ([condition, refusals]) => {
+  const probes = [{ member: member(2), condition }];
+  expect(planRecovery(disk(), { surviving: [], probes, allowsFenced: false }).refusals).toEqual(refusals);
 });

@@ -7,6 +7,7 @@ import { findMemberById } from '@lockstep/core/raft/member-list';
 import type { Member, Membership } from '@lockstep/core/raft/types';
 import { decodeControlEntry } from '../../apply/control-entry.ts';
 import type { StateMetadata } from '@lockstep/storage/state-directory';
+import type { MemberProbe } from './probe-members.ts';
 
 /** The on-disk state of a stopped node, as input to recovery planning. */
 export interface DiskStateBeforeRecovery extends ForceMembershipPlan {
@@ -18,7 +19,17 @@ export interface DiskStateBeforeRecovery extends ForceMembershipPlan {
   readonly hasRestoreFile: (savedId: string) => boolean;
 }
 
+/** What the operator and the probes say about the rest of the cluster. */
+export interface RecoveryCircumstances {
+  /** Ids or names of the other nodes that still exist. */
+  readonly surviving: readonly string[];
+  readonly probes: readonly MemberProbe[];
+  /** Whether to recover a node that an earlier recovery excluded. */
+  readonly allowsFenced: boolean;
+}
+
 export interface RecoveryPlan {
+  readonly probes: readonly MemberProbe[];
   readonly forced: ForcedRecoveryPlan;
   /** This node's member record. */
   readonly self: Member;
@@ -32,19 +43,26 @@ export interface RecoveryPlan {
 /**
  * Plans a forced recovery from this node's disk.
  *
- * @param surviving - Ids or names of the other nodes that still exist.
  * @throws {LockstepError} `invalid-input` if a listed node is not a member.
  */
-export function planRecovery(disk: DiskStateBeforeRecovery, surviving: readonly string[]): RecoveryPlan {
+export function planRecovery(
+  disk: DiskStateBeforeRecovery,
+  { surviving, probes, allowsFenced }: RecoveryCircumstances,
+): RecoveryPlan {
   const { forced, node, state, stored } = disk;
   const { before, lastIndex, commit } = forced;
-  const survivors = surviving.map((idOrName) => resolveMember(before, idOrName));
+  const running = probes.filter(({ condition }) => condition === 'no-leader').map(({ member }) => member.node);
+  const survivors = [...surviving.map((idOrName) => resolveMember(before, idOrName)), ...running];
   const self = findMemberById(before, node);
   const refusals = [
+    forced.isFenced && !allowsFenced
+      ? 'this node is fenced, because another node was recovered without it: if that was a mistake, stop that node and add --allow-fenced, which discards the writes that it has accepted since'
+      : undefined,
+    checkNoLeader(probes),
     self === undefined ? 'the log has no member list: give --config to read it from the configuration' : undefined,
-    // Skip the check for a lost quorum if the Raft term is too high to increment. Even a quorum cannot elect a leader
-    // in that case.
-    forced.impossibleTerm === undefined ? checkQuorumLost(before, [node, ...survivors]) : undefined,
+    // Skip the check for a lost quorum if the Raft term is too high to increment, or the nodes are fenced. Even a
+    // quorum cannot elect a leader in these cases.
+    forced.impossibleTerm === undefined && !forced.isFenced ? checkQuorumLost(before, [node, ...survivors]) : undefined,
     disk.corruption === undefined
       ? undefined
       : `this node's copy of the state is corrupt (${disk.corruption}): recover another node, or restore a saved snapshot into a new cluster`,
@@ -53,12 +71,23 @@ export function planRecovery(disk: DiskStateBeforeRecovery, surviving: readonly 
   ].filter((reason) => reason !== undefined);
   const emptyMember = { name: '', peerAddress: '', apiAddress: '', grpcAddress: '', pin: '', incarnation: 0 };
   return {
+    probes,
     forced,
     self: self ?? { node, ...emptyMember },
     stateApplied: state.applied,
     unconfirmed: Math.max(0, lastIndex - Math.max(commit, stored.snapshot.index)),
     refusals,
   };
+}
+
+/** Returns an error message if the cluster has a leader, whose majority the recovery would fence. */
+function checkNoLeader(probes: readonly MemberProbe[]): string | undefined {
+  const found =
+    probes.find(({ condition }) => condition === 'leader') ?? probes.find(({ condition }) => condition === 'follower');
+  if (found === undefined) return undefined;
+  const { member, condition } = found;
+  const role = condition === 'leader' ? 'is the leader' : 'is in contact with a leader';
+  return `the cluster has a quorum: the node at ${member.apiAddress} ${role}. Remove this node from the cluster, and let it join again with an empty directory. To discard that cluster's newer writes instead, stop all its nodes first`;
 }
 
 function resolveMember(membership: Membership, idOrName: string): NodeId {

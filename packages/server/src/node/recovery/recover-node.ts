@@ -16,6 +16,7 @@ import { inspectCurrentDatabase } from '@lockstep/storage/state-directory';
 import { version } from '../../version.ts';
 import { recoveryCommandBytesMax } from './limits.ts';
 import { planRecovery, type RecoveryPlan } from './plan-recovery.ts';
+import { probeMembers } from './probe-members.ts';
 
 export type RecoveryConfigFileOrDirectory =
   /** Selects the node by its configuration file. */
@@ -27,6 +28,8 @@ export interface RecoverOptions {
   readonly target: RecoveryConfigFileOrDirectory;
   /** Ids or names of the other nodes that still exist. */
   readonly surviving: readonly string[];
+  /** Whether to recover a node that an earlier recovery excluded. */
+  readonly allowsFenced?: boolean;
   /** If false, only the plan is returned and nothing is changed. */
   readonly isConfirmed: boolean;
   /** Local time, recorded in the log with the command line and the `user@host` that ran it. */
@@ -47,13 +50,13 @@ export interface RecoveryResult extends RecoveryPlan {
 
 /**
  * Recovers from a permanent loss of quorum by atomically making a stopped node the only member. A new log entry records
- * the recovery. Without `isConfirmed`, only returns the plan.
+ * the recovery. Without `isConfirmed`, only returns the plan. The plan includes a probe of each old member.
  *
  * @throws {LockstepError} `failed-precondition` if the node is running, its disk is rolled back or corrupt, or
  * `planRecovery` rejects a confirmed recovery. Nothing is changed in these cases.
  */
 export async function recoverNode(options: RecoverOptions): Promise<RecoveryResult> {
-  const { target, surviving, isConfirmed } = options;
+  const { target, surviving, isConfirmed, allowsFenced = false } = options;
   if (Buffer.byteLength(options.command) > recoveryCommandBytesMax)
     throw new LockstepError('invalid-input', `the command has more than ${recoveryCommandBytesMax} bytes`);
   const { directory, identity, members } = resolveTarget(target);
@@ -69,7 +72,11 @@ export async function recoverNode(options: RecoverOptions): Promise<RecoveryResu
     node,
     initialMembers,
     decide: async (forcePlan) => {
-      const plan = planRecovery(await inspectDisk(dataDirectory, identity, forcePlan), surviving);
+      const disk = await inspectDisk(dataDirectory, identity, forcePlan);
+      // Probe this node's own address too, because this disk may be a copy of a running node's.
+      const { after, leftBehind } = forcePlan.forced;
+      const probes = await probeMembers([...(after.memberList?.members ?? []), ...leftBehind], clusterId);
+      const plan = planRecovery(disk, { surviving, probes, allowsFenced });
       found.plan = plan;
       if (!isConfirmed) return undefined;
       const [refusal] = plan.refusals;
