@@ -117,6 +117,11 @@ export interface Decision<Fact> {
   readonly effect?: (call: Call) => Promise<Decision<Fact>>;
   /** An error to return after the facts are recorded, such as a failed login that counts toward a lockout. */
   readonly refusal?: LockstepError;
+  /**
+   * Deletes the request's lease with the facts, without a revocation. Only an effect may set it, together with
+   * `refusal`, and only if it is certain that the external system has not changed.
+   */
+  readonly cancelsLease?: true;
   /** The identity that a login authenticated. The server issues a token for it and returns the token to the client. */
   readonly login?: LoginGrant;
   /**
@@ -244,6 +249,8 @@ export interface RequestNetworkOrigin {
 export type CachedMountResource = object & {
   /** Called when the mount is removed, or the node is sealed or closed. */
   readonly close?: () => void | Promise<void>;
+  /** Returns the number of external systems to which calls are being refused, for a metric. */
+  readonly countOpenCircuitBreakers?: () => number;
 };
 
 /** The context passed to a handler: state, time, randomness, the caller and access to external systems. */

@@ -253,7 +253,9 @@ class EngineRunner {
     const lease = decision.lease === undefined ? undefined : this.#lease(decision.lease);
     if (decision.effect === undefined) return recorded.reply;
     const created = lease === undefined ? undefined : { id: lease.id, expiresMs: TimeMs(lease.expiresMs) };
-    return await this.settle(await this.#run(decision.effect, created));
+    const next = await this.#run(decision.effect, created);
+    if (next.cancelsLease === true && lease !== undefined) this.leases.delete(lease.id);
+    return await this.settle(next);
   }
 
   #lease(grant: LeaseGrant): HarnessLease {

@@ -116,3 +116,11 @@ export const orphanedAccountScanBatchSize = 50;
 export const importedCredentialLengthMax = 16_384;
 /** Maximum passwords whose rotation one request takes over, which bounds the size of its log entry. */
 export const takeOversPerRequestMax = 1_000;
+/** Interval between probes of a database while a call to it is pending. A healthy database answers in milliseconds. */
+export const slowCallProbeIntervalMs = 2_000;
+/** Time that a probe allows for a pooled connection, before it opens a new one. Slow statements may occupy the pool. */
+export const pooledProbeTimeoutMs = 1_000;
+/** Timeout of a probe on a new connection. The connect timeout usually ends it earlier; this allows for several hosts. */
+export const probeTimeoutMs = 30_000;
+/** Time after the start of a probe during which calls wait for it, so that a recovered database is used at once. */
+export const probeWaitMs = 1_000;

@@ -2,9 +2,11 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { inspect } from 'node:util';
+import { TimeMs } from '@lockstep/contract/ids';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { expect, onTestFinished, test } from 'vitest';
 import { database } from './engine.ts';
+import { leasedUserCodec } from './facts.generated.ts';
 
 const password = 'Tangerine&Walrus/Obelisk?Zeppelin=1';
 const fragments = /tangerine|walrus|obelisk|zeppelin/i;
@@ -47,10 +49,20 @@ test('a password that the server echoes is redacted from responses and backgroun
   const config = { plugin_name: 'redis-database-plugin', host: '127.0.0.1', port, username: 'a', password };
   await engine.request('write', 'config/a', { ...config, allowed_roles: '*', verify_connection: false });
   await engine.request('write', 'roles/a', { db_name: 'a', creation_statements: ['["+@read"]'] });
+  // A request that cannot log in leaves no lease, so revoke one that was issued earlier.
+  const user = { connection: 'a', username: 'v-a', role: 'a', revocationStatements: [], hosts: [] };
+  const lease = {
+    id: 'a',
+    payload: leasedUserCodec.encode(user),
+    isRenewable: true,
+    issuedMs: TimeMs(0),
+    expiresMs: 1,
+  };
   for (const operation of [
     () => engine.request('write', 'config/a', {}),
     () => engine.request('write', 'try/a/a'),
-    () => Promise.all(engine.leases().map(engine.revoke)),
+    () => engine.request('read', 'creds/a'),
+    () => engine.revoke(lease),
     () => engine.request('write', 'rotate-root/a'),
   ]) {
     const output = inspect(await operation().catch((thrown: unknown) => thrown), { depth: 9 });

@@ -51,7 +51,13 @@ it('lets a tenant use a database only while its address is allowed', async () =>
 
   await write(`${accessPath}/shop/dev`, { denied_addresses: '127.0.0.0/8' });
   expect((await node.call('GET', 'shop/dev/db/creds/web')).text).toContain(denied);
+  expect((await post('shop/dev/db/try/main/web')).text).toContain(denied);
   expect(await postgresql.listAccounts()).toEqual([]);
+  for (const path of ['creds/web', 'try/main/web'])
+    expect((await node.call('GET', `shop/dev/sys/leases/lookup/db/${path}?list=true`)).status).toBe(404);
+  await waitUntil(async () =>
+    /^lockstep_circuit_breakers_open(\{.*\})? 1$/m.test((await node.call('GET', 'sys/metrics?format=prometheus')).text),
+  );
 });
 
 it('checks HTTPS requests, and still verifies the server', async () => {

@@ -3,6 +3,7 @@ import type { CachedMountResource } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { withDatabaseDriverErrors } from '@lockstep/contract/driver-errors';
 import type { JsonObject } from '@lockstep/contract/json';
+import type { OutboundNetwork } from '@lockstep/contract/outbound-network';
 import { redactError } from '@lockstep/contract/redact';
 import { Secret } from '@lockstep/contract/secret';
 import type { Credential, Database, DatabaseKind, StatementLogger } from '@lockstep/database-plugin/database';
@@ -10,6 +11,7 @@ import { LoginRefused } from '@lockstep/database-plugin/login-refused';
 import { listSecretSettings } from '@lockstep/database-plugin/secret-settings';
 import { type PluginCatalog, requireDatabaseKind } from '../databases.ts';
 import type { Connection } from '../facts.generated.ts';
+import { type MonitoredDatabase, openMonitoredDatabase } from './monitored-database.ts';
 import { findPasswordInUrl } from './password-in-url.ts';
 
 type ConnectionConfig = Pick<Connection, 'name' | 'pluginName' | 'pluginVersion' | 'details' | 'password' | 'resets'>;
@@ -17,19 +19,22 @@ type ConnectionConfig = Pick<Connection, 'name' | 'pluginName' | 'pluginVersion'
 /** Opens a database from a configuration, which need not be stored yet. The caller must close it. */
 export function openDatabase(
   call: PluginCatalog,
-  { pluginName, pluginVersion, details, password }: Omit<ConnectionConfig, 'name' | 'resets'>,
+  config: Omit<ConnectionConfig, 'name' | 'resets'>,
+  logStatement?: StatementLogger,
+): Database {
+  return openDatabaseOfKind({ kind: requireDatabaseKind(call, config), network: call.network }, config, logStatement);
+}
+
+function openDatabaseOfKind(
+  { kind, network }: { readonly kind: DatabaseKind; readonly network: OutboundNetwork },
+  { pluginName, details, password }: Omit<ConnectionConfig, 'name' | 'resets'>,
   logStatement?: StatementLogger,
 ): Database {
   const secret = password === undefined ? undefined : new Secret(Buffer.from(password));
   const fields: JsonObject = JSON.parse(details);
   const secrets = [secret?.revealText(), ...listSecretSettings(fields), ...listUrlPasswords(fields)];
-  const kind = requireDatabaseKind(call, { pluginName, pluginVersion });
   try {
-    return guardDatabase(
-      pluginName,
-      kind.open({ fields, password: secret, network: call.network }, logStatement),
-      secrets,
-    );
+    return guardDatabase(pluginName, kind.open({ fields, password: secret, network }, logStatement), secrets);
   } catch (error) {
     throw redactError(error, secrets);
   }
@@ -67,11 +72,10 @@ function guardDatabase(name: string, database: Database, secrets: readonly unkno
   };
 }
 
-interface CacheEntry {
+interface CacheEntry extends MonitoredDatabase {
   readonly config: ConnectionConfig;
   readonly kind: DatabaseKind;
   readonly networkId: string;
-  readonly database: Database;
 }
 
 /**
@@ -82,20 +86,25 @@ class DatabaseCache implements CachedMountResource {
   readonly #open = new Map<string, CacheEntry>();
   #closing: Promise<unknown> = Promise.resolve();
 
-  get(call: PluginCatalog, connection: ConnectionConfig, slot: 'current' | 'next'): Database {
+  get(call: PluginCatalog, connection: ConnectionConfig, slot: 'current' | 'next'): MonitoredDatabase {
     const cacheKey = `${slot}/${connection.name}`;
     const cached = this.#open.get(cacheKey);
     // Reuse the cached database only if its plugin instance, network and configuration are unchanged. Reloading a
     // plugin or changing the allowed addresses invalidates the connections.
     const kind = requireDatabaseKind(call, connection);
-    const networkId = call.network.id;
+    const { network } = call;
+    const networkId = network.id;
     if (cached?.kind === kind && cached.networkId === networkId && isSameConfig(cached.config, connection))
-      return cached.database;
-    const database = openDatabase(call, connection);
-    this.#open.set(cacheKey, { config: connection, kind, networkId, database });
+      return cached;
+    const opened = openMonitoredDatabase(connection.name, () => openDatabaseOfKind({ kind, network }, connection));
+    this.#open.set(cacheKey, { config: connection, kind, networkId, ...opened });
     // Close the replaced database in the background. Its calls in flight may finish.
     if (cached !== undefined) this.#closing = Promise.allSettled([this.#closing, cached.database.close()]);
-    return database;
+    return opened;
+  }
+
+  countOpenCircuitBreakers(): number {
+    return [...this.#open.values()].filter(({ breaker }) => breaker.isOpen).length;
   }
 
   async close(): Promise<void> {
@@ -116,20 +125,32 @@ const emptyBytes = Buffer.alloc(0);
 /**
  * Runs `work` on the connection's cached database. If the login fails during a root rotation, retries with the pending
  * password.
+ *
+ * @throws {LockstepError} `unavailable`, without running `work`, if the connection's circuit breaker is open.
  */
 export async function withDatabase<T>(
   call: PluginCatalog,
   connection: Connection,
   work: (database: Database) => Promise<T>,
 ): Promise<T> {
-  const databases = call.keep('databases', () => new DatabaseCache());
+  await requireDatabaseAvailable(call, connection);
+  const databases = getDatabaseCache(call);
   const { nextPassword } = connection;
   try {
-    return await work(databases.get(call, connection, 'current'));
+    return await work(databases.get(call, connection, 'current').database);
   } catch (error) {
     if (!(error instanceof LoginRefused) || nextPassword === undefined) throw error;
-    return await work(databases.get(call, { ...connection, password: nextPassword }, 'next'));
+    return await work(databases.get(call, { ...connection, password: nextPassword }, 'next').database);
   }
+}
+
+/** Throws `unavailable` if the connection's circuit breaker is open on this node. */
+export async function requireDatabaseAvailable(call: PluginCatalog, connection: Connection): Promise<void> {
+  await getDatabaseCache(call).get(call, connection, 'current').breaker.requireClosed();
+}
+
+function getDatabaseCache(call: PluginCatalog): DatabaseCache {
+  return call.keep('databases', () => new DatabaseCache());
 }
 
 /** Opens a database, runs `work` and closes it, bypassing the cache. */

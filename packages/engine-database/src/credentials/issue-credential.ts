@@ -1,10 +1,12 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
 import { requireConnectionForRole } from '../connections/find-connection.ts';
-import { withDatabase } from '../connections/open-databases.ts';
-import type { DatabaseFact } from '../facts.generated.ts';
+import { requireDatabaseAvailable, withDatabase } from '../connections/open-databases.ts';
+import { isUnsent } from '../connections/unsent-error.ts';
+import type { Connection, DatabaseFact, Role } from '../facts.generated.ts';
 import { accountExpiryGracePeriodMs } from '../limits.ts';
 import { findRole, requireRoleForCredentialRequest } from '../roles/find-role.ts';
-import { generateUser } from './generate-user.ts';
+import { type GeneratedUser, generateUser } from './generate-user.ts';
 
 /** Issues a leased credential. The account is created only after the lease is recorded, so it can always be revoked. */
 export async function issueCredential(
@@ -13,26 +15,52 @@ export async function issueCredential(
 ): Promise<Decision<DatabaseFact>> {
   const role = requireRoleForCredentialRequest(findRole(call.state, name), name);
   const connection = requireConnectionForRole(call, role);
-  const { username, drawn: generated, payload, fact } = await generateUser(call, { role, connection });
+  await requireDatabaseAvailable(call, connection);
+  const user = await generateUser(call, { role, connection });
+  const { payload, fact } = user;
   return {
     facts: [fact],
     lease: { ttlSeconds: role.defaultTtlSeconds, maxTtlSeconds: role.maxTtlSeconds, isRenewable: true, payload },
     reply: {},
-    effect: async (during) => {
-      const expiresMs = requireLease(during).expiresMs + accountExpiryGracePeriodMs;
-      const { credential } = generated;
-      const { creationStatements: statements, rollbackStatements } = role;
-      const assignedName = await withDatabase(during, connection, (database) =>
-        database.createUser({ username, credential, expiresMs, statements, rollbackStatements }, during.signal),
-      );
-      const given = typeof assignedName === 'string' ? assignedName : username;
-      return {
-        facts: given === username ? [] : [{ type: 'userRenamed', username, actualUsername: given }],
-        ignoresConflicts: 'the database has already changed',
-        reply: { data: { username: given, ...generated.reply() } },
-      };
-    },
+    effect: (during) => createAccount(during, { role, connection, user }),
   };
+}
+
+/** Creates the account. If that fails before any statement is sent, cancels the lease, which has nothing to revoke. */
+async function createAccount(
+  call: Call,
+  { role, connection, user }: { readonly role: Role; readonly connection: Connection; readonly user: GeneratedUser },
+): Promise<Decision<DatabaseFact>> {
+  const { username, drawn: generated } = user;
+  const expiresMs = requireLease(call).expiresMs + accountExpiryGracePeriodMs;
+  const { creationStatements: statements, rollbackStatements } = role;
+  const params = { username, credential: generated.credential, expiresMs, statements, rollbackStatements };
+  // There are two attempts during a root rotation.
+  let sentAttempts = 0;
+  try {
+    const assignedName = await withDatabase(call, connection, async (database) => {
+      sentAttempts++;
+      return await database.createUser(params, call.signal).catch((error: unknown) => {
+        if (isUnsent(error)) sentAttempts--;
+        throw error;
+      });
+    });
+    const given = typeof assignedName === 'string' ? assignedName : username;
+    return {
+      facts: given === username ? [] : [{ type: 'userRenamed', username, actualUsername: given }],
+      ignoresConflicts: 'the database has already changed',
+      reply: { data: { username: given, ...generated.reply() } },
+    };
+  } catch (error) {
+    if (sentAttempts > 0 || !(error instanceof LockstepError)) throw error;
+    return {
+      facts: [{ type: 'userDropped', username, connection: connection.name, sweepAtMs: 0 }],
+      ignoresConflicts: 'the account was never created',
+      refusal: error,
+      cancelsLease: true,
+      reply: {},
+    };
+  }
 }
 
 function requireLease({ lease }: Call): NonNullable<Call['lease']> {

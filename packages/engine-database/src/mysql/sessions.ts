@@ -5,6 +5,7 @@ import { LoginRefused } from '@lockstep/database-plugin/login-refused';
 import { ConnectionPool, type ConnectionPoolLimits } from '../connections/connection-pool.ts';
 import { isTimeout } from '../connections/connect-timeout.ts';
 import { FailoverHostList } from '../connections/host-list.ts';
+import { markUnsent } from '../connections/unsent-error.ts';
 import { redactStatementSecrets } from '../statements/hide-secrets.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
 import { type MysqlSession, openSession, requireWritable } from './open-session.ts';
@@ -43,10 +44,15 @@ export class MysqlSessionPool {
       this.#logStatement?.(redactStatementSecrets(text, secrets));
       return await session.query(text, values);
     };
+    let hasSession = false;
     try {
-      return await this.#pool.use(signal, (session) => work({ query: query(session) }));
+      return await this.#pool.use(signal, (session) => {
+        hasSession = true;
+        return work({ query: query(session) });
+      });
     } catch (error) {
-      throw this.#toLockstepError(error, { signal, secrets });
+      const failure = this.#toLockstepError(error, { signal, secrets });
+      throw hasSession ? failure : markUnsent(failure);
     }
   }
 

@@ -6,6 +6,7 @@ import { DatabaseError } from 'pg';
 import { ConnectionPool, type ConnectionPoolLimits } from '../connections/connection-pool.ts';
 import { isTimeout } from '../connections/connect-timeout.ts';
 import { FailoverHostList } from '../connections/host-list.ts';
+import { markUnsent } from '../connections/unsent-error.ts';
 import { redactStatementSecrets } from '../statements/hide-secrets.ts';
 import type { SqlSession } from '../statements/sql-session.ts';
 import { openSession, type PostgresqlSession, requireTargetSessionAttrs } from './open-session.ts';
@@ -44,10 +45,15 @@ export class PostgresqlSessionPool {
         this.#logStatement?.(redactStatementSecrets(text, secrets));
         return (await session.query(text, values)).rows ?? [];
       };
+    let hasSession = false;
     try {
-      return await this.#pool.use(signal, (session) => work({ query: query(session) }));
+      return await this.#pool.use(signal, (session) => {
+        hasSession = true;
+        return work({ query: query(session) });
+      });
     } catch (error) {
-      throw this.#toLockstepError(error, { signal, secrets });
+      const failure = this.#toLockstepError(error, { signal, secrets });
+      throw hasSession ? failure : markUnsent(failure);
     }
   }
 

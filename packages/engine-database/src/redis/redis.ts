@@ -15,6 +15,7 @@ import { parsePoolLimits } from '../connections/detail-fields.ts';
 import { decodeStatements } from '../statements/decode-statements.ts';
 import { parseRedisSettings } from './server-address.ts';
 import { RedisSessionPool } from './sessions.ts';
+import { clearUnsent } from '../connections/unsent-error.ts';
 
 export const redis: DatabaseKind = {
   names: ['redis-database-plugin', 'valkey-database-plugin'],
@@ -95,7 +96,7 @@ class RedisDatabase implements Database {
     } catch (error) {
       const hasNoFile =
         error instanceof LockstepError && /not configured to use an ACL file|NOPERM/.test(error.message);
-      if (!hasNoFile) throw error;
+      if (!hasNoFile) throw clearUnsent(error);
     }
   }
 }

@@ -6,6 +6,7 @@ import { errorMessageLengthMax } from '@lockstep/database-plugin/limits';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
 import { ConnectionPool, type ConnectionPoolLimits } from '../connections/connection-pool.ts';
 import { isTimeout, withConnectTimeout } from '../connections/connect-timeout.ts';
+import { markUnsent } from '../connections/unsent-error.ts';
 import { RedisReplyError } from './resp.ts';
 import { openSession, type RedisSession } from './open-session.ts';
 
@@ -43,10 +44,15 @@ export class RedisSessionPool {
   async command(args: readonly string[], signal: AbortSignal): Promise<unknown> {
     // Mask password hashes before logging the command.
     this.#logStatement?.(args.map((arg) => (/^#[0-9a-f]{64}$/.test(arg) ? '[secret]' : arg)).join(' '));
+    let hasSession = false;
     try {
-      return await this.#pool.use(signal, (session) => session.command(args));
+      return await this.#pool.use(signal, (session) => {
+        hasSession = true;
+        return session.command(args);
+      });
     } catch (error) {
-      throw this.#toLockstepError(error, signal);
+      const failure = this.#toLockstepError(error, signal);
+      throw hasSession ? failure : markUnsent(failure);
     }
   }
 

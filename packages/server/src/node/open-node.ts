@@ -19,7 +19,7 @@ import { createBootstrapCaReader } from './open-members.ts';
 import { createMetricsSource } from './metrics-source.ts';
 import { Metrics } from '../telemetry/metrics/metrics.ts';
 import { registerOverdueWorkGauges } from '../features/usage/backlog-gauges.ts';
-import { registerMountGauges } from '../features/usage/mount-gauges.ts';
+import { registerCircuitBreakerGauge, registerMountGauges } from '../features/usage/mount-gauges.ts';
 import { registerUsageGauges } from '../features/usage/usage-gauges.ts';
 import { ReadinessMonitor } from './readiness.ts';
 import { stepDown } from './step-down.ts';
@@ -403,6 +403,7 @@ function registerStateGauges(
   const isReporting = (): boolean =>
     consensus.status().raft.role === 'leader' && state.integrity.corruption === undefined;
   registerMountGauges(metrics.registry, { sealController, host, wallMs });
+  registerCircuitBreakerGauge(metrics.registry, () => host.countOpenCircuitBreakers());
   registerUsageGauges(metrics.registry, { sealController, host, wallMs }, isReporting);
   registerOverdueWorkGauges(metrics.registry, { sealController, host, wallMs }, isReporting);
 }

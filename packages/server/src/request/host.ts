@@ -46,7 +46,7 @@ export interface HostOptions {
   readonly audit: RequestAuditor;
   readonly loginFailures: LoginFailureLog;
   readonly offload: Pick<WorkerPool, 'run' | 'runSlow'>;
-  readonly resources: Pick<MountResourceCache, 'forMount'>;
+  readonly resources: Pick<MountResourceCache, 'forMount' | 'countOpenCircuitBreakers'>;
   readonly sealController: KeyringSource;
   readonly environment: NodeEnvironment;
   /** Source of random bytes for handlers. */
@@ -179,6 +179,10 @@ export class Host implements Authorizer, EngineRunner {
     revokeUndeliveredLease(this, lease).catch((error: unknown) =>
       this.#options.logFault(error, { requestId: `lease ${lease.id}` }),
     );
+  }
+
+  countOpenCircuitBreakers(): number {
+    return this.#options.resources.countOpenCircuitBreakers();
   }
 
   areExternalCallsAllowed(): boolean {

@@ -23,6 +23,13 @@ export class MountResourceCache {
     };
   }
 
+  countOpenCircuitBreakers(): number {
+    let count = 0;
+    for (const resources of this.#byMount.values())
+      for (const resource of resources.values()) count += resource.countOpenCircuitBreakers?.() ?? 0;
+    return count;
+  }
+
   /** Closes the resources of the mounts that match `isRemoved`, or of all mounts by default. */
   async close(isRemoved: (mount: MountId) => boolean = () => true): Promise<void> {
     const removed = [...this.#byMount.keys()].filter(isRemoved);

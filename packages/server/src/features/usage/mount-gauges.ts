@@ -36,6 +36,16 @@ export function registerMountGauges(registry: Registry, source: GaugeDependencie
   }
 }
 
+/** Registers the gauge of this node's open circuit breakers, in all namespaces. */
+export function registerCircuitBreakerGauge(registry: Registry, count: () => number): void {
+  const gauge: Gauge = new Gauge({
+    name: 'lockstep_circuit_breakers_open',
+    help: 'Database connections whose last probe from this node failed, so that requests are refused',
+    registers: [registry],
+    collect: () => gauge.set(count()),
+  });
+}
+
 async function sumOverMounts(
   engine: Engine,
   read: EngineGauge['read'],

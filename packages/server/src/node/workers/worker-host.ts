@@ -56,7 +56,7 @@ export function createWorkerHost({ main, replica, keys, clusterId }: WorkerHostO
     audit,
     sealController: keys,
     loginFailures: new LoginFailureLog({ warn: requireMainThread }, requireMainThread),
-    resources: { forMount: () => requireMainThread },
+    resources: { forMount: () => requireMainThread, countOpenCircuitBreakers: () => 0 },
     environment: {},
     random: createPooledRandom(),
     clusterId,

@@ -2,16 +2,19 @@ import type { Call, Decision, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
 import type { ReadSet } from '@lockstep/contract/read-set';
-import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
+import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
+import { getSiblingMounts } from '@lockstep/storage/mounts';
 import { stepsPerExternalOperationMax } from '../../../limits.ts';
 import { buildEventFacts } from '../../../apply/event-facts.ts';
+import type { FactRecord } from '../../../apply/transaction.ts';
 import type { Host } from '../../host.ts';
 import type { LogWriter } from '../../host-interfaces.ts';
 import { type RequestContext, revalidateRequest } from '../5-respond/finalize-response.ts';
 
 /**
  * Makes the calls to external systems that a handler requested, after its facts are committed. Then checks that the
- * token and lease are still valid, so that no client receives a revoked credential. Revokes the lease on any failure.
+ * token and lease are still valid, so that no client receives a revoked credential. Revokes the lease on any failure,
+ * unless the engine has cancelled it.
  */
 export async function runEffects(
   host: Host,
@@ -22,15 +25,20 @@ export async function runEffects(
   const signal = AbortSignal.any([request.signal, timeout]);
   const leaseInfo = lease === undefined ? undefined : { id: lease.id, expiresMs: TimeMs(lease.expiresMs) };
   const call: Call = { ...admitted.call, lease: leaseInfo, signal };
+  let isLeaseCancelled = false;
+  const onLeaseCancelled = (): void => {
+    isLeaseCancelled = true;
+  };
   try {
-    const reply = await runEffectSteps(host, { call, reads: admitted.reads, decision: context.decision, deadline });
+    const { decision } = context;
+    const reply = await runEffectSteps(host, { call, reads: admitted.reads, decision, deadline, onLeaseCancelled });
     // Revalidate the caller's token only if the reply contains data. A request may legitimately revoke its own token,
     // for example by disabling its auth method.
     const returnsData = lease !== undefined || [reply.data, reply.auth, reply.raw].some((part) => part !== undefined);
     if (returnsData) await revalidateRequest(host, context, lease?.id);
     return reply;
   } catch (error) {
-    if (lease !== undefined) host.revokeInBackground(lease);
+    if (lease !== undefined && !isLeaseCancelled) host.revokeInBackground(lease);
     throw error;
   }
 }
@@ -46,6 +54,8 @@ export async function runEffectSteps(
     readonly reads: ReadSet;
     readonly decision: Decision<Uint8Array>;
     readonly deadline: number;
+    /** Called once a step's `cancelsLease` is committed. */
+    readonly onLeaseCancelled?: () => void;
   },
 ): Promise<Reply> {
   const { id: mount } = context.call.mount;
@@ -65,13 +75,21 @@ export async function runEffectSteps(
         facts: [
           ...(decision.facts ?? []).map((fact) => ({ mount, factVersion, fact })),
           ...buildEventFacts(context.call.mount, decision.events, factVersion),
+          ...(decision.cancelsLease === true ? buildLeaseDeletion(context.call) : []),
         ],
         expects: context.reads.takeForDecision(mount, decision),
       },
       context.deadline,
     );
+    if (decision.cancelsLease === true) context.onLeaseCancelled?.();
     if (decision.refusal !== undefined) throw decision.refusal;
     reply = typeof decision.reply === 'function' ? decision.reply(results) : decision.reply;
   }
   return reply;
+}
+
+function buildLeaseDeletion({ lease, mount, factVersion }: Call): readonly FactRecord[] {
+  if (lease === undefined) return [];
+  const fact = leaseFacts.encode({ type: 'leasesDeleted', ids: [lease.id] });
+  return [{ mount: getSiblingMounts(mount.id).lease, factVersion, fact }];
 }
