@@ -57,7 +57,7 @@ export const logCompactionIntervalBytes: number = 64 * MiB;
  * Maximum number and size of the applied entries that a node retains for lagging followers. They bound the time that a
  * node needs to verify its log at startup. The disk budget usually sets a lower size.
  */
-export const retainedLogEntriesMax = 500_000;
+export const retainedLogEntriesMax = 250_000;
 export const retainedLogBytesMax: number = 2048 * MiB;
 
 /** Size of the applied entries that a node retains however little disk space it has. */
