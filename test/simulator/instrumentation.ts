@@ -106,7 +106,7 @@ export function instrumentStateMachine(machine: StateMachine, { effect }: Instru
       effect('applied');
       return isAccepted;
     },
-    takeSnapshot: (done) => withCrashPoints('take snapshot', () => machine.takeSnapshot(done)),
+    takeSnapshot: (reader, done) => withCrashPoints('take snapshot', () => machine.takeSnapshot(reader, done)),
     readSnapshot: (at, done) => machine.readSnapshot(at, done),
     receiveSnapshot: (at, done) => withCrashPoints('receive snapshot', () => machine.receiveSnapshot(at, done)),
     receivedBytes: (id) => machine.receivedBytes(id),

@@ -1,8 +1,8 @@
 /** Size of a simulated snapshot chunk. Small, so that transfers span several chunks and can be interrupted. */
 export const snapshotChunkBytes = 200;
 
-/** Snapshots retained per node: the one being transferred and one newer. */
-export const retainedSnapshotsMax = 2;
+/** Time without progress after which a simulated snapshot closes. Longer than a download's idle timeout. */
+export const snapshotStallTimeoutMs = 10_000;
 
 /** Maximum events per run, about 100 times a typical simulated minute. Exceeding it indicates a livelock. */
 export const eventsPerSimulationMax = 20_000_000;

@@ -1,5 +1,12 @@
 import { LogIndex } from '@lockstep/contract/ids';
-import type { CommittedEntry, EntryEncoder, PeerMessageCipher, StateMachine } from '@lockstep/core/port';
+import type {
+  CommittedEntry,
+  EntryEncoder,
+  PeerMessageCipher,
+  StateMachine,
+  OpenSnapshot,
+  SnapshotRecipient,
+} from '@lockstep/core/port';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import {
   type AppliedTransaction,
@@ -10,7 +17,7 @@ import {
   encodeKeyValueState,
   type KeyValueState,
 } from './key-value.ts';
-import { snapshotChunkBytes, retainedSnapshotsMax } from './limits.ts';
+import { snapshotChunkBytes, snapshotStallTimeoutMs } from './limits.ts';
 import { encodeStateMachineEntry } from './machine-entry.ts';
 import type { SeededRandom } from './random.ts';
 import { assertInvariant } from './violation.ts';
@@ -21,8 +28,6 @@ export interface StateMachineDisk {
   /** Entries applied after `synced`, oldest first. */
   unsynced: CommittedEntry[];
   installed: SnapshotMeta | undefined;
-  readonly snapshots: Map<string, Uint8Array>;
-  readonly received: Map<string, Uint8Array>;
 }
 
 export function createStateMachineDisk(): StateMachineDisk {
@@ -30,8 +35,6 @@ export function createStateMachineDisk(): StateMachineDisk {
     synced: createKeyValueState(),
     unsynced: [],
     installed: undefined,
-    snapshots: new Map(),
-    received: new Map(),
   };
 }
 
@@ -39,6 +42,7 @@ export interface StateMachineOptions {
   readonly disk: StateMachineDisk;
   /** Snapshot ID prefix, unique per node and restart. */
   readonly name: string;
+  readonly nowMs: () => number;
   /** Calls `done` after a simulated disk delay, unless the node crashes first. */
   readonly scheduleIo: (done: () => void) => void;
   /** Like `scheduleIo`, with a longer delay for operations on the whole state. */
@@ -69,6 +73,9 @@ export class SimulatedStateMachine implements StateMachine {
   #state: KeyValueState;
   #installing: { readonly state: KeyValueState; readonly meta: SnapshotMeta } | undefined;
   #snapshotsTaken = 0;
+  /** Open snapshots and partial downloads are lost in a crash. */
+  readonly #snapshots = new Map<string, { readonly bytes: Uint8Array; sentBytes: number; progressMs: number }>();
+  #received: { readonly id: string; readonly bytes: Uint8Array } | undefined;
   /** The restore entry currently being applied. */
   #restoring: CommittedEntry | undefined;
   /** Log index of the last control entry (a backup restore) that this state machine received. */
@@ -165,15 +172,13 @@ export class SimulatedStateMachine implements StateMachine {
     });
   }
 
-  takeSnapshot(done: (snapshot: { readonly id: string; readonly index: LogIndex } | undefined) => void): void {
+  takeSnapshot(_reader: SnapshotRecipient, done: (snapshot: OpenSnapshot | undefined) => void): void {
     const id = `${this.#options.name}-${this.#snapshotsTaken++}`;
     const bytes = encodeKeyValueState(this.#state);
     const index = LogIndex(this.#state.index);
     this.#options.scheduleIo(() => {
-      const { snapshots } = this.#disk;
-      snapshots.set(id, bytes);
-      for (const old of snapshots.keys()) if (snapshots.size > retainedSnapshotsMax) snapshots.delete(old);
-      done({ id, index });
+      this.#snapshots.set(id, { bytes, sentBytes: 0, progressMs: this.#options.nowMs() });
+      done({ id, index, isOpen: () => this.#isSnapshotOpen(id), close: () => this.#snapshots.delete(id) });
     });
   }
 
@@ -181,10 +186,19 @@ export class SimulatedStateMachine implements StateMachine {
     at: { readonly id: string; readonly offset: number; readonly bytesMax: number },
     done: (chunk: { readonly data: Uint8Array; readonly total: number } | undefined) => void,
   ): void {
-    const bytes = this.#disk.snapshots.get(at.id);
-    if (bytes === undefined) return done(undefined);
+    const snapshot = this.#snapshots.get(at.id);
+    if (snapshot === undefined || !this.#isSnapshotOpen(at.id)) return done(undefined);
     const end = at.offset + Math.min(at.bytesMax, snapshotChunkBytes);
-    done({ data: bytes.subarray(at.offset, end), total: bytes.length });
+    const sentBytes = Math.min(end, snapshot.bytes.length);
+    if (sentBytes > snapshot.sentBytes) Object.assign(snapshot, { sentBytes, progressMs: this.#options.nowMs() });
+    // Like a view of the real state, report the size only with the last chunk.
+    done({ data: snapshot.bytes.subarray(at.offset, end), total: Math.min(end + 1, snapshot.bytes.length) });
+  }
+
+  #isSnapshotOpen(id: string): boolean {
+    const progressMs = this.#snapshots.get(id)?.progressMs ?? Number.NEGATIVE_INFINITY;
+    if (this.#options.nowMs() - progressMs >= snapshotStallTimeoutMs) this.#snapshots.delete(id);
+    return this.#snapshots.has(id);
   }
 
   receiveSnapshot(
@@ -192,20 +206,24 @@ export class SimulatedStateMachine implements StateMachine {
     done: (ok: boolean) => void,
   ): void {
     this.#options.scheduleIo(() => {
-      const { received } = this.#disk;
-      const before = received.get(at.id) ?? new Uint8Array(0);
+      const before = this.#getReceived(at.id);
       if (before.length !== at.offset) return done(false);
-      received.set(at.id, Buffer.concat([before, at.data]));
+      this.#received = { id: at.id, bytes: Buffer.concat([before, at.data]) };
       done(true);
     });
   }
 
   receivedBytes(id: string): number {
-    return this.#disk.received.get(id)?.length ?? 0;
+    return this.#getReceived(id).length;
+  }
+
+  #getReceived(id: string): Uint8Array {
+    return this.#received?.id === id ? this.#received.bytes : new Uint8Array(0);
   }
 
   installSnapshot(meta: SnapshotMeta, done: (ok: boolean) => void): void {
-    const state = decodeKeyValueState(this.#disk.received.get(meta.id) ?? new Uint8Array(0));
+    const state = decodeKeyValueState(this.#getReceived(meta.id));
+    this.#received = undefined;
     if (state === undefined || state.index !== meta.index) return done(false);
     this.#installing = { state, meta };
     this.#options.scheduleBulkIo(() => {
@@ -236,12 +254,11 @@ export class SimulatedStateMachine implements StateMachine {
       this.#markSynced(cloneKeyValueState(this.#state));
       this.#options.onRestored(this.#restoring, this.#state);
     }
-    const { unsynced, received } = this.#disk;
+    const { unsynced } = this.#disk;
     const survived = cloneKeyValueState(this.#disk.synced);
     for (const entry of unsynced.slice(0, random.below(unsynced.length + 1))) applyEntry(survived, entry);
     this.#disk.synced = survived;
     this.#disk.unsynced = [];
-    for (const [id, bytes] of received) received.set(id, bytes.subarray(0, random.below(bytes.length + 1)));
   }
 
   #switchToSnapshot(): void {
@@ -252,7 +269,6 @@ export class SimulatedStateMachine implements StateMachine {
     this.#disk.synced = cloneKeyValueState(state);
     this.#disk.unsynced = [];
     this.#disk.installed = meta;
-    this.#disk.received.clear();
     this.#state = cloneKeyValueState(state);
   }
 

@@ -279,6 +279,7 @@ export class SimulatedNode {
     return new SimulatedStateMachine({
       disk: this.#machineDisk,
       name: `${this.id}-${run}`,
+      nowMs: () => this.#context.scheduler.nowMs,
       scheduleIo: (done) => later(2, done),
       scheduleBulkIo: (done) => later(40, done),
       onApply: (entry, applied, state) => {

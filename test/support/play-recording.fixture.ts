@@ -5,7 +5,7 @@ import { LogIndex } from '@lockstep/contract/ids';
 import type { MemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import type { Entry, Membership, SnapshotMeta } from '@lockstep/core/raft/types';
 import { openStateDb } from '@lockstep/storage/state-db';
-import { getSnapshotsDirectory } from '@lockstep/storage/state-directory';
+import { installSnapshotFile } from './snapshot-files.fixture.ts';
 import {
   openRecordReplayNode,
   type RecordReplayNode,
@@ -77,11 +77,7 @@ export async function installRecordedSnapshot(folder: string, directory: string)
     onFatal: rethrow,
     onSnapshotFailure: rethrow,
   });
-  copyFileSync(
-    getRecordedSnapshotPath(folder),
-    join(getSnapshotsDirectory(join(directory, 'state')), `${snapshot.id}.part`),
-  );
-  const isInstalled = await new Promise<boolean>((resolve) => state.installSnapshot(snapshot, resolve));
+  const isInstalled = await installSnapshotFile(state, getRecordedSnapshotPath(folder), snapshot);
   await state.close();
   if (!isInstalled) throw new Error('the recorded snapshot was not installed');
 }

@@ -85,12 +85,6 @@ export const consecutiveSkippedHeartbeatsMax = 4;
 export const processPauseThresholdTicks = 4;
 
 /**
- * Number of attempts to send the same snapshot to a follower. After that, the leader takes a new snapshot, in case the
- * old file is missing or corrupt. A large state gets more attempts; see `snapshotTransferTimeFactor`.
- */
-export const snapshotSendAttemptsMax = 6;
-
-/**
  * Interval between the leader's polls of the voters' clocks. Synchronized clocks drift far less than 1 ms in this time.
  */
 export const clockPollIntervalMs = 1_000;
@@ -161,7 +155,7 @@ export const pendingAdminRequestsMax = 64;
 /** Maximum number of log entries by which a learner may trail the leader and still be promoted to voter. */
 export const learnerLagForPromotionMax = 1_000;
 
-/** Interval between snapshot requests by a node with a corrupt state. Taking a snapshot needs several seconds. */
+/** Interval between snapshot requests by a node with a corrupt state. */
 export const snapshotRequestIntervalMs = 3_000;
 
 /**

@@ -381,12 +381,15 @@ test('the log is released if a follower fails during a snapshot transfer, and ke
   const leader = nodes.get(1);
   leader.machine.onTake = (take) => {
     nodes.partitioned.add(behind.id);
+    const stalledMs = nodes.time.nowMs + 300;
+    leader.machine.hasReaderStalled = () => nodes.time.nowMs >= stalledMs;
     take();
   };
   writeAndCompact(nodes, 2_500);
   const { firstIndex, lastIndex } = leader.node.status().raft;
   expect(firstIndex).toBeGreaterThan(lastIndex - 5);
   leader.machine.onTake = (take) => take();
+  leader.machine.hasReaderStalled = () => false;
   behind.machine.onInstall = (swap) => void nodes.time.after(600, swap);
   nodes.partitioned.delete(behind.id);
   writeAndCompact(nodes, 3_000);

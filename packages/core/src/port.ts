@@ -170,6 +170,22 @@ export interface PeerMessageCipher {
   readonly mac: (message: Uint8Array) => Uint8Array;
 }
 
+/** The peer that will download a snapshot. */
+export interface SnapshotRecipient {
+  readonly node: NodeId;
+  /** The newest fact version that the peer's build supports, or 0 if it is unknown. */
+  readonly supportedVersion: number;
+}
+
+/** A snapshot that a peer can download. It uses resources until it is closed. */
+export interface OpenSnapshot {
+  readonly id: string;
+  readonly index: LogIndex;
+  /** Returns false once the snapshot is closed. The state machine must close it by itself if its reader stalls. */
+  readonly isOpen: () => boolean;
+  readonly close: () => void;
+}
+
 /** The replicated state machine. The driver calls its methods one at a time, and they must not throw. */
 export interface StateMachine {
   /** Returns the entry encoder, or undefined while sealed. A sealed node cannot append client transactions. */
@@ -203,21 +219,16 @@ export interface StateMachine {
   readonly control: (entry: CommittedEntry) => void;
   /** Returns the applied index stored in the state database at startup. */
   readonly appliedIndex: () => LogIndex;
-  /** Takes a snapshot at the applied index and passes its id to `done`. */
-  readonly takeSnapshot: (
-    done: (snapshot: { readonly id: string; readonly index: LogIndex } | undefined) => void,
-  ) => void;
-  /**
-   * Reads a chunk of a local snapshot, or yields undefined if it no longer exists. `total` is the snapshot's size in
-   * bytes.
-   */
+  /** Opens a snapshot for one peer, at the applied index or later. Yields undefined on failure. */
+  readonly takeSnapshot: (reader: SnapshotRecipient, done: (snapshot: OpenSnapshot | undefined) => void) => void;
+  /** Reads a chunk of an open snapshot, or yields undefined if it is closed. See `SnapshotSource` for `total`. */
   readonly readSnapshot: (
     at: { readonly id: string; readonly offset: number; readonly bytesMax: number },
     done: (chunk: { readonly data: Uint8Array; readonly total: number } | undefined) => void,
   ) => void;
   /** Stores a chunk of a peer's snapshot. `receivedBytes` returns the offset at which to resume. */
   readonly receiveSnapshot: (
-    at: { readonly id: string; readonly offset: number; readonly data: Uint8Array },
+    at: { readonly id: string; readonly offset: number; readonly data: Uint8Array; readonly total: number },
     done: (ok: boolean) => void,
   ) => void;
   readonly receivedBytes: (id: string) => number;

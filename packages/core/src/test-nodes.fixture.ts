@@ -6,7 +6,14 @@ import type { ConsensusNode, NodeOptions } from './node-options.ts';
 import { type MemoryEndpoint, MemoryNetwork } from './peers/memory-peers.fixture.ts';
 import type { FreeSpaceLevel, StateDigestAtIndex } from './peers/node-report.ts';
 import type { SnapshotSource } from './peers/snapshot-transfer.ts';
-import type { CommittedEntry, EntryEncoder, PeerMessageCipher, StateMachine } from './port.ts';
+import type {
+  CommittedEntry,
+  EntryEncoder,
+  PeerMessageCipher,
+  StateMachine,
+  OpenSnapshot,
+  SnapshotRecipient,
+} from './port.ts';
 import type { SnapshotMeta } from './raft/types.ts';
 
 /** Manually advanced clock that schedules all asynchronous work of a test cluster. */
@@ -61,6 +68,8 @@ export class TestStateMachine implements StateMachine {
   onInstall: (swap: () => void) => void = (swap) => swap();
   /** Hook for delaying the creation of a snapshot. Call `take` to complete it. */
   onTake: (take: () => void) => void = (take) => take();
+  /** Hook that reports whether the readers have stalled, which closes the open snapshots. */
+  hasReaderStalled: () => boolean = () => false;
   readonly #received = new Map<string, Uint8Array>();
   readonly #snapshots = new Map<string, { readonly bytes: Uint8Array; readonly entries: readonly CommittedEntry[] }>();
   readonly #node: NodeId;
@@ -144,14 +153,19 @@ export class TestStateMachine implements StateMachine {
     return this.#lastIndex;
   }
 
-  takeSnapshot(done: (snapshot: { readonly id: string; readonly index: LogIndex } | undefined) => void): void {
-    const id = `${this.#node}-${this.#lastIndex}`;
+  takeSnapshot(reader: SnapshotRecipient, done: (snapshot: OpenSnapshot | undefined) => void): void {
+    const id = `${this.#node}-${this.#lastIndex}-${reader.node}`;
     const entries = [...this.applied];
     const rows = entries.map(({ index, term, type, data }) => ({ index, term, type, text: decodeText(data) }));
     const index = this.#lastIndex;
     this.onTake(() => {
       this.#snapshots.set(id, { bytes: Buffer.from(JSON.stringify(rows)), entries });
-      done({ id, index });
+      const close = (): void => void this.#snapshots.delete(id);
+      const isOpen = (): boolean => {
+        if (this.hasReaderStalled()) close();
+        return this.#snapshots.has(id);
+      };
+      done({ id, index, isOpen, close });
     });
   }
 

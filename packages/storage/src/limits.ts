@@ -73,8 +73,20 @@ export const viewStallTimeoutMs = 60_000;
 export const viewReservedRatio = 0.05;
 export const viewReservedBytesMax: number = 256 * MiB;
 
-/** Number of snapshots retained on disk: the newest, and one that a follower may still be reading. */
-export const retainedSnapshotsMax = 2;
+/** Maximum bytes of a snapshot that wait for the thread that builds its database. Enough to keep that thread busy. */
+export const builderQueueBytesMax: number = 4 * MiB;
+
+/** Disk space for a new database, as a multiple of its snapshot's size. Covers LevelDB's indexes and filters. */
+export const incomingSnapshotSpaceRatio = 1.1;
+
+/** Time without data after which a partly received snapshot is deleted. By then its sender has closed the view. */
+export const incomingSnapshotIdleTimeoutMs: number = 2 * viewStallTimeoutMs;
+
+/**
+ * Time that an older build gets to install a snapshot, as a multiple of the time to read the view once. That build
+ * downloads the whole file first, and installs it on its main thread.
+ */
+export const fileInstallTimeFactor = 20;
 
 /** Maximum size of an incoming snapshot. Far above any realistic state, but stops a peer from sending without limit. */
 export const receivedSnapshotBytesMax: number = 1024 * 1024 * MiB;

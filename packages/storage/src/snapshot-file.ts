@@ -1,6 +1,5 @@
 import { createHash, type Hash, timingSafeEqual } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { type FileHandle, open } from 'node:fs/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
 import { recordOverheadBytes } from '@lockstep/seal/aead';
@@ -45,10 +44,7 @@ export function formatSnapshotId(index: LogIndex, hash: Buffer): string {
   return `${String(index).padStart(16, '0')}-${hash.toString('hex')}`;
 }
 
-/**
- * Returns the log index in a snapshot ID, or undefined if the ID is malformed. The check is strict because IDs become
- * file names.
- */
+/** Returns the log index in the ID of a snapshot file, or undefined for any other text. */
 export function parseSnapshotIndex(id: string): LogIndex | undefined {
   const digits = /^(\d{16})-[0-9a-f]{64}$/.exec(id)?.[1];
   const index = digits === undefined ? Number.NaN : Number(digits);
@@ -103,155 +99,68 @@ export function encodeSnapshotTrailer(
   return { data, hash };
 }
 
-/** Writes a snapshot's file. `finish` makes it durable and returns the hash. */
-export class SnapshotWriter {
-  readonly #file: FileHandle;
-  readonly #hash: Hash = createHash('sha256');
-  #records = 0;
-  #pieces: Uint8Array[] = [];
-  #bytes = 0;
-
-  private constructor(file: FileHandle) {
-    this.#file = file;
-  }
-
-  /** Creates a snapshot file. Throws if it already exists. */
-  static async create(path: string, header: SnapshotHeader): Promise<SnapshotWriter> {
-    const writer = new SnapshotWriter(await open(path, 'wx', 0o600));
-    const { clusterId, applied, control, restored, digest } = header;
-    const body = snapshotHeaderCodec.encode({
-      clusterId,
-      applied,
-      controlIndex: control?.index ?? 0,
-      control: control?.data,
-      restored,
-      digest,
-    });
-    const head = Buffer.alloc(9);
-    head.set(magic);
-    head[4] = format;
-    head.writeUInt32BE(body.length, 5);
-    writer.#push(head);
-    writer.#push(body);
-    return writer;
-  }
-
-  /** Appends records, which must be in byte order of their keys. */
-  async add(records: readonly (readonly [Uint8Array, Uint8Array])[]): Promise<void> {
-    for (const [key, value] of records) {
-      const head = Buffer.allocUnsafe(7 + key.length);
-      head[0] = recordMark;
-      head.writeUInt16BE(key.length, 1);
-      head.set(key, 3);
-      head.writeUInt32BE(value.length, 3 + key.length);
-      this.#push(head);
-      this.#push(value);
-      this.#records++;
-      if (this.#bytes >= snapshotChunkBytes) await this.#flush();
-    }
-  }
-
-  async finish(): Promise<Buffer> {
-    const end = Buffer.alloc(9);
-    end[0] = endMark;
-    end.writeBigUInt64BE(BigInt(this.#records), 1);
-    this.#push(end);
-    await this.#flush();
-    const hash = this.#hash.digest();
-    await this.#file.write(hash);
-    await this.#file.sync();
-    return hash;
-  }
-
-  async close(): Promise<void> {
-    await this.#file.close();
-  }
-
-  #push(piece: Uint8Array): void {
-    this.#pieces.push(piece);
-    this.#bytes += piece.length;
-  }
-
-  async #flush(): Promise<void> {
-    const chunk = Buffer.concat(this.#pieces);
-    this.#pieces = [];
-    this.#bytes = 0;
-    this.#hash.update(chunk);
-    for (let offset = 0; offset < chunk.length; ) offset += (await this.#file.write(chunk, offset)).bytesWritten;
-  }
-}
-
 /**
- * Reads and verifies a snapshot file sequentially. Do not trust the data until `records` has finished without an error.
- * Throws `invalid-input` if the file is malformed, truncated or does not match `id`.
+ * Parses and verifies the bytes of a snapshot file as they arrive. Do not trust the data until `finish` has returned.
+ * Throws `invalid-input` if the file is malformed or truncated.
  */
-export class SnapshotReader {
-  readonly #chunks: AsyncIterator<Buffer>;
-  readonly #id: string | undefined;
+export class SnapshotParser {
   readonly #hash: Hash = createHash('sha256');
+  /** Holds the bytes that are not yet parsed, from `#offset`. */
   #buffer: Buffer = Buffer.alloc(0);
   #offset = 0;
-  readonly header: SnapshotHeader;
+  #header: SnapshotHeader | undefined;
+  #count = 0;
+  #lastKey: Buffer | undefined;
 
-  private constructor(
-    chunks: AsyncIterator<Buffer>,
-    id: string | undefined,
-    opened: { readonly header: SnapshotHeader; readonly head: Buffer; readonly rest: Buffer },
-  ) {
-    this.#chunks = chunks;
-    this.#id = id;
-    this.header = opened.header;
-    this.#hash.update(opened.head);
-    this.#buffer = opened.rest;
+  /** Undefined until enough bytes have arrived. */
+  get header(): SnapshotHeader | undefined {
+    return this.#header;
   }
 
-  static open(path: string, id: string): Promise<SnapshotReader> {
-    return SnapshotReader.from(createReadStream(path, { highWaterMark: snapshotChunkBytes }), id);
-  }
-
-  /** Reads a snapshot from a stream. Without `id`, the caller must know by other means that it is the right one. */
-  static async from(stream: AsyncIterable<Buffer>, id?: string): Promise<SnapshotReader> {
-    const chunks = stream[Symbol.asyncIterator]();
-    try {
-      let data = await appendChunks(chunks, Buffer.alloc(0), prefixBytes);
-      if (!data.subarray(0, 4).equals(magic)) throw invalidSnapshotError('has an invalid magic number');
-      if (data[4] !== format) throw invalidSnapshotError(`has format ${data[4]}, not ${format}`);
-      const length = data.readUInt32BE(5);
-      if (length > snapshotHeaderBytesMax) throw invalidSnapshotError(`has a header of ${length} bytes`);
-      const end = prefixBytes + length;
-      data = await appendChunks(chunks, data, end);
-      const header = decodeHeader(Buffer.from(data.subarray(prefixBytes, end)));
-      if (id !== undefined && header.applied !== parseSnapshotIndex(id))
-        throw invalidSnapshotError('has an index that differs from its id');
-      return new SnapshotReader(chunks, id, { header, head: data.subarray(0, end), rest: data.subarray(end) });
-    } catch (error) {
-      await chunks.return?.();
-      throw error;
+  /** Adds the next bytes, and returns the records that they complete, in key order. */
+  push(chunk: Uint8Array): readonly SnapshotRecord[] {
+    // Allocate a new buffer, because the records already returned are views of the old one.
+    this.#buffer = Buffer.concat([this.#buffer.subarray(this.#offset), chunk]);
+    this.#offset = 0;
+    this.#header ??= this.#readHeader();
+    if (this.#header === undefined) return [];
+    const records: SnapshotRecord[] = [];
+    for (let record = this.#readRecord(); record !== undefined; record = this.#readRecord()) {
+      if (this.#lastKey !== undefined && Buffer.compare(this.#lastKey, record.key) >= 0)
+        throw invalidSnapshotError('has keys out of order');
+      this.#lastKey = record.key;
+      records.push(record);
     }
+    this.#count += records.length;
+    this.#hash.update(this.#buffer.subarray(0, this.#offset));
+    if (this.#buffer[this.#offset] === endMark && this.#buffer.length - this.#offset > snapshotTrailerBytes)
+      throw invalidSnapshotError('has trailing data');
+    return records;
   }
 
-  /** Yields batches of records in key order, then verifies the file's hash. */
-  async *records(): AsyncGenerator<readonly SnapshotRecord[]> {
-    let count = 0;
-    let last: Buffer | undefined;
-    for (;;) {
-      const batch: SnapshotRecord[] = [];
-      for (let record = this.#readRecord(); record !== undefined; record = this.#readRecord()) {
-        if (last !== undefined && Buffer.compare(last, record.key) >= 0)
-          throw invalidSnapshotError('has keys out of order');
-        last = record.key;
-        batch.push(record);
-      }
-      count += batch.length;
-      if (batch.length > 0) yield batch;
-      if (this.#buffer[this.#offset] === endMark && this.#buffer.length - this.#offset >= snapshotTrailerBytes) break;
-      await this.#fill();
-    }
-    await this.#checkTrailer(count);
+  /** Verifies the trailer after the last chunk, and the file's ID if `id` is given. */
+  finish(id: string | undefined): SnapshotHeader {
+    const trailer = this.#buffer.subarray(this.#offset);
+    if (this.#header === undefined || trailer[0] !== endMark || trailer.length !== snapshotTrailerBytes)
+      throw invalidSnapshotError('is truncated');
+    if (trailer.readBigUInt64BE(1) !== BigInt(this.#count)) throw invalidSnapshotError('has an incorrect record count');
+    const hash = this.#hash.update(trailer.subarray(0, 9)).digest();
+    if (!timingSafeEqual(hash, trailer.subarray(9))) throw invalidSnapshotError('does not match its hash');
+    if (id !== undefined && formatSnapshotId(this.#header.applied, hash) !== id)
+      throw invalidSnapshotError('does not match its id');
+    return this.#header;
   }
 
-  async close(): Promise<void> {
-    await this.#chunks.return?.();
+  #readHeader(): SnapshotHeader | undefined {
+    const buffer = this.#buffer;
+    if (buffer.length < prefixBytes) return undefined;
+    if (!buffer.subarray(0, 4).equals(magic)) throw invalidSnapshotError('has an invalid magic number');
+    if (buffer[4] !== format) throw invalidSnapshotError(`has format ${buffer[4]}, not ${format}`);
+    const length = buffer.readUInt32BE(5);
+    if (length > snapshotHeaderBytesMax) throw invalidSnapshotError(`has a header of ${length} bytes`);
+    if (buffer.length < prefixBytes + length) return undefined;
+    this.#offset = prefixBytes + length;
+    return decodeHeader(buffer.subarray(prefixBytes, this.#offset));
   }
 
   /** Returns the next record, or undefined if the buffer has no complete record. */
@@ -271,38 +180,76 @@ export class SnapshotReader {
       key: this.#buffer.subarray(this.#offset + 3, valueOffset - 4),
       value: this.#buffer.subarray(valueOffset, valueOffset + valueLength),
     };
-    this.#hash.update(this.#buffer.subarray(this.#offset, valueOffset + valueLength));
     this.#offset = valueOffset + valueLength;
     return record;
   }
-
-  async #fill(): Promise<void> {
-    const rest = this.#buffer.subarray(this.#offset);
-    this.#buffer = await appendChunks(this.#chunks, rest, rest.length + 1);
-    this.#offset = 0;
-  }
-
-  async #checkTrailer(count: number): Promise<void> {
-    const trailer = this.#buffer.subarray(this.#offset);
-    const { done } = await this.#chunks.next();
-    if (trailer.length !== snapshotTrailerBytes || done !== true) throw invalidSnapshotError('has trailing data');
-    if (trailer.readBigUInt64BE(1) !== BigInt(count)) throw invalidSnapshotError('has an incorrect record count');
-    const hash = this.#hash.update(trailer.subarray(0, 9)).digest();
-    if (!timingSafeEqual(hash, trailer.subarray(9))) throw invalidSnapshotError('does not match its hash');
-    if (this.#id !== undefined && formatSnapshotId(this.header.applied, hash) !== this.#id)
-      throw invalidSnapshotError('does not match its id');
-  }
 }
 
-/** Appends chunks to `start` until it has at least `length` bytes. Never overwrites a buffer, as records are views. */
-async function appendChunks(chunks: AsyncIterator<Buffer>, start: Buffer, length: number): Promise<Buffer> {
-  let data = start;
-  while (data.length < length) {
-    const next = await chunks.next();
-    if (next.done === true) throw invalidSnapshotError('is truncated');
-    data = Buffer.concat([data, next.value]);
+/**
+ * Reads and verifies a snapshot file sequentially. Do not trust the data until `records` has finished without an error.
+ * Throws `invalid-input` if the file is malformed, truncated or does not match `id`.
+ */
+export class SnapshotReader {
+  readonly #chunks: AsyncIterator<Buffer>;
+  readonly #id: string | undefined;
+  readonly #parser: SnapshotParser;
+  /** The records that arrived with the end of the header. */
+  readonly #first: readonly SnapshotRecord[];
+  readonly header: SnapshotHeader;
+
+  private constructor(
+    chunks: AsyncIterator<Buffer>,
+    id: string | undefined,
+    opened: {
+      readonly parser: SnapshotParser;
+      readonly header: SnapshotHeader;
+      readonly first: readonly SnapshotRecord[];
+    },
+  ) {
+    this.#chunks = chunks;
+    this.#id = id;
+    this.#parser = opened.parser;
+    this.#first = opened.first;
+    this.header = opened.header;
   }
-  return data;
+
+  static open(path: string, id: string): Promise<SnapshotReader> {
+    return SnapshotReader.from(createReadStream(path, { highWaterMark: snapshotChunkBytes }), id);
+  }
+
+  /** Reads a snapshot from a stream. Without `id`, the caller must know by other means that it is the right one. */
+  static async from(stream: AsyncIterable<Buffer>, id?: string): Promise<SnapshotReader> {
+    const chunks = stream[Symbol.asyncIterator]();
+    try {
+      const parser = new SnapshotParser();
+      let first: readonly SnapshotRecord[] = [];
+      while (parser.header === undefined) {
+        const next = await chunks.next();
+        if (next.done === true) throw invalidSnapshotError('is truncated');
+        first = parser.push(next.value);
+      }
+      if (id !== undefined && parser.header.applied !== parseSnapshotIndex(id))
+        throw invalidSnapshotError('has an index that differs from its id');
+      return new SnapshotReader(chunks, id, { parser, header: parser.header, first });
+    } catch (error) {
+      await chunks.return?.();
+      throw error;
+    }
+  }
+
+  /** Yields batches of records in key order, then verifies the file's hash. */
+  async *records(): AsyncGenerator<readonly SnapshotRecord[]> {
+    if (this.#first.length > 0) yield this.#first;
+    for (let next = await this.#chunks.next(); next.done !== true; next = await this.#chunks.next()) {
+      const batch = this.#parser.push(next.value);
+      if (batch.length > 0) yield batch;
+    }
+    this.#parser.finish(this.#id);
+  }
+
+  async close(): Promise<void> {
+    await this.#chunks.return?.();
+  }
 }
 
 function decodeHeader(body: Buffer): SnapshotHeader {
@@ -320,6 +267,6 @@ function decodeHeader(body: Buffer): SnapshotHeader {
   }
 }
 
-function invalidSnapshotError(problem: string): LockstepError {
+export function invalidSnapshotError(problem: string): LockstepError {
   return new LockstepError('invalid-input', `the snapshot ${problem}`);
 }

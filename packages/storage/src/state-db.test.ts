@@ -1,10 +1,20 @@
 import { spawnSync } from 'node:child_process';
-import type { KeyObject } from 'node:crypto';
-import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { createHash, type KeyObject } from 'node:crypto';
+import {
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LogIndex, MountId, NamespaceId, NodeId, Term, qualifyMountId } from '@lockstep/contract/ids';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
+import type { OpenSnapshot } from '@lockstep/core/port';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { Keyring, createKeyring, generateSymmetricKey } from '@lockstep/seal/keyring';
 import { createPooledRandom } from '@lockstep/seal/random';
@@ -12,9 +22,11 @@ import { RecordSealer } from '@lockstep/seal/record-sealer';
 import fc from 'fast-check';
 import { Level } from 'level';
 import { afterEach, describe, expect, it } from 'vitest';
-import { buildDatabaseFromPeerSnapshot } from './install-snapshot.ts';
+import { DiskBudget } from './disk-budget.ts';
 import { storageKeyBytesMax, keysPerRangeQueryMax, stateValueBytesMax } from './limits.ts';
+import { SnapshotParser } from './snapshot-file.ts';
 import { type LogEntryWriteBuffer, openStateDb, type StateDb } from './state-db.ts';
+import { buildDatabase } from './state-builder.ts';
 import { StateReplica } from './state-replica.ts';
 import type { StateDbOptions } from './state-options.ts';
 import { setCurrentDatabase } from './state-directory.ts';
@@ -66,8 +78,9 @@ const put = (state: StateDb, entries: Readonly<Record<string, string>>): void =>
   });
 const fromCallback = <T>(call: (done: (value: T) => void) => void): Promise<T> =>
   new Promise((resolve) => call(resolve));
-const takeSnapshot = async (state: StateDb): Promise<SnapshotMeta> => {
-  const taken = await fromCallback<{ id: string; index: LogIndex } | undefined>((done) => state.takeSnapshot(done));
+const takeSnapshot = async (state: StateDb, supportedVersion = 6): Promise<SnapshotMeta> => {
+  const reader = { node: NodeId(2), supportedVersion };
+  const taken = await fromCallback<OpenSnapshot | undefined>((done) => state.sender.open(reader, done));
   const membership = {
     voters: [NodeId(1), NodeId(2)],
     votersOutgoing: [],
@@ -78,23 +91,27 @@ const takeSnapshot = async (state: StateDb): Promise<SnapshotMeta> => {
   };
   return { id: taken!.id, index: taken!.index, term: Term(3), membership };
 };
-/** Copies a snapshot between two states in chunks. */
-async function transferSnapshot(
-  id: string,
-  from: StateDb,
-  to: StateDb,
-  change = (data: Uint8Array): Uint8Array => data,
-): Promise<void> {
+type Chunk = { readonly data: Uint8Array; readonly total: number };
+const readChunk = (state: StateDb, id: string, offset: number): Promise<Chunk | undefined> =>
+  fromCallback((done) => state.sender.read({ id, offset, bytesMax: 1000 }, done));
+async function download(id: string, from: StateDb): Promise<{ bytes: Buffer; totals: Set<number> }> {
+  const totals = new Set<number>();
+  for (let bytes = Buffer.alloc(0); ; ) {
+    const { data, total } = (await readChunk(from, id, bytes.length))!;
+    bytes = Buffer.concat([bytes, data]);
+    totals.add(total);
+    if (bytes.length === total) return { bytes, totals };
+  }
+}
+const receive = (state: StateDb, id: string, data: Uint8Array, offset = 0): Promise<boolean> =>
+  fromCallback((done) => state.receiveSnapshot({ id, offset, data, total: offset + data.length }, done));
+/** Copies the missing part of a snapshot between two states in chunks. */
+async function transferSnapshot(id: string, from: StateDb, to: StateDb): Promise<void> {
   for (;;) {
     const offset = to.receivedBytes(id);
-    const chunk = await fromCallback<{ data: Uint8Array; total: number } | undefined>((done) =>
-      from.readSnapshot({ id, offset, bytesMax: 1000 }, done),
-    );
-    if (chunk!.data.length > 0)
-      expect(await fromCallback((done) => to.receiveSnapshot({ id, offset, data: change(chunk!.data) }, done))).toBe(
-        true,
-      );
-    if (to.receivedBytes(id) >= chunk!.total) return;
+    const chunk = (await readChunk(from, id, offset))!;
+    if (offset === chunk.total) return;
+    expect(await fromCallback((done) => to.receiveSnapshot({ id, offset, ...chunk }, done))).toBe(true);
   }
 }
 const install = (state: StateDb, meta: SnapshotMeta): Promise<boolean> =>
@@ -534,11 +551,11 @@ describe('on disk', () => {
 });
 
 describe('snapshots', () => {
-  const meta = async (state: StateDb): Promise<SnapshotMeta> => {
+  const meta = async (state: StateDb, supportedVersion?: number): Promise<SnapshotMeta> => {
     put(state, { a: 'one', big: 'x'.repeat(5000), index: '' });
     state.writeControl(LogIndex(1), Buffer.from('control'));
     put(state, { b: 'two' });
-    return takeSnapshot(state);
+    return takeSnapshot(state, supportedVersion);
   };
 
   it('transfer the state to a sealed, empty node', async () => {
@@ -577,8 +594,9 @@ describe('snapshots', () => {
     expect([text(mount.get('a')), mount.get('stale')]).toEqual(['one', undefined]);
     put(to, { after: 'y' });
     expect(await to.sync()).toBe(3);
-    await transferSnapshot(snapshot.id, to, third);
-    expect(await install(third, snapshot)).toBe(true);
+    const next = await takeSnapshot(to);
+    await transferSnapshot(next.id, to, third);
+    expect(await install(third, next)).toBe(true);
     expect(text(getKvState(third).get('b'))).toBe('two');
   });
 
@@ -588,9 +606,9 @@ describe('snapshots', () => {
     const failures: unknown[] = [];
     const to = await open(createDirectory(), { onSnapshotFailure: (error) => failures.push(error) });
     put(to, { own: 'mine' });
-    const { total } = (await fromCallback<{ total: number } | undefined>((done) =>
-      from.readSnapshot({ id: snapshot.id, offset: 0, bytesMax: 1 }, done),
-    ))!;
+    const { bytes } = await download(snapshot.id, from);
+    const total = bytes.length;
+    const flip = (offset: number): Buffer => Buffer.from(bytes).fill(bytes[offset]! ^ 2, offset, offset + 1);
     const offsets = [
       ...Array.from({ length: 60 }, (_, i) => i),
       200,
@@ -603,17 +621,17 @@ describe('snapshots', () => {
       total - 1,
     ];
     for (const offset of offsets) {
-      let at = 0;
-      await transferSnapshot(snapshot.id, from, to, (data) => {
-        const flipped = Buffer.from(data);
-        if (offset >= at && offset < at + data.length) flipped[offset - at] = flipped[offset - at]! ^ 2;
-        at += data.length;
-        return flipped;
-      });
+      const parser = new SnapshotParser();
+      expect(() => [parser.push(flip(offset)), parser.finish(undefined)], `byte ${offset}`).toThrow(/^the snapshot /);
+    }
+    // Each transfer starts a thread, so try only one byte each of the header, a value and the hash.
+    for (const offset of [0, 3000, total - 1]) {
+      await receive(to, snapshot.id, flip(offset));
       expect(await install(to, snapshot), `byte ${offset}`).toBe(false);
       expect(to.receivedBytes(snapshot.id)).toBe(0);
     }
-    expect(failures).toHaveLength(offsets.length);
+    expect(failures).toHaveLength(3);
+    expect(readdirSync(join(folders[1]!, 'state')).filter((name) => name.startsWith('state-'))).toEqual(['state-1']);
     expect([to.appliedIndex, text(getKvState(to).get('own')), to.installedSnapshot]).toEqual([1, 'mine', undefined]);
     await transferSnapshot(snapshot.id, from, to);
     expect(await install(to, snapshot)).toBe(true);
@@ -626,21 +644,17 @@ describe('snapshots', () => {
     const onSnapshotFailure = (error: unknown): void => void failures.push(String(error));
     const to = await open(createDirectory(), { onSnapshotFailure });
     expect(await install(to, snapshot)).toBe(false);
-    const chunk = await fromCallback<{ data: Uint8Array } | undefined>((done) =>
-      from.readSnapshot({ id: snapshot.id, offset: 0, bytesMax: 500 }, done),
-    );
-    await fromCallback((done) => to.receiveSnapshot({ id: snapshot.id, offset: 0, data: chunk!.data }, done));
+    const { bytes } = await download(snapshot.id, from);
+    await receive(to, snapshot.id, bytes.subarray(0, 500));
     expect(await install(to, snapshot)).toBe(false);
     expect(failures.at(-1)).toMatch(/is truncated/);
-    const id = `${snapshot.id.slice(0, -1)}${snapshot.id.endsWith('0') ? '1' : '0'}`;
-    await transferSnapshot(snapshot.id, from, to);
-    copyFileSync(
-      join(folders[1]!, 'state/snapshots', `${snapshot.id}.part`),
-      join(folders[1]!, 'state/snapshots', `${id}.part`),
-    );
+    const id = `${'2'.padStart(16, '0')}-${'a'.repeat(64)}`;
+    await receive(to, id, bytes);
     expect(await install(to, { ...snapshot, id })).toBe(false);
     expect(failures.at(-1)).toMatch(/does not match its id/);
+    await receive(to, snapshot.id, bytes);
     expect(await install(to, { ...snapshot, index: LogIndex(9) })).toBe(false);
+    expect(failures.at(-1)).toMatch(/has index 2, expected 9/);
     const foreign = await open(createDirectory(), { clusterId: 'c2', onSnapshotFailure });
     await transferSnapshot(snapshot.id, from, foreign);
     expect(await install(foreign, snapshot)).toBe(false);
@@ -651,43 +665,58 @@ describe('snapshots', () => {
     expect(failures.at(-1)).toMatch(/index 2 is not newer than applied index 3/);
   });
 
-  it('require chunks in order and a valid ID', async () => {
-    const failures: string[] = [];
-    const state = await open(createDirectory(), { onSnapshotFailure: (error) => failures.push(String(error)) });
-    const id = `${'0'.repeat(15)}1-${'a'.repeat(64)}`;
-    const receive = (at: { id: string; offset: number; data: Uint8Array }): Promise<boolean> =>
-      fromCallback((done) => state.receiveSnapshot(at, done));
-    expect(await receive({ id, offset: 0, data: Buffer.from('abc') })).toBe(true);
-    expect(await receive({ id, offset: 2, data: Buffer.from('x') })).toBe(false);
-    expect(await receive({ id, offset: 4, data: Buffer.from('x') })).toBe(false);
-    expect(state.receivedBytes(id)).toBe(3);
-    for (const bad of ['../../current', '', `${id}/`, id.toUpperCase()]) {
-      expect(await receive({ id: bad, offset: 0, data: Buffer.from('x') })).toBe(false);
-      expect(state.receivedBytes(bad)).toBe(0);
-      expect(
-        await fromCallback((done) => state.readSnapshot({ id: bad, offset: 0, bytesMax: 10 }, done)),
-      ).toBeUndefined();
-    }
-    const other = id.replace('1-', '2-');
-    expect(await receive({ id: other, offset: 0, data: Buffer.from('x') })).toBe(true);
-    expect(state.receivedBytes(id)).toBe(0);
+  it('require chunks in order, and replace an unfinished one', async () => {
+    const state = await open(createDirectory(), { onSnapshotFailure: () => undefined });
+    expect(await receive(state, 'first', Buffer.from('LKS'))).toBe(true);
+    expect(await receive(state, 'first', Buffer.from('S'), 2)).toBe(false);
+    expect(await receive(state, 'first', Buffer.from('S'), 4)).toBe(false);
+    expect(await receive(state, 'second', Buffer.from('S'), 3)).toBe(false);
+    expect(state.receivedBytes('first')).toBe(3);
+    expect(await receive(state, 'second', Buffer.from('L'))).toBe(true);
+    expect(state.receivedBytes('first')).toBe(0);
+    expect(await readChunk(state, 'first', 0)).toBeUndefined();
   });
 
-  it('can be taken during writes, and only the newest two are retained', async () => {
-    const state = await open(createDirectory());
-    const ids: string[] = [];
-    for (let round = 0; round < 3; round++) {
-      put(state, { [`k${round}`]: 'x' });
-      const taking = takeSnapshot(state);
-      put(state, { later: `${round}` });
-      const { id, index } = await taking;
-      expect([2 * round + 1, 2 * round + 2]).toContain(index);
-      ids.push(id);
-    }
-    const chunks = await Promise.all(
-      ids.map((id) => fromCallback<unknown>((done) => state.readSnapshot({ id, offset: 0, bytesMax: 1 }, done))),
-    );
-    expect(chunks.map((chunk) => chunk !== undefined)).toEqual([false, true, true]);
+  it('have the ID and exact size of a file for a peer with an older build', async () => {
+    const [from, to] = [await open(createDirectory()), await open(createDirectory())];
+    const snapshot = await meta(from, 5);
+    const { bytes, totals } = await download(snapshot.id, from);
+    const hash = createHash('sha256').update(bytes.subarray(0, -32)).digest('hex');
+    expect([snapshot.id, [...totals]]).toEqual([`0000000000000002-${hash}`, [bytes.length]]);
+    await transferSnapshot(snapshot.id, from, to);
+    expect(await install(to, snapshot)).toBe(true);
+  });
+
+  it('are refused without space, and deleted when the space runs out', async () => {
+    const from = await open(createDirectory());
+    const snapshot = await meta(from, 5);
+    const [directory, diskBudget, failures] = [createDirectory(), new DiskBudget(1000), [] as string[]];
+    const to = await open(directory, { diskBudget, onSnapshotFailure: (error) => failures.push(String(error)) });
+    const first = { id: snapshot.id, offset: 0, ...(await readChunk(from, snapshot.id, 0))! };
+    const setFreeBytes = (freeBytes: number): void => diskBudget.update([{ areas: ['state'], freeBytes }]);
+    setFreeBytes(first.total);
+    expect(await fromCallback((done) => to.receiveSnapshot(first, done))).toBe(false);
+    setFreeBytes(100_000);
+    expect(await fromCallback((done) => to.receiveSnapshot(first, done))).toBe(true);
+    setFreeBytes(1000);
+    expect(failures).toEqual([expect.stringContaining('disk space for'), expect.stringContaining('to continue with')]);
+    expect([to.receivedBytes(snapshot.id), diskBudget.reservedBytes]).toEqual([0, 0]);
+    await expect.poll(() => readdirSync(directory)).not.toContain('state-2');
+    setFreeBytes(100_000);
+    await transferSnapshot(snapshot.id, from, to);
+    expect(await install(to, snapshot)).toBe(true);
+    expect(diskBudget.reservedBytes).toBe(0);
+  });
+
+  it('close when their state is replaced', async () => {
+    const from = await open(createDirectory());
+    const failures: string[] = [];
+    const to = await open(createDirectory(), { onSnapshotFailure: (error) => failures.push(String(error)) });
+    const [snapshot, own] = [await meta(from), await takeSnapshot(to)];
+    await transferSnapshot(snapshot.id, from, to);
+    expect(await install(to, snapshot)).toBe(true);
+    expect(await readChunk(to, own.id, 0)).toBeUndefined();
+    expect(failures).toEqual([expect.stringContaining('the state was replaced')]);
   });
 
   it('do not overwrite a newer control record', async () => {
@@ -707,7 +736,7 @@ describe('snapshots', () => {
 
   it('install atomically despite a crash at any step', async () => {
     const from = await open(createDirectory());
-    const snapshot = await meta(from);
+    const snapshot = await meta(from, 5);
     const directory = createDirectory();
     const first = await open(directory);
     put(first, { own: 'mine' });
@@ -725,8 +754,19 @@ describe('snapshots', () => {
       return seen;
     };
     const old = [1, 'mine', undefined, undefined];
-    const snapshotPath = join(directory, 'snapshots', `${snapshot.id}.part`);
+    const chunks = [(await download(snapshot.id, from)).bytes];
     const target = join(directory, 'state-2');
+    const metadata = {
+      applied: snapshot.index,
+      installed: snapshot,
+      control: undefined,
+      restored: undefined,
+      digest: undefined,
+    };
+    const build = (): Promise<void> => buildDatabase({ path: target, clusterId, chunks, metadata });
+    // An older build has left a snapshot file.
+    mkdirSync(join(directory, 'snapshots'));
+    writeFileSync(join(directory, 'snapshots', 'taking.new'), 'LKSS');
     // Crash while building the new database.
     const half = new Level<string, string>(target);
     await half.put('s/root/kv/own', 'half');
@@ -734,38 +774,17 @@ describe('snapshots', () => {
     expect(await reopened()).toEqual(old);
     expect(readdirSync(directory)).not.toContain('state-2');
     // Crash after building the database but before writing the `current` file, which names the active database.
-    await buildDatabaseFromPeerSnapshot({
-      controlIndex: 0,
-      snapshotPath,
-      meta: snapshot,
-      clusterId,
-      target,
-      keys: () => undefined,
-    });
+    await build();
     expect(await reopened()).toEqual(old);
     // Crash after writing `current.new`, which names the new database, but before renaming it to `current`.
-    await buildDatabaseFromPeerSnapshot({
-      controlIndex: 0,
-      snapshotPath,
-      meta: snapshot,
-      clusterId,
-      target,
-      keys: () => undefined,
-    });
+    await build();
     writeFileSync(join(directory, 'current.new'), 'state-2\n');
     expect(await reopened()).toEqual(old);
     // Crash after the rename but before cleanup.
-    await buildDatabaseFromPeerSnapshot({
-      controlIndex: 0,
-      snapshotPath,
-      meta: snapshot,
-      clusterId,
-      target,
-      keys: () => undefined,
-    });
+    await build();
     await setCurrentDatabase(directory, 2);
     expect(await reopened()).toEqual([2, undefined, 'one', snapshot.id]);
-    expect(readdirSync(directory).toSorted()).toEqual(['closed', 'current', 'snapshots', 'state-2']);
+    expect(readdirSync(directory).toSorted()).toEqual(['closed', 'current', 'state-2']);
   });
 });
 

@@ -1,4 +1,4 @@
-import { type FileHandle, rm } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, type MountId } from '@lockstep/contract/ids';
 import type { KeyRange, ReadableState } from '@lockstep/contract/state';
@@ -6,12 +6,12 @@ import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { DiskBudget } from './disk-budget.ts';
 import { LogEntryWriteBuffer } from './entry-writer.ts';
 import { StateValueReader } from './state-value-reader.ts';
-import { buildDatabaseFromSnapshot, buildDatabaseFromPeerSnapshot } from './install-snapshot.ts';
 import { cachedMountStatesMax } from './limits.ts';
 import { listKeysInRange } from './range-keys.ts';
 import { packEntryWrites, type ReplicaLink } from './replica-link.ts';
-import { SnapshotReader } from './snapshot-file.ts';
-import { SnapshotFolder } from './snapshot-folder.ts';
+import { type ReceivedChunk, SnapshotReceiver } from './snapshot-receiver.ts';
+import { SnapshotSender } from './snapshot-sender.ts';
+import { buildDatabase, type NewDatabase } from './state-builder.ts';
 import {
   resetStateDatabase,
   getDatabaseDirectory,
@@ -22,9 +22,7 @@ import {
   setCurrentDatabase,
   readStateMetadata,
   removeCorruptDatabaseCopy,
-  getSnapshotsDirectory,
   type StateDatabase,
-  type StateMetadata,
 } from './state-directory.ts';
 import { CorruptionMarker } from './corruption-marker.ts';
 import { StateIntegrityTracker } from './state-integrity.ts';
@@ -34,7 +32,6 @@ import type { StateDbOptions } from './state-options.ts';
 import type { StateView } from './state-view.ts';
 import { OpenStateViews } from './state-views.ts';
 import { encryptStateValue, type VersionedValue } from './stored-value.ts';
-import { takeSnapshot } from './take-snapshot.ts';
 import { WriteQueue } from './write-queue.ts';
 
 export type { LogEntryWriteBuffer } from './entry-writer.ts';
@@ -67,17 +64,19 @@ export class StateDb {
   readonly #queue: WriteQueue;
   readonly #values: StateValueReader;
   readonly integrity: StateIntegrityTracker;
-  readonly #snapshots: SnapshotFolder;
   readonly #views: OpenStateViews;
+  readonly sender: SnapshotSender;
+  readonly #receiver: SnapshotReceiver;
   readonly #mounts = new Map<string, ReadableState>();
   #replicas: readonly ReplicaLink[] = [];
   #database: StateDatabase;
   #generation: number;
+  /** Highest number that a database has had since the state was opened. */
+  #lastNumber: number;
   #applied: LogIndex;
   #control: SealConfigRecord | undefined;
   #installed: SnapshotMeta | undefined;
   #restored: LastRestoreRecord | undefined;
-  #isTakingSnapshot = false;
   /** Serializes database replacements. */
   #replacing: Promise<unknown> = Promise.resolve();
   /** Pending while a replaced database is removed in the background. */
@@ -87,6 +86,7 @@ export class StateDb {
     this.#options = options;
     this.#database = opened.database;
     this.#generation = opened.number;
+    this.#lastNumber = opened.number;
     this.#applied = opened.metadata.applied;
     this.#control = opened.metadata.control;
     this.#installed = opened.metadata.installed;
@@ -96,7 +96,6 @@ export class StateDb {
       readStored: (fullKey) => this.#readStored(fullKey),
       onCorruption: (reason) => this.integrity.markCorrupt(reason),
     });
-    this.#snapshots = new SnapshotFolder(getSnapshotsDirectory(options.directory));
     this.#queue = new WriteQueue({
       database: opened.database,
       path: getDatabaseDirectory(options.directory, opened.number),
@@ -116,11 +115,21 @@ export class StateDb {
       },
       opened.metadata,
     );
-    this.#views = new OpenStateViews({
+    const shared = {
       clusterId: options.clusterId,
       budget: options.diskBudget ?? new DiskBudget(),
       integrity: this.integrity,
+      onFailure: (error: unknown) => options.onSnapshotFailure?.(error),
+    };
+    this.#views = new OpenStateViews({
+      ...shared,
       path: () => getDatabaseDirectory(options.directory, this.#generation),
+    });
+    this.sender = new SnapshotSender({ ...shared, openView: (purpose) => this.openView(purpose) });
+    this.#receiver = new SnapshotReceiver({
+      ...shared,
+      allocateDatabase: () => this.#allocateDatabase(),
+      controlIndex: () => this.controlIndex,
     });
   }
 
@@ -251,6 +260,7 @@ export class StateDb {
     this.#values.clear();
     this.integrity.wipeKey();
     this.#views.dropKeys();
+    this.#receiver.dropKeys();
   }
 
   /**
@@ -265,45 +275,16 @@ export class StateDb {
     return this.#views.open(purpose);
   }
 
-  /**
-   * Writes the applied state to a durable snapshot file. Calls `done(undefined)` if another snapshot is in progress,
-   * the state is corrupt or the write fails.
-   */
-  takeSnapshot(done: (snapshot: { readonly id: string; readonly index: LogIndex } | undefined) => void): void {
-    if (this.#isTakingSnapshot || this.integrity.corruption !== undefined) return done(undefined);
-    this.#isTakingSnapshot = true;
-    this.#runWithCallback(this.#writeSnapshot(), (taken) => {
-      this.#isTakingSnapshot = false;
-      done(taken);
-    });
-  }
-
-  /** Opens a local snapshot, or returns undefined if it does not exist. The caller must close the handle. */
-  openSnapshot(id: string): Promise<FileHandle | undefined> {
-    return this.#snapshots.open(id);
-  }
-
-  /** Reads a chunk of a local snapshot. Calls `done(undefined)` if the snapshot does not exist. */
-  readSnapshot(
-    request: { readonly id: string; readonly offset: number; readonly bytesMax: number },
-    done: (chunk: { readonly data: Uint8Array; readonly total: number } | undefined) => void,
-  ): void {
-    this.#runWithCallback(this.#snapshots.read(request), done);
-  }
-
-  /** Appends a chunk of a peer's snapshot. Calls `done(false)` on failure, such as an unexpected offset. */
-  receiveSnapshot(
-    request: { readonly id: string; readonly offset: number; readonly data: Uint8Array },
-    done: (ok: boolean) => void,
-  ): void {
+  /** Adds a chunk of a peer's snapshot to a new database. Calls `done(false)` on failure, such as a lack of space. */
+  receiveSnapshot(chunk: ReceivedChunk, done: (ok: boolean) => void): void {
     this.#runWithCallback(
-      this.#snapshots.receive(request).then(() => true),
+      this.#receiver.receive(chunk).then(() => true),
       (ok) => done(ok ?? false),
     );
   }
 
   receivedBytes(id: string): number {
-    return this.#snapshots.receivedBytes(id);
+    return this.#receiver.receivedBytes(id);
   }
 
   /**
@@ -311,18 +292,13 @@ export class StateDb {
    * no entry may be applied. If the snapshot is corrupt or stale, discards it and calls `done(false)`.
    */
   installSnapshot(meta: SnapshotMeta, done: (ok: boolean) => void): void {
-    const installing = this.#replace(() => this.#buildReceived(meta));
-    this.#runWithCallback(installing, (isInstalled) => {
-      if (isInstalled === true) {
-        done(true);
-        this.#runWithCallback(this.#snapshots.keepReceived(meta.id), () => undefined);
-      } else this.#runWithCallback(this.#snapshots.discardReceived(meta.id), () => done(false));
-    });
+    const installing = this.#replace(() => this.#receiver.finish(meta, () => this.#requireNewerIndex(meta.index)));
+    this.#runWithCallback(installing, (isInstalled) => done(isInstalled ?? false));
   }
 
   /**
    * Durably replaces the state with a saved snapshot at `restored.index`, which must exceed the applied index. No later
-   * entry may be applied until this resolves. Throws the errors of `buildDatabaseFromSnapshot`, leaving the state unchanged.
+   * entry may be applied until this resolves. Throws the errors of `buildDatabase`, leaving the state unchanged.
    */
   async restore(source: {
     /** The bytes of a snapshot file (see snapshot-file.ts), which the caller has authenticated. */
@@ -331,26 +307,14 @@ export class StateDb {
     readonly restored: LastRestoreRecord;
   }): Promise<void> {
     const { chunks, control, restored } = source;
-    const { directory, clusterId } = this.#options;
-    await this.#replace(async (number) => {
+    await this.#replace(async () => {
       this.#requireNewerIndex(restored.index);
-      const target = getDatabaseDirectory(directory, number);
-      const installed = this.#installed;
+      const target = this.#allocateDatabase();
       // Discard the snapshot's state digest, which may have been computed with another cluster's key. A later scan
       // recomputes the digest.
-      const buildMetadata = (): StateMetadata => ({
-        applied: restored.index,
-        control,
-        installed,
-        restored,
-        digest: undefined,
-      });
-      await buildDatabaseFromSnapshot({
-        openReader: () => SnapshotReader.from(chunks),
-        clusterId,
-        target,
-        buildMetadata,
-      });
+      const metadata = { applied: restored.index, control, installed: this.#installed, restored, digest: undefined };
+      await buildDatabase({ ...target, chunks, metadata });
+      return target.number;
     });
   }
 
@@ -358,7 +322,8 @@ export class StateDb {
   async close(): Promise<void> {
     if (!this.#queue.hasFailed) await this.#queue.sync();
     await this.#removing;
-    await this.#views.close();
+    this.sender.close();
+    await Promise.all([this.#views.close(), this.#receiver.close()]);
     await this.#database.close();
     if (!this.#queue.hasFailed) await markCleanShutdown(this.#options.directory);
   }
@@ -404,26 +369,11 @@ export class StateDb {
     throw error;
   }
 
-  async #writeSnapshot(): Promise<{ readonly id: string; readonly index: LogIndex }> {
-    await this.#queue.flush();
-    const database = this.#database;
-    const source = { database, folder: this.#snapshots, clusterId: this.#options.clusterId, keys: this.integrity.keys };
-    return takeSnapshot(source).catch((error: unknown) => this.#throwReadError(error, database));
-  }
-
-  async #buildReceived(meta: SnapshotMeta): Promise<void> {
-    this.#requireNewerIndex(meta.index);
+  /** Chooses the directory of a new database. A restore and a peer's snapshot may each be building one. */
+  #allocateDatabase(): NewDatabase {
     const { directory, clusterId } = this.#options;
-    const target = getDatabaseDirectory(directory, this.#generation + 1);
-    const snapshotPath = this.#snapshots.receivedPath(meta.id);
-    await buildDatabaseFromPeerSnapshot({
-      snapshotPath,
-      meta,
-      clusterId,
-      target,
-      keys: this.integrity.keys,
-      controlIndex: this.controlIndex,
-    });
+    const number = ++this.#lastNumber;
+    return { number, path: getDatabaseDirectory(directory, number), clusterId };
   }
 
   #requireNewerIndex(index: LogIndex): void {
@@ -434,11 +384,10 @@ export class StateDb {
       );
   }
 
-  /** Builds the next database and switches to it. If the build fails, rejects and keeps the current database. */
-  #replace(build: (number: number) => Promise<void>): Promise<true> {
+  /** Builds a database, whose number `build` returns, and switches to it. If the build fails, rejects and keeps the current database. */
+  #replace(build: () => Promise<number>): Promise<true> {
     const replaced = this.#replacing.then(async (): Promise<true> => {
-      const number = this.#generation + 1;
-      await build(number);
+      const number = await build();
       // A failure here is fatal, because the new database may already be recorded on disk as the active one.
       await this.#swap(number).catch((error: unknown) => {
         this.#queue.fail(error);

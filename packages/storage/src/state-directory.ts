@@ -40,7 +40,6 @@ import {
 // - set-aside/: the quarantined corrupt database
 // - closed: clean shutdown marker, which lets the next open skip verifying table files
 // - unchecked: the table files that have not been verified since a crash; see table-check.ts
-// - snapshots/: Raft snapshots
 
 export type StateDatabase = Level<string, Uint8Array>;
 
@@ -73,10 +72,6 @@ export function getDatabaseDirectory(directory: string, number: number): string 
   return join(directory, `state-${number}`);
 }
 
-export function getSnapshotsDirectory(directory: string): string {
-  return join(directory, 'snapshots');
-}
-
 /**
  * Opens the active database, or creates the first one. Unsynced writes may have been lost, in which case the applied
  * index is lower.
@@ -85,7 +80,9 @@ export function getSnapshotsDirectory(directory: string): string {
  * another cluster.
  */
 export async function openCurrentDatabase(directory: string, clusterId: string): Promise<OpenedDatabase> {
-  await mkdir(getSnapshotsDirectory(directory), { recursive: true, mode: 0o700 });
+  await mkdir(directory, { recursive: true, mode: 0o700 });
+  // Builds before fact version 6 kept snapshot files here.
+  await rm(join(directory, 'snapshots'), { recursive: true, force: true });
   const number = (await readPointer(directory)) ?? (await createFirstPointer(directory));
   await removeStaleDatabases(directory, number);
   const path = getDatabaseDirectory(directory, number);

@@ -3,6 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LogIndex, MountId, NodeId, Term } from '@lockstep/contract/ids';
+import type { OpenSnapshot } from '@lockstep/core/port';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { createKeyring } from '@lockstep/seal/keyring';
 import { createPooledRandom } from '@lockstep/seal/random';
@@ -300,8 +301,11 @@ describe('a scan', () => {
 const fromCallback = <T>(call: (done: (value: T) => void) => void): Promise<T> =>
   new Promise((resolve) => call(resolve));
 
+const openSnapshot = (state: StateDb): Promise<OpenSnapshot | undefined> =>
+  fromCallback((done) => state.sender.open({ node: NodeId(2), supportedVersion: 6 }, done));
+
 async function takeSnapshot(state: StateDb): Promise<SnapshotMeta> {
-  const taken = await fromCallback<{ id: string; index: LogIndex } | undefined>((done) => state.takeSnapshot(done));
+  const taken = await openSnapshot(state);
   const membership = { voters: [NodeId(1)], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
   return { id: taken?.id ?? '', index: taken?.index ?? LogIndex(0), term: Term(1), membership };
 }
@@ -312,10 +316,10 @@ async function transferSnapshot(from: StateDb, to: StateDb, meta: SnapshotMeta):
   for (;;) {
     const offset = to.receivedBytes(id);
     const chunk = await fromCallback<{ data: Uint8Array; total: number } | undefined>((done) =>
-      from.readSnapshot({ id, offset, bytesMax: 100_000 }, done),
+      from.sender.read({ id, offset, bytesMax: 100_000 }, done),
     );
     if (chunk === undefined) throw new Error('no chunk');
-    if (chunk.data.length > 0) await fromCallback((done) => to.receiveSnapshot({ id, offset, data: chunk.data }, done));
+    if (chunk.data.length > 0) await fromCallback((done) => to.receiveSnapshot({ id, offset, ...chunk }, done));
     if (to.receivedBytes(id) >= chunk.total) break;
   }
   return fromCallback((done) => to.installSnapshot(meta, done));
@@ -371,13 +375,13 @@ describe('a snapshot', () => {
       onCorruption: (found) => reasons.push(found),
       onSnapshotFailure: (error) => failures.push(String(error)),
     });
-    expect(await fromCallback<unknown>((done) => state.takeSnapshot(done))).toBeUndefined();
+    const other = await open(createDirectory());
+    await expect(transferSnapshot(state, other, await takeSnapshot(state))).rejects.toThrow('no chunk');
     expect([reasons.join(), state.integrity.corruption]).toEqual([
       expect.stringMatching(reason),
       expect.stringMatching(reason),
     ]);
-    expect(failures.join()).toMatch(/this node's copy of the state is corrupt/);
-    expect(readdirSync(join(directory, 'snapshots'))).toEqual([]);
+    expect(failures.join()).toMatch(reason);
   });
 });
 
@@ -386,7 +390,7 @@ describe('a corrupt state', () => {
     const [directory, reasons] = [createDirectory(), [] as string[]];
     const [good, bad] = [
       await open(createDirectory()),
-      await open(directory, { onCorruption: (reason) => reasons.push(reason) }),
+      await open(directory, { onCorruption: (reason) => reasons.push(reason), onSnapshotFailure: () => undefined }),
     ];
     for (const state of [good, bad]) put(state, 'a', '1');
     const meta = await takeSnapshot(good);
@@ -396,7 +400,7 @@ describe('a corrupt state', () => {
     bad.integrity.markCorrupt('second reason');
     expect(reasons).toEqual(['first reason']);
     expect(bad.integrity.checkpoint()).toBeUndefined();
-    expect(await fromCallback<unknown>((done) => bad.takeSnapshot(done))).toBeUndefined();
+    expect(await openSnapshot(bad)).toBeUndefined();
     expect(await transferSnapshot(good, bad, meta)).toBe(true);
     expect([bad.appliedIndex, bad.integrity.corruption]).toEqual([1, undefined]);
     expect(bad.integrity.digest).toEqual(good.integrity.digest);

@@ -3,7 +3,7 @@ import type { RecordSealer } from '@lockstep/seal/record-sealer';
 import type { DiskBudget } from './disk-budget.ts';
 
 export interface StateDbOptions {
-  /** Dedicated directory for the state and its snapshots. Created if missing. */
+  /** Dedicated directory for the state. Created if missing. */
   readonly directory: string;
   readonly clusterId: string;
   /** The node's disk budget. If omitted, space is unlimited. */

@@ -10,8 +10,7 @@ import { encodeMembers } from '@lockstep/core/raft/member-list-codec';
 import type { Entry, Membership, MembershipChange, SnapshotMeta } from '@lockstep/core/raft/types';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
-import type { StateDb } from '@lockstep/storage/state-db';
-import { getSnapshotsDirectory } from '@lockstep/storage/state-directory';
+import { writeSnapshotFile } from '../../support/snapshot-files.fixture.ts';
 import {
   openRecordReplayNode,
   type RecordReplayNode,
@@ -64,8 +63,8 @@ async function recordIn(directory: string, target: { readonly folder: string; re
   );
   const scenario = new BackwardCompatibilityScenario(first, rootToken);
   await scenario.runBeforeSnapshot();
-  const taken = await takeSnapshot(first.state);
-  const snapshot = readFileSync(snapshotFilePath(directory, taken.id));
+  const taken = await writeSnapshotFile(first.state, directory);
+  const snapshot = readFileSync(taken.path);
   await scenario.runAfterSnapshot();
   const endedMs = first.clock.wallMs();
   const image = first.image();
@@ -81,7 +80,7 @@ async function recordIn(directory: string, target: { readonly folder: string; re
   });
   await second.send({ operation: 'write', path: 'secret/data/last', data: { data: { n: 2 } }, token: rootToken });
   const responses = await collectResponses(second, rootToken);
-  const last = await takeSnapshot(second.state);
+  const last = await writeSnapshotFile(second.state, directory);
   const { entries } = second.image();
   const recording: Recording = {
     clusterId,
@@ -89,21 +88,12 @@ async function recordIn(directory: string, target: { readonly folder: string; re
     rootToken,
     endMs: second.clock.wallMs(),
     snapshot: buildSnapshotMeta(taken, image),
-    snapshotDigest: await computeSnapshotDigest(snapshotFilePath(directory, taken.id), taken.id, staticKey),
-    digest: await computeSnapshotDigest(snapshotFilePath(directory, last.id), last.id, staticKey),
+    snapshotDigest: await computeSnapshotDigest(taken.path, taken.id, staticKey),
+    digest: await computeSnapshotDigest(last.path, last.id, staticKey),
     answers: responses,
   };
   await second.close();
   writeRecording(target.folder, { recording, entries, snapshot, saved });
-}
-
-const snapshotFilePath = (directory: string, id: string): string =>
-  join(getSnapshotsDirectory(join(directory, 'state')), `${id}.snap`);
-
-export function takeSnapshot(state: StateDb): Promise<{ readonly id: string; readonly index: LogIndex }> {
-  return new Promise((resolve, reject) =>
-    state.takeSnapshot((taken) => (taken === undefined ? reject(new Error('no snapshot was taken')) : resolve(taken))),
-  );
 }
 
 function buildSnapshotMeta(

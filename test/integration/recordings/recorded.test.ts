@@ -5,9 +5,8 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { decodeControlEntry } from '@lockstep/server/apply/control-entry';
 import * as engines from '@lockstep/server/engines';
 import type { StateDb } from '@lockstep/storage/state-db';
-import { getSnapshotsDirectory } from '@lockstep/storage/state-directory';
 import { readProtoLock } from '../../../scripts/proto-lock.ts';
-import { takeSnapshot } from './record.fixture.ts';
+import { writeSnapshotFile } from '../../support/snapshot-files.fixture.ts';
 import {
   installRecordedSnapshot,
   type LogReplayStartPoint,
@@ -47,12 +46,8 @@ async function play(folder: string, directory: string, from: LogReplayStartPoint
 }
 
 async function computeStateDigest(state: StateDb, folder: string, directory: string): Promise<string> {
-  const { id } = await takeSnapshot(state);
-  return computeSnapshotDigest(
-    join(getSnapshotsDirectory(join(directory, 'state')), `${id}.snap`),
-    id,
-    readStaticKey(folder),
-  );
+  const { id, path } = await writeSnapshotFile(state, directory);
+  return computeSnapshotDigest(path, id, readStaticKey(folder));
 }
 
 async function expectRecordedResponses(node: RecordReplayNode, folder: string): Promise<void> {

@@ -1,14 +1,13 @@
-import { copyFileSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { encodeControlEntry } from '@lockstep/server/apply/control-entry';
 import { playRecording } from '../../support/play-recording.fixture.ts';
 import { openRecordReplayNode, type RecordReplayNode, waitForCondition } from '../../support/recorded-node.fixture.ts';
-import { takeSnapshot } from '../recordings/record.fixture.ts';
+import { installSnapshotFile, writeSnapshotFile } from '../../support/snapshot-files.fixture.ts';
 import { readRecordedLogEntries, readRecording, oldestRecording } from '../../support/recording.fixture.ts';
 import { openStateDb } from '@lockstep/storage/state-db';
-import { getSnapshotsDirectory } from '@lockstep/storage/state-directory';
 import { saveSnapshotToBuffer } from '../../support/save-to-memory.fixture.ts';
 
 const recording = oldestRecording;
@@ -124,13 +123,11 @@ test('repeats a restore if the state predates it but the control record is newer
   const file = await save();
   await deliverFile(file);
   await write(2);
-  const earlier = await takeSnapshot(node.state);
+  const earlier = await writeSnapshotFile(node.state, directory);
   proposeRestore(getFileId(file));
   await waitForCondition('the restore is installed', () => isRestored() && !isPending());
   const { controlIndex, controlRecord, appliedIndex } = node.state;
   const image = node.image();
-  const folder = getSnapshotsDirectory(join(directory, 'state'));
-  copyFileSync(join(folder, `${earlier.id}.snap`), join(directory, 'earlier'));
   await node.close();
 
   rmSync(join(directory, 'state'), { recursive: true });
@@ -141,10 +138,9 @@ test('repeats a restore if the state predates it but the control record is newer
     hashKey: () => undefined,
     onFatal: () => expect.unreachable(),
   });
-  renameSync(join(directory, 'earlier'), join(folder, `${earlier.id}.part`));
   const { snapshot } = readRecording(recording);
-  const meta = { ...snapshot, ...earlier };
-  expect(await new Promise((resolve) => state.installSnapshot(meta, resolve))).toBe(true);
+  const meta = { ...snapshot, id: earlier.id, index: earlier.index };
+  expect(await installSnapshotFile(state, earlier.path, meta)).toBe(true);
   state.writeControl(controlIndex, controlRecord ?? expect.unreachable());
   await state.close();
 

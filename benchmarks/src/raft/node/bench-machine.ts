@@ -1,7 +1,14 @@
 import { Buffer } from 'node:buffer';
 import { crc32 } from 'node:zlib';
 import { LogIndex, TimeMs } from '@lockstep/contract/ids';
-import type { CommittedEntry, EntryEncoder, PeerMessageCipher, StateMachine } from '@lockstep/core/port';
+import type {
+  CommittedEntry,
+  EntryEncoder,
+  PeerMessageCipher,
+  StateMachine,
+  OpenSnapshot,
+  SnapshotRecipient,
+} from '@lockstep/core/port';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { PendingWrites } from '@lockstep/server/apply/pending-writes';
 import { emptyBenchState, type BenchStateMachineData, BenchStateFiles } from './state-files.ts';
@@ -87,9 +94,11 @@ export class BenchStateMachine implements StateMachine {
     return LogIndex(this.#state.index);
   }
 
-  takeSnapshot(done: (snapshot: { readonly id: string; readonly index: LogIndex } | undefined) => void): void {
+  takeSnapshot(_reader: SnapshotRecipient, done: (snapshot: OpenSnapshot | undefined) => void): void {
     const state = this.#state;
-    this.#files.writeSnapshot(state).then((id) => done({ id, index: LogIndex(state.index) }), exitWithError);
+    // The file stays until the benchmark ends.
+    const file = { index: LogIndex(state.index), isOpen: () => true, close: () => undefined };
+    this.#files.writeSnapshot(state).then((id) => done({ ...file, id }), exitWithError);
   }
 
   readSnapshot(

@@ -24,7 +24,7 @@ export interface RaftTimings {
   readonly readResendMs: number;
   /** How long the leader waits for a follower to install a snapshot before retrying. */
   readonly snapshotOfferMs: number;
-  /** How long the leader postpones compaction while a follower catches up from a snapshot. A large state extends it. */
+  /** How long the leader postpones compaction after a snapshot has closed, while its follower catches up. */
   readonly snapshotHoldMs: number;
   /** Interval and timeout of the keepalive pings on peer connections. */
   readonly keepaliveMs: number;

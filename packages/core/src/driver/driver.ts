@@ -26,6 +26,7 @@ import type { Entry, Message, Ready, SnapshotMeta } from '../raft/types.ts';
 import { ReadIndexQueue } from '../proposals/reads.ts';
 import { recoverStartupState } from './recover-start.ts';
 import { RoleTracker } from './role-tracker.ts';
+import { findLowestHold } from '../snapshot/outgoing-snapshots.ts';
 import { SnapshotInstaller } from '../snapshot/snapshot-install.ts';
 import { FollowerSnapshotProvider } from '../snapshot/snapshot-offers.ts';
 import { defaultRaftTimings, type RaftTimings } from '../clocks/timings.ts';
@@ -112,7 +113,7 @@ export class Driver {
       ...parts,
       policy: options.compaction ?? defaultCompactionPolicy,
       floor: stored.snapshot.index,
-      heldAt: () => this.state.heldAt() ?? this.#offers.heldAt(),
+      heldAt: () => findLowestHold([this.state.heldAt(), this.#offers.heldAt()]),
       isHoldRequired: () => this.state.isRefetching,
       onCompacted: (snapshot) => this.#compacted(snapshot),
     });

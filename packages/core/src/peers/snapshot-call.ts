@@ -94,10 +94,8 @@ class Pull {
       this.fail(error instanceof Error ? error.message : String(error));
       return;
     }
-    if (chunk.offset !== this.#offset || (this.#total !== undefined && chunk.total !== this.#total)) {
-      this.fail(
-        `received offset ${chunk.offset} of ${chunk.total} bytes, expected ${this.#offset} of ${this.#total ?? 'any'}`,
-      );
+    if (chunk.offset !== this.#offset) {
+      this.fail(`received offset ${chunk.offset}, expected ${this.#offset}`);
       return;
     }
     this.#offset += chunk.data.length;

@@ -16,7 +16,7 @@ const chunkFrame = 0x43;
 
 /**
  * Reads chunks of local snapshots. Yields undefined if the snapshot no longer exists. `total` is the snapshot's size in
- * bytes.
+ * bytes. While the size is unknown, `total` is an estimate that exceeds the end of the chunk.
  */
 export interface SnapshotSource {
   readonly read: (

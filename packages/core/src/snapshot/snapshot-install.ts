@@ -3,6 +3,7 @@ import type { EntryApplier } from '../state/apply-feed.ts';
 import type { StateMachine } from '../port.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Message, SnapshotMeta } from '../raft/types.ts';
+import type { SnapshotDownload } from './snapshot-pull.ts';
 
 type SnapshotMessage = Extract<Message, { type: 'snapshot' }>;
 
@@ -10,7 +11,7 @@ type SnapshotMessage = Extract<Message, { type: 'snapshot' }>;
 export type SnapshotPuller = (
   offer: { readonly from: NodeId; readonly meta: SnapshotMeta },
   done: (ok: boolean) => void,
-) => { readonly cancel: () => void };
+) => SnapshotDownload;
 
 export interface SnapshotInstallerOptions {
   readonly id: NodeId;
@@ -26,7 +27,8 @@ export interface SnapshotInstallerOptions {
 
 type InstallState =
   | { readonly step: 'none' }
-  | { readonly step: 'pulling'; readonly from: NodeId; readonly meta: SnapshotMeta; readonly cancel: () => void }
+  /** `fallback` is the latest offer of another snapshot, which is downloaded if this one fails. */
+  | (SnapshotDownload & { readonly step: 'pulling'; readonly meta: SnapshotMeta; readonly fallback?: SnapshotMessage })
   /**
    * A snapshot is being downloaded to replace a corrupt state. It may be older than that state. The log is kept if it
    * contains the snapshot's index.
@@ -69,11 +71,10 @@ export class SnapshotInstaller {
     // Refuse the snapshot if the state machine does not implement `installedSnapshot`. Crash recovery needs that
     // method.
     if (machine.installedSnapshot === undefined) return log('snapshot-refused', { index: meta.index, from });
-    if (this.#isBusyFor(from)) return;
+    if (this.isBusy) return this.#deferOffer(message);
     if (feed.applied >= meta.index) return this.#handleInstalled(meta, true);
-    this.close();
-    const { cancel } = this.#options.pull({ from, meta }, (ok) => this.#handlePulled(meta, ok));
-    this.#install = { step: 'pulling', from, meta, cancel };
+    const download = this.#options.pull({ from, meta }, (ok) => this.#handlePulled(meta, ok));
+    this.#install = { step: 'pulling', meta, ...download };
   }
 
   /** Whether a snapshot is being downloaded or installed. */
@@ -129,20 +130,25 @@ export class SnapshotInstaller {
   }
 
   /**
-   * Returns whether to ignore a snapshot from node `from` because another is in progress. A snapshot from a different
-   * leader may interrupt a download.
+   * Handles an offer that arrives while another snapshot is in progress. A download continues for as long as it works,
+   * even from a former leader, so that frequent elections cannot keep a large transfer from finishing.
    */
-  #isBusyFor(from: NodeId): boolean {
-    return this.#install.step !== 'none' && !(this.#install.step === 'pulling' && this.#install.from !== from);
+  #deferOffer(message: SnapshotMessage): void {
+    const install = this.#install;
+    if (install.step !== 'pulling' || install.meta.id === message.meta.id) return;
+    this.#install = { ...install, fallback: message };
+    install.stopRetrying();
   }
 
   #handlePulled(meta: SnapshotMeta, ok: boolean): void {
     if (this.#install.step !== 'pulling' || this.#install.meta !== meta) return;
     const { feed, machine, enter } = this.#options;
+    const { fallback } = this.#install;
     // Abandon the snapshot if the download failed, or if the state machine reached the snapshot's index during the
     // download.
     if (!ok || feed.applied >= meta.index) {
       this.#install = { step: 'none' };
+      if (fallback !== undefined) this.handleOffer(fallback);
       return;
     }
     this.#install = { step: 'installing', meta };

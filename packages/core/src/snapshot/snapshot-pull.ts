@@ -10,6 +10,12 @@ export interface SnapshotPullOptions {
   readonly setTimer: (ms: number, run: () => void) => () => void;
 }
 
+export interface SnapshotDownload {
+  readonly cancel: () => void;
+  /** Ends the download at its next failure, or at once if it has received nothing since its last failure. */
+  readonly stopRetrying: () => void;
+}
+
 /**
  * Downloads the missing bytes of a snapshot into the state machine, one chunk at a time. The transport verifies
  * checksums. A failed or idle download resumes at its last offset, and progress resets the retry count.
@@ -20,10 +26,10 @@ export function startSnapshotPull(
   options: SnapshotPullOptions,
   source: { readonly from: NodeId; readonly id: string },
   done: (ok: boolean) => void,
-): { readonly cancel: () => void } {
+): SnapshotDownload {
   const pull = new SnapshotPull(options, source, done);
   pull.begin();
-  return { cancel: () => pull.cancel() };
+  return { cancel: () => pull.cancel(), stopRetrying: () => pull.stopRetrying() };
 }
 
 type State =
@@ -43,6 +49,7 @@ class SnapshotPull {
   #state: State = { step: 'waiting' };
   #stopTimer: () => void = () => undefined;
   #failures = 0;
+  #attemptsMax = snapshotPullAttemptsMax;
 
   constructor(
     options: SnapshotPullOptions,
@@ -61,7 +68,7 @@ class SnapshotPull {
     this.#state = { step: 'pulling', attempt };
     this.#startIdleTimer(attempt);
     const { cancel } = pull(from, id, machine.receivedBytes(id), {
-      onChunk: (data, offset, _total, next) => this.#store(attempt, { data, offset, next }),
+      onChunk: (data, offset, total, next) => this.#store(attempt, { data, offset, total, next }),
       onEnd: (error) => this.#handleEnd(attempt, error),
     });
     attempt.cancel = cancel;
@@ -76,9 +83,14 @@ class SnapshotPull {
     this.#state = { step: 'over' };
   }
 
+  stopRetrying(): void {
+    this.#attemptsMax = 1;
+    if (this.#failures > 0 && this.#state.step !== 'over') this.#end(false);
+  }
+
   #store(
     attempt: Attempt,
-    chunk: { readonly data: Uint8Array; readonly offset: number; readonly next: () => void },
+    chunk: { readonly data: Uint8Array; readonly offset: number; readonly total: number; readonly next: () => void },
   ): void {
     if (!this.#isCurrent(attempt) || this.#state.step !== 'pulling') return;
     const { machine } = this.#options;
@@ -90,7 +102,7 @@ class SnapshotPull {
     // Stop the idle timer while the chunk is written, so that a slow local disk does not cause a timeout.
     this.#stopTimer();
     this.#state = { step: 'storing', attempt };
-    machine.receiveSnapshot({ id, offset: chunk.offset, data: chunk.data }, (ok) => {
+    machine.receiveSnapshot({ id, offset: chunk.offset, data: chunk.data, total: chunk.total }, (ok) => {
       if (!this.#isCurrent(attempt) || this.#state.step !== 'storing') return;
       if (!ok) {
         this.#end(false);
@@ -112,7 +124,7 @@ class SnapshotPull {
   #handleFailure(): void {
     this.#stopAttempt();
     this.#failures++;
-    if (this.#failures >= snapshotPullAttemptsMax) {
+    if (this.#failures >= this.#attemptsMax) {
       this.#end(false);
       return;
     }

@@ -1,29 +1,18 @@
-import { LogIndex, type NodeId } from '@lockstep/contract/ids';
-import type { EntryApplier } from './apply-feed.ts';
+import type { LogIndex, NodeId } from '@lockstep/contract/ids';
 import type { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
 import { snapshotRequestIntervalMs } from '../limits.ts';
-import type { MembershipHistory } from '../members/membership-history.ts';
 import type { PeerMessage } from '../peers/peers.ts';
-import type { StateMachine } from '../port.ts';
-import type { Raft } from '../raft/raft.ts';
 import type { SnapshotMeta } from '../raft/types.ts';
 import type { SnapshotInstaller } from '../snapshot/snapshot-install.ts';
-import type { Clock } from '../clocks/timings.ts';
+import { OutgoingSnapshots, type OutgoingSnapshotsOptions } from '../snapshot/outgoing-snapshots.ts';
 
-export interface CorruptStateRecoveryOptions {
+export interface CorruptStateRecoveryOptions extends OutgoingSnapshotsOptions {
   readonly id: NodeId;
-  readonly core: Raft;
-  readonly clock: Clock;
-  readonly machine: StateMachine;
-  readonly feed: EntryApplier;
-  readonly memberships: MembershipHistory;
   readonly install: SnapshotInstaller;
-  readonly disk: Pick<DiskHealthMonitor, 'successor'>;
+  readonly disk: Pick<DiskHealthMonitor, 'successor' | 'getReport'>;
   /** Returns the index of the last compacted entry, including any compaction in progress. */
   readonly floor: () => LogIndex;
   readonly send: (to: NodeId, message: PeerMessage) => void;
-  readonly enter: (run: () => void) => void;
-  readonly log: (event: string, fields: Readonly<Record<string, number>>) => void;
 }
 
 /**
@@ -37,12 +26,13 @@ export class CorruptStateRecovery {
   #isActive = false;
   #lastRequestMs = Number.NEGATIVE_INFINITY;
   #lastSource: NodeId | undefined;
-  #serving = new Set<NodeId>();
+  readonly #snapshots: OutgoingSnapshots;
   /** Number of state replacements since the process started. */
   count = 0;
 
   constructor(options: CorruptStateRecoveryOptions) {
     this.#options = options;
+    this.#snapshots = new OutgoingSnapshots(options);
   }
 
   /** Whether the state is corrupt and is being replaced. */
@@ -59,11 +49,11 @@ export class CorruptStateRecovery {
   }
 
   /**
-   * Returns the highest index that may be compacted while the state is being replaced. Later entries must be kept for
-   * replay on top of the snapshot.
+   * Returns the highest index that may be compacted while this node's or a peer's state is being replaced. Later
+   * entries must be kept for replay on top of the snapshot.
    */
   heldAt(): LogIndex | undefined {
-    return this.#isActive ? this.#options.floor() : undefined;
+    return this.#isActive ? this.#options.floor() : this.#snapshots.heldAt();
   }
 
   /** Requests a snapshot again if the state is still corrupt and the retry interval has elapsed. Call once per tick. */
@@ -84,7 +74,7 @@ export class CorruptStateRecovery {
 
   /**
    * Installs a peer's snapshot if it is usable and no other is being installed. Late responses to earlier requests are
-   * accepted too, because taking a snapshot is slow.
+   * accepted too, because opening a snapshot can be slow.
    */
   handleOffer(from: NodeId, meta: SnapshotMeta | undefined): void {
     const { install, floor, machine } = this.#options;
@@ -98,30 +88,12 @@ export class CorruptStateRecovery {
     });
   }
 
-  /**
-   * Takes a snapshot for a peer. Snapshots are expensive, so the peer's repeated requests share the one in progress.
-   */
+  /** Offers a snapshot to a peer. The peer's repeated requests share one snapshot while it is open. */
   handleRequest(from: NodeId, minIndex: LogIndex): void {
-    const { id, machine, send, enter } = this.#options;
-    const refuse = (): void => send(from, { kind: 'state-offer', from: id, meta: undefined });
-    if (this.#isActive) return refuse();
-    if (this.#serving.has(from)) return;
-    this.#serving.add(from);
-    machine.takeSnapshot((taken) =>
-      enter(() => {
-        this.#serving.delete(from);
-        const meta = taken === undefined ? undefined : this.#buildSnapshotMeta(taken);
-        if (meta === undefined || meta.index < minIndex) return refuse();
-        send(from, { kind: 'state-offer', from: id, meta });
-      }),
-    );
-  }
-
-  #buildSnapshotMeta({ id, index }: { readonly id: string; readonly index: LogIndex }): SnapshotMeta | undefined {
-    const { memberships, feed, core } = this.#options;
-    const membership = memberships.at(index);
-    if (membership === undefined || index < core.status().firstIndex - 1) return undefined;
-    return { id, index, term: feed.termAt(index), membership };
+    const { id, send } = this.#options;
+    const reply = (meta: SnapshotMeta | undefined): void => send(from, { kind: 'state-offer', from: id, meta });
+    if (this.#isActive) return reply(undefined);
+    this.#snapshots.provide(from, ({ index }) => index >= minIndex, reply);
   }
 
   /** Selects the leader if it was not just tried, and otherwise the next voter. */

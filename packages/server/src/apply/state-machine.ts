@@ -355,8 +355,8 @@ export class NodeStateMachine implements StateMachine {
   readonly installedSnapshot = (): ReturnType<NonNullable<StateMachine['installedSnapshot']>> =>
     this.#state.installedSnapshot;
 
-  readonly takeSnapshot: StateMachine['takeSnapshot'] = (done) => this.#state.takeSnapshot(done);
-  readonly readSnapshot: StateMachine['readSnapshot'] = (at, done) => this.#state.readSnapshot(at, done);
+  readonly takeSnapshot: StateMachine['takeSnapshot'] = (reader, done) => this.#state.sender.open(reader, done);
+  readonly readSnapshot: StateMachine['readSnapshot'] = (at, done) => this.#state.sender.read(at, done);
   readonly receiveSnapshot: StateMachine['receiveSnapshot'] = (at, done) => this.#state.receiveSnapshot(at, done);
   readonly receivedBytes: StateMachine['receivedBytes'] = (id) => this.#state.receivedBytes(id);
 

@@ -17,6 +17,7 @@ const levelsByEvent: ReadonlyMap<string, LogLevel> = new Map([
   ['peer-dropping', 'warn'],
   ['peer-refused', 'warn'],
   ['refused-by-member', 'warn'],
+  ['snapshot-outdated', 'warn'],
   ['state-refetch', 'warn'],
   // Only a warning, because nodes briefly have different keys during a forced restore and cannot verify each other's
   // messages.
