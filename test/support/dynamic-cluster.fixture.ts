@@ -26,19 +26,19 @@ export class DynamicMembershipTestCluster {
   }
 
   /** Creates a node's directory and configuration without starting it. */
-  async createNode(name: string): Promise<DynamicMembershipTestNode> {
+  async createNode(name: string, program?: string): Promise<DynamicMembershipTestNode> {
     const [ports] = await pickPorts(1, nextBasePort());
     if (ports === undefined) throw new Error('no ports were allocated');
-    const node = new DynamicMembershipTestNode(this, { name, ports });
+    const node = new DynamicMembershipTestNode(this, { name, ports, program });
     this.nodes.push(node);
     return node;
   }
 
   /** Bootstraps and initializes a cluster on a new node. */
-  async bootstrap(name: string): Promise<DynamicMembershipTestNode> {
-    const first = await this.createNode(name);
+  async bootstrap(name: string, program?: string): Promise<DynamicMembershipTestNode> {
+    const first = await this.createNode(name, program);
     await bootstrapCluster(first.configFile, { nowMs: Date.now(), isDryRun: false });
-    first.process.start();
+    first.process.start({ program });
     await first.until('it leads', async () => (await first.call('GET', 'sys/leader')).body['is_self'] === true);
     this.rootToken = String((await first.data('PUT', 'sys/init', {}))['root_token']);
     await first.waitUntilServing();
@@ -63,6 +63,8 @@ export class DynamicMembershipTestNode {
   readonly folder: string;
   readonly configFile: string;
   readonly process: NodeProcess;
+  /** Server entry point of another build, with which the node first starts. */
+  readonly program: string | undefined;
   readonly address: string;
   readonly #cluster: DynamicMembershipTestCluster;
   readonly #logFile: string;
@@ -71,10 +73,11 @@ export class DynamicMembershipTestNode {
 
   constructor(
     cluster: DynamicMembershipTestCluster,
-    { name, ports }: { readonly name: string; readonly ports: Ports },
+    { name, ports, program }: { readonly name: string; readonly ports: Ports; readonly program: string | undefined },
   ) {
     this.#cluster = cluster;
     this.name = name;
+    this.program = program;
     this.folder = join(cluster.directory, name);
     this.configFile = join(this.folder, 'node.json');
     this.#logFile = join(this.folder, 'node.log');
@@ -215,7 +218,7 @@ export class DynamicMembershipTestNode {
   startWithToken(token: string): void {
     writeFileSync(join(this.folder, 'token'), token);
     this.configure({ join_token_file: 'token' });
-    this.process.start();
+    this.process.start({ program: this.program });
   }
 
   /** Lists the members that this node reports, as strings such as `node-1 voter`. */

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { runUpgrade } from './run-upgrade.ts';
+import { transferSnapshots } from './transfer-snapshots.ts';
 
 /**
  * The last commit that uses the previous version of the log record (fact) format. Update it when `newestFactVersion` is
@@ -44,6 +45,7 @@ const report = (line: string): void => console.log(`[${(performance.now() / 1000
 try {
   report(`installing ${revision}`);
   const oldProgram = installBuild(revision, join(folder.path, 'old'));
+  await transferSnapshots(oldProgram, report);
   await runUpgrade({ oldProgram, directory: join(folder.path, 'cluster'), report });
   folder.remove();
 } catch (error) {
