@@ -255,11 +255,13 @@ function parseResponse(
   const body = isJson && text !== '' ? parseBody(text, request) : undefined;
   const errors = body?.['errors'];
   if (Array.isArray(errors) || (result.status >= 400 && body === undefined)) {
+    const code = getHeader(result, 'x-lockstep-error');
     throw buildRequestFailure(
       {
         request,
-        status: result.status,
-        code: getHeader(result, 'x-lockstep-error'),
+        // A missing PKI issuer or key has status 500, for Vault's clients.
+        status: code === 'not-found' ? 404 : result.status,
+        code,
         field: getHeader(result, 'x-lockstep-field'),
         subcode: getHeader(result, 'x-lockstep-subcode'),
       },

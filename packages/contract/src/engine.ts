@@ -240,6 +240,10 @@ export interface RequestNetworkOrigin {
   readonly authorities?: readonly Uint8Array[];
   /** The request's id in the audit log and the response. */
   readonly requestId?: string;
+  /** The time in a valid HTTP `If-Modified-Since` header, in milliseconds since the Unix epoch. */
+  readonly modifiedSinceMs?: number | undefined;
+  /** The decoded HTTP path with its repeated and trailing slashes. Only for a parameter that is base64. */
+  readonly sentPath?: string | undefined;
 }
 
 /**

@@ -36,8 +36,9 @@ export const errorTable = {
  *
  * - `policy`: the token is valid, but its policies do not allow the request.
  * - `unknown-namespace`: the request's namespace does not exist or is being deleted.
+ * - `unknown-pki-reference`: a PKI issuer or key does not exist. The HTTP status is 500, which Vault's clients expect.
  */
-export type ErrorSubcode = 'policy' | 'unknown-namespace';
+export type ErrorSubcode = 'policy' | 'unknown-namespace' | 'unknown-pki-reference';
 
 /**
  * An error that is safe to return to the caller. The message is in lower case, names the object and the rule, and

@@ -24,6 +24,7 @@ const issuer: fc.Arbitrary<Issuer> = fc.record({
   mayIssue: fc.boolean(),
   mayNotSignCrls: fc.boolean(),
   mayNotSignOcsp: fc.boolean(),
+  formerIssuerIds: fc.constant([]),
   manualChain: fc.array(id, { maxLength: 2 }),
   revocationSignatureAlgorithm: fc.constant(''),
   revokedAtMs: fc.option(seconds, { nil: undefined }),
@@ -152,7 +153,7 @@ describe('apply', () => {
     await request('write', 'config/crl', { expiry: '1h' });
     await request('write', 'issuer/root', { issuer_name: 'renamed' });
     await request('delete', 'roles/web', {});
-    expect(recorded).toHaveLength(12);
+    expect(recorded).toHaveLength(14);
     const replayed = new MemoryState();
     recorded.forEach((item, at) => {
       const position = { index: LogIndex(at + 1), timeMs: TimeMs(engine.nowMs()), factVersion: 1 };

@@ -7,6 +7,7 @@ import { runScheduledAcmeJob } from './acme/due.ts';
 import { authorizationPrefix } from './acme/keys.ts';
 import { acmeRoutes } from './acme/routes.ts';
 import { applyPkiFact } from './apply.ts';
+import { withCrlRotation } from './conditional-read.ts';
 import { generateIntermediateFields, caKeyFields, generateRootFields } from './issuers/ca-fields.ts';
 import { deleteIssuer, deleteAllIssuersAndKeys } from './issuers/delete-issuers.ts';
 import { crossSign, crossSignFields, generateIntermediate } from './issuers/generate-intermediate.ts';
@@ -134,7 +135,7 @@ const caRoutes: readonly Route<PkiFact>[] = [
   route({ operation: 'read', path: 'ca/pem', summary: 'Read the default issuer\'s certificate in PEM', fields: {}, isPublic: true, handle: issuers.readCaPem }),
   route({ operation: 'read', path: 'ca_chain', summary: 'Read the default issuer\'s chain in PEM', fields: {}, isPublic: true, handle: issuers.readCaChain }),
   route({ operation: 'read', path: 'cert/ca', summary: 'Read the default issuer\'s certificate', fields: {}, isPublic: true, handle: issuers.readCaJson }),
-  route({ operation: 'read', path: 'cert/ca_chain', summary: 'Read the default issuer\'s chain', fields: {}, isPublic: true, handle: issuers.readCaJson }),
+  route({ operation: 'read', path: 'cert/ca_chain', summary: 'Read the default issuer\'s chain', fields: {}, isPublic: true, handle: issuers.readCaChainJson }),
 ];
 
 // biome-ignore format: a table, one row for each route
@@ -237,7 +238,7 @@ export const pki: Engine = defineEngine<PkiFact>({
     ...acmeRoutes,
     ...storedIssuerImportRoutes,
     importCertificatesRoute,
-  ].map((row) => ({ ...row, handle: withRevocationEvents(row.handle) })),
+  ].map((row) => ({ ...row, handle: withRevocationEvents(withCrlRotation(row.handle)) })),
   apply: applyPkiFact,
   gauges: certificateGauges,
   revoke: withRevocationEvents(revokeLeasedCertificate),
@@ -245,6 +246,8 @@ export const pki: Engine = defineEngine<PkiFact>({
   externalSystem: (job) => (job.kind === 'due' && job.key.startsWith(authorizationPrefix) ? 'acme' : undefined),
   due: async (call, key) => {
     if (key === expiryScanStorageKey) return await scanExpiringCertificates(call);
-    return await (key === tidyStatusKey ? tidy.runTidyStep(call) : runScheduledAcmeJob(call, key));
+    return await (key === tidyStatusKey
+      ? withCrlRotation(tidy.runTidyStep)(call, undefined)
+      : runScheduledAcmeJob(call, key));
   },
 });

@@ -55,6 +55,8 @@ export interface Role {
   readonly allowed_domains_template: boolean;
   readonly allowed_uri_sans_template: boolean;
   readonly allow_globs_in_identity_templates: boolean;
+  /** `json`, or empty for `json-csr`. Since fact version 6. */
+  readonly serial_number_source: string;
 }
 export const roleCodec: wire.MessageCodec<Role> = wire.message({
   issuer_ref: wire.text(1),
@@ -108,6 +110,7 @@ export const roleCodec: wire.MessageCodec<Role> = wire.message({
   allowed_domains_template: wire.bool(49),
   allowed_uri_sans_template: wire.bool(50),
   allow_globs_in_identity_templates: wire.bool(51),
+  serial_number_source: wire.text(52),
 });
 
 export interface RoleWritten {
@@ -211,6 +214,11 @@ export interface Issuer {
   /** Go's name for the algorithm, such as `SHA256WithRSA`. Empty selects the key's default. */
   readonly revocationSignatureAlgorithm: string;
   readonly revokedAtMs: number | undefined;
+  /**
+   * IDs of deleted issuers with the same subject and key, whose revocations stay in this issuer's CRL. Since fact
+   * version 6.
+   */
+  readonly formerIssuerIds: readonly string[];
 }
 export const issuerCodec: wire.MessageCodec<Issuer> = wire.message({
   name: wire.text(1),
@@ -225,6 +233,7 @@ export const issuerCodec: wire.MessageCodec<Issuer> = wire.message({
   manualChain: wire.repeatedText(10),
   revocationSignatureAlgorithm: wire.text(11),
   revokedAtMs: wire.optionalUint(12),
+  formerIssuerIds: wire.repeatedText(13),
 });
 
 export interface IssuerUpdated {
@@ -254,6 +263,8 @@ export interface CrlSettings {
   readonly hasDeltas: boolean;
   readonly deltaSeconds: number;
   readonly allowsExpiredRevocation: boolean;
+  /** `max_crl_entries`, with 0 for -1. Absent if it was never set. Since fact version 6. */
+  readonly entriesMax: number | undefined;
 }
 export const crlSettingsCodec: wire.MessageCodec<CrlSettings> = wire.message({
   isDisabled: wire.bool(1),
@@ -264,6 +275,7 @@ export const crlSettingsCodec: wire.MessageCodec<CrlSettings> = wire.message({
   hasDeltas: wire.bool(6),
   deltaSeconds: wire.uint(7),
   allowsExpiredRevocation: wire.bool(8),
+  entriesMax: wire.optionalUint(9),
 });
 
 export interface CrlConfigured {
@@ -394,16 +406,34 @@ export const tidyOptionsCodec: wire.MessageCodec<TidyOptions> = wire.message({
   pauseSeconds: wire.uint(10),
 });
 
+/** Settings of Vault's auto-tidy that have no effect here, and that configuration tools read back. */
+export interface StoredOnlyTidySettings {
+  /** Names of the boolean fields that are true. */
+  readonly flags: readonly string[];
+  readonly startupBackoffSecondsMin: number;
+  readonly startupBackoffSecondsMax: number;
+  readonly queueSafetySeconds: number;
+}
+export const storedOnlyTidySettingsCodec: wire.MessageCodec<StoredOnlyTidySettings> = wire.message({
+  flags: wire.repeatedText(1),
+  startupBackoffSecondsMin: wire.uint(2),
+  startupBackoffSecondsMax: wire.uint(3),
+  queueSafetySeconds: wire.uint(4),
+});
+
 /** Automatic tidy settings, stored at `config/auto-tidy`. */
 export interface AutoTidy {
   readonly isEnabled: boolean;
   readonly intervalSeconds: number;
   readonly options: TidyOptions | undefined;
+  /** Since fact version 6. */
+  readonly storedOnly: StoredOnlyTidySettings | undefined;
 }
 export const autoTidyCodec: wire.MessageCodec<AutoTidy> = wire.message({
   isEnabled: wire.bool(1),
   intervalSeconds: wire.uint(2),
   options: wire.embed(3, tidyOptionsCodec),
+  storedOnly: wire.embed(4, storedOnlyTidySettingsCodec),
 });
 
 export interface AutoTidyConfigured {
@@ -469,6 +499,11 @@ export interface AcmeConfig {
   readonly challengeNetworks: readonly string[];
   /** Secret key that authenticates ACME nonces, so that any node can verify a nonce issued by another. */
   readonly nonceKey: Uint8Array;
+  /** Maximum lifetime of a certificate, or 0 for 90 days. This and the following fields need fact version 6. */
+  readonly ttlSecondsMax: number;
+  /** Addresses or networks, as they were written. A challenge's address must also satisfy `challenge_networks`. */
+  readonly permittedRanges: readonly string[];
+  readonly excludedRanges: readonly string[];
 }
 export const acmeConfigCodec: wire.MessageCodec<AcmeConfig> = wire.message({
   isEnabled: wire.bool(1),
@@ -480,6 +515,9 @@ export const acmeConfigCodec: wire.MessageCodec<AcmeConfig> = wire.message({
   eabPolicy: wire.text(7),
   challengeNetworks: wire.repeatedText(8),
   nonceKey: wire.bytes(9),
+  ttlSecondsMax: wire.uint(10),
+  permittedRanges: wire.repeatedText(11),
+  excludedRanges: wire.repeatedText(12),
 });
 
 /** Sets the mount's ACME configuration (RFC 8555). */

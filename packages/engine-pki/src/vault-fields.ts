@@ -16,8 +16,7 @@ export const vaultFields: readonly UndeclaredVaultFieldRule[] = [
   rejectVaultFields('sign-verbatim(/*)?', 'other_sans', 'put the names in the CSR'),
   externalKeyRule,
   rejectVaultFields('*', 'cert_metadata', notImplemented),
-  rejectVaultFields('config/acme', 'max_ttl', 'ACME certificates are valid for at most 90 days', 7_776_000),
-  rejectVaultFields('roles/*', 'serial_number_source', notImplemented, 'json-csr'),
   rejectVaultFields('config/crl', 'cross_cluster_revocation unified_crl unified_crl_on_existing_paths', 'Lockstep does not replicate between clusters', false),
-  rejectVaultFields('config/crl', 'max_crl_entries', notImplemented, 100_000),
+  rejectVaultFields('tidy|config/auto-tidy', 'tidy_cert_metadata tidy_cmpv2_nonce_store', notImplemented, false),
+  ignoreVaultFields('tidy|config/auto-tidy', 'tidy_revocation_queue tidy_cross_cluster_revoked_certs revocation_queue_safety_buffer'),
 ];

@@ -27,12 +27,13 @@ export function countAlternativeNames(names: AlternativeNames): number {
 const ascii = (text: string): Buffer => Buffer.from(text, 'latin1');
 
 export function encodeGeneralNames(names: AlternativeNames): Der {
+  // The order is that of Vault.
   const parts: Der[] = [];
   for (const { oidDer, value } of names.others) parts.push(tagExplicit(0, oidDer, tagExplicit(0, utf8String(value))));
-  for (const email of names.emails) parts.push(tagImplicit(1, ascii(email)));
   for (const name of names.dns) parts.push(tagImplicit(2, ascii(name)));
-  for (const uri of names.uris) parts.push(tagImplicit(6, ascii(uri)));
+  for (const email of names.emails) parts.push(tagImplicit(1, ascii(email)));
   for (const ip of names.ips) parts.push(tagImplicit(7, ip));
+  for (const uri of names.uris) parts.push(tagImplicit(6, ascii(uri)));
   return sequence(...parts);
 }
 

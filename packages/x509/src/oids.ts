@@ -36,6 +36,10 @@ export const pkcs7SignedData: Buffer = oid('1.2.840.113549.1.7.2');
 export const shroudedKeyBag: Buffer = oid('1.2.840.113549.1.12.10.1.2');
 export const certificateBag: Buffer = oid('1.2.840.113549.1.12.10.1.3');
 export const x509Certificate: Buffer = oid('1.2.840.113549.1.9.22.1');
+export const pbkdf2: Buffer = oid('1.2.840.113549.1.5.12');
+export const pbmac1: Buffer = oid('1.2.840.113549.1.5.14');
+export const hmacWithSha256: Buffer = oid('1.2.840.113549.2.9');
+export const javaTrustedKeyUsage: Buffer = oid('2.16.840.1.113894.746875.1.1');
 export const localKeyId: Buffer = oid('1.2.840.113549.1.9.21');
 
 export const extensionRequest: Buffer = oid('1.2.840.113549.1.9.14');
@@ -62,10 +66,12 @@ export const userNoticeQualifier: Buffer = oid('1.3.6.1.5.5.7.2.2');
 export const accessOcsp: Buffer = oid('1.3.6.1.5.5.7.48.1');
 export const accessCaIssuers: Buffer = oid('1.3.6.1.5.5.7.48.2');
 
+export const anyExtendedKeyUsage: Buffer = oid('2.5.29.37.0');
 export const clientAuth: Buffer = oid('1.3.6.1.5.5.7.3.2');
 export const ocspSigning: Buffer = oid('1.3.6.1.5.5.7.3.9');
 
 export const commonName: Buffer = oid('2.5.4.3');
+export const organization: Buffer = oid('2.5.4.10');
 export const organizationalUnit: Buffer = oid('2.5.4.11');
 export const emailAddress: Buffer = oid('1.2.840.113549.1.9.1');
 export const serialNumber: Buffer = oid('2.5.4.5');

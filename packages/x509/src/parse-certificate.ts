@@ -4,7 +4,7 @@ import { DerReader } from './der-reader.ts';
 import type { RawExtension } from './extensions.ts';
 import { formatIpAddress } from './general-names.ts';
 import * as oids from './oids.ts';
-import { importPublicKey, computeKeyIdentifier, type PublicKey, readPublicKey } from './public-key.ts';
+import { importPublicKey, computeImpliedKeyIdentifier, type PublicKey, readPublicKey } from './public-key.ts';
 import { findSignatureAlgorithm, verifySignature } from './sign-der.ts';
 
 /** The fields of an X.509 certificate that Lockstep uses. */
@@ -67,7 +67,7 @@ export function parseCertificate(der: Uint8Array, what: string): ParsedCertifica
     notBeforeMs,
     notAfterMs,
     publicKey,
-    subjectKeyId: extensions.subjectKeyId ?? computeKeyIdentifier(publicKey),
+    subjectKeyId: extensions.subjectKeyId ?? computeImpliedKeyIdentifier(publicKey),
     dnsNames: extensions.dnsNames,
     names: extensions.names,
     isAuthority: extensions.isAuthority,

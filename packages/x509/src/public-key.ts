@@ -42,12 +42,22 @@ function curve(bits: number, nodeName: string, oid: Buffer): Curve {
 export const rsaAlgorithm: Buffer = encode(sequence(rsaEncryption, derNull));
 export const ed25519Algorithm: Buffer = encode(sequence(ed25519));
 
-/** Computes the subject key identifier: the leftmost 160 bits of the key's SHA-256 hash (RFC 7093 §2, method 1). */
+/** Computes a subject key identifier as Vault does: the SHA-1 hash of the key (RFC 5280 §4.2.1.2, method 1). */
 export function computeKeyIdentifier(key: PublicKey): Buffer {
+  return hash('sha1', key.raw, 'buffer');
+}
+
+/**
+ * Computes the identifier of a CA whose certificate has none (RFC 7093 §2, method 1). The method must not change,
+ * because the certificates that such a CA has issued contain the result.
+ */
+export function computeImpliedKeyIdentifier(key: PublicKey): Buffer {
   return hash('sha256', key.raw, 'buffer').subarray(0, 20);
 }
 
 const bytesEqual = (a: Uint8Array, b: Uint8Array): boolean => Buffer.compare(a, b) === 0;
+
+export const isSameKey = (a: PublicKey, b: PublicKey): boolean => bytesEqual(a.spki, b.spki);
 
 /**
  * Reads a SubjectPublicKeyInfo. Throws `invalid-input` for unsupported algorithms or parameters and for weak or

@@ -115,6 +115,8 @@ describe('audit_non_hmac keys', () => {
     await send('pki/roles/web', { allow_any_name: true, key_type: 'ec' });
     const leaf = await send('pki/issue/web', { common_name: 'web', ttl: '1m', format: 'pem_bundle' });
     expect(leaf.response).toMatchObject({ serial_number: leaf.data['serial_number'], certificate: hashed });
+    const keyStore = await send('pki/issue/web', { common_name: 'web', ttl: '1m', format: 'pkcs12_bundle' });
+    expect(keyStore.response).toMatchObject({ certificate: hashed });
     await send('sys/mounts/pki/tune', { audit_non_hmac_request_keys: '' });
     expect((await send('pki/issue/web', { common_name: 'web', ttl: '1m' })).request.common_name).toEqual(hashed);
   });

@@ -143,7 +143,9 @@ describe('typed methods', { timeout: 60_000 }, () => {
   test('PKI: issues from a role that stores nothing, unless the caller requires an idempotency key', async () => {
     const { certificate, issuer_id } = await applied(client.pki.generateRoot({ common_name: 'CA', key_type: 'ec' }));
     await expectSameAsHttp(client.pki.listIssuers(), 'pki/issuers?list=true');
-    expect(await applied(client.pki.getIssuer({ issuer_ref: issuer_id }))).toMatchObject({ ca_chain: [certificate] });
+    expect(await applied(client.pki.getIssuer({ issuer_ref: issuer_id }))).toMatchObject({
+      ca_chain: [`${certificate}\n`],
+    });
     await applied(client.pki.putRole({ name: 'web', allow_any_name: true, key_type: 'ec', no_store: true, ttl: '1h' }));
     await expectSameAsHttp(client.pki.getRole({ name: 'web' }), 'pki/roles/web');
     const request = { role: 'web', common_name: 'a.example' };

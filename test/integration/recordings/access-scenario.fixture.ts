@@ -137,6 +137,11 @@ async function recordUserLogins(
   await write('auth/people/login/ada', { password: 'recorded' });
   await write('sys/auth/cert', { type: 'cert' });
   for (const name of ['web', 'gone']) await write(`auth/cert/certs/${name}`, { certificate, allowed_names: 'web' });
+  await write('auth/cert/certs/web', {
+    allowed_organizations: 'shop',
+    ocsp_max_retries: 0,
+    ocsp_this_update_max_age: 60,
+  });
   await send({ operation: 'delete', path: 'auth/cert/certs/gone' });
   await write('auth/cert/config', { disable_binding: true });
   for (const name of ['kept', 'gone']) await write(`auth/cert/crls/${name}`, { crl });

@@ -15,6 +15,9 @@ const config = {
   eabPolicy: 'new-account-required',
   challengeNetworks: ['10.0.0.0/8'],
   nonceKey: Buffer.alloc(32, 1),
+  ttlSecondsMax: 86_400,
+  permittedRanges: ['10.1.0.0/16'],
+  excludedRanges: ['10.1.0.1'],
 };
 const binding = { key: Buffer.alloc(32, 2), createdMs: 1, directory };
 const account = {

@@ -8,6 +8,7 @@ export interface CertificateNames {
   readonly dns: readonly string[];
   readonly emails: readonly string[];
   readonly uris: readonly string[];
+  readonly organizations: readonly string[];
   readonly organizationalUnits: readonly string[];
 }
 
@@ -23,6 +24,7 @@ export function readCertificateNames(certificate: X509Certificate, subject: Uint
     alternatives.filter((name) => name.kind === kind).map((name) => name.value);
   return {
     commonName: getAttributeValues(subject, oids.commonName).at(-1) ?? '',
+    organizations: getAttributeValues(subject, oids.organization),
     organizationalUnits: getAttributeValues(subject, oids.organizationalUnit),
     dns: filterByKind(kinds.dns),
     emails: filterByKind(kinds.emails),

@@ -1,4 +1,5 @@
 import type { X509Certificate } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type OcspQuery, type OcspStatus, readOcspResponse, writeOcspRequest } from '@lockstep/x509/ocsp-client';
@@ -12,6 +13,8 @@ import {
   ocspResponseAgeMsMax,
   ocspResponseBytesMax,
   defaultOcspCacheSize,
+  ocspRetriesDefault,
+  ocspRetryDelayMs,
   ocspServersMax,
 } from './limits.ts';
 import { readConfig } from './settings.ts';
@@ -39,7 +42,7 @@ export async function passesOcspCheck(
   if (answers.some(({ status }) => status === 'revoked')) return false;
   const hasEnoughResponses = answers.length > 0 && (!role.ocspQueryAllServers || answers.length === servers.length);
   const isGood = hasEnoughResponses && answers.every(({ status }) => status === 'good');
-  const untilMs = Math.min(...answers.map(({ nextUpdateMs }) => nextUpdateMs ?? 0));
+  const untilMs = Math.min(...answers.flatMap((answer) => [answer.nextUpdateMs ?? 0, getAgeLimitMs(role, answer)]));
   if (isGood) cache.set(key, { untilMs, max: readConfig(call).ocspCacheSize });
   return isGood || (role.ocspFailOpen && !answers.some(({ status }) => status === 'unknown'));
 }
@@ -68,22 +71,46 @@ async function queryResponder(
   { request, url }: { readonly request: OcspQuery; readonly url: string },
 ): Promise<OcspStatus | undefined> {
   try {
-    const response = await call.fetch(url, {
-      method: 'POST',
-      headers: { 'content-type': 'application/ocsp-request', accept: 'application/ocsp-response' },
-      body: writeOcspRequest(request),
-      timeoutMs: revocationFetchTimeoutMs,
-      responseBytesMax: ocspResponseBytesMax,
-    });
+    const response = await postWithRetries(call, { url, body: writeOcspRequest(request) }, role.ocspRetriesMax);
+    if (response === undefined) return undefined;
     const der = new Uint8Array(await response.arrayBuffer());
     const alsoTrusted = parseSupportedCertificates(tryParseCertificates(role.ocspCaCertificates).map(({ raw }) => raw));
     const ocspStatus = readOcspResponse(der, request, { alsoTrusted, nowMs: call.now });
     const expiresMs = ocspStatus.nextUpdateMs ?? ocspStatus.thisUpdateMs + ocspResponseAgeMsMax;
     const isCurrent = ocspStatus.thisUpdateMs <= call.now + clockSkewMs && expiresMs + clockSkewMs > call.now;
-    return ocspStatus.status === 'revoked' || (response.ok && isCurrent) ? ocspStatus : undefined;
+    const isRecent = call.now <= getAgeLimitMs(role, ocspStatus);
+    return ocspStatus.status === 'revoked' || (response.ok && isCurrent && isRecent) ? ocspStatus : undefined;
   } catch (error) {
     if (error instanceof LockstepError) return undefined;
     throw error;
+  }
+}
+
+/** Returns the time after which `ocsp_this_update_max_age` rejects the response. */
+function getAgeLimitMs({ ocspAgeSecondsMax }: TrustedCertificate, { thisUpdateMs }: OcspStatus): number {
+  return ocspAgeSecondsMax === 0 ? Number.POSITIVE_INFINITY : thisUpdateMs + ocspAgeSecondsMax * 1000;
+}
+
+/** Sends an OCSP request, and repeats it after a connection or server error while the timeout allows. */
+async function postWithRetries(
+  call: Call,
+  { url, body }: { readonly url: string; readonly body: Buffer },
+  retriesMax: number = ocspRetriesDefault,
+): Promise<Response | undefined> {
+  const headers = { 'content-type': 'application/ocsp-request', accept: 'application/ocsp-response' };
+  const deadlineMs = performance.now() + revocationFetchTimeoutMs;
+  for (let retries = 0; ; retries++) {
+    const timeoutMs = Math.max(1, Math.ceil(deadlineMs - performance.now()));
+    const response = await call
+      .fetch(url, { method: 'POST', headers, body, timeoutMs, responseBytesMax: ocspResponseBytesMax })
+      .catch((error: unknown) => {
+        if (error instanceof LockstepError && error.code === 'unavailable') return undefined;
+        throw error;
+      });
+    const delayMs = ocspRetryDelayMs * 2 ** retries;
+    const isLast = retries >= retriesMax || performance.now() + delayMs >= deadlineMs || call.signal.aborted;
+    if (isLast || (response !== undefined && response.status < 500)) return response;
+    await sleep(delayMs);
   }
 }
 

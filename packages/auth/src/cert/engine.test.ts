@@ -3,7 +3,7 @@ import type { Call, RequestNetworkOrigin, LoginGrant } from '@lockstep/contract/
 import { LockstepError, type ErrorCode } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
 import { type EngineHarness, type TryEngineOptions, tryEngine } from '@lockstep/contract/try-engine';
-import { buildNameConstraintsExtension } from '@lockstep/x509/extensions';
+import { buildNameConstraintsExtension, buildSubjectAltName } from '@lockstep/x509/extensions';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { cert } from './engine.ts';
 import { buildUtf8StringExtension, TestCertificate } from './test-certificate.fixture.ts';
@@ -49,7 +49,53 @@ async function createMount(
 
 const invalidCertificate = { code: 'invalid-input', message: 'invalid certificate or no client certificate supplied' };
 
+describe('the alias of a certificate', () => {
+  it.each<[string | undefined, readonly string[], RegExp]>([
+    [undefined, ['spiffe://example.org/web'], /^spiffe:\/\/example\.org\/web$/],
+    ['web', ['spiffe://example.org/web'], /^web$/],
+    [undefined, ['spiffe://example.org/a', 'spiffe://example.org/b'], /^([0-9A-F]{2}:){31}[0-9A-F]{2}$/],
+  ])('with the common name %s and the URIs %j matches %s', async (commonName, uris, name) => {
+    const names = buildSubjectAltName({ dns: [], emails: [], ips: [], others: [], uris }, { isSubjectEmpty: true });
+    const { logInAs } = await createMount();
+    expect((await logInAs(await root.issue({ commonName, extensions: [names] }))).alias?.name).toMatch(name);
+  });
+});
+
 describe('a role', () => {
+  it('with allowed_organizations admits only those organizations', async () => {
+    const { harness, logInAs } = await createMount({ allowed_organizations: 'Shop *' });
+    const defaults = { ocsp_max_retries: 4, ocsp_this_update_max_age: 0 };
+    const { data } = await harness.request('read', 'certs/web');
+    expect(data).toMatchObject({ allowed_organizations: ['Shop *'], ...defaults });
+    await logInAs(await root.issue({ commonName: 'web', organization: 'Shop Ltd' }));
+    for (const other of [web, await root.issue({ commonName: 'web', organization: 'Bank' })])
+      await expect(logInAs(other)).rejects.toMatchObject(invalidCertificate);
+  });
+
+  it.each([
+    [{ ocsp_max_retries: 0 }, 1],
+    [{ ocsp_max_retries: 2 }, 3],
+    [{}, 5],
+  ])('with %j sends %i requests to a failing OCSP responder', async (fields, expected) => {
+    let requests = 0;
+    const { logInAs } = await createMount({ ocsp_enabled: true, ...fields }, () => {
+      requests++;
+      return Promise.resolve(new Response('', { status: 503 }));
+    });
+    await expect(logInAs(web)).rejects.toMatchObject(invalidCertificate);
+    expect(requests).toBe(expected);
+  });
+
+  it('with ocsp_this_update_max_age rejects an older OCSP response, even a cached one', async () => {
+    const { harness, logInAs } = await createMount(
+      { ocsp_enabled: true, ocsp_this_update_max_age: '1h' },
+      (_url, request) => Promise.resolve(new Response(root.ocsp(Buffer.from(request?.body ?? ''), 'good'))),
+    );
+    await logInAs(web);
+    harness.advance(3_601_000);
+    await expect(logInAs(web)).rejects.toMatchObject(invalidCertificate);
+  });
+
   it.each<[{ readonly [field: string]: unknown }, string]>([
     [{ required_extensions: 'nonsense' }, 'required_extensions has "nonsense"'],
     [{ required_extensions: ['1.2.3'] }, 'required_extensions has "1.2.3"'],

@@ -1,7 +1,7 @@
 // Routes of the cert auth method, which authenticates clients by their TLS client certificates.
 import { defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { textField } from '@lockstep/contract/fields';
-import { aliasMetadataRule, notImplemented, rejectVaultFields } from '@lockstep/contract/vault-fields';
+import { aliasMetadataRule } from '@lockstep/contract/vault-fields';
 import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { applyCertAuthFact } from './apply.ts';
@@ -20,11 +20,7 @@ export const cert: Engine = defineEngine<CertFact>({
   kind: 'cert',
   description: 'Login with a TLS client certificate',
   facts: certFacts,
-  vaultFields: [
-    aliasMetadataRule,
-    rejectVaultFields('certs/*', 'ocsp_max_retries', notImplemented, 4),
-    rejectVaultFields('certs/*', 'ocsp_this_update_max_age', notImplemented, 0),
-  ],
+  vaultFields: [aliasMetadataRule],
   routes: [
     ...configRoutes,
     ...crlRoutes,

@@ -30,6 +30,12 @@ export interface TrustedCertificate {
   readonly ocspFailOpen: boolean;
   /** Requires a response from every OCSP responder. */
   readonly ocspQueryAllServers: boolean;
+  /** This and the following fields need fact version 6. */
+  readonly organizations: readonly string[];
+  /** Retries of a failed OCSP request. Absent for Vault's default. */
+  readonly ocspRetriesMax: number | undefined;
+  /** Maximum age of an OCSP response's `thisUpdate`, or 0 for no limit. */
+  readonly ocspAgeSecondsMax: number;
 }
 export const trustedCertificateCodec: wire.MessageCodec<TrustedCertificate> = wire.message({
   name: wire.text(1),
@@ -50,6 +56,9 @@ export const trustedCertificateCodec: wire.MessageCodec<TrustedCertificate> = wi
   ocspServers: wire.repeatedText(16),
   ocspFailOpen: wire.bool(17),
   ocspQueryAllServers: wire.bool(18),
+  organizations: wire.repeatedText(19),
+  ocspRetriesMax: wire.optionalUint(20),
+  ocspAgeSecondsMax: wire.uint(21),
 });
 
 export interface CertificateDeleted {

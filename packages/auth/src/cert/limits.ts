@@ -17,6 +17,10 @@ export const revocationFetchTimeoutMs = 5_000;
 export const ocspResponseBytesMax: number = 64 * 1024;
 /** Maximum OCSP responders per role or certificate. */
 export const ocspServersMax = 8;
+/** Default number of retries of a failed OCSP request, as in Vault. They share one `revocationFetchTimeoutMs`. */
+export const ocspRetriesDefault = 4;
+/** Pause before the first retry of an OCSP request. It doubles with each retry. */
+export const ocspRetryDelayMs = 20;
 /** Default number of OCSP results cached per node, as in Vault. */
 export const defaultOcspCacheSize = 100;
 /** Allowed difference between our clock and that of an OCSP responder or a CRL issuer. */

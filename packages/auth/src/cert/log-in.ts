@@ -11,6 +11,7 @@ import {
   parseCertificateForPathValidation,
 } from '@lockstep/x509/path/path-certificate';
 import { parseUntrustedCertificate } from '@lockstep/x509/untrusted-key';
+import { nameLengthMax } from '../identity/limits.ts';
 import { roleStorageKey, rolePrefix } from '../roles/role-name.ts';
 import { loadTrustAnchors, parseSupportedCertificates } from './anchors.ts';
 import { passesOcspCheck } from './check-ocsp.ts';
@@ -108,7 +109,7 @@ async function verifyAgainstRole(
 }
 
 function hasAllowedNames(names: CertificateNames, role: TrustedCertificate): boolean {
-  const { commonName, dns, emails, uris, organizationalUnits } = names;
+  const { commonName, dns, emails, uris, organizations, organizationalUnits } = names;
   const matches = (allowed: readonly string[], present: readonly string[]): boolean => {
     requireGlobCostWithinLimit('names', { patterns: allowed, texts: present });
     return allowed.length === 0 || present.some((name) => allowed.some((pattern) => matchesGlob(pattern, name)));
@@ -119,6 +120,7 @@ function hasAllowedNames(names: CertificateNames, role: TrustedCertificate): boo
     matches(role.dnsSans, dns) &&
     matches(role.emailSans, emails) &&
     matches(role.uriSans, uris) &&
+    matches(role.organizations, organizations) &&
     matches(role.organizationalUnits, organizationalUnits)
   );
 }
@@ -163,7 +165,7 @@ function buildGrant(
   const certificates = [leaf, ...intermediates].map(({ der }) => Buffer.from(der).toString('base64'));
   return {
     alias: {
-      name: commonName === '' ? certificate.fingerprint256 : commonName,
+      name: getAliasName(names) ?? certificate.fingerprint256,
       metadata: readConfig(call).hasAliasMetadata ? metadata : {},
     },
     groups: [],
@@ -172,6 +174,12 @@ function buildGrant(
     tokenSettings: parseStoredTokenSettings(role.tokenSettings),
     payload: Buffer.from([role.name, ...certificates].join('\n')),
   };
+}
+
+/** Returns a name that outlasts the certificate: its common name, or else its only URI, such as a SPIFFE ID. */
+function getAliasName({ commonName, uris }: CertificateNames): string | undefined {
+  if (commonName !== '') return commonName;
+  return uris.length === 1 ? uris.find((uri) => uri !== '' && uri.length <= nameLengthMax) : undefined;
 }
 
 const formatColonHex = (hex = ''): string => hex.replaceAll(/(..)(?=.)/g, '$1:');

@@ -6,9 +6,11 @@ import {
   durationField,
   type FieldSpec,
   type FieldValues,
+  integerField,
   listField,
   textField,
 } from '@lockstep/contract/fields';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { type JsonObject, nullIfEmpty } from '@lockstep/contract/json';
 import { updateTokenSettings, parseStoredTokenSettings, tokenSettingFields } from '@lockstep/contract/token-settings';
 import { aliasField } from '@lockstep/contract/canonical';
@@ -23,7 +25,13 @@ import {
 import { roleNameField } from '../roles/role-name.ts';
 import { type CertFact, type TrustedCertificate, trustedCertificateCodec } from './facts.generated.ts';
 import { validateExtensionRules, validateOids } from './leaf-extensions.ts';
-import { certificateLengthMax, extensionsPerRoleMax, allowedNamesMax, ocspServersMax } from './limits.ts';
+import {
+  certificateLengthMax,
+  extensionsPerRoleMax,
+  allowedNamesMax,
+  ocspRetriesDefault,
+  ocspServersMax,
+} from './limits.ts';
 
 export const certRoles: RoleReader<TrustedCertificate> = createRoleReader(trustedCertificateCodec);
 
@@ -46,6 +54,7 @@ export const certRoleFields = {
   allowed_dns_sans: allowedNamesField('DNS names'),
   allowed_email_sans: allowedNamesField('E-mail addresses'),
   allowed_uri_sans: allowedNamesField('URIs'),
+  allowed_organizations: allowedNamesField('Organizations'),
   allowed_organizational_units: allowedNamesField('Organizational units'),
   required_extensions: listField({
     description: 'Required certificate extensions, as oid:value or hex:oid:bytes, with * wildcards',
@@ -67,6 +76,13 @@ export const certRoleFields = {
   }),
   ocsp_fail_open: booleanField({ description: 'Allow the login if no OCSP responder is available' }),
   ocsp_query_all_servers: booleanField({ description: 'Require a good status from every OCSP responder' }),
+  ocsp_max_retries: integerField({
+    description: 'Retries of an OCSP request after a connection or server error',
+    creationDefault: { value: ocspRetriesDefault },
+  }),
+  ocsp_this_update_max_age: durationField({
+    description: "Maximum age of an OCSP response's thisUpdate; 0 for no limit",
+  }),
 };
 
 /** Creates a certificate role, or updates the supplied fields of an existing one. */
@@ -85,6 +101,7 @@ export function writeCertRole(call: Call, fields: FieldValues<typeof certRoleFie
     dnsSans: fields.allowed_dns_sans ?? before?.dnsSans ?? [],
     emailSans: fields.allowed_email_sans ?? before?.emailSans ?? [],
     uriSans: fields.allowed_uri_sans ?? before?.uriSans ?? [],
+    organizations: fields.allowed_organizations ?? before?.organizations ?? [],
     organizationalUnits: fields.allowed_organizational_units ?? before?.organizationalUnits ?? [],
     tokenSettings: updateTokenSettings(parseStoredTokenSettings(before?.tokenSettings), resolveLegacyFields(given)),
     legacyFieldNames: listLegacyFieldNamesInUse(before?.legacyFieldNames ?? [], given),
@@ -95,16 +112,19 @@ export function writeCertRole(call: Call, fields: FieldValues<typeof certRoleFie
     ),
     ...resolveOcspOptions(fields, before),
   };
+  if (stored.organizations.length > 0) requireFactVersion(call, 6, 'allowed_organizations');
+  if (stored.ocspRetriesMax !== undefined) requireFactVersion(call, 6, 'ocsp_max_retries');
+  if (stored.ocspAgeSecondsMax > 0) requireFactVersion(call, 6, 'ocsp_this_update_max_age');
   return { facts: [{ type: 'certificateTrusted', ...stored }], reply: {} };
 }
 
-type OcspOptions = Pick<
-  TrustedCertificate,
-  'ocspEnabled' | 'ocspCaCertificates' | 'ocspServers' | 'ocspFailOpen' | 'ocspQueryAllServers'
->;
+type OcspOptions = Pick<TrustedCertificate, Extract<keyof TrustedCertificate, `ocsp${string}`>>;
 
 function resolveOcspOptions(fields: FieldValues<typeof certRoleFields>, before: OcspOptions | undefined): OcspOptions {
+  const retries = fields.ocsp_max_retries ?? before?.ocspRetriesMax;
   const options = {
+    ocspRetriesMax: retries === ocspRetriesDefault ? undefined : retries,
+    ocspAgeSecondsMax: fields.ocsp_this_update_max_age ?? before?.ocspAgeSecondsMax ?? 0,
     ocspEnabled: fields.ocsp_enabled ?? before?.ocspEnabled ?? false,
     ocspCaCertificates: fields.ocsp_ca_certificates ?? before?.ocspCaCertificates ?? '',
     ocspServers: fields.ocsp_servers_override ?? before?.ocspServers ?? [],
@@ -136,6 +156,7 @@ export function formatCertRole(role: TrustedCertificate): JsonObject {
     allowed_dns_sans: nullIfEmpty(role.dnsSans),
     allowed_email_sans: nullIfEmpty(role.emailSans),
     allowed_uri_sans: nullIfEmpty(role.uriSans),
+    allowed_organizations: nullIfEmpty(role.organizations),
     allowed_organizational_units: nullIfEmpty(role.organizationalUnits),
     required_extensions: nullIfEmpty(role.requiredExtensions),
     allowed_metadata_extensions: nullIfEmpty(role.metadataExtensions),
@@ -144,6 +165,8 @@ export function formatCertRole(role: TrustedCertificate): JsonObject {
     ocsp_servers_override: nullIfEmpty(role.ocspServers),
     ocsp_fail_open: role.ocspFailOpen,
     ocsp_query_all_servers: role.ocspQueryAllServers,
+    ocsp_max_retries: role.ocspRetriesMax ?? ocspRetriesDefault,
+    ocsp_this_update_max_age: role.ocspAgeSecondsMax,
     ...formatTokenSettingsWithLegacyNames(parseStoredTokenSettings(role.tokenSettings), role.legacyFieldNames),
   };
 }

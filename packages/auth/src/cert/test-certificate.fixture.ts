@@ -18,14 +18,15 @@ import { encodePem } from '@lockstep/x509/pem';
 import { computeKeyIdentifier } from '@lockstep/x509/public-key';
 import { generateSerial } from '@lockstep/x509/serials';
 import { selectSignatureAlgorithm, loadSigningKey, signDer } from '@lockstep/x509/sign-der';
-import { buildSubjectName } from '@lockstep/x509/subject';
+import { encodeOrganisationAttributes, buildSubjectName } from '@lockstep/x509/subject';
 import { generateTestKeyPair } from '@lockstep/x509/csr.fixture';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
 
 const dayMs = 86_400_000;
 
 interface CertificateOptions {
-  readonly commonName: string;
+  readonly commonName: string | undefined;
+  readonly organization?: string;
   readonly isCa?: boolean;
   readonly pathLength?: number;
   readonly extensions?: readonly Der[];
@@ -96,6 +97,7 @@ export class TestCertificate {
   }
 }
 
+const noAttributes = { country: [], province: [], locality: [], street_address: [], postal_code: [], ou: [] };
 const utcTime = Buffer.concat([Buffer.from([0x17, 13]), Buffer.from('260101000000Z')]);
 
 async function createCertificate(
@@ -106,7 +108,10 @@ async function createCertificate(
   const { publicKey, pkcs8 } = await generateTestKeyPair({ type: 'ec', bits: 256 });
   const key = loadSigningKey({ type: 'ec', bits: 256, pkcs8 });
   const subject = encode(
-    buildSubjectName([], { commonName: options.commonName, serialNumber: undefined, userIds: [] }),
+    buildSubjectName(
+      encodeOrganisationAttributes({ ...noAttributes, organization: [options.organization ?? []].flat() }),
+      { commonName: options.commonName, serialNumber: undefined, userIds: [] },
+    ),
   );
   const urls = {
     issuingCertificates: [],

@@ -1,8 +1,9 @@
 // Handlers for `config/acme` and for external account binding (EAB) keys.
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, listField, textField, type FieldValues } from '@lockstep/contract/fields';
-import type { JsonObject } from '@lockstep/contract/json';
+import { booleanField, durationField, listField, textField, type FieldValues } from '@lockstep/contract/fields';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
+import { type JsonObject, nullIfEmpty } from '@lockstep/contract/json';
 import type { ReadableState } from '@lockstep/contract/state';
 import { parseIpNetwork } from '@lockstep/x509/general-names';
 import { generateUuid } from '@lockstep/contract/uuid';
@@ -10,9 +11,10 @@ import { findIssuer } from '../issuers/load-issuer.ts';
 import { formatIsoTime } from '../iso-time.ts';
 import { roleKey } from '../keys.ts';
 import { getClusterAddress } from '../settings/configure.ts';
+import { parseIpRange } from './challenge-addresses.ts';
 import { type DirectoryPathParams, buildDirectoryPath } from './directory-path.ts';
 import { acmeConfigKey, eabStorageKey, eabStoragePrefix } from './keys.ts';
-import { externalAccountBindingsMax } from './limits.ts';
+import { acmeMaxTtlSecondsDefault, externalAccountBindingsMax } from './limits.ts';
 import { acmeBindingCodec, type AcmeConfig, acmeConfigCodec, type PkiFact } from '../facts.generated.ts';
 
 export type AcmeConfigParams = FieldValues<typeof acmeConfigFields>;
@@ -53,12 +55,25 @@ export const acmeConfigFields = {
     description:
       'networks that challenge validation may connect to; empty allows all but loopback and link-local addresses',
   }),
+  challenge_permitted_ip_ranges: listField({
+    description:
+      "Vault's form of challenge_networks, which also takes single addresses; if both are set, both must allow an address",
+  }),
+  challenge_excluded_ip_ranges: listField({
+    description: 'addresses or networks that challenge validation never connects to',
+  }),
+  max_ttl: durationField({
+    description: "maximum lifetime of a certificate; the role's and the mount's maximum also apply",
+    creationDefault: { value: acmeMaxTtlSecondsDefault },
+  }),
 };
 
 export function getAcmeConfig(state: Pick<ReadableState, 'get'>): AcmeConfig {
   const stored = state.get(acmeConfigKey);
   return stored === undefined ? defaultConfig : acmeConfigCodec.decode(stored);
 }
+
+export const getAcmeMaxTtlSeconds = (config: AcmeConfig): number => config.ttlSecondsMax || acmeMaxTtlSecondsDefault;
 
 export const allowListHasWildcard = (allowed: readonly string[]): boolean => allowed.includes('*');
 export const allowsRole = ({ allowedRoles }: AcmeConfig, role: string): boolean =>
@@ -78,11 +93,15 @@ function formatConfig(config: AcmeConfig): JsonObject {
     dns_resolver: config.dnsResolver,
     eab_policy: config.eabPolicy,
     challenge_networks: config.challengeNetworks,
+    challenge_permitted_ip_ranges: nullIfEmpty(config.permittedRanges),
+    challenge_excluded_ip_ranges: nullIfEmpty(config.excludedRanges),
+    max_ttl: getAcmeMaxTtlSeconds(config),
   };
 }
 
 export function writeAcmeConfig(call: Call, values: AcmeConfigParams): Decision<PkiFact> {
   const before = getAcmeConfig(call.state);
+  if (values.max_ttl === 0) throw fieldError('max_ttl', 'must be greater than 0');
   const config: AcmeConfig = {
     isEnabled: values.enabled ?? before.isEnabled,
     allowedIssuers: values.allowed_issuers ?? before.allowedIssuers,
@@ -93,7 +112,13 @@ export function writeAcmeConfig(call: Call, values: AcmeConfigParams): Decision<
     eabPolicy: values.eab_policy ?? before.eabPolicy,
     challengeNetworks: values.challenge_networks ?? before.challengeNetworks,
     nonceKey: before.nonceKey.length === 0 ? call.random(32) : before.nonceKey,
+    ttlSecondsMax: values.max_ttl === acmeMaxTtlSecondsDefault ? 0 : (values.max_ttl ?? before.ttlSecondsMax),
+    permittedRanges: values.challenge_permitted_ip_ranges ?? before.permittedRanges,
+    excludedRanges: values.challenge_excluded_ip_ranges ?? before.excludedRanges,
   };
+  if (config.ttlSecondsMax !== 0) requireFactVersion(call, 6, 'max_ttl');
+  checkIpRanges(call, 'challenge_permitted_ip_ranges', config.permittedRanges);
+  checkIpRanges(call, 'challenge_excluded_ip_ranges', config.excludedRanges);
   checkConfig(call, config);
   return { facts: [{ type: 'acmeConfigured', config }], reply: { data: formatConfig(config) } };
 }
@@ -128,6 +153,12 @@ function checkConfig(call: Call, config: AcmeConfig): void {
     if (parseIpNetwork(network) === undefined)
       throw fieldError('challenge_networks', `contains "${network}", which is not a network such as 10.0.0.0/8`);
   }
+}
+
+function checkIpRanges(call: Call, field: string, ranges: readonly string[]): void {
+  if (ranges.length > 0) requireFactVersion(call, 6, field);
+  const invalid = ranges.find((range) => parseIpRange(range) === undefined);
+  if (invalid !== undefined) throw fieldError(field, `contains "${invalid}", which is not an IP address or a network`);
 }
 
 function requireRoleNamed(call: Call, field: string, role: string): void {

@@ -5,9 +5,11 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { EngineHarness } from '@lockstep/contract/try-engine';
 import { ed25519IdentityPoint } from '@lockstep/x509/hostile-keys.fixture';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
+import { parsePemBlocks } from '@lockstep/x509/pem';
 import { buildCsrDer, type TestKeyPair, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { pki } from '../engine.ts';
+import { runOpensslReq } from '../openssl.fixture.ts';
 import { type RawFields, getStringField, buildTestRoleFields } from '../pki-mount.fixture.ts';
 import {
   AcmeClient,
@@ -103,7 +105,7 @@ describe('an ACME certificate', () => {
     expect(certificate.keyUsage).toEqual(['1.3.6.1.5.5.7.3.1']);
     const revocation = { certificate: certificate.raw.toString('base64url'), reason: 4 };
     expect(await new AcmeClient(mount).post('revoke-cert', revocation)).toMatchObject(problem('unauthorized'));
-    expect((await client.post('revoke-cert', revocation)).status).toBe(200);
+    expect(await client.post('revoke-cert', revocation)).toMatchObject({ status: 200, text: '' });
     expect(await client.post('revoke-cert', revocation)).toMatchObject(problem('alreadyRevoked'));
     expect((await mount.request('list', 'certs/revoked')).data?.['keys']).toHaveLength(1);
   });
@@ -117,6 +119,42 @@ describe('an ACME certificate', () => {
     const certificate = new X509Certificate((await own.post(getStringField(done.body, 'certificate'))).text);
     expect(certificate.subject).toBe('CN=a.example.com');
     expect(certificate.validToDate.getTime()).toBe(mount.nowMs() + 24 * 3600_000);
+  });
+
+  test.each([
+    ['acme', {}],
+    ['roles/web/acme', {}],
+    ['roles/web/acme', { ttl: 0, not_after: '2099-01-01T00:00:00Z' }],
+  ])('from %s with the role %j is limited by max_ttl', async (directory, role) => {
+    await mount.request('write', 'config/acme', { max_ttl: '1h' });
+    await mount.request('patch', 'roles/web', role);
+    const own = new AcmeClient(mount, directory);
+    await own.register();
+    const order = await createValidatedOrder(own, 'a.example.com');
+    const done = await own.post(getStringField(order.body, 'finalize'), csrFor('a.example.com'));
+    const certificate = new X509Certificate((await own.post(getStringField(done.body, 'certificate'))).text);
+    expect(certificate.validToDate.getTime()).toBe(mount.nowMs() + 3600_000);
+  });
+
+  test.each([
+    ['127.0.0.9', '127.0.0.9'],
+    ['::1', '[::1]'],
+  ])('for the address %s has no common name', async (value, host) => {
+    await mount.request('write', 'config/acme', { challenge_permitted_ip_ranges: value });
+    await mount.request('write', 'roles/any', { allow_any_name: true, key_type: 'any', ttl: '1h' });
+    const own = new AcmeClient(mount, 'roles/any/acme');
+    await own.register();
+    const order = await own.post('new-order', { identifiers: [{ type: 'ip', value }] });
+    const challenge = await findChallenge(order, 'http-01', own);
+    const token = getStringField(challenge, 'token');
+    pages.set(`http://${host}/.well-known/acme-challenge/${token}`, `${token}.${own.thumbprint}`);
+    await own.post(getStringField(challenge, 'url'), {});
+    await mount.runDue();
+    const pem = runOpensslReq(`/ -addext subjectAltName=IP:${value}`);
+    const csr = parsePemBlocks(pem, 'csr')[0]?.der.toString('base64url');
+    const done = await own.post(getStringField(order.body, 'finalize'), { csr });
+    const certificate = new X509Certificate((await own.post(getStringField(done.body, 'certificate'))).text);
+    expect([certificate.subject, certificate.checkIP(value)]).toEqual([undefined, value]);
   });
 
   test('has a renewal window, which moves to the past on revocation', async () => {

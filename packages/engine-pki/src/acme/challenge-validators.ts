@@ -6,9 +6,10 @@ import type { Call } from '@lockstep/contract/engine';
 import { AddressDeniedError } from '@lockstep/contract/outbound-network';
 import { LockstepError } from '@lockstep/contract/errors';
 import { DerReader } from '@lockstep/x509/der-reader';
-import { parseIpAddress, isIpInNetwork, type IpNetwork, parseIpNetwork } from '@lockstep/x509/general-names';
+import { parseIpAddress } from '@lockstep/x509/general-names';
 import { acmeIdentifier } from '@lockstep/x509/oids';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
+import { isAllowedAddress } from './challenge-addresses.ts';
 import { challengeResponseBytesMax, challengeTimeoutMs, challengeRedirectsMax } from './limits.ts';
 import type { AcmeConfig } from '../facts.generated.ts';
 
@@ -129,41 +130,6 @@ async function resolveAddresses(name: string, challenge: ChallengeParams): Promi
   const found = [ipv4, ipv6].flatMap((each) => (each.status === 'fulfilled' ? each.value : []));
   if (found.length === 0 && ipv4.status === 'rejected') throw ipv4.reason;
   return found;
-}
-
-/**
- * Networks blocked by default to prevent SSRF: loopback, link-local, cloud metadata, multicast and reserved addresses.
- */
-const blockedNetworks: readonly IpNetwork[] = [
-  '0.0.0.0/8',
-  '127.0.0.0/8',
-  '169.254.0.0/16',
-  '224.0.0.0/3',
-  'fe80::/10',
-  'ff00::/8',
-  // Azure, Alibaba, AWS and Google metadata services outside the link-local ranges.
-  '168.63.129.16/32',
-  '100.100.100.200/32',
-  'fd00:ec2::/32',
-  'fd20:ce::/32',
-  // IPv6 ranges that embed an IPv4 address: IPv4-compatible (RFC 4291, also covers ::1), NAT64 (RFC 6052, 8215) and
-  // 6to4 (RFC 3056).
-  '::/96',
-  '64:ff9b::/96',
-  '64:ff9b:1::/48',
-  '2002::/16',
-]
-  .map(parseIpNetwork)
-  .filter((network) => network !== undefined);
-
-function isAllowedAddress(address: string, { challengeNetworks }: AcmeConfig): boolean {
-  const bytes = parseIpAddress(address);
-  if (bytes === undefined) return false;
-  if (challengeNetworks.length === 0) return !blockedNetworks.some((network) => isIpInNetwork(bytes, network));
-  return challengeNetworks.some((text) => {
-    const network = parseIpNetwork(text);
-    return network !== undefined && isIpInNetwork(bytes, network);
-  });
 }
 
 /**

@@ -1,14 +1,13 @@
 // A mount has a default ACME directory, and one for each issuer, each role and each pair of issuer and role.
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { memoizeParser } from '@lockstep/contract/state';
+import { parseTime } from '../certificates/validity.ts';
 import { findIssuer } from '../issuers/load-issuer.ts';
 import { notBeforeBackdateSecondsDefault } from '../limits.ts';
 import { type ResolvedRole, requireRole, buildParsedRole } from '../roles/role-profile.ts';
 import { getClusterAddress } from '../settings/configure.ts';
-import { getAcmeConfig, allowListHasWildcard, allowsRole } from './acme-config.ts';
+import { getAcmeConfig, getAcmeMaxTtlSeconds, allowListHasWildcard, allowsRole } from './acme-config.ts';
 import { type DirectoryPathParams, buildDirectoryPath } from './directory-path.ts';
-import { acmeTtlSecondsMax } from './limits.ts';
 import { AcmeProblem } from './problem.ts';
 import { type AcmeConfig, type Role, roleCodec } from '../facts.generated.ts';
 
@@ -58,7 +57,7 @@ function resolveRole(call: Call, config: AcmeConfig, request: string | undefined
   const named = request ?? (config.defaultPolicy.startsWith('role:') ? config.defaultPolicy.slice(5) : undefined);
   if (named === undefined) {
     if (config.defaultPolicy === 'forbid') return malformed('the default directory is not allowed for ACME');
-    return { name: '-', profile: getVerbatimProfile() };
+    return { name: '-', profile: buildParsedRole(applyAcmeLimits(verbatimRole, config, call.now)) };
   }
   if (!allowsRole(config, named)) return malformed('role is not allowed for ACME');
   try {
@@ -67,7 +66,9 @@ function resolveRole(call: Call, config: AcmeConfig, request: string | undefined
     const { role } = found.profile;
     return {
       ...found,
-      profile: buildParsedRole(applyAcmeLimits(config.allowsRoleExtKeyUsage ? role : restrictToServerAuth(role))),
+      profile: buildParsedRole(
+        applyAcmeLimits(config.allowsRoleExtKeyUsage ? role : restrictToServerAuth(role), config, call.now),
+      ),
     };
   } catch (cause) {
     if (cause instanceof LockstepError) return malformed('role does not exist');
@@ -75,11 +76,17 @@ function resolveRole(call: Call, config: AcmeConfig, request: string | undefined
   }
 }
 
-const applyAcmeLimits = (role: Role): Role => ({
-  ...role,
-  generate_lease: false,
-  max_ttl: role.max_ttl === 0 ? acmeTtlSecondsMax : Math.min(role.max_ttl, acmeTtlSecondsMax),
-});
+function applyAcmeLimits(role: Role, config: AcmeConfig, nowMs: number): Role {
+  const maxSeconds = getAcmeMaxTtlSeconds(config);
+  // A role's `not_after` is not subject to its `max_ttl`.
+  const endsTooLate = role.not_after !== '' && parseTime('not_after', role.not_after) > nowMs + maxSeconds * 1000;
+  return {
+    ...role,
+    ...(endsTooLate ? { not_after: '', ttl: maxSeconds } : {}),
+    generate_lease: false,
+    max_ttl: Math.min(role.max_ttl || maxSeconds, maxSeconds),
+  };
+}
 
 /** Restricts a role to TLS server certificates, because an ACME challenge proves only control of a server's name. */
 const restrictToServerAuth = (role: Role): Role => ({
@@ -103,11 +110,7 @@ const verbatimRole: Role = restrictToServerAuth({
   cn_validations: ['hostname'],
   not_before_duration: notBeforeBackdateSecondsDefault,
   not_after_bound: 'ttl-limited',
-  max_ttl: acmeTtlSecondsMax,
 });
-const decodeProfile = memoizeParser((bytes) => buildParsedRole(roleCodec.decode(bytes)));
-const encodedRole = roleCodec.encode(verbatimRole);
-const getVerbatimProfile = (): ResolvedRole['profile'] => decodeProfile(encodedRole);
 
 export function formatAcmeDirectory({ url, config }: AcmeDirectory): object {
   return {

@@ -8,6 +8,7 @@ import { encodePem } from '@lockstep/x509/pem';
 import { type VerifiedCsr, verifyCsrDer } from '@lockstep/x509/verify-csr';
 import { findIssuerById } from '../issuers/load-issuer.ts';
 import { decideLeafIssuance } from '../certificates/issue-certificate.ts';
+import { buildParsedRole } from '../roles/role-profile.ts';
 import { certificateStorageKey } from '../keys.ts';
 import { commonNameLengthMax } from '../limits.ts';
 import { certificateCodec, type PkiFact } from '../facts.generated.ts';
@@ -86,12 +87,14 @@ function issueForOrder(
       'badCSR',
       `the role requires keys of type ${rules.key_type} with at least ${rules.key_bits} bits`,
     );
-  const host = order.identifiers
-    .map((each) => each.replace(/^\w+:/, ''))
-    .find((name) => name.length <= commonNameLengthMax);
+  // An IP address is not made the common name, because clients take that for a domain.
+  const host = identifiersToNames(order.identifiers, undefined).names.find(
+    (name) => name.length <= commonNameLengthMax,
+  );
+  const profile = buildParsedRole({ ...rules, require_cn: false });
   const commonName = csr.commonName === '' ? undefined : csr.commonName;
   const values = { ...defaultValues, role: role.name, ...(issuerRef === undefined ? {} : { issuer_ref: issuerRef }) };
-  return decideLeafIssuance(call, role, values, {
+  return decideLeafIssuance(call, { ...role, profile }, values, {
     names: identifiersToNames(order.identifiers, commonName ?? (rules.require_cn ? host : undefined)),
     serialNumber: undefined,
     userIds: [],
@@ -114,6 +117,8 @@ const defaultValues = {
   format: 'pem',
   private_key_format: '',
   remove_roots_from_chain: false,
+  pkcs12_password: undefined,
+  pkcs12_encoder: 'modern2023',
   serial_number: undefined,
   user_ids: [],
 } as const;

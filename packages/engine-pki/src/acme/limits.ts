@@ -43,8 +43,8 @@ export const challengeAttemptTimeoutMs = 20_000;
 export const challengeResponseBytesMax = 1_024;
 export const challengeRedirectsMax = 5;
 
-/** Maximum lifetime of an ACME certificate: 90 days, as in Vault. */
-export const acmeTtlSecondsMax: number = 90 * 24 * 3600;
+/** Default maximum lifetime of an ACME certificate: 90 days, as in Vault. */
+export const acmeMaxTtlSecondsDefault: number = 90 * 24 * 3600;
 /** Maximum orders in one list response. */
 export const listedOrdersMax = 1_000;
 /** Maximum characters in each JWS part, enough for a base64url CSR with 100 names. */

@@ -42,7 +42,8 @@ function revoke(request: AcmeRequest): AcmeResponse {
     throw new AcmeProblem('alreadyRevoked', 'the certificate is already revoked');
   const fact = buildRevocationFact(call.state, serial);
   const { facts = [] } = fact === undefined ? {} : decideRevocation(call, fact);
-  return { facts };
+  // RFC 8555 §7.6 shows an empty body, and acme.sh takes any other for an error.
+  return { facts, raw: { contentType: 'text/plain', body: Buffer.alloc(0) } };
 }
 
 /** Parses a certificate, and throws unless the mount stores an identical copy. */

@@ -37,7 +37,7 @@ describe('a CEL role', () => {
     });
     const certificate = parseIssuedCertificate(await issue(engine, baseRequest, 'cel/issue/web'));
     expect(certificate.subject).toBe('CN=a.example.com');
-    expect(certificate.subjectAltName).toBe('DNS:a.example.com, URI:spiffe://a.b/c, IP Address:127.0.0.1');
+    expect(certificate.subjectAltName).toBe('DNS:a.example.com, IP Address:127.0.0.1, URI:spiffe://a.b/c');
     expect(certificate.keyUsage).toEqual(['1.3.6.1.5.5.7.3.1']);
     expect(certificate.ca).toBe(false);
     await expect(issue(engine, { ...baseRequest, common_name: 'a.evil.org' }, 'cel/issue/web')).rejects.toMatchObject({

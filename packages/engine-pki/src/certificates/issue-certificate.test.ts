@@ -463,13 +463,13 @@ describe('an issued certificate', () => {
     const names = decoded.getExtension(x509.SubjectAlternativeNameExtension)?.names.items ?? [];
     const plain = new Set(['dns', 'email', 'url', 'ip']);
     expect(names.filter(({ type }) => plain.has(type)).map(({ type, value }) => `${type}:${value}`)).toEqual([
-      'email:me@example.com',
       'dns:a.example.com',
       'dns:b.example.com',
       'dns:*.c.example.com',
-      'url:spiffe://x/y',
+      'email:me@example.com',
       'ip:10.0.0.1',
       'ip:2001:db8::1',
+      'url:spiffe://x/y',
     ]);
     expect(names).toHaveLength(8);
     expect(decoded.getExtension(x509.KeyUsagesExtension)?.usages).toBe(

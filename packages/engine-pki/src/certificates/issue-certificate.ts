@@ -24,7 +24,7 @@ import {
 } from '../issuers/load-issuer.ts';
 import { type RequestedNames, type ValidatedNames, checkNames } from '../roles/name-rules.ts';
 import type { PkiFact, Role } from '../facts.generated.ts';
-import { formatIssuance, type Pkcs12Options } from './reply-format.ts';
+import { formatIssuance } from './reply-format.ts';
 import { buildRevocationFact } from '../revocation/revoke-certificate.ts';
 import { type ResolvedRole, requireRole } from '../roles/role-profile.ts';
 import { resolveNameRules } from '../roles/templates.ts';
@@ -46,7 +46,6 @@ export async function issueCertificate(call: Call, values: IssueParams): Promise
     userIds: values.user_ids,
     publicKey: key.publicKey,
     key,
-    keyStore: values.pkcs12_password === '' ? undefined : { password: values.pkcs12_password, salt: call.random(16) },
     warnings,
   };
   const decision = await decideLeafIssuance(call, role, values, request);
@@ -85,7 +84,6 @@ export interface LeafRequest {
   readonly userIds: readonly string[];
   readonly publicKey: PublicKey;
   readonly key: KeyPair | undefined;
-  readonly keyStore?: Pkcs12Options | undefined;
   /** If set, the reply warns about the parts of this CSR that the certificate omits. */
   readonly csr?: VerifiedCsr;
   readonly warnings: readonly string[];
@@ -141,7 +139,6 @@ export async function decideLeafIssuance(
       signer,
       validity: { ...validity, warnings: [...request.warnings, ...omissions, ...validity.warnings] },
       key: request.key,
-      keyStore: request.keyStore,
       role: found.name,
       isStored: !role.no_store,
       isLeased: role.generate_lease && !role.no_store,
@@ -159,7 +156,6 @@ export interface SignedLeaf {
   readonly signer: ResolvedIssuer;
   readonly validity: Validity;
   readonly key: KeyPair | undefined;
-  readonly keyStore?: Pkcs12Options | undefined;
   /** Role name, or `-` if no role was used. */
   readonly role: string;
   readonly isStored: boolean;
@@ -170,10 +166,7 @@ export interface SignedLeaf {
 export function buildIssuanceDecision(leaf: SignedLeaf, request: OutputFormatParams): Decision<PkiFact> {
   const { certificate, serial, signer, validity, role, names } = leaf;
   const { warnings, notAfterMs } = validity;
-  const data = formatIssuance(
-    { certificate, serial, ...validity, issuer: signer.issuer, key: leaf.key, keyStore: leaf.keyStore },
-    request,
-  );
+  const data = formatIssuance({ certificate, serial, ...validity, issuer: signer.issuer, key: leaf.key }, request);
   const reply = warnings.length === 0 ? { data } : { data, warnings };
   if (!leaf.isStored) return { isUntracked: true, reply };
   const notAfterSeconds = notAfterMs / 1000;

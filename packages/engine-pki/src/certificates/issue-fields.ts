@@ -43,8 +43,21 @@ export type OutputFormatParams = FieldValues<typeof outputFormatFields>;
 export const outputFormatFields = {
   format: textField({
     default: 'pem',
-    oneOf: ['pem', 'der', 'pem_bundle'],
-    description: 'pem, der (in base64), or pem_bundle (key, certificate and chain concatenated)',
+    oneOf: ['pem', 'der', 'pem_bundle', 'pkcs12_bundle'],
+    description:
+      'pem, der (in base64), pem_bundle (key, certificate and chain concatenated), or pkcs12_bundle (the same as a PKCS #12 file in base64)',
+  }),
+  pkcs12_password: secretField(
+    text(
+      256,
+      'password of a pkcs12_bundle, by default "changeit"; with another format, returns a generated key in the additional field pkcs12',
+    ),
+  ),
+  pkcs12_encoder: textField({
+    default: 'modern2023',
+    oneOf: ['modern2023', 'modern2026'],
+    description:
+      'integrity protection of a PKCS #12 file; modern2026 is PBMAC1 (RFC 9579), which needs OpenSSL 3.4 or later',
   }),
   private_key_format: textField({
     default: 'der',
@@ -101,13 +114,6 @@ export const issueFields = {
     max: 8192,
     description: 'key size, if the role allows any type',
   }),
-  pkcs12_password: secretField(
-    textField({
-      default: '',
-      max: 256,
-      description: 'also return the key, certificate and chain as a base64 PKCS #12 file protected by this password',
-    }),
-  ),
 };
 
 export type SignParams = FieldValues<typeof signFields> & IssuerPathParams;

@@ -31,7 +31,7 @@ export function readCertificateDer(call: Call, { serial }: SerialValues): Decisi
 }
 
 export function readCertificatePem(call: Call, { serial }: SerialValues): Decision<PkiFact> {
-  return { reply: buildPemReply([requireCertificate(call.state, serial).certificate]) };
+  return { reply: buildPemReply(encodePem('CERTIFICATE', requireCertificate(call.state, serial).certificate)) };
 }
 
 export const buildDerReply = (der: Uint8Array): Reply => ({ raw: { contentType: 'application/pkix-cert', body: der } });
@@ -39,9 +39,8 @@ export const buildDerReply = (der: Uint8Array): Reply => ({ raw: { contentType: 
 /** Reply with an empty body, returned if the mount has no issuer. */
 export const emptyCertificateReply: Reply = { raw: { contentType: 'application/pkix-cert', body: Buffer.alloc(0) } };
 
-export function buildPemReply(ders: readonly Uint8Array[]): Reply {
-  const body = Buffer.from(ders.map((der) => encodePem('CERTIFICATE', der)).join('\n'));
-  return { raw: { contentType: 'application/pem-certificate-chain', body } };
+export function buildPemReply(pem: string): Reply {
+  return { raw: { contentType: 'application/pem-certificate-chain', body: Buffer.from(pem) } };
 }
 
 function requireCertificate(state: ReadableState, text: string): Certificate {

@@ -1,4 +1,4 @@
-// Formats an issued certificate as PEM, base64 DER or a PEM bundle.
+// Formats an issued certificate as PEM, base64 DER, a PEM bundle or a PKCS #12 file.
 import type { JsonObject } from '@lockstep/contract/json';
 import type { KeyPair } from '@lockstep/x509/generate-key';
 import { encodePkcs12KeyStore } from '@lockstep/x509/pkcs12';
@@ -16,13 +16,6 @@ export interface IssuanceResult {
   readonly issuer: ParsedIssuer;
   /** Generated key pair, if any. The private key is returned only in this response. */
   readonly key: KeyPair | undefined;
-  /** Password and salt, if a PKCS #12 file was requested. */
-  readonly keyStore: Pkcs12Options | undefined;
-}
-
-export interface Pkcs12Options {
-  readonly password: string;
-  readonly salt: Uint8Array;
 }
 
 export function formatIssuance(issuance: IssuanceResult, options: OutputFormatParams): JsonObject {
@@ -34,8 +27,8 @@ export function formatIssuance(issuance: IssuanceResult, options: OutputFormatPa
     not_before: issuance.notBeforeMs / 1000,
     expiration: issuance.notAfterMs / 1000,
     ...(issuance.key === undefined ? {} : { private_key_type: issuance.key.publicKey.type }),
-    ...buildPkcs12Field(issuance),
   };
+  const keyStore = formatKeyStore([certificate, ...links.map(({ der }) => der)], issuance.key, options);
   if (options.format === 'der')
     return {
       ...common,
@@ -43,6 +36,7 @@ export function formatIssuance(issuance: IssuanceResult, options: OutputFormatPa
       issuing_ca: base64(issuer.record.certificate),
       ...(links.length === 0 ? {} : { ca_chain: links.map(({ der }) => base64(der)) }),
       ...(key === undefined ? {} : { private_key: key.der.toString('base64') }),
+      ...keyStore,
     };
   const text = encodePem('CERTIFICATE', certificate);
   const keyText = key === undefined ? undefined : encodePem(key.label, key.der);
@@ -53,13 +47,21 @@ export function formatIssuance(issuance: IssuanceResult, options: OutputFormatPa
     issuing_ca: issuer.pem,
     ...(links.length === 0 ? {} : { ca_chain: links.map((link) => link.pem) }),
     ...(keyText === undefined ? {} : { private_key: keyText }),
+    ...keyStore,
   };
 }
 
-function buildPkcs12Field({ certificate, issuer, key, keyStore }: IssuanceResult): JsonObject {
-  if (key === undefined || keyStore === undefined) return {};
-  const certificates = [certificate, ...issuer.chain.map(({ der }) => der)];
-  return { pkcs12: encodePkcs12KeyStore({ pkcs8: key.pkcs8, certificates, ...keyStore }).toString('base64') };
+/** Returns the response field that holds a PKCS #12 file of the DER certificates and the key, if one was requested. */
+export function formatKeyStore(
+  certificates: readonly Uint8Array[],
+  key: KeyPair | undefined,
+  { format, pkcs12_password: password, pkcs12_encoder: encoder }: OutputFormatParams,
+): JsonObject {
+  const isBundle = format === 'pkcs12_bundle';
+  if (!isBundle && (key === undefined || (password ?? '') === '')) return {};
+  const mac = encoder === 'modern2026' ? 'pbmac1' : 'hmac';
+  const file = encodePkcs12KeyStore({ pkcs8: key?.pkcs8, certificates, password: password ?? 'changeit', mac });
+  return { [isBundle ? 'certificate' : 'pkcs12']: file.toString('base64') };
 }
 
 function selectKeyEncoding(

@@ -20,7 +20,7 @@ export async function signCsr(call: Call, values: SignParams): Promise<Decision<
   const names = selectNames(csr, role, requested);
   return await decideLeafIssuance(call, found, values, {
     names,
-    serialNumber: (values.serial_number ?? '') === '' ? csr.serialNumber : values.serial_number,
+    serialNumber: values.serial_number || (role.serial_number_source === 'json' ? undefined : csr.serialNumber),
     userIds: values.user_ids.length === 0 ? csr.userIds : values.user_ids,
     csr,
     publicKey: csr.publicKey,

@@ -11,7 +11,7 @@ import {
 } from '@lockstep/contract/fields';
 import { normalizeHostname } from '@lockstep/x509/hostnames';
 import { type NameConstraints, buildNameConstraintsExtension } from '@lockstep/x509/extensions';
-import { parseIpNetwork } from '@lockstep/x509/general-names';
+import { parseIpAddress, parseIpNetwork } from '@lockstep/x509/general-names';
 import type { Der } from '@lockstep/x509/der';
 import { allowedSignatureHashBits } from '@lockstep/x509/sign-der';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
@@ -127,10 +127,11 @@ export function checkSignatureBits(values: Pick<CaSubjectParams, 'signature_bits
  * mailbox or network.
  */
 export function buildNameConstraints(values: CaConstraintParams): Der | undefined {
+  requireEffectiveUriExclusions(values);
   const part = (kind: 'permitted' | 'excluded'): NameConstraints => ({
     dns: parseDomains(`${kind}_dns_domains`, values[`${kind}_dns_domains`]),
     emails: values[`${kind}_email_addresses`].map((text) => parseMailbox(`${kind}_email_addresses`, text)),
-    uris: parseDomains(`${kind}_uri_domains`, values[`${kind}_uri_domains`]),
+    uris: values[`${kind}_uri_domains`].map((text) => parseUriConstraint(`${kind}_uri_domains`, text)),
     networks: values[`${kind}_ip_ranges`].map(
       (text) => parseIpNetwork(text) ?? reject(`${kind}_ip_ranges`, text, 'a network such as 10.0.0.0/8'),
     ),
@@ -142,13 +143,40 @@ function reject(field: string, text: string, wanted: string): never {
   throw new LockstepError('invalid-input', `${field} contains "${text}", which is not ${wanted}`);
 }
 
-/** Normalizes domains. Preserves a leading dot, which some verifiers interpret as subdomains only. */
+/** Normalizes a domain. Preserves a leading dot, which some verifiers interpret as subdomains only. */
+function normalizeDomain(text: string): string | undefined {
+  const host = normalizeHostname(text.replace(/^\./, ''));
+  return host !== undefined && text.startsWith('.') ? `.${host}` : host;
+}
+
+const isDomain = (text: string): boolean => normalizeDomain(text) !== undefined;
+
 function parseDomains(field: string, texts: readonly string[]): readonly string[] {
-  return texts.map((text) => {
-    const host = normalizeHostname(text.replace(/^\./, ''));
-    if (host === undefined) return reject(field, text, 'a domain');
-    return text.startsWith('.') ? `.${host}` : host;
-  });
+  return texts.map((text) => normalizeDomain(text) ?? reject(field, text, 'a domain'));
+}
+
+/** Accepts what Vault does, such as `https://example.com`. Go cannot parse a certificate with any other constraint. */
+function parseUriConstraint(field: string, text: string): string {
+  const isParsable = /^[!-~]+$/.test(text) && !/\.\.|\.$/.test(text);
+  if (parseIpAddress(text) !== undefined) return reject(field, text, 'a domain');
+  return normalizeDomain(text) ?? (isParsable ? text : reject(field, text, 'a domain'));
+}
+
+/** Rejects an exclusion that matches no URI, unless the permitted domains allow no URI either. */
+function requireEffectiveUriExclusions(values: CaConstraintParams): void {
+  const { permitted_uri_domains: permitted, excluded_uri_domains: excluded } = values;
+  const text = excluded.find((each) => !isDomain(each));
+  if (text !== undefined && (permitted.length === 0 || permitted.some(isDomain)))
+    reject('excluded_uri_domains', text, 'a domain, and so would exclude nothing; give only the host');
+}
+
+/** Warns of URI constraints that match no URI, because verifiers compare them with the host (RFC 5280 §4.2.1.10). */
+export function getUriConstraintWarnings(values: CaConstraintParams): readonly string[] {
+  return (['permitted_uri_domains', 'excluded_uri_domains'] as const).flatMap((field) =>
+    values[field]
+      .filter((text) => !isDomain(text))
+      .map((text) => `${field} contains "${text}", which is not a domain and matches no URI; give only the host`),
+  );
 }
 
 function parseMailbox(field: string, text: string): string {

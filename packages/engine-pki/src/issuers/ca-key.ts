@@ -16,7 +16,7 @@ import { issuersPerMountMax } from '../limits.ts';
 import { type CaKey, caKeyCodec, type PkiFact } from '../facts.generated.ts';
 import { checkResourceName } from '../roles/resource-name.ts';
 import type { CaKeyParams } from './ca-fields.ts';
-import { findIssuer } from './load-issuer.ts';
+import { createUnknownReferenceError, findIssuer } from './load-issuer.ts';
 
 export interface ResolvedCaKey {
   readonly id: string;
@@ -32,7 +32,7 @@ export interface ResolvedCaKey {
 export async function resolveCaKey(call: Call, values: CaKeyParams): Promise<ResolvedCaKey> {
   if (values.exported === 'kms')
     throw new LockstepError('invalid-input', 'keys in a KMS are not supported: use internal, exported or existing');
-  if (values.exported === 'existing') return useExistingKey(await requireCaKey(call.state, values.key_ref));
+  if (values.exported === 'existing') return useExistingKey(await requireCaKeyOfField(call.state, values.key_ref));
   return await createCaKey(call, values);
 }
 
@@ -72,16 +72,25 @@ export interface StoredCaKey {
   readonly record: CaKey;
 }
 
-/** Looks up a key by ID, name or `default`. Throws Vault's error message if it does not exist. */
+/** Looks up a key by ID, name or `default`. Throws `not-found` if it does not exist. */
 export async function requireCaKey(state: ReadableState, ref: string): Promise<StoredCaKey> {
+  const found = await findCaKey(state, ref);
+  if (found === undefined) throw createUnknownReferenceError('key', ref);
+  return found;
+}
+
+/** Looks up a key that a request's body names. Throws `invalid-input` if it does not exist. */
+export async function requireCaKeyOfField(state: ReadableState, ref: string): Promise<StoredCaKey> {
+  const found = await findCaKey(state, ref);
+  if (found === undefined) throw new LockstepError('invalid-input', createUnknownReferenceError('key', ref).message);
+  return found;
+}
+
+async function findCaKey(state: ReadableState, ref: string): Promise<StoredCaKey | undefined> {
   const id = ref === 'default' ? getDefaultKeyId(state) : ref;
   const bytes = id === undefined ? undefined : state.get(caKeyStorageKey(id));
   if (id !== undefined && bytes !== undefined) return { id, record: caKeyCodec.decode(bytes) };
-  const named = ref === 'default' ? undefined : (await loadCaKeys(state)).find(({ record }) => record.name === ref);
-  if (named !== undefined) return named;
-  const reason =
-    ref === 'default' ? 'no default key currently configured' : `unable to find PKI key for reference: ${ref}`;
-  throw new LockstepError('invalid-input', reason);
+  return ref === 'default' ? undefined : (await loadCaKeys(state)).find(({ record }) => record.name === ref);
 }
 
 /** Returns the ID of the configured default key, falling back to the default issuer's key. */

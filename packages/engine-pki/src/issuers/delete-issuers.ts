@@ -1,12 +1,13 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
+import { mapYielding } from '@lockstep/contract/work-budget';
 import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import type { PkiFact } from '../facts.generated.ts';
-import { loadIssuersAndKeys, buildIssuerChangeFacts } from './issuer-chains.ts';
+import { loadIssuersAndKeys, buildIssuerChangeFacts, hasSameSubjectAndKey, type IssuerEntry } from './issuer-chains.ts';
 import { findIssuer } from './load-issuer.ts';
 
 /**
- * Deletes an issuer, which ends its CRL and OCSP service. Its key and certificates remain, and the certificates can
- * still be revoked.
+ * Deletes an issuer, which ends its CRL and OCSP service unless another issuer has the same subject and key. Its key and
+ * certificates remain, and the certificates can still be revoked.
  */
 export async function deleteIssuer(call: Call, { issuer_ref }: Required<IssuerPathParams>): Promise<Decision<PkiFact>> {
   const found = findIssuer(call.state, issuer_ref);
@@ -15,11 +16,36 @@ export async function deleteIssuer(call: Call, { issuer_ref }: Required<IssuerPa
   const before = await loadIssuersAndKeys(call.state);
   const isDefault = findIssuer(call.state, 'default')?.id === id;
   const warning = `Deleted issuer ${id} (via issuer_ref ${issuer_ref}); this was configured as the default issuer. Operations without an explicit issuer will not work until a new default is configured.`;
-  const rest = before.issuers.filter((known) => known.id !== id);
   return {
-    facts: [{ type: 'issuerDeleted', issuerId: id }, ...(await buildIssuerChangeFacts(rest, []))],
+    facts: await buildIssuerDeletionFacts(call, before.issuers, [found]),
     reply: isDefault ? { warnings: [warning] } : {},
   };
+}
+
+/** Builds the facts that delete issuers. A remaining issuer with the same subject and key keeps their revocations. */
+export async function buildIssuerDeletionFacts(
+  call: Pick<Call, 'factVersion'>,
+  all: readonly IssuerEntry[],
+  deleted: readonly IssuerEntry[],
+): Promise<readonly PkiFact[]> {
+  const deletedIds = new Set(deleted.map(({ id }) => id));
+  const rest = await mapYielding(
+    all.filter(({ id }) => !deletedIds.has(id)),
+    (entry) => {
+      const former = call.factVersion >= 6 ? deleted.filter((other) => hasSameSubjectAndKey(entry, other)) : [];
+      if (former.length === 0) return entry;
+      const ids = [entry, ...former].flatMap(({ id, issuer }) => [id, ...issuer.record.formerIssuerIds]);
+      const record = { ...entry.issuer.record, formerIssuerIds: [...new Set(ids)].slice(1) };
+      return { ...entry, issuer: { ...entry.issuer, record } };
+    },
+  );
+  return [
+    ...deleted.map(({ id }): PkiFact => ({ type: 'issuerDeleted', issuerId: id })),
+    ...rest
+      .filter((entry) => !all.includes(entry))
+      .map(({ id, issuer }): PkiFact => ({ type: 'issuerUpdated', issuerId: id, issuer: issuer.record })),
+    ...(await buildIssuerChangeFacts(rest, [])),
+  ];
 }
 
 /** Deletes all issuers and keys of the mount. */

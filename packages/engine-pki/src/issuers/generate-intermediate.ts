@@ -1,8 +1,15 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
+import { fieldError } from '@lockstep/contract/errors';
 import type { FieldSpec } from '@lockstep/contract/fields';
-import { buildCaBasicConstraints, buildCaKeyUsage, buildSubjectAltName } from '@lockstep/x509/extensions';
+import {
+  buildCaBasicConstraints,
+  buildCaKeyUsage,
+  buildSubjectAltName,
+  buildSubjectKeyIdentifier,
+} from '@lockstep/x509/extensions';
 import { countAlternativeNames } from '@lockstep/x509/general-names';
 import { encodePem } from '@lockstep/x509/pem';
+import { computeKeyIdentifier } from '@lockstep/x509/public-key';
 import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { isEmptyName } from '@lockstep/x509/subject';
 import { writeCsr } from '@lockstep/x509/write-csr';
@@ -12,6 +19,7 @@ import { loadIssuersAndKeys, checkIssuerAndKeyLimit } from './issuer-chains.ts';
 import { buildCaSubjectAndSans, getAiaWarnings, buildReplyWithWarnings } from './ca-certificate.ts';
 import { type GenerateIntermediateParams, generateIntermediateFields, checkSignatureBits } from './ca-fields.ts';
 import { resolveCaKey, formatPrivateKey } from './ca-key.ts';
+import { resolveKeyIdentifier } from './key-identifier.ts';
 
 /**
  * Generates a CSR (PKCS #10) for an intermediate CA and stores its key. After the parent CA signs the CSR,
@@ -19,12 +27,16 @@ import { resolveCaKey, formatPrivateKey } from './ca-key.ts';
  */
 export async function generateIntermediate(call: Call, values: GenerateIntermediateParams): Promise<Decision<PkiFact>> {
   checkSignatureBits(values);
+  if (values.format === 'pkcs12_bundle') throw fieldError('format', 'must be pem, der or pem_bundle for a CSR');
   const { subject, names } = buildCaSubjectAndSans(values);
   const existing = await loadIssuersAndKeys(call.state);
   checkIssuerAndKeyLimit(issuersPerMountMax - 1, existing);
   const key = await resolveCaKey(call, values);
   const { alternatives } = names;
+  const keyId = await resolveKeyIdentifier(call.state, { subject, publicKey: key.publicKey });
   const extensions = [
+    // The signer may be another mount, which knows only the computed identifier.
+    ...(computeKeyIdentifier(key.publicKey).equals(keyId) ? [] : [buildSubjectKeyIdentifier(keyId)]),
     ...(countAlternativeNames(alternatives) === 0
       ? []
       : [buildSubjectAltName(alternatives, { isSubjectEmpty: isEmptyName(subject) })]),

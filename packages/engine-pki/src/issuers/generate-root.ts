@@ -1,14 +1,17 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { buildAuthorityKeyIdentifier } from '@lockstep/x509/extensions';
+import type { Der } from '@lockstep/x509/der';
+import { buildAuthorityKeyIdentifier, buildUrlExtensions } from '@lockstep/x509/extensions';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isEmptyName } from '@lockstep/x509/subject';
+import type { JsonObject } from '@lockstep/contract/json';
 import { encodePem } from '@lockstep/x509/pem';
-import { computeKeyIdentifier } from '@lockstep/x509/public-key';
 import { formatSerial, generateSerial } from '@lockstep/x509/serials';
 import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
 import { generateUuid } from '@lockstep/contract/uuid';
+import { formatKeyStore } from '../certificates/reply-format.ts';
 import { computeRootValidity } from '../certificates/validity.ts';
+import { getCrlShard } from '../revocation/revoked-shards.ts';
 import { defaultIssuerStorageKey, defaultFollowsLatestIssuerStorageKey } from '../keys.ts';
 import { issuersPerMountMax } from '../limits.ts';
 import { type Issuer, issuerCodec, type PkiFact } from '../facts.generated.ts';
@@ -21,8 +24,10 @@ import {
   buildReplyWithWarnings,
   getAiaWarnings,
 } from './ca-certificate.ts';
-import { checkSignatureBits, type GenerateRootParams } from './ca-fields.ts';
+import { checkSignatureBits, type GenerateRootParams, getUriConstraintWarnings } from './ca-fields.ts';
 import { type ResolvedCaKey, resolveCaKey, formatPrivateKey } from './ca-key.ts';
+import { resolveKeyIdentifier } from './key-identifier.ts';
+import { getMountUrls, resolveUrls } from './load-issuer.ts';
 
 /**
  * Generates a self-signed root CA. A mount's first root becomes its default issuer. The private key is stored
@@ -43,12 +48,15 @@ export async function generateRoot(call: Call, values: GenerateRootParams): Prom
   checkIssuerAndKeyLimit(issuersPerMountMax - 1, existing);
   const key = await resolveCaKey(call, values);
   const serialBytes = generateSerial(call.random);
-  const certificate = signRootCertificate(values, { caNames, key, serialBytes, ...validity });
-  const issuerId = generateUuid(call.random);
   const serial = serialBytes.toString('hex');
+  const { commonName } = caNames.names;
+  const keyId = await resolveKeyIdentifier(call.state, { ...caNames, commonName, publicKey: key.publicKey });
+  const urls = buildRootUrls(call, serial);
+  const certificate = signRootCertificate(values, { caNames, key, keyId, serialBytes, ...urls, ...validity });
+  const issuerId = generateUuid(call.random);
   const record: Issuer = createIssuerRecord({ name: values.issuer_name, keyId: key.id, certificate });
   const notAfterSeconds = validity.notAfterMs / 1000;
-  const names = caNames.names.commonName === undefined ? [] : [caNames.names.commonName];
+  const names = commonName === undefined ? [] : [commonName];
   return {
     isSecret: key.exportedKey !== undefined,
     facts: [
@@ -67,7 +75,7 @@ export async function generateRoot(call: Call, values: GenerateRootParams): Prom
         key_name: key.name,
         serial_number: formatSerial(serial),
       },
-      [...validity.warnings, ...getAiaWarnings(call)],
+      [...validity.warnings, ...urls.warnings, ...getUriConstraintWarnings(values), ...getAiaWarnings(call)],
     ),
   };
 }
@@ -92,7 +100,21 @@ export function createIssuerRecord(parts: Pick<Issuer, 'name' | 'keyId' | 'certi
   return { ...issuerCodec.initial, leafNotAfterBehavior: 'err', mayIssue: true, ...parts };
 }
 
+/** Builds the mount's AIA and CRL extensions. As in Vault, a root gets none if a URL depends on the issuer's ID. */
+function buildRootUrls(
+  { state }: Call,
+  serial: string,
+): { urlExtensions: readonly Der[]; warnings: readonly string[] } {
+  const urls = getMountUrls(state);
+  const { isTemplated, ...lists } = urls;
+  if (isTemplated && /\{\{\s*issuer_id\s*\}\}/.test(Object.values(lists).join()))
+    return { urlExtensions: [], warnings: ['the root has no AIA or CRL URLs, because config/urls uses {{issuer_id}}'] };
+  return { urlExtensions: buildUrlExtensions(resolveUrls(state, urls, '', getCrlShard(serial))), warnings: [] };
+}
+
 interface RootParams {
+  readonly keyId: Uint8Array;
+  readonly urlExtensions: readonly Der[];
   readonly caNames: CaNames;
   readonly key: ResolvedCaKey;
   readonly serialBytes: Buffer;
@@ -102,10 +124,9 @@ interface RootParams {
 
 function signRootCertificate(
   values: GenerateRootParams,
-  { caNames, key, serialBytes, notBeforeMs, notAfterMs }: RootParams,
+  { caNames, key, keyId, urlExtensions, serialBytes, notBeforeMs, notAfterMs }: RootParams,
 ): Buffer {
   const { subject } = caNames;
-  const keyId = computeKeyIdentifier(key.publicKey);
   return writeCertificate(
     {
       serial: serialBytes,
@@ -114,25 +135,23 @@ function signRootCertificate(
       notBeforeMs,
       notAfterMs,
       spki: key.publicKey.spki,
-      extensions: [...buildCaExtensions(values, keyId, caNames), buildAuthorityKeyIdentifier(keyId)],
+      extensions: [...buildCaExtensions(values, keyId, caNames), buildAuthorityKeyIdentifier(keyId), ...urlExtensions],
     },
     key.signing,
     selectSignatureAlgorithm(key.signing.record, { bits: values.signature_bits, isPss: values.use_pss }),
   );
 }
 
-function formatCertificate(
-  certificate: Buffer,
-  key: ResolvedCaKey,
-  values: GenerateRootParams,
-): { readonly [name: string]: string } {
+function formatCertificate(certificate: Buffer, key: ResolvedCaKey, values: GenerateRootParams): JsonObject {
   const text = values.format === 'der' ? certificate.toString('base64') : encodePem('CERTIFICATE', certificate);
-  if (key.exportedKey === undefined) return { certificate: text, issuing_ca: text };
+  const keyStore = formatKeyStore([certificate], key.exportedKey, values);
+  if (key.exportedKey === undefined) return { certificate: text, issuing_ca: text, ...keyStore };
   const keyText = formatPrivateKey(key.exportedKey, values);
   return {
     certificate: values.format === 'pem_bundle' ? `${keyText}\n${text}` : text,
     issuing_ca: text,
     private_key: keyText,
     private_key_type: key.publicKey.type,
+    ...keyStore,
   };
 }

@@ -6,7 +6,7 @@ import { readKeyUsage } from '@lockstep/x509/extensions';
 import { importPrivateKey, isPrivateKey } from '@lockstep/x509/import-key';
 import { type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { type PemBlock, parsePemBlocks } from '@lockstep/x509/pem';
-import type { PublicKey } from '@lockstep/x509/public-key';
+import { isSameKey, type PublicKey } from '@lockstep/x509/public-key';
 import { aliasField } from '@lockstep/contract/canonical';
 import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { generateUuid } from '@lockstep/contract/uuid';
@@ -152,8 +152,6 @@ function getKeyUsageWarnings({ extensions, serial }: ParsedCertificate): readonl
 
 /** Returns null for an empty list, as Vault's clients expect in this response. */
 const listOrNull = (ids: readonly string[]): readonly string[] | null => (ids.length === 0 ? null : ids);
-
-export const isSameKey = (a: PublicKey, b: PublicKey): boolean => Buffer.compare(a.spki, b.spki) === 0;
 
 function resolveImportedKey(call: Call, block: PemBlock, { keys }: IssuersAndKeys): ImportedKey {
   const { key, publicKey } = importPrivateKey(block, 'pem_bundle');

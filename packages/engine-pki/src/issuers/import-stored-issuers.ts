@@ -11,13 +11,14 @@ import {
 } from '@lockstep/contract/import-route';
 import { certificatePemLengthMax } from '@lockstep/x509/limits';
 import { parsePemBlocks } from '@lockstep/x509/pem';
+import { isSameKey } from '@lockstep/x509/public-key';
 import { decodeCrlConfig } from '../apply.ts';
 import { type Issuer, issuerCodec, type PkiFact } from '../facts.generated.ts';
 import { caKeyStorageKey, crlConfigKey } from '../keys.ts';
 import { caChainLengthMax, importedCrlNumberMax, issuersPerMountMax } from '../limits.ts';
 import { requireUnusedIssuerName } from './ca-certificate.ts';
 import { createIssuerRecord } from './generate-root.ts';
-import { importKey, isSameKey, keyImportFields, parseCaCertificates } from './import-bundle.ts';
+import { importKey, keyImportFields, parseCaCertificates } from './import-bundle.ts';
 import {
   buildIssuerChain,
   buildIssuerChangeFacts,

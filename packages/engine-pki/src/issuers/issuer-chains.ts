@@ -125,7 +125,7 @@ export function findParentIssuers(
 }
 
 /** Reports whether two issuers share a subject and key, as a root and its cross-signed certificate do. */
-function hasSameSubjectAndKey(
+export function hasSameSubjectAndKey(
   { issuer: { certificate } }: IssuerEntry,
   { issuer: { certificate: other } }: IssuerEntry,
 ): boolean {

@@ -91,18 +91,39 @@ export function findIssuer(state: ReadableState, ref: string): ResolvedIssuer | 
   };
 }
 
-/** Looks up an issuer like `findIssuer`, but throws Vault's error message if it does not exist. */
+/** Looks up an issuer like `findIssuer`, but throws `not-found` if it does not exist. */
 export function requireIssuer(state: ReadableState, ref: string): ResolvedIssuer {
   const found = findIssuer(state, ref);
-  if (found !== undefined) return found;
-  const reason =
-    ref === 'default' ? 'no default issuer currently configured' : `unable to find PKI issuer for reference: ${ref}`;
-  throw new LockstepError('failed-precondition', `could not fetch the CA certificate (was one set?): ${reason}`);
+  if (found === undefined) throw createUnknownReferenceError('issuer', ref);
+  return found;
+}
+
+/** Like `requireIssuer`, for the requests to which Vault responds with status 400. */
+export function requireIssuerOfField(state: ReadableState, ref: string): ResolvedIssuer {
+  const found = findIssuer(state, ref);
+  if (found === undefined)
+    throw new LockstepError('failed-precondition', createUnknownReferenceError('issuer', ref).message);
+  return found;
+}
+
+/** Creates the error for a missing issuer or CA key. Terraform and Salt match Vault's message and its HTTP status 500. */
+export function createUnknownReferenceError(kind: 'issuer' | 'key', ref: string): LockstepError {
+  const message =
+    ref === 'default' ? `no default ${kind} currently configured` : `unable to find PKI ${kind} for reference: ${ref}`;
+  return new LockstepError('not-found', message, { subcode: 'unknown-pki-reference' });
 }
 
 /** Looks up an issuer, and throws unless it has a private key and may issue certificates. */
 export function requireSigningIssuer(state: ReadableState, ref: string): ResolvedIssuer {
-  const found = requireIssuer(state, ref);
+  const found = findIssuer(state, ref);
+  if (found === undefined) {
+    const message = `could not fetch the CA certificate (was one set?): ${createUnknownReferenceError('issuer', ref).message}`;
+    throw new LockstepError(
+      'failed-precondition',
+      message,
+      ref === 'default' ? {} : { subcode: 'unknown-pki-reference' },
+    );
+  }
   const { record } = found.issuer;
   const reason = record.keyId === '' ? 'this mount has no key for it' : 'its usage lacks issuing-certificates';
   if (record.keyId === '' || !record.mayIssue)
@@ -148,9 +169,14 @@ export function resolveIssuerUrls(
   { id, issuer }: Pick<ResolvedIssuer, 'id' | 'issuer'>,
   shard: number,
 ): StoredUrls {
+  return resolveUrls(state, issuer.record.urls ?? getMountUrls(state), id, shard);
+}
+
+/** Expands URL templates with the mount's `config/cluster`. */
+export function resolveUrls(state: ReadableState, urls: StoredUrls, issuerId: string, shard: number): StoredUrls {
   const stored = state.get(clusterConfigKey);
   const cluster = stored === undefined ? clusterAddressCodec.initial : clusterAddressCodec.decode(stored);
-  return expandUrlTemplates(issuer.record.urls ?? getMountUrls(state), { issuerId: id, cluster, shard });
+  return expandUrlTemplates(urls, { issuerId, cluster, shard });
 }
 
 export function getMountUrls(state: ReadableState): StoredUrls {

@@ -5,12 +5,12 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import { type PageRequest, slicePage } from '@lockstep/contract/list-page';
 import { derivePublicKey } from '@lockstep/x509/import-key';
-import { computeKeyIdentifier } from '@lockstep/x509/public-key';
 import type { PkiFact } from '../facts.generated.ts';
 import { issuersPerMountMax, resourceNameLengthMax } from '../limits.ts';
 import { loadIssuersAndKeys, checkIssuerAndKeyLimit } from './issuer-chains.ts';
 import { type CaKeyParams, caKeyFields } from './ca-fields.ts';
 import { loadCaKeys, checkKeyName, getDefaultKeyId, requireCaKey, createCaKey, formatPrivateKey } from './ca-key.ts';
+import { resolveKeyIdentifier } from './key-identifier.ts';
 
 export interface KeyPathParams {
   readonly key_ref: string;
@@ -33,7 +33,8 @@ export async function listKeys(call: Call, page: PageRequest): Promise<Decision<
 
 export async function readKey(call: Call, { key_ref }: KeyPathParams): Promise<Decision<PkiFact>> {
   const { id, record } = await requireCaKey(call.state, key_ref);
-  const subjectKeyId = computeKeyIdentifier(derivePublicKey(record.pkcs8, 'key')).toString('hex');
+  const publicKey = derivePublicKey(record.pkcs8, 'key');
+  const subjectKeyId = Buffer.from(await resolveKeyIdentifier(call.state, { publicKey })).toString('hex');
   return {
     reply: {
       data: {

@@ -1,4 +1,4 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import type { Call, Decision, Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { listPage, type PageRequest } from '@lockstep/contract/list-page';
@@ -6,47 +6,70 @@ import { writePkcs7Bundle } from '@lockstep/x509/pkcs12';
 import { formatSerial } from '@lockstep/x509/serials';
 import type { PkiFact } from '../facts.generated.ts';
 import { formatIsoTime } from '../iso-time.ts';
-import { decodeStoredId } from '../apply.ts';
+import { decodeCrlConfig, decodeStoredId } from '../apply.ts';
+import { replyIfModified } from '../conditional-read.ts';
 import type { IssuerPathParams } from '../certificates/issue-fields.ts';
-import { defaultIssuerStorageKey, issuerPrefix } from '../keys.ts';
+import { crlConfigKey, defaultIssuerStorageKey, issuerPrefix } from '../keys.ts';
 import { issuersPerMountMax } from '../limits.ts';
-import { type ResolvedIssuer, findIssuer, findIssuerById, createNoDefaultIssuerError } from './load-issuer.ts';
+import {
+  type ParsedIssuer,
+  type ResolvedIssuer,
+  findIssuer,
+  findIssuerById,
+  createNoDefaultIssuerError,
+  requireIssuer,
+} from './load-issuer.ts';
 import { buildDerReply, emptyCertificateReply, buildPemReply } from '../certificates/read-certificates.ts';
 
 /** Returns the default issuer's certificate in DER, or an empty response if there is none. */
 export function readCaDer(call: Call): Decision<PkiFact> {
-  const found = findIssuer(call.state, 'default');
-  return { reply: found === undefined ? emptyCertificateReply : buildDerReply(found.issuer.record.certificate) };
+  const issuer = findIssuer(call.state, 'default')?.issuer;
+  if (issuer === undefined) return { reply: emptyCertificateReply };
+  return replyIfIssuerModified(call, issuer, buildDerReply(issuer.record.certificate));
 }
 
 export function readCaPem(call: Call): Decision<PkiFact> {
-  const found = findIssuer(call.state, 'default');
-  return { reply: found === undefined ? emptyCertificateReply : buildPemReply([found.issuer.record.certificate]) };
+  const issuer = findIssuer(call.state, 'default')?.issuer;
+  if (issuer === undefined) return { reply: emptyCertificateReply };
+  return replyIfIssuerModified(call, issuer, buildPemReply(issuer.pem));
 }
 
 export function readCaChain(call: Call): Decision<PkiFact> {
-  const found = findIssuer(call.state, 'default');
-  return {
-    reply: found === undefined ? emptyCertificateReply : buildPemReply(found.issuer.chain.map(({ der }) => der)),
-  };
+  const issuer = findIssuer(call.state, 'default')?.issuer;
+  // Vault labels this PEM as it does DER.
+  return { reply: issuer === undefined ? emptyCertificateReply : buildDerReply(Buffer.from(joinChain(issuer))) };
 }
 
-/** Returns the default issuer's certificate and chain as JSON, for `cert/ca` and `cert/ca_chain`. */
+/** Returns the default issuer's certificate as JSON. */
 export function readCaJson(call: Call): Decision<PkiFact> {
   const found = findIssuer(call.state, 'default');
   if (found === undefined) throw createNoDefaultIssuerError();
-  const { issuer, id } = found;
-  return {
-    reply: {
-      data: {
-        certificate: issuer.pem,
-        ca_chain: issuer.chain.map((link) => link.pem).join('\n'),
-        revocation_time: 0,
-        revocation_time_rfc3339: '',
-        issuer_id: id,
-      },
-    },
-  };
+  return replyIfIssuerModified(call, found.issuer, { data: formatCa(found) });
+}
+
+/** Returns the default issuer's chain as JSON. As in Vault, `certificate` holds the whole chain too. */
+export function readCaChainJson(call: Call): Decision<PkiFact> {
+  const found = findIssuer(call.state, 'default');
+  if (found === undefined) throw createNoDefaultIssuerError();
+  const chain = joinChain(found.issuer);
+  return { reply: { data: { ...formatCa(found), certificate: chain, ca_chain: chain } } };
+}
+
+function formatCa({ id, issuer }: ResolvedIssuer): JsonObject {
+  return { certificate: issuer.pem, revocation_time: 0, revocation_time_rfc3339: '', issuer_id: id };
+}
+
+const joinChain = ({ chain }: ParsedIssuer): string => chain.map((link) => link.pem).join('\n');
+
+/** Formats the certificates for the `issuer/…` paths. Only there does Vault end each PEM block with a newline. */
+function formatCertificates({ pem, chain }: ParsedIssuer): JsonObject {
+  return { certificate: `${pem}\n`, ca_chain: chain.map((link) => `${link.pem}\n`) };
+}
+
+function replyIfIssuerModified(call: Call, { certificate }: ParsedIssuer, reply: Reply): Decision<PkiFact> {
+  const { changedAtMs } = decodeCrlConfig(call.state.get(crlConfigKey));
+  const modifiedMs = Math.max(changedAtMs, call.cluster.rollback().timeMs, certificate.notBeforeMs);
+  return replyIfModified(call, modifiedMs, () => reply);
 }
 
 export async function listIssuers(call: Call, page: PageRequest): Promise<Decision<PkiFact>> {
@@ -70,43 +93,31 @@ export async function listIssuers(call: Call, page: PageRequest): Promise<Decisi
 }
 
 export function readIssuer(call: Call, { issuer_ref }: Required<IssuerPathParams>): Decision<PkiFact> {
-  return { reply: { data: formatIssuer(requireIssuerOrThrowNotFound(call, issuer_ref)) } };
+  return { reply: { data: formatIssuer(requireIssuer(call.state, issuer_ref)) } };
 }
 
 /** Returns an issuer's public fields. Requires no token. */
 export function readIssuerJson(call: Call, { issuer_ref }: Required<IssuerPathParams>): Decision<PkiFact> {
-  const { id, issuer } = requireIssuerOrThrowNotFound(call, issuer_ref);
-  return {
-    reply: {
-      data: {
-        certificate: issuer.pem,
-        ca_chain: issuer.chain.map((link) => link.pem),
-        issuer_id: id,
-        issuer_name: issuer.record.name,
-      },
-    },
-  };
+  const { id, issuer } = requireIssuer(call.state, issuer_ref);
+  const data = { ...formatCertificates(issuer), issuer_id: id, issuer_name: issuer.record.name };
+  return replyIfIssuerModified(call, issuer, { data });
 }
 
 export function readIssuerDer(call: Call, { issuer_ref }: Required<IssuerPathParams>): Decision<PkiFact> {
-  return { reply: buildDerReply(requireIssuerOrThrowNotFound(call, issuer_ref).issuer.record.certificate) };
+  const { issuer } = requireIssuer(call.state, issuer_ref);
+  return replyIfIssuerModified(call, issuer, buildDerReply(issuer.record.certificate));
 }
 
 export function readIssuerPem(call: Call, { issuer_ref }: Required<IssuerPathParams>): Decision<PkiFact> {
-  return { reply: buildPemReply([requireIssuerOrThrowNotFound(call, issuer_ref).issuer.record.certificate]) };
+  const { issuer } = requireIssuer(call.state, issuer_ref);
+  return replyIfIssuerModified(call, issuer, buildPemReply(`${issuer.pem}\n`));
 }
 
 /** Returns an issuer and its chain as a PKCS #7 bundle, for use at a caIssuers URL (RFC 5280 §4.2.2.1). */
 export function readIssuerP7c(call: Call, { issuer_ref }: Required<IssuerPathParams>): Decision<PkiFact> {
-  const { issuer } = requireIssuerOrThrowNotFound(call, issuer_ref);
+  const { issuer } = requireIssuer(call.state, issuer_ref);
   const body = writePkcs7Bundle(issuer.chain.map(({ der }) => der));
   return { reply: { raw: { contentType: 'application/pkcs7-mime', body } } };
-}
-
-export function requireIssuerOrThrowNotFound(call: Call, ref: string): ResolvedIssuer {
-  const found = findIssuer(call.state, ref);
-  if (found === undefined) throw new LockstepError('not-found', '');
-  return found;
 }
 
 export function formatIssuer({ id, issuer }: Pick<ResolvedIssuer, 'id' | 'issuer'>): JsonObject {
@@ -115,8 +126,7 @@ export function formatIssuer({ id, issuer }: Pick<ResolvedIssuer, 'id' | 'issuer
     issuer_id: id,
     issuer_name: record.name,
     key_id: record.keyId,
-    certificate: issuer.pem,
-    ca_chain: issuer.chain.map((link) => link.pem),
+    ...formatCertificates(issuer),
     manual_chain: record.manualChain.length === 0 ? null : record.manualChain,
     leaf_not_after_behavior: record.leafNotAfterBehavior,
     usage: [

@@ -4,12 +4,12 @@ import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import { buildReplyWithWarnings } from './ca-certificate.ts';
 import type { Issuer, PkiFact } from '../facts.generated.ts';
 import { loadIssuersAndKeys, findParentIssuers } from './issuer-chains.ts';
-import { findIssuer, parseIssuerRecord } from './load-issuer.ts';
-import { requireIssuerOrThrowNotFound, formatIssuer } from './read-issuers.ts';
+import { findIssuer, parseIssuerRecord, requireIssuer } from './load-issuer.ts';
+import { formatIssuer } from './read-issuers.ts';
 
 /** Revokes an issuer permanently. It stops issuing, and appears in its parent's CRL if the parent is in this mount. */
 export async function revokeIssuer(call: Call, { issuer_ref }: Required<IssuerPathParams>): Promise<Decision<PkiFact>> {
-  const { id, issuer } = requireIssuerOrThrowNotFound(call, issuer_ref);
+  const { id, issuer } = requireIssuer(call.state, issuer_ref);
   const { record, certificate } = issuer;
   if (record.revokedAtMs !== undefined) return { reply: { data: formatIssuer({ id, issuer }) } };
   const { issuers } = await loadIssuersAndKeys(call.state);

@@ -3,7 +3,8 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, textField, type FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Der } from '@lockstep/x509/der';
-import { readKeyUsage } from '@lockstep/x509/extensions';
+import { DerReader } from '@lockstep/x509/der-reader';
+import { getExtensionValue, readKeyUsage } from '@lockstep/x509/extensions';
 import { countAlternativeNames } from '@lockstep/x509/general-names';
 import * as oids from '@lockstep/x509/oids';
 import { isEmptyName } from '@lockstep/x509/subject';
@@ -20,6 +21,7 @@ import {
   getWarningsForDroppedCsrFields,
 } from '../certificates/csr-contents.ts';
 import { type OutputFormatParams, type IssuerPathParams, parseRequestedNames } from '../certificates/issue-fields.ts';
+import { formatKeyStore } from '../certificates/reply-format.ts';
 import { computeIntermediateValidity } from '../certificates/validity.ts';
 import type { PkiFact } from '../facts.generated.ts';
 import { certificateStorageKey } from '../keys.ts';
@@ -30,7 +32,13 @@ import {
   getAiaWarnings,
   buildReplyWithWarnings,
 } from './ca-certificate.ts';
-import { buildNameConstraints, checkSignatureBits, caCertificateFields } from './ca-fields.ts';
+import {
+  buildNameConstraints,
+  checkSignatureBits,
+  caCertificateFields,
+  getUriConstraintWarnings,
+} from './ca-fields.ts';
+import { findKeyIdentifier } from './key-identifier.ts';
 import {
   type ResolvedIssuer,
   getIssuerUrlExtensions,
@@ -51,7 +59,7 @@ export const signIntermediateFields = {
   skid: textField({
     default: '',
     max: 128,
-    description: 'subject key identifier in hex; derived from the key by default',
+    description: 'subject key identifier in hex; by default the one that the key already has, or its SHA-1 hash',
   }),
 };
 
@@ -70,6 +78,7 @@ export async function signIntermediate(
   if (isEmptyName(caNames.subject) && countAlternativeNames(caNames.names.alternatives) === 0)
     throw fieldError('common_name', 'is required if the certificate has no other name');
   const validity = computeIntermediateValidity(call, issuer, values);
+  const keyId = await resolveSubjectKeyId(call, { csr, caNames, skid: values.skid });
   const serialBytes = generateSerial(call.random);
   const key = getIssuerSigningKey(call.state, issuer);
   const certificate = await writeCertificateOffloaded(
@@ -82,7 +91,7 @@ export async function signIntermediate(
       notAfterMs: validity.notAfterMs,
       spki: csr.publicKey.spki,
       extensions: [
-        ...buildExtensions(csr, inheritPathLength(values, issuer), caNames),
+        ...buildExtensions(csr, inheritPathLength(values, issuer), caNames, keyId),
         issuer.authorityKeyId,
         getIssuerUrlExtensions(call.state, found, serialBytes),
       ],
@@ -127,8 +136,12 @@ function inheritPathLength(values: SignIntermediateParams, { certificate }: Pars
  * Builds the extensions from the request fields. With `use_csr_values`, also copies the CSR's extensions that the
  * request fields do not set.
  */
-function buildExtensions(csr: VerifiedCsr, values: SignIntermediateParams, caNames: CaNames): readonly Der[] {
-  const keyId = resolveSubjectKeyId(csr, values.skid);
+function buildExtensions(
+  csr: VerifiedCsr,
+  values: SignIntermediateParams,
+  caNames: CaNames,
+  keyId: Uint8Array,
+): readonly Der[] {
   if (!values.use_csr_values) return buildCaExtensions(values, keyId, caNames);
   const key_usage = values.key_usage.length === 0 ? readKeyUsage(csr.extensions, 'csr') : values.key_usage;
   return [
@@ -144,6 +157,7 @@ function buildExtensions(csr: VerifiedCsr, values: SignIntermediateParams, caNam
 
 function getCsrWarnings(csr: VerifiedCsr, values: SignIntermediateParams, certificate: Buffer): readonly string[] {
   return [
+    ...getUriConstraintWarnings(values),
     ...getWarningsForDroppedCsrFields(csr, certificate, values.use_csr_values ? [oids.subjectAltName] : []),
     ...(values.use_csr_values
       ? getWarningsForIgnoredNames(parseRequestedNames(values), csr, 'use_csr_values is set')
@@ -175,18 +189,30 @@ function getCsrNames(csr: VerifiedCsr, values: SignIntermediateParams): CaNames 
   return { subject: Buffer.from(csr.subject), names: { ...names, alternatives } };
 }
 
-function resolveSubjectKeyId(csr: VerifiedCsr, skid: string): Uint8Array {
-  if (skid === '') return computeKeyIdentifier(csr.publicKey);
+async function resolveSubjectKeyId(
+  { state }: Call,
+  { csr, caNames, skid }: { readonly csr: VerifiedCsr; readonly caNames: CaNames; readonly skid: string },
+): Promise<Uint8Array> {
+  if (skid !== '') return parseKeyIdentifier(skid);
+  const { publicKey } = csr;
+  const known = await findKeyIdentifier(state, { ...caNames, commonName: caNames.names.commonName, publicKey });
+  return known ?? readRequestedKeyIdentifier(csr) ?? computeKeyIdentifier(publicKey);
+}
+
+function readRequestedKeyIdentifier({ extensions }: VerifiedCsr): Uint8Array | undefined {
+  const found = extensions.find(({ id }) => oids.subjectKeyIdentifier.equals(id));
+  const id = found === undefined ? undefined : new DerReader(getExtensionValue(found), 'csr').next(0x04).content;
+  return id !== undefined && id.length > 0 && id.length <= 32 ? id : undefined;
+}
+
+function parseKeyIdentifier(skid: string): Uint8Array {
   const hex = skid.replaceAll(/[:\s-]/g, '');
   if (!/^([0-9a-f]{2}){1,32}$/i.test(hex)) throw fieldError('skid', 'must be 1 to 32 bytes in hex');
   return Buffer.from(hex, 'hex');
 }
 
-function formatCertificate(
-  certificate: Buffer,
-  { issuer }: ResolvedIssuer,
-  { format }: Pick<OutputFormatParams, 'format'>,
-): JsonObject {
+function formatCertificate(certificate: Buffer, { issuer }: ResolvedIssuer, options: OutputFormatParams): JsonObject {
+  const { format } = options;
   const chain = issuer.chain.map((link) => link.pem);
   if (format === 'der') {
     const base64 = (der: Uint8Array): string => Buffer.from(der).toString('base64');
@@ -203,5 +229,6 @@ function formatCertificate(
     issuing_ca: issuer.pem,
     // Put the new CA's own certificate first, so that `ca_chain` is a complete chain for that CA.
     ca_chain: [own, ...chain],
+    ...formatKeyStore([certificate, ...issuer.chain.map(({ der }) => der)], undefined, options),
   };
 }

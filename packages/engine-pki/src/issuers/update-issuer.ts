@@ -8,8 +8,8 @@ import { type Issuer, issuerCodec, type PkiFact, storedUrlsCodec } from '../fact
 import { mergeUrls, urlTemplatingField, urlFields } from '../settings/urls.ts';
 import { loadIssuersAndKeys, buildIssuerChain } from './issuer-chains.ts';
 import { requireUnusedIssuerName } from './ca-certificate.ts';
-import { findIssuer, parseIssuerRecord, getIssuerSigningKey } from './load-issuer.ts';
-import { requireIssuerOrThrowNotFound, formatIssuer } from './read-issuers.ts';
+import { findIssuer, parseIssuerRecord, getIssuerSigningKey, requireIssuer } from './load-issuer.ts';
+import { formatIssuer } from './read-issuers.ts';
 
 export type IssuerUpdate = FieldValues<typeof issuerUpdateFields>;
 export const issuerUpdateFields = {
@@ -33,8 +33,15 @@ export const issuerUpdateFields = {
 
 const usages: readonly string[] = ['read-only', 'issuing-certificates', 'crl-signing', 'ocsp-signing'];
 
-type Settings = Omit<Issuer, 'keyId' | 'certificate' | 'chain' | 'revokedAtMs'>;
-const { keyId: _, certificate: __, chain: ___, revokedAtMs: ____, ...initialSettings } = issuerCodec.initial;
+type Settings = Omit<Issuer, 'keyId' | 'certificate' | 'chain' | 'revokedAtMs' | 'formerIssuerIds'>;
+const {
+  keyId: _,
+  certificate: __,
+  chain: ___,
+  revokedAtMs: ____,
+  formerIssuerIds: _____,
+  ...initialSettings
+} = issuerCodec.initial;
 const defaults: Settings = { ...initialSettings, leafNotAfterBehavior: 'err', mayIssue: true };
 
 /** Replaces an issuer's settings. Omitted fields are reset to their defaults, as in Vault. */
@@ -50,7 +57,7 @@ export async function patchIssuer(
   call: Call,
   values: IssuerUpdate & Required<IssuerPathParams>,
 ): Promise<Decision<PkiFact>> {
-  return await decideIssuerUpdate(call, values, requireIssuerOrThrowNotFound(call, values.issuer_ref).issuer.record);
+  return await decideIssuerUpdate(call, values, requireIssuer(call.state, values.issuer_ref).issuer.record);
 }
 
 async function decideIssuerUpdate(
@@ -58,7 +65,7 @@ async function decideIssuerUpdate(
   values: IssuerUpdate & Required<IssuerPathParams>,
   before: Settings,
 ): Promise<Decision<PkiFact>> {
-  const { id, issuer } = requireIssuerOrThrowNotFound(call, values.issuer_ref);
+  const { id, issuer } = requireIssuer(call.state, values.issuer_ref);
   const name = values.issuer_name ?? before.name;
   if (name !== issuer.record.name) requireUnusedIssuerName(call.state, name);
   const manual_chain = resolveChainIds(call, id, values.manual_chain);

@@ -7,8 +7,8 @@ import { getCrlSettings } from '../settings/crl-config.ts';
 import type { CrlEntryCache } from './revoked-entries.ts';
 
 export interface CrlVersion {
-  /** Sequence number of the last revocation included in the CRL. */
-  readonly lastOrdinal: number;
+  /** For each source of entries, the sequence number of its last revocation that the CRL includes. */
+  readonly lastOrdinals: readonly number[];
   /** The CRL's issue time (`thisUpdate`), in Unix seconds. It is the same on every node. */
   readonly atSeconds: number;
   /** Number of CRL configuration changes and `crl/rotate` calls so far. Each one increases the CRL number. */
@@ -21,30 +21,34 @@ export interface CrlVersion {
  * By default, the version changes with each revocation and once a minute. With `auto_rebuild`, it stays the same until
  * the grace period begins or a rebuild is forced.
  */
-export function getCompleteCrlVersion(config: CrlConfig, entries: CrlEntryCache, nowMs: number): CrlVersion {
+export function getCompleteCrlVersion(config: CrlConfig, sources: readonly CrlEntryCache[], nowMs: number): CrlVersion {
   const settings = getCrlSettings(config);
-  if (!settings.autoRebuild) return getLatestVersion(config, entries, nowMs);
+  if (!settings.autoRebuild) return getLatestVersion(config, sources, nowMs);
   const intervalSeconds = Math.max(config.expirySeconds - settings.graceSeconds, crlTimeGranularitySeconds);
-  return getVersionAt(config, entries, getLastRebuildSeconds(config, nowMs, intervalSeconds));
+  return getVersionAt(config, sources, getLastRebuildSeconds(config, nowMs, intervalSeconds));
 }
 
 /** Returns the version of the delta CRL. */
-export function getDeltaCrlVersion(config: CrlConfig, entries: CrlEntryCache, nowMs: number): CrlVersion {
+export function getDeltaCrlVersion(config: CrlConfig, sources: readonly CrlEntryCache[], nowMs: number): CrlVersion {
   const settings = getCrlSettings(config);
-  if (!settings.hasDeltas) return getLatestVersion(config, entries, nowMs);
-  return getVersionAt(config, entries, getLastRebuildSeconds(config, nowMs, settings.deltaSeconds));
+  if (!settings.hasDeltas) return getLatestVersion(config, sources, nowMs);
+  return getVersionAt(config, sources, getLastRebuildSeconds(config, nowMs, settings.deltaSeconds));
 }
 
-function getLatestVersion(config: CrlConfig, entries: CrlEntryCache, nowMs: number): CrlVersion {
+function getLatestVersion(config: CrlConfig, sources: readonly CrlEntryCache[], nowMs: number): CrlVersion {
   return {
-    lastOrdinal: entries.lastOrdinal,
+    lastOrdinals: sources.map(({ lastOrdinal }) => lastOrdinal),
     atSeconds: Math.floor(nowMs / 1000 / crlTimeGranularitySeconds) * crlTimeGranularitySeconds,
     generation: config.generation,
   };
 }
 
-function getVersionAt(config: CrlConfig, entries: CrlEntryCache, atSeconds: number): CrlVersion {
-  return { lastOrdinal: entries.getLastOrdinalAt(atSeconds), atSeconds, generation: config.generation };
+function getVersionAt(config: CrlConfig, sources: readonly CrlEntryCache[], atSeconds: number): CrlVersion {
+  return {
+    lastOrdinals: sources.map((entries) => entries.getLastOrdinalAt(atSeconds)),
+    atSeconds,
+    generation: config.generation,
+  };
 }
 
 /** Returns the time of the latest CRL rebuild, whether periodic or forced, in Unix seconds. */
@@ -59,10 +63,10 @@ function getLastRebuildSeconds({ changedAtMs }: CrlConfig, nowMs: number, interv
  * The most significant bytes hold `rollbackMs`, the time of the last snapshot restore or recovery. This keeps the
  * number increasing even if a restore lowers the revocation count.
  */
-export function encodeCrlNumber({ lastOrdinal: through, generation, atSeconds }: CrlVersion, rollbackMs: number): Der {
+export function encodeCrlNumber({ lastOrdinals, generation, atSeconds }: CrlVersion, rollbackMs: number): Der {
   const bytes = Buffer.alloc(18);
   bytes.writeUIntBE(rollbackMs, 0, 6);
-  bytes.writeBigUInt64BE(BigInt(through + generation), 6);
+  bytes.writeBigUInt64BE(BigInt(lastOrdinals.reduce((sum, ordinal) => sum + ordinal, generation)), 6);
   bytes.writeUInt32BE(Math.floor(atSeconds / crlTimeGranularitySeconds), 14);
   return integerFromBytes(bytes);
 }

@@ -30,7 +30,10 @@ export const ocspPathFields = {
 
 export async function handleOcspGet(call: Call, { req }: OcspPathParams): Promise<Decision<PkiFact>> {
   // Clients send standard, percent-encoded or URL-safe base64.
-  const base64 = req.replaceAll('-', '+').replaceAll('_', '/').replaceAll(' ', '+');
+  const base64 = restoreSlashes(req, call.from?.sentPath)
+    .replaceAll('-', '+')
+    .replaceAll('_', '/')
+    .replaceAll(' ', '+');
   for (const text of listSlashRepairs(base64)) {
     const decision = await respondToOcsp(call, Buffer.from(text, 'base64'));
     if (typeof decision.reply === 'function' || decision.reply.http === undefined) return decision;
@@ -38,9 +41,16 @@ export async function handleOcspGet(call: Call, { req }: OcspPathParams): Promis
   return await respondToOcsp(call, /^[A-Za-z0-9+/]+={0,2}$/.test(base64) ? Buffer.from(base64, 'base64') : undefined);
 }
 
+/** Returns the end of `sentPath` that routing normalized to `req`, unless its length shows that it is not base64. */
+function restoreSlashes(req: string, sentPath = ''): string {
+  const segments = sentPath.match(/[^/]+\/*/g) ?? [];
+  const sent = segments.slice(-req.split('/').length).join('');
+  return sent !== '' && sent.length % 4 !== 1 ? sent : req;
+}
+
 /**
  * Returns the candidate repairs of a base64 string that may have lost one slash. OCSP GET requests carry base64 in the
- * URL path, and path normalization removes doubled and trailing slashes.
+ * URL path, and a proxy may remove doubled and trailing slashes.
  */
 function listSlashRepairs(base64: string): readonly string[] {
   if (base64.length % 4 !== 3) return [];

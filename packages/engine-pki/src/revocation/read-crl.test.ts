@@ -60,7 +60,9 @@ describe('a CRL', () => {
     expect(pem.raw?.contentType).toBe('application/x-pem-file');
     const json = await mount.request('read', 'cert/crl');
     expect(json.data?.['certificate']).toBe(Buffer.from(pem.raw?.body ?? []).toString());
-    expect((await mount.request('read', `issuer/${id}/crl`)).data?.['crl']).toBe(json.data?.['certificate']);
+    expect((await mount.request('read', `issuer/${id}/crl`)).data?.['crl']).toBe(
+      `${getStringField(json.data ?? {}, 'certificate')}\n`,
+    );
     expect((await mount.request('read', 'crl')).raw?.contentType).toBe('application/pkix-crl');
   });
 
@@ -299,9 +301,12 @@ describe('the CA certificate', () => {
       Buffer.from((await mount.request('read', path)).raw?.body ?? []);
     const id = String(mount.root['issuer_id']);
     for (const path of ['ca', `issuer/${id}/der`]) expect((await body(path)).equals(root.raw)).toBe(true);
-    for (const path of ['ca/pem', 'ca_chain', `issuer/${id}/pem`])
-      expect((await body(path)).toString()).toBe(mount.root['certificate']);
+    const pem = getStringField(mount.root, 'certificate');
+    for (const path of ['ca/pem', 'ca_chain']) expect((await body(path)).toString()).toBe(pem);
+    expect((await body(`issuer/${id}/pem`)).toString()).toBe(`${pem}\n`);
     for (const path of ['cert/ca', 'cert/ca_chain', `issuer/${id}/json`, `issuer/${id}`, 'issuer/default'])
-      expect((await mount.request('read', path)).data?.['certificate']).toBe(mount.root['certificate']);
+      expect((await mount.request('read', path)).data?.['certificate']).toBe(
+        path.startsWith('cert') ? pem : `${pem}\n`,
+      );
   });
 });

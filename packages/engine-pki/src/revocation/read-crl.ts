@@ -2,7 +2,7 @@
 //
 // The Raft log stores individual revocations, because storing the CRL would rewrite a large value for each one. Every
 // node derives the same CRL from the replicated state. A signed CRL is cached until its content or timestamp changes.
-import type { Call, Decision } from '@lockstep/contract/engine';
+import type { Call, Decision, Reply } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { integerField } from '@lockstep/contract/fields';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
@@ -17,20 +17,21 @@ import { decodeCrlConfig } from '../apply.ts';
 import {
   type ResolvedIssuer,
   findIssuer,
-  createNoDefaultIssuerError,
   getIssuerSigningKey,
+  requireIssuer,
   resolveIssuerUrls,
 } from '../issuers/load-issuer.ts';
 import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import { emptyCertificateReply } from '../certificates/read-certificates.ts';
+import { replyIfModified } from '../conditional-read.ts';
 import { crlConfigKey, issuerStorageKey } from '../keys.ts';
-import { crlShardCount } from '../limits.ts';
+import { crlEntriesMax, crlShardCount } from '../limits.ts';
 import type { CrlConfig, PkiFact } from '../facts.generated.ts';
 import { getCrlSettings } from '../settings/crl-config.ts';
 import { getCompleteCrlVersion, getDeltaCrlVersion, type CrlVersion, encodeCrlNumber } from './crl-version.ts';
 import { getCrlAndOcspSignatureAlgorithm } from './revocation-algorithm.ts';
-import { CrlEntryCache, getRevocationCount } from './revoked-entries.ts';
-import { CrlShardCache } from './revoked-shards.ts';
+import { CrlSources } from './crl-sources.ts';
+import type { CrlEntryCache } from './revoked-entries.ts';
 
 type Kind = 'complete' | 'delta';
 /** Selects a CRL: the complete CRL, the delta CRL, or a shard by its number. */
@@ -44,54 +45,49 @@ export const shardPathFields = {
   shard: integerField({ required: true, max: crlShardCount - 1, description: 'CRL shard number' }),
 };
 
-export const createCrlDerHandler = (kind: Kind): Read => {
-  return async (call, { issuer_ref }) => {
-    const crl = await getCurrentCrl(call, kind, issuer_ref ?? 'default');
-    return crl === undefined ? { reply: emptyCertificateReply } : toDerResponse(crl);
-  };
-};
+export const createCrlDerHandler = (kind: Kind): Read => createRawCrlHandler(kind, toDerReply);
+export const createCrlPemHandler = (kind: Kind): Read => createRawCrlHandler(kind, toPemReply);
 
-export const createCrlPemHandler = (kind: Kind): Read => {
-  return async (call, { issuer_ref }) => {
-    const crl = await getCurrentCrl(call, kind, issuer_ref ?? 'default');
-    return crl === undefined ? { reply: emptyCertificateReply } : toPemResponse(crl);
+function createRawCrlHandler(kind: Kind, format: (crl: Crl, values: IssuerPathParams) => Reply): Read {
+  return async (call, values) => {
+    const { issuer_ref: ref } = values;
+    const found = ref === undefined ? findIssuer(call.state, 'default') : requireIssuer(call.state, ref);
+    if (found === undefined) return { reply: emptyCertificateReply };
+    return await readCrl(call, found, kind, (crl) => format(crl, values));
   };
-};
-
-export async function readCrlShardDer(call: Call, { issuer_ref, shard }: ShardValues): Promise<Decision<PkiFact>> {
-  return toDerResponse(await requireShardCrl(call, issuer_ref, shard));
 }
 
-export async function readCrlShardPem(call: Call, { issuer_ref, shard }: ShardValues): Promise<Decision<PkiFact>> {
-  return toPemResponse(await requireShardCrl(call, issuer_ref, shard));
+export async function readCrlShardDer(call: Call, values: ShardValues): Promise<Decision<PkiFact>> {
+  return await readCrl(call, requireIssuer(call.state, values.issuer_ref), values.shard, toDerReply);
+}
+
+export async function readCrlShardPem(call: Call, values: ShardValues): Promise<Decision<PkiFact>> {
+  return await readCrl(call, requireIssuer(call.state, values.issuer_ref), values.shard, (crl) =>
+    toPemReply(crl, values),
+  );
 }
 
 type ShardValues = Required<IssuerPathParams> & ShardPathParams;
 
-async function requireShardCrl(call: Call, ref: string, shard: number): Promise<Crl> {
-  const crl = await getCurrentCrl(call, shard, ref);
-  if (crl === undefined) throw createNoDefaultIssuerError();
-  return crl;
-}
-
-const toDerResponse = ({ der }: Crl): Decision<PkiFact> => ({
-  reply: { raw: { contentType: 'application/pkix-crl', body: der } },
-});
-const toPemResponse = (crl: Crl): Decision<PkiFact> => ({
-  reply: { raw: { contentType: 'application/x-pem-file', body: crl.pem } },
+const toDerReply = ({ der }: Crl): Reply => ({ raw: { contentType: 'application/pkix-crl', body: der } });
+/** As in Vault, PEM ends with a newline only on the `issuer/…` paths. */
+const toPemReply = ({ pem }: Crl, { issuer_ref }: IssuerPathParams): Reply => ({
+  raw: { contentType: 'application/x-pem-file', body: issuer_ref === undefined ? pem.subarray(0, -1) : pem },
 });
 
 /** A signed CRL. Its PEM form is built on first use and cached, because encoding a large CRL is slow. */
 class Crl {
   readonly der: Buffer;
+  readonly thisUpdateMs: number;
   #pem: Buffer | undefined;
 
-  constructor(der: Buffer) {
+  constructor(der: Buffer, thisUpdateMs: number) {
     this.der = der;
+    this.thisUpdateMs = thisUpdateMs;
   }
 
   get pem(): Buffer {
-    this.#pem ??= Buffer.from(encodePem('X509 CRL', this.der));
+    this.#pem ??= Buffer.from(`${encodePem('X509 CRL', this.der)}\n`);
     return this.#pem;
   }
 }
@@ -99,21 +95,20 @@ class Crl {
 /** Creates a handler that returns the default issuer's CRL as JSON, as `cert/crl` does. */
 export const createCrlJsonHandler = (kind: Kind): Read => {
   return async (call) => {
-    const crl = await getCurrentCrl(call, kind, 'default');
-    if (crl === undefined) throw createNoDefaultIssuerError();
-    const certificate = crl.pem.toString();
-    return { reply: { data: { certificate, revocation_time: 0, revocation_time_rfc3339: '', issuer_id: '' } } };
+    const found = requireIssuer(call.state, 'default');
+    return await readCrl(call, found, kind, ({ pem }) => ({
+      data: { certificate: pem.toString().trimEnd(), revocation_time: 0, revocation_time_rfc3339: '', issuer_id: '' },
+    }));
   };
 };
 
 /** Creates a handler that returns an issuer's CRL as JSON, as `issuer/:issuer_ref/crl` does. */
 export const createIssuerCrlHandler = (kind: Kind): Read => {
   return async (call, { issuer_ref = 'default' }) => {
-    const crl = await getCurrentCrl(call, kind, issuer_ref);
-    const found = findIssuer(call.state, issuer_ref);
-    if (crl === undefined || found === undefined) throw new LockstepError('not-found', '');
-    const { id, issuer } = found;
-    return { reply: { data: { crl: crl.pem.toString(), issuer_id: id, issuer_name: issuer.record.name } } };
+    const found = requireIssuer(call.state, issuer_ref);
+    return await readCrl(call, found, kind, ({ pem }) => ({
+      data: { crl: pem.toString(), issuer_id: found.id, issuer_name: found.issuer.record.name },
+    }));
   };
 };
 
@@ -124,63 +119,57 @@ export function rotateCrl(_call: Call): Decision<PkiFact> {
 
 /** A node's CRL cache for one issuer, valid until the issuer's record changes. */
 interface CrlCache {
-  readonly entries: CrlEntryCache;
-  readonly shards: CrlShardCache;
+  readonly sources: CrlSources;
   /** Latest signed CRL for each scope: complete, delta and each shard. */
   readonly last: Map<Scope, { readonly version: string; readonly crl: Promise<Crl> }>;
 }
-const createCache = (): CrlCache => ({ entries: new CrlEntryCache(), shards: new CrlShardCache(), last: new Map() });
+const createCache = (): CrlCache => ({ sources: new CrlSources(), last: new Map() });
 const getCache = memoizeParser(() => ({ kept: createCache(), rollbackMs: 0 }));
 
-async function getCurrentCrl(call: Call, scope: Scope, ref: string): Promise<Crl | undefined> {
+async function readCrl(
+  call: Call,
+  found: ResolvedIssuer,
+  scope: Scope,
+  format: (crl: Crl) => Reply,
+): Promise<Decision<PkiFact>> {
   const { state } = call;
-  const found = findIssuer(state, ref);
-  if (found === undefined && ref === 'default') return undefined;
-  const bytes = found === undefined ? undefined : state.get(issuerStorageKey(found.id));
-  if (found === undefined || bytes === undefined || found.issuer.record.keyId === '')
-    throw new LockstepError('not-found', '');
+  const bytes = state.get(issuerStorageKey(found.id));
+  assert(bytes !== undefined, 'a resolved issuer must exist');
+  if (found.issuer.record.keyId === '') throw new LockstepError('not-found', '');
   if (found.issuer.record.mayNotSignCrls)
     throw new LockstepError('failed-precondition', `issuer ${found.id} may not sign CRLs: its usage lacks crl-signing`);
   const cached = getCache(bytes);
-  const count = getRevocationCount(state, found.id);
-  const isShard = typeof scope === 'number';
   const rollbackMs = call.cluster.rollback().timeMs;
   // A snapshot restore or recovery rolls back the state and reuses revocation sequence numbers, so it invalidates the
   // cache.
-  if (
-    cached.rollbackMs !== rollbackMs ||
-    Math.max(cached.kept.entries.lastOrdinal, cached.kept.shards.lastOrdinal) > count
-  ) {
+  if (cached.rollbackMs !== rollbackMs) {
     cached.kept = createCache();
     cached.rollbackMs = rollbackMs;
   }
   const { kept: cache } = cached;
-  await (isShard ? cache.shards : cache.entries).catchUp(state, found.id, count);
-  const entries = isShard ? cache.shards.getShard(scope) : cache.entries;
-  assert(entries !== undefined, 'the shard number must be in range');
-  return await getOrSignCrl(call, found, { scope, entries, last: cache.last });
+  const sources = await cache.sources.load(state, found, typeof scope === 'number' ? scope : undefined);
+  const crl = await getOrSignCrl(call, found, { scope, sources, last: cache.last });
+  return replyIfModified(call, crl.thisUpdateMs, () => format(crl));
 }
 
 /** Returns the cached CRL or signs a new one. Concurrent readers share one signing operation. */
 function getOrSignCrl(
   call: Call,
   found: ResolvedIssuer,
-  { scope, entries, last }: Pick<CrlCache, 'entries' | 'last'> & { readonly scope: Scope },
+  { scope, sources, last }: Pick<CrlCache, 'last'> & Pick<CrlParams, 'sources'> & { readonly scope: Scope },
 ): Promise<Crl> {
   // CRL numbers include the time of the last snapshot restore.
   const rollbackMs = call.cluster.rollback().timeMs;
   const stored = decodeCrlConfig(call.state.get(crlConfigKey));
   // Treat a restore or recovery as a forced CRL rebuild, so that the CRL's thisUpdate time never decreases.
   const config = { ...stored, changedAtMs: Math.max(stored.changedAtMs, rollbackMs) };
-  const base = getCompleteCrlVersion(config, entries, call.now);
-  const delta = scope === 'delta' ? getDeltaCrlVersion(config, entries, call.now) : undefined;
+  const base = getCompleteCrlVersion(config, sources, call.now);
+  const delta = scope === 'delta' ? getDeltaCrlVersion(config, sources, call.now) : undefined;
   const distributionPoints = typeof scope === 'number' ? getShardUrls(call.state, found, scope) : [];
   const name = JSON.stringify([base, delta, distributionPoints, rollbackMs]);
   const cached = last.get(scope);
   if (cached?.version === name) return cached.crl;
-  const crl = signCrl(call.state, found, { entries, config, base, delta, distributionPoints, rollbackMs }).then(
-    (der) => new Crl(der),
-  );
+  const crl = signCrl(call.state, found, { sources, config, base, delta, distributionPoints, rollbackMs });
   last.set(scope, { version: name, crl });
   crl.catch(() => last.delete(scope));
   return crl;
@@ -202,7 +191,7 @@ function getShardUrls(state: ReadableState, found: ResolvedIssuer, shard: number
 }
 
 interface CrlParams {
-  readonly entries: CrlEntryCache;
+  readonly sources: readonly CrlEntryCache[];
   readonly config: CrlConfig;
   readonly base: CrlVersion;
   /** Version of the delta CRL; undefined for a complete CRL. */
@@ -216,28 +205,37 @@ interface CrlParams {
 async function signCrl(
   state: ReadableState,
   { issuer }: ResolvedIssuer,
-  { entries, config, base, delta, distributionPoints, rollbackMs }: CrlParams,
-): Promise<Buffer> {
+  { sources, config, base, delta, distributionPoints, rollbackMs }: CrlParams,
+): Promise<Crl> {
   const key = getIssuerSigningKey(state, issuer);
   const algorithm = getCrlAndOcspSignatureAlgorithm(issuer, key);
   const version = delta ?? base;
   const notAfterSecondsMin = version.atSeconds - config.expirySeconds;
-  const after = delta === undefined ? 0 : base.lastOrdinal;
-  const listed = entries.slice({ after, lastOrdinal: version.lastOrdinal, notAfterSecondsMin });
-  const der = getCrlSettings(config).isDisabled ? Buffer.alloc(0) : listed.der;
+  const listed = sources.map((entries, at) => {
+    const after = delta === undefined ? 0 : (base.lastOrdinals[at] ?? 0);
+    return entries.slice({ after, lastOrdinal: version.lastOrdinals[at] ?? 0, notAfterSecondsMin });
+  });
+  const { isDisabled, entriesMax = 0 } = getCrlSettings(config);
+  const included = isDisabled ? [] : listed;
+  const count = included.reduce((sum, part) => sum + part.count, 0);
+  if (count > (entriesMax || crlEntriesMax))
+    throw new LockstepError(
+      'failed-precondition',
+      `revocation list size (${count}) exceeds configured maximum (${entriesMax || crlEntriesMax}): raise max_crl_entries in config/crl, or see {{crl_shard}} in config/urls`,
+    );
   const thisUpdate = Math.max(
     version.atSeconds,
-    listed.lastRevokedAtSeconds,
+    ...listed.map((part) => part.lastRevokedAtSeconds),
     Math.floor(config.changedAtMs / 1000),
     issuer.certificate.notBeforeMs / 1000,
   );
-  entries.compactExpired(notAfterSecondsMin);
-  return await writeCrl(
+  for (const entries of sources) entries.compactExpired(notAfterSecondsMin);
+  const der = await writeCrl(
     {
       issuer: issuer.certificate.subject,
       thisUpdateMs: thisUpdate * 1000,
       nextUpdateMs: (thisUpdate + config.expirySeconds) * 1000,
-      entries: der,
+      entries: Buffer.concat(included.map((part) => part.der)),
       extensions: [
         issuer.authorityKeyId,
         buildCrlNumberExtension(encodeCrlNumber(version, rollbackMs)),
@@ -248,4 +246,5 @@ async function signCrl(
     key,
     algorithm,
   );
+  return new Crl(der, thisUpdate * 1000);
 }

@@ -103,6 +103,7 @@ export class CrlEntryCache {
    */
   slice({ after, lastOrdinal: through, notAfterSecondsMin: endingFrom }: CrlEntryRange): {
     readonly der: Buffer;
+    readonly count: number;
     readonly lastRevokedAtSeconds: number;
   } {
     const first = this.#countWhile(({ ordinal }) => ordinal <= after);
@@ -110,15 +111,16 @@ export class CrlEntryCache {
     const lastRevokedAtSeconds = end > first ? (this.#entries[end - 1]?.revokedAtSeconds ?? 0) : 0;
     let start = this.#entries[first - 1]?.end ?? 0;
     const stop = this.#entries[end - 1]?.end ?? 0;
-    if (end <= first) return { der: Buffer.alloc(0), lastRevokedAtSeconds };
+    if (end <= first) return { der: Buffer.alloc(0), count: 0, lastRevokedAtSeconds };
     // Fast path: no entry has expired, so the range is one contiguous slice.
-    if (this.#firstNotAfter >= endingFrom) return { der: this.#bytes.subarray(start, stop), lastRevokedAtSeconds };
+    if (this.#firstNotAfter >= endingFrom)
+      return { der: this.#bytes.subarray(start, stop), count: end - first, lastRevokedAtSeconds };
     const retained: Buffer[] = [];
     for (const entry of this.#entries.slice(first, end)) {
       if (entry.notAfterSeconds >= endingFrom) retained.push(this.#bytes.subarray(start, entry.end));
       start = entry.end;
     }
-    return { der: Buffer.concat(retained), lastRevokedAtSeconds };
+    return { der: Buffer.concat(retained), count: retained.length, lastRevokedAtSeconds };
   }
 
   /**

@@ -12,8 +12,7 @@ import { getCertificatePublicKey } from '@lockstep/x509/parse-certificate';
 import { decodePem, encodePem } from '@lockstep/x509/pem';
 import { parseSerial } from '@lockstep/x509/serials';
 import { findSignatureAlgorithm, verifySignature } from '@lockstep/x509/sign-der';
-import { requireIssuerOrThrowNotFound } from '../issuers/read-issuers.ts';
-import { type ResolvedIssuer, getIssuerSigningKey } from '../issuers/load-issuer.ts';
+import { type ResolvedIssuer, getIssuerSigningKey, requireIssuerOfField } from '../issuers/load-issuer.ts';
 import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import { parseTime } from '../certificates/validity.ts';
 import type { PkiFact } from '../facts.generated.ts';
@@ -65,7 +64,7 @@ export async function resignCrls(
   call: Call,
   values: ResignCrlsParams & Required<IssuerPathParams>,
 ): Promise<Decision<PkiFact>> {
-  const found = requireIssuerOrThrowNotFound(call, values.issuer_ref);
+  const found = requireIssuerOfField(call.state, values.issuer_ref);
   const entries = new Map<string, CrlEntry>();
   for (const listed of await mapYielding(values.crls, (text) => parseVerifiedEntries(text, found))) {
     for (const entry of listed) {
@@ -128,7 +127,7 @@ export async function signRevocationList(
   call: Call,
   values: SignCrlParams & Required<IssuerPathParams>,
 ): Promise<Decision<PkiFact>> {
-  const found = requireIssuerOrThrowNotFound(call, values.issuer_ref);
+  const found = requireIssuerOfField(call.state, values.issuer_ref);
   const entries = await mapYielding(values.revoked_certs.entries(), ([index, entry]) => {
     const { serial_number: serial, revocation_time: at } = entry;
     const label = (field: string): string => `${field} from entry ${index}`;
@@ -176,6 +175,6 @@ async function signCrl(
     getCrlAndOcspSignatureAlgorithm(issuer, key),
   );
   return {
-    reply: { data: { crl: values.format === 'der' ? crl.toString('base64') : encodePem('X509 CRL', crl) } },
+    reply: { data: { crl: values.format === 'der' ? crl.toString('base64') : `${encodePem('X509 CRL', crl)}\n` } },
   };
 }

@@ -80,6 +80,12 @@ export const roleFields: { readonly [K in keyof Role]: FieldSpec<Role[K]> } = {
   ext_key_usage_oids: list('extended key usages by object identifier'),
   use_csr_common_name: onByDefault("use the CSR's common name instead of the request's"),
   use_csr_sans: onByDefault("use the CSR's SANs instead of the request's"),
+  serial_number_source: textField({
+    default: 'json-csr',
+    oneOf: ['json-csr', 'json'],
+    description:
+      "source of the subject's serialNumber: json-csr (the request, or else the CSR) or json (the request only)",
+  }),
   ou: list('organizational units of the subject'),
   organization: list('organizations of the subject'),
   country: list('countries of the subject'),

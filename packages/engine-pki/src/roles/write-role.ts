@@ -1,5 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
 import { resolveKeySpec } from '@lockstep/x509/generate-key';
 import { allowedSignatureHashBits } from '@lockstep/x509/sign-der';
@@ -50,7 +51,9 @@ function pickProvidedFields(values: { readonly [name: string]: unknown }): Parti
   );
 }
 
-function saveRole({ state }: Call, name: string, request: Role): Decision<PkiFact> {
+function saveRole(call: Call, name: string, request: Role): Decision<PkiFact> {
+  const { state } = call;
+  if (request.serial_number_source === 'json') requireFactVersion(call, 6, 'serial_number_source');
   // `no_store` turns off `generate_lease`, because revoking a lease requires the stored certificate.
   const role = { ...checkRole(normalizeRole(request)), generate_lease: request.generate_lease && !request.no_store };
   const warnings = [
@@ -81,6 +84,8 @@ function normalizeRole(role: Role): Role {
   return {
     ...role,
     issuer_ref: role.issuer_ref === '' ? roleFields.issuer_ref.initial : role.issuer_ref,
+    // The default is stored as empty, so that nodes of fact version 5 store the same record.
+    serial_number_source: role.serial_number_source === 'json' ? 'json' : '',
     cn_validations: forms.length === 0 ? roleFields.cn_validations.initial : forms,
   };
 }
@@ -126,6 +131,7 @@ export function formatRole(role: Role): JsonObject {
   return {
     ...role,
     allow_token_displayname: false,
+    serial_number_source: role.serial_number_source || 'json-csr',
     // Roles stored before this field existed have an empty value.
     not_before_bound: role.not_before_bound === '' ? 'permit' : role.not_before_bound,
   };

@@ -4,8 +4,8 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, textField, type FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { decodeStoredId } from '../apply.ts';
-import { getDefaultKeyId, requireCaKey } from '../issuers/ca-key.ts';
-import { getMountUrls, requireIssuer } from '../issuers/load-issuer.ts';
+import { getDefaultKeyId, requireCaKeyOfField } from '../issuers/ca-key.ts';
+import { getMountUrls, requireIssuerOfField } from '../issuers/load-issuer.ts';
 import { clusterConfigKey, defaultIssuerStorageKey, defaultFollowsLatestIssuerStorageKey } from '../keys.ts';
 import { resourceNameLengthMax, uriLengthMax } from '../limits.ts';
 import { type ClusterAddress, clusterAddressCodec, type PkiFact, type StoredUrls } from '../facts.generated.ts';
@@ -48,7 +48,7 @@ export function replaceRoot(call: Call, values: ReplaceRootParams): Decision<Pki
 }
 
 function setDefaultIssuer(call: Call, ref: string, follows: boolean | undefined): Decision<PkiFact> {
-  const { id, issuer } = requireIssuer(call.state, ref);
+  const { id, issuer } = requireIssuerOfField(call.state, ref);
   const data = formatIssuersConfig(call, id);
   const warning = `the issuer ${id} has no key in this mount: nothing can be issued by default`;
   return {
@@ -73,7 +73,7 @@ export function readKeysConfig(call: Call): Decision<PkiFact> {
 }
 
 export async function writeKeysConfig(call: Call, values: KeysConfig): Promise<Decision<PkiFact>> {
-  const { id } = await requireCaKey(call.state, values.default);
+  const { id } = await requireCaKeyOfField(call.state, values.default);
   return { facts: [{ type: 'defaultKeySet', keyId: id }], reply: { data: { default: id } } };
 }
 

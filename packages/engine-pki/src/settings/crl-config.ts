@@ -1,11 +1,13 @@
 // Handlers for `config/crl`, which configures CRLs and OCSP.
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, durationField, type FieldValues } from '@lockstep/contract/fields';
+import { booleanField, durationField, integerField, type FieldValues } from '@lockstep/contract/fields';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
 import { decodeCrlConfig } from '../apply.ts';
 import { crlConfigKey } from '../keys.ts';
 import {
+  crlEntriesMax,
   crlTimeGranularitySeconds,
   crlExpirySecondsDefault,
   crlExpirySecondsMin,
@@ -40,6 +42,11 @@ export const crlConfigFields = {
     creationDefault: { value: deltaCrlIntervalSecondsDefault },
   }),
   allow_expired_cert_revocation: booleanField({ description: 'allow revocation of expired certificates' }),
+  max_crl_entries: integerField({
+    min: -1,
+    description: 'number of entries beyond which reading a CRL fails; -1 leaves only the built-in limit',
+    creationDefault: { value: crlEntriesMax },
+  }),
 };
 
 export function readCrlConfig(call: Call): Decision<PkiFact> {
@@ -58,6 +65,7 @@ export function writeCrlConfig(call: Call, values: CrlConfigParams): Decision<Pk
     hasDeltas: values.enable_delta ?? old.hasDeltas,
     deltaSeconds: values.delta_rebuild_interval ?? old.deltaSeconds,
     allowsExpiredRevocation: values.allow_expired_cert_revocation ?? old.allowsExpiredRevocation,
+    entriesMax: resolveEntriesMax(call, values.max_crl_entries, old.entriesMax),
   };
   const expirySeconds = values.expiry ?? before.expirySeconds;
   checkSettings(expirySeconds, settings);
@@ -65,6 +73,14 @@ export function writeCrlConfig(call: Call, values: CrlConfigParams): Decision<Pk
     facts: [{ type: 'crlConfigured', expirySeconds, settings }],
     reply: { data: formatCrlConfig({ ...before, expirySeconds, settings }) },
   };
+}
+
+/** As in Vault, 0 keeps the limit. */
+function resolveEntriesMax(call: Call, requested: number | undefined, before: number | undefined): number | undefined {
+  if (requested === undefined || requested === 0) return before;
+  if (requested === crlEntriesMax) return undefined;
+  requireFactVersion(call, 6, 'max_crl_entries');
+  return Math.max(requested, 0);
 }
 
 function checkSettings(expirySeconds: number, settings: CrlSettings): void {
@@ -99,6 +115,7 @@ export function getCrlSettings({ settings }: Pick<CrlConfig, 'settings'>): CrlSe
       hasDeltas: false,
       deltaSeconds: deltaCrlIntervalSecondsDefault,
       allowsExpiredRevocation: false,
+      entriesMax: undefined,
     }
   );
 }
@@ -116,6 +133,7 @@ function formatCrlConfig(config: CrlConfig): JsonObject {
     enable_delta: settings.hasDeltas,
     delta_rebuild_interval: formatShortDuration(settings.deltaSeconds),
     allow_expired_cert_revocation: settings.allowsExpiredRevocation,
+    max_crl_entries: settings.entriesMax === 0 ? -1 : (settings.entriesMax ?? crlEntriesMax),
   };
 }
 

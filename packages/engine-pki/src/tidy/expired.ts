@@ -2,7 +2,8 @@
 import type { Call } from '@lockstep/contract/engine';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { decodeCrlConfig } from '../apply.ts';
-import { loadIssuersAndKeys, buildIssuerChangeFacts } from '../issuers/issuer-chains.ts';
+import { buildIssuerDeletionFacts } from '../issuers/delete-issuers.ts';
+import { loadIssuersAndKeys } from '../issuers/issuer-chains.ts';
 import { findIssuer } from '../issuers/load-issuer.ts';
 import { accountPrefix } from '../acme/keys.ts';
 import {
@@ -91,12 +92,5 @@ export async function deleteExpiredIssuers(
   const cutoffMs = call.now - work.issuerSafetySeconds * 1000;
   const expired = issuers.filter(({ id, issuer }) => id !== defaultId && issuer.certificate.notAfterMs < cutoffMs);
   if (expired.length === 0) return { facts: [], count: 0 };
-  const rest = issuers.filter((issuer) => !expired.includes(issuer));
-  return {
-    facts: [
-      ...expired.map(({ id }): PkiFact => ({ type: 'issuerDeleted', issuerId: id })),
-      ...(await buildIssuerChangeFacts(rest, [])),
-    ],
-    count: expired.length,
-  };
+  return { facts: await buildIssuerDeletionFacts(call, issuers, expired), count: expired.length };
 }

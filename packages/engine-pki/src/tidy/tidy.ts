@@ -17,6 +17,7 @@ import {
   type TidyOptions,
 } from '../facts.generated.ts';
 import { deleteExpiredIssuers, scanExpiredRecords } from './expired.ts';
+import { formatStoredOnlySettings, mergeStoredOnlySettings, storedOnlyTidyFields } from './stored-only-settings.ts';
 import {
   isAnyTidyOperationEnabled,
   missingTidyOperationHint,
@@ -60,7 +61,12 @@ function getLastRun(state: ReadableState): TidyRun | undefined {
 function getAutoTidySettings(state: ReadableState): AutoTidy {
   const stored = state.get(autoTidyKey);
   return stored === undefined
-    ? { isEnabled: false, intervalSeconds: tidyIntervalSecondsDefault, options: defaultTidyOptions }
+    ? {
+        isEnabled: false,
+        intervalSeconds: tidyIntervalSecondsDefault,
+        options: defaultTidyOptions,
+        storedOnly: undefined,
+      }
     : autoTidyCodec.decode(stored);
 }
 
@@ -139,10 +145,7 @@ export const autoTidyFields = {
     description: 'interval between the end of one tidy and the start of the next',
     creationDefault: { value: tidyIntervalSecondsDefault },
   }),
-  maintain_stored_certificate_counts: booleanField({ description: 'ignored: counts are always maintained' }),
-  publish_stored_certificate_count_metrics: booleanField({
-    description: 'ignored: count metrics are always published',
-  }),
+  ...storedOnlyTidyFields,
 };
 
 export function readAutoTidy(call: Call): Decision<PkiFact> {
@@ -152,14 +155,17 @@ export function readAutoTidy(call: Call): Decision<PkiFact> {
 export function writeAutoTidy(call: Call, values: AutoTidyParams): Decision<PkiFact> {
   const before = getAutoTidySettings(call.state);
   const work = mergeTidyOptions(before.options ?? defaultTidyOptions, values);
+  const storedOnly = mergeStoredOnlySettings(values, before.storedOnly);
   const settings: AutoTidy = {
     isEnabled: values.enabled ?? before.isEnabled,
     intervalSeconds: values.interval_duration ?? before.intervalSeconds,
     options: work,
+    storedOnly: call.factVersion >= 6 ? storedOnly : undefined,
   };
   if (settings.intervalSeconds < tidyIntervalSecondsMin)
     throw new LockstepError('invalid-input', `interval_duration must be at least ${tidyIntervalSecondsMin}s`);
-  if (settings.isEnabled && !isAnyTidyOperationEnabled(work))
+  const hasOperation = isAnyTidyOperationEnabled(work) || storedOnly.flags.some((name) => name.startsWith('tidy_'));
+  if (settings.isEnabled && !hasOperation)
     throw new LockstepError(
       'invalid-input',
       `Auto-tidy enabled but no tidy operations were requested. ${missingTidyOperationHint}`,
@@ -167,12 +173,11 @@ export function writeAutoTidy(call: Call, values: AutoTidyParams): Decision<PkiF
   return { facts: [{ type: 'autoTidyConfigured', settings }], reply: { data: formatAutoTidy(settings) } };
 }
 
-function formatAutoTidy({ isEnabled, intervalSeconds, options: work }: AutoTidy): JsonObject {
+function formatAutoTidy({ isEnabled, intervalSeconds, options: work, storedOnly }: AutoTidy): JsonObject {
   return {
     ...formatTidyOptions(work ?? defaultTidyOptions),
     enabled: isEnabled,
     interval_duration: intervalSeconds,
-    maintain_stored_certificate_counts: false,
-    publish_stored_certificate_count_metrics: false,
+    ...formatStoredOnlySettings(storedOnly),
   };
 }

@@ -2,7 +2,8 @@ import { readCounter } from '@lockstep/contract/counter';
 import type { Call } from '@lockstep/contract/engine';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { accountPrefix, accountLastUsedStorageKey, ordersByAccountPrefix } from '../acme/keys.ts';
-import { acmeTtlSecondsMax } from '../acme/limits.ts';
+import { getAcmeConfig, getAcmeMaxTtlSeconds } from '../acme/acme-config.ts';
+import { acmeMaxTtlSecondsDefault } from '../acme/limits.ts';
 import { acmeAccountCodec, type TidyOptions } from '../facts.generated.ts';
 
 /**
@@ -17,13 +18,14 @@ export async function findUnusedAcmeAccounts(
   const keys = await state.keys({ prefix: accountPrefix, from, limit: pageSize });
   const accounts: string[] = [];
   const scanned = ignoreConflicts(state, 'accounts that are in use must not delay the scan');
+  const lifetimeMs = Math.max(getAcmeMaxTtlSeconds(getAcmeConfig(state)), acmeMaxTtlSecondsDefault) * 1000;
   for (const key of keys) {
     const id = key.slice(accountPrefix.length);
     const stored = scanned.get(key);
     const used = scanned.get(accountLastUsedStorageKey(id));
     if (stored === undefined) continue;
     const unusedSinceMs =
-      used === undefined ? acmeAccountCodec.decode(stored).createdMs : readCounter(used) + acmeTtlSecondsMax * 1000;
+      used === undefined ? acmeAccountCodec.decode(stored).createdMs : readCounter(used) + lifetimeMs;
     const isOld = unusedSinceMs + acmeSafetySeconds * 1000 < now;
     if (!isOld) continue;
     // An account that gets a certificate before the commit is kept.

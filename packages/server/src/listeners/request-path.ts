@@ -9,10 +9,14 @@ import { requestPathBytesMax, requestPathSegmentsMax } from '../limits.ts';
  * @param target - The raw request target. Do not parse it with `URL` first, which would hide `.` and `..` segments.
  */
 export function parseRequestPath(target: string): string | undefined {
-  if (!target.startsWith('/v1/')) return undefined;
+  return target.startsWith('/v1/') ? normalizeRequestPath(decodeRequestPath(target)) : undefined;
+}
+
+/** Returns the percent-decoded path of a request target that starts with `/v1/`, without validating it. */
+export function decodeRequestPath(target: string): string {
   const query = target.indexOf('?');
   const raw = query < 0 ? target.slice(4) : target.slice(4, query);
-  return normalizeRequestPath(raw.includes('%') ? decodePath(raw) : raw);
+  return raw.includes('%') ? decodePath(raw) : raw;
 }
 
 function decodePath(raw: string): string {

@@ -12,6 +12,8 @@ export interface ApiRequest {
   readonly operation: Operation;
   /** Decoded and validated path, without the `/v1/` prefix or a trailing slash, such as `pki/issue/web`. */
   readonly path: string;
+  /** The decoded HTTP path, if `path` lacks some of its slashes. */
+  readonly sentPath?: string | undefined;
   /**
    * The body's fields, or the query parameters for `read`, `list` and `delete`. A number that a double would round is a
    * string here.

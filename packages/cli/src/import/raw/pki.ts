@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { listNames, type MigrationContext, reportUnenforcedRestriction } from '../migration.ts';
+import { listNames } from '../migration.ts';
 import { getStringField } from '../migration-client.ts';
 import { writeObjectToTarget } from '../objects.ts';
 import {
@@ -30,7 +30,6 @@ export function createPkiImporter(mount: RawMount): RawImporter {
       createAcmeCollection(mount),
       createCertificateCollection(mount),
     ],
-    checkSwitch: (migration) => reportSharedCrls(migration, mount),
   };
 }
 
@@ -131,16 +130,4 @@ function createAcmeCollection(mount: RawMount): RawCollection {
       };
     },
   };
-}
-
-/** Vault has one CRL for all issuers with the same subject and key. Lockstep has one for each issuer. */
-async function reportSharedCrls(migration: MigrationContext, mount: RawMount): Promise<void> {
-  const crlIdsByIssuer = (await mount.storage.read('crls/config'))?.object('issuer_id_crl_map').json ?? {};
-  const crlIds = (await listNames(mount.from, `${mount.path}issuers`)).flatMap((id) => crlIdsByIssuer[id] ?? []);
-  if (new Set(crlIds).size === crlIds.length || (await mount.storage.list('revoked/')).length === 0) return;
-  reportUnenforcedRestriction(
-    migration,
-    `${mount.path}crl`,
-    'several issuers share a CRL; here a revocation is listed by only one of them, the default issuer if possible',
-  );
 }

@@ -16,7 +16,9 @@ export async function wrapReplyIfRequested(
     throw new LockstepError('invalid-input', 'endpoint requires response wrapping to be used: send X-Vault-Wrap-TTL');
   const isEmpty = reply.data === undefined && reply.auth === undefined;
   if (ttlSeconds === undefined || isEmpty || reply.wrapped !== undefined) return reply;
-  const terms = { path: request.path, ttlSeconds, isPublic: isPublicReply(admitted, reply) };
+  // Vault's path of a list ends with a slash.
+  const path = request.operation === 'list' || request.operation === 'scan' ? `${request.path}/` : request.path;
+  const terms = { path, ttlSeconds, isPublic: isPublicReply(admitted, reply) };
   for (let attempt = 1; ; attempt++) {
     const { wrapped, ...changes } = buildWrappingToken(host, admitted, reply, terms);
     try {

@@ -13,7 +13,7 @@ import {
 } from '../limits.ts';
 import type { RequestOrigin } from '../proxy/forwarded-headers.ts';
 import { parseQuery } from '../query.ts';
-import { parseRequestPath } from '../request-path.ts';
+import { decodeRequestPath, parseRequestPath } from '../request-path.ts';
 import { getClientCertificateChain } from './client-chain.ts';
 import { getRequestMethod, getNetworkSocket } from './list-verb.ts';
 import { requestPathBytesMax } from '../../limits.ts';
@@ -57,6 +57,7 @@ export function parseRequestHead(request: IncomingMessage, origin: RequestOrigin
     known: {
       operation,
       path,
+      sentPath: /\/\/|\/$|%2f/i.test(target) ? decodeRequestPath(target) : undefined,
       token: parseClientToken(header(request, 'x-vault-token'), request.headers.authorization),
       remoteAddress: origin.address,
       clientCertificate: () => getChain()[0],

@@ -169,10 +169,18 @@ function buildOrigin({
   clientCertificate,
   clientIntermediates: clientAuthorities,
   requestId,
+  sentPath,
+  transport,
+  headerValues,
 }: ApiRequest): RequestNetworkOrigin {
   return {
     address: remoteAddress,
     requestId,
+    sentPath,
+    get modifiedSinceMs() {
+      const [date = ''] = transport === 'http' ? (headerValues?.('if-modified-since') ?? []) : [];
+      return /^\w{3}, \d\d \w{3} \d{4} [\d:]{8} (?:GMT|UTC)$/.test(date) ? Date.parse(date) || undefined : undefined;
+    },
     get certificate() {
       return clientCertificate?.();
     },

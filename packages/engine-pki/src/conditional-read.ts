@@ -1,0 +1,35 @@
+// `If-Modified-Since` for CRLs and CA certificates (RFC 9110 §13.1.3).
+import type { Call, Decision, Reply } from '@lockstep/contract/engine';
+import type { PkiFact } from './facts.generated.ts';
+
+/** Returns the reply with `Last-Modified`, or status 304 if the client's copy is newer than `modifiedMs`. */
+export function replyIfModified(call: Call, modifiedMs: number, buildReply: () => Reply): Decision<PkiFact> {
+  // An HTTP date has whole seconds, and another change can follow within one. So only a later second is proof of a
+  // current copy, and the header names that second once it has begun.
+  const nextSecondMs = Math.floor(modifiedMs / 1000) * 1000 + 1000;
+  const headers = { 'Last-Modified': new Date(Math.min(nextSecondMs, call.now)).toUTCString() };
+  const isCurrent = (call.from?.modifiedSinceMs ?? 0) >= nextSecondMs;
+  const reply = isCurrent ? { raw: { contentType: 'text/plain', body: Buffer.alloc(0) } } : buildReply();
+  return { reply: { ...reply, http: { status: isCurrent ? 304 : 200, headers } } };
+}
+
+/** Facts that can change a CRL or a CA certificate, and leave no time of their own in the state. */
+const undatedChanges: ReadonlySet<PkiFact['type']> = new Set([
+  'issuerAdded',
+  'issuerUpdated',
+  'issuerDeleted',
+  'defaultIssuerSet',
+  'revocationImported',
+]);
+
+/** Rotates the CRLs with each change of the issuers, as Vault does. The rotation records the time of the change. */
+export function withCrlRotation<Values>(
+  handle: (call: Call, values: Values) => Decision<PkiFact> | Promise<Decision<PkiFact>>,
+): (call: Call, values: Values) => Promise<Decision<PkiFact>> {
+  return async (call, values) => {
+    const decision = await handle(call, values);
+    const { facts = [] } = decision;
+    const isChange = facts.some(({ type }) => undatedChanges.has(type));
+    return isChange ? { ...decision, facts: [...facts, { type: 'crlRotated' }] } : decision;
+  };
+}
