@@ -2,6 +2,7 @@
 import { parseArgs } from 'node:util';
 import { BenchmarkArgs, UsageError } from '../../support/benchmark-args.ts';
 import { type ScenarioCheckOptions, checkScenario } from './check-scenario.ts';
+import { comparePkiResponses } from './pki-responses.ts';
 import { createProbeSecretsRequests } from './probes.ts';
 import { reintroducedBugPatches } from './reverted-fixes.ts';
 import type { Scenario } from './scenario.ts';
@@ -31,13 +32,13 @@ const scenarios = [
   namespaceTokensScenario,
   namespaceLocksScenario,
 ];
-const scenarioNames = scenarios.map(({ name }) => name);
+const scenarioNames = [...scenarios.map(({ name }) => name), 'pki'];
 const defaultRuns = 20;
 
 const usage = `usage: npm run test:system -- differential [options]
 
 Sends generated request sequences to Lockstep and to OpenBao (\`bao\` on the PATH).
-Fails if Lockstep allows a request that OpenBao denies.
+Fails if Lockstep allows a request that OpenBao denies, or if their PKI responses differ.
 
   --seed N         seed of the generator; by default a new one, which is printed
   --runs ${defaultRuns}        sequences per scenario
@@ -84,8 +85,12 @@ try {
   } as const;
   const selected = scenarios.filter(({ name }) => names.includes(name));
   console.log(`seed ${options.seed}`);
-  const failed = await withServers(nodeArguments, async (servers) => await runScenarios(servers, selected, options));
-  console.log(`${selected.length - failed} passed, ${failed} failed`);
+  const failed = await withServers(
+    nodeArguments,
+    async (servers) =>
+      (await runScenarios(servers, selected, options)) + (names.includes('pki') ? await runPkiComparison(servers) : 0),
+  );
+  console.log(`${new Set(names).size - failed} passed, ${failed} failed`);
   process.exitCode = failed === 0 ? 0 : 1;
 } catch (error) {
   const isParseError = error instanceof TypeError && 'code' in error && String(error.code).startsWith('ERR_PARSE_ARGS');
@@ -118,4 +123,14 @@ async function runScenarios(
     console.log(`  Reproduce with --seed ${options.seed} --runs ${options.runs} --scenario ${scenario.name}`);
   }
   return failed;
+}
+
+/** Prints the differences between the servers' PKI responses. Returns 1 if there are any, and otherwise 0. */
+async function runPkiComparison(servers: DifferentialTestServers): Promise<number> {
+  const startedMs = performance.now();
+  const { failures, requests } = await comparePkiResponses(servers);
+  const seconds = ((performance.now() - startedMs) / 1000).toFixed(1);
+  console.log(`${failures.length === 0 ? 'ok  ' : 'FAIL'} pki: ${requests} requests compared in ${seconds} s`);
+  for (const failure of failures) console.log(`  ${failure}`);
+  return Math.min(failures.length, 1);
 }
