@@ -72,4 +72,5 @@ export const clientSuites: readonly ClientSuite[] = [
     command: nodeCommand('opentofu.mjs', join(clientInstallDirectory, openTofuInstallation.name)),
   },
   { ...goClient('external-secrets'), isQuick: false },
+  { ...goClient('step-ca'), isQuick: false },
 ];
