@@ -23,7 +23,7 @@ export const restoreSpaceTimeoutMs = 20_000;
 export const restorePruneIntervalMs = 60_000;
 
 /** Failed downloads of a restore file from all peers, after which a node fetches a peer's restored state instead. */
-export const restoreDownloadRoundsMax = 5;
+export const restoreDownloadRoundsMax = 3;
 
 /** Timeout for replicating a restore file to a quorum. A gigabyte takes minutes over a slow link. */
 export const restoreReplicationTimeoutMs: number = 20 * 60_000;
