@@ -35,6 +35,7 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
     'test/integration/recovery',
     'test/integration/request/durable-settings.test.ts',
     'test/integration/seals/ceremonies.test.ts',
+    'test/integration/snapshots/restore-space.test.ts',
     'test/integration/snapshots/restored-cluster.test.ts',
     'test/integration/upgrade/two-builds.test.ts',
     'test/integration/workers',

@@ -4,6 +4,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
+import { restoreAcrossBuilds } from './restore-across-builds.ts';
 import { runUpgrade } from './run-upgrade.ts';
 import { transferSnapshots } from './transfer-snapshots.ts';
 
@@ -47,6 +48,7 @@ try {
   const oldProgram = installBuild(revision, join(folder.path, 'old'));
   await transferSnapshots(oldProgram, report);
   await runUpgrade({ oldProgram, directory: join(folder.path, 'cluster'), report });
+  await restoreAcrossBuilds({ oldProgram, directory: join(folder.path, 'restores'), report });
   folder.remove();
 } catch (error) {
   folder.keep();

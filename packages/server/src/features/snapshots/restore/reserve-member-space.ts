@@ -1,11 +1,15 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
+import type { MemberStatusReport } from '@lockstep/core/members/member-reports';
 import type { NodeStatusWithMetrics } from '@lockstep/core/node';
 import type { SnapshotDownloader } from '@lockstep/core/peers/snapshot-transfer';
 import { listMemberIds } from '@lockstep/core/raft/membership';
 import { formatMebibytes } from '../../../disk/disk-errors.ts';
 import { restoreCopiesOfOlderBuild, restoreSpaceTimeoutMs } from './limits.ts';
 import { formatRestoreResource, spaceGranted } from './restore-resource.ts';
+
+/** First fact version whose builds answer requests for space. */
+const spaceRequestFactVersion = 6;
 
 export interface MemberSpaceOptions {
   readonly status: Pick<NodeStatusWithMetrics, 'id' | 'membership' | 'members' | 'reports'>;
@@ -62,13 +66,9 @@ function requestSpace(
   });
 }
 
-/** Judges a member that cannot reserve space by the free space that it last reported. */
-function judgeReport(
-  report: { readonly freeBytes: number; readonly stopBytes: number } | undefined,
-  fileBytes: number,
-): string {
-  // A node that does not measure its disk reports zeros.
-  if (report === undefined || report.stopBytes === 0) return spaceGranted;
+/** Judges a member that gave no response. An older build cannot reserve space, so its last report decides. */
+function judgeReport(report: MemberStatusReport | undefined, fileBytes: number): string {
+  if (report === undefined || report.build.supportedVersion >= spaceRequestFactVersion) return spaceGranted;
   const neededBytes = restoreCopiesOfOlderBuild * fileBytes + report.stopBytes;
   if (report.freeBytes >= neededBytes) return spaceGranted;
   return `the restore needs ${formatMebibytes(neededBytes)} of disk space, and the node has ${formatMebibytes(report.freeBytes)} free; free space on its volume, or enlarge the volume`;

@@ -1,0 +1,87 @@
+import assert from 'node:assert/strict';
+import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+
+/** Together the secrets need several entries of an archive. */
+const secretCount = 8;
+const filler = 'x'.repeat(300_000);
+
+/** Checks that a snapshot from the middle of an upgrade can be restored by both builds, and a later one by neither. */
+export async function restoreAcrossBuilds(options: {
+  readonly oldProgram: string;
+  readonly directory: string;
+  readonly report: (line: string) => void;
+}): Promise<void> {
+  const { oldProgram, directory, report } = options;
+  const config = { directory, nodes: 2, basePort: nextBasePort(), plainHttp: true };
+  const cluster = await DevCluster.start(config, { report, program: oldProgram });
+  try {
+    const [first, second] = cluster.nodes;
+    assert(first !== undefined && second !== undefined);
+    for (let i = 0; i < secretCount; i++) await write(cluster, `filler/${i}`, filler);
+    await write(cluster, 'a', 'saved');
+    const savedByOld = await save(cluster, first);
+    await restart(cluster, first, undefined);
+    const savedByNew = await save(cluster, first);
+    for (const leader of [second, first]) {
+      await makeLeader(cluster, leader);
+      for (const file of [savedByNew, savedByOld]) await restore(cluster, file);
+    }
+    report('a cluster of both builds restored the snapshots of both, under a leader of each');
+    const refusal = await upload(cluster, await saveAtNewestVersion(`${directory}-new`), '-force');
+    assert.match(await refusal.text(), /run an older version: node-2;/);
+    await restart(cluster, first, oldProgram);
+    await restore(cluster, savedByNew);
+    report('a reverted cluster restored a snapshot of the new build');
+  } finally {
+    await cluster.stop();
+  }
+}
+
+async function saveAtNewestVersion(directory: string): Promise<ArrayBuffer> {
+  const config = { directory, nodes: 1, basePort: nextBasePort(), plainHttp: true };
+  const cluster = await DevCluster.start(config, { report: () => undefined });
+  try {
+    return await save(cluster, await cluster.waitForLeader());
+  } finally {
+    await cluster.stop();
+  }
+}
+
+async function restart(cluster: DevCluster, node: DevNode, program: string | undefined): Promise<void> {
+  await node.process.stop();
+  node.process.start({ program });
+  for (const member of cluster.nodes) await cluster.waitUntilReady(member);
+}
+
+async function makeLeader(cluster: DevCluster, node: DevNode): Promise<void> {
+  for (let leader = await cluster.waitForLeader(); leader !== node; leader = await cluster.waitForLeader())
+    assert.equal((await cluster.call(leader, 'POST', 'sys/step-down', {})).status, 204);
+}
+
+async function write(cluster: DevCluster, path: string, value: string): Promise<void> {
+  const leader = await cluster.waitForLeader();
+  assert.equal((await cluster.call(leader, 'POST', `secret/data/${path}`, { data: { value } })).status, 200);
+}
+
+async function save(cluster: DevCluster, node: DevNode): Promise<ArrayBuffer> {
+  const headers = { 'X-Vault-Token': cluster.rootToken };
+  const response = await fetch(`${node.http}/v1/sys/storage/raft/snapshot`, { headers });
+  assert.equal(response.status, 200);
+  return await response.arrayBuffer();
+}
+
+async function upload(cluster: DevCluster, body: ArrayBuffer, suffix = ''): Promise<Response> {
+  const { http } = await cluster.waitForLeader();
+  const headers = { 'X-Vault-Token': cluster.rootToken };
+  return await fetch(`${http}/v1/sys/storage/raft/snapshot${suffix}`, { method: 'POST', headers, body });
+}
+
+/** Overwrites a secret, restores the file, and checks that every node has the saved value again. */
+async function restore(cluster: DevCluster, file: ArrayBuffer): Promise<void> {
+  await write(cluster, 'a', 'later');
+  const response = await upload(cluster, file);
+  assert.equal(response.status, 200, await response.text());
+  for (const node of cluster.nodes)
+    assert.match((await cluster.call(node, 'GET', 'secret/data/a')).text, /"value":"saved"/);
+}
