@@ -351,6 +351,40 @@ test('a snapshot that was slow to take is not replaced, and its log is kept, whi
   expect(behind.machine.texts).toEqual(leader.machine.texts);
 });
 
+test('a leader that cannot open a snapshot retries slowly, and tells its peers if it lacks space', () => {
+  const { nodes, behind } = startWithLaggingFollower({ timings: { snapshotOfferMs: 1_000 } });
+  const { machine } = nodes.get(1);
+  let attempts = 0;
+  machine.takeSnapshot = (_reader, done) => {
+    attempts++;
+    done(undefined);
+  };
+  Object.assign(machine, { spaceShortage: () => 'sending' });
+  nodes.time.pass(2_900);
+  expect(attempts).toBe(3);
+  expect(behind.node.status().reports.get(nodes.get(1).id)?.spaceShortage).toBe('sending');
+});
+
+test.each([
+  ['continues from a former leader', false, 1],
+  ['begins again with the new leader if the former one has lost its snapshot', true, 2],
+])('a download %s', (_, isLost, source) => {
+  const { nodes, behind } = startWithLaggingFollower();
+  const [former, next] = [nodes.get(1), nodes.get(2)];
+  next.node.stateSynced(LogIndex(7));
+  next.node.compactNow();
+  const receive = behind.machine.receiveSnapshot.bind(behind.machine);
+  behind.machine.receiveSnapshot = (at, done) => void nodes.time.after(400, () => receive(at, done));
+  nodes.time.pass(600);
+  former.node.transferLeader(next.id);
+  nodes.time.pass(600);
+  expect([next.node.status().snapshotsTaken, behind.machine.installed]).toEqual([1, undefined]);
+  if (isLost) former.machine.readSnapshot = (_at, done) => done(undefined);
+  nodes.time.pass(7_000);
+  expect(behind.machine.installed?.id).toMatch(new RegExp(`^${source}-`));
+  expect([behind.node.status().snapshotsInstalled, behind.machine.texts]).toEqual([1, next.machine.texts]);
+});
+
 /** Writes an entry and compacts the leader's log every 20 ms. */
 function writeAndCompact(nodes: TestNodes, ms: number): void {
   const leader = nodes.get(1);

@@ -6,7 +6,7 @@ import type { LeaderClusterView } from './members/members-view.ts';
 import type { RequestedMembershipChange } from './members/plan-change.ts';
 import type { MembershipStatus } from './members/membership-status.ts';
 import type { LeaderRefusalReason } from './peers/leader-messages.ts';
-import type { StateDigestAtIndex } from './peers/node-report.ts';
+import type { SnapshotSpaceShortage, StateDigestAtIndex } from './peers/node-report.ts';
 import type { RequestRefusalReason } from './peers/peers.ts';
 import type { EntryType, Member, Membership, RaftStatus, SnapshotMeta } from './raft/types.ts';
 
@@ -247,6 +247,8 @@ export interface StateMachine {
    * replaces it.
    */
   readonly isCorrupt?: () => boolean;
+  /** Returns the side of a snapshot transfer that recently failed for lack of disk space. Peers are told. */
+  readonly spaceShortage?: () => SnapshotSpaceShortage | undefined;
   /** Returns the fact version that every member must support, or 0 if it is unknown. */
   readonly neededVersion?: () => number;
   /** Returns the state digest at a recent index, for comparison between nodes. Called for each status report. */

@@ -88,6 +88,9 @@ export const incomingSnapshotIdleTimeoutMs: number = 2 * viewStallTimeoutMs;
  */
 export const fileInstallTimeFactor = 20;
 
+/** Time for which a node reports that a transfer lacked disk space. The leader retries twice within it. */
+export const spaceShortageReportMs = 25_000;
+
 /** Maximum size of an incoming snapshot. Far above any realistic state, but stops a peer from sending without limit. */
 export const receivedSnapshotBytesMax: number = 1024 * 1024 * MiB;
 

@@ -696,6 +696,7 @@ describe('snapshots', () => {
     const setFreeBytes = (freeBytes: number): void => diskBudget.update([{ areas: ['state'], freeBytes }]);
     setFreeBytes(first.total);
     expect(await fromCallback((done) => to.receiveSnapshot(first, done))).toBe(false);
+    expect(to.spaceShortage.current).toBe('receiving');
     setFreeBytes(100_000);
     expect(await fromCallback((done) => to.receiveSnapshot(first, done))).toBe(true);
     setFreeBytes(1000);
@@ -705,7 +706,7 @@ describe('snapshots', () => {
     setFreeBytes(100_000);
     await transferSnapshot(snapshot.id, from, to);
     expect(await install(to, snapshot)).toBe(true);
-    expect(diskBudget.reservedBytes).toBe(0);
+    expect([diskBudget.reservedBytes, to.spaceShortage.current]).toEqual([0, undefined]);
   });
 
   it('close when their state is replaced', async () => {

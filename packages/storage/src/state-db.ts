@@ -2,6 +2,7 @@ import { rm } from 'node:fs/promises';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, type MountId } from '@lockstep/contract/ids';
 import type { KeyRange, ReadableState } from '@lockstep/contract/state';
+import type { SnapshotSpaceShortage } from '@lockstep/core/peers/node-report';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { DiskBudget } from './disk-budget.ts';
 import { LogEntryWriteBuffer } from './entry-writer.ts';
@@ -11,6 +12,7 @@ import { listKeysInRange } from './range-keys.ts';
 import { packEntryWrites, type ReplicaLink } from './replica-link.ts';
 import { type ReceivedChunk, SnapshotReceiver } from './snapshot-receiver.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
+import { SpaceShortageTracker } from './space-shortage.ts';
 import { buildDatabase, type NewDatabase } from './state-builder.ts';
 import {
   resetStateDatabase,
@@ -65,6 +67,7 @@ export class StateDb {
   readonly #values: StateValueReader;
   readonly integrity: StateIntegrityTracker;
   readonly #views: OpenStateViews;
+  readonly spaceShortage: SpaceShortageTracker = new SpaceShortageTracker();
   readonly sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
   readonly #mounts = new Map<string, ReadableState>();
@@ -119,17 +122,20 @@ export class StateDb {
       clusterId: options.clusterId,
       budget: options.diskBudget ?? new DiskBudget(),
       integrity: this.integrity,
-      onFailure: (error: unknown) => options.onSnapshotFailure?.(error),
     };
     this.#views = new OpenStateViews({
       ...shared,
       path: () => getDatabaseDirectory(options.directory, this.#generation),
     });
-    this.sender = new SnapshotSender({ ...shared, openView: (purpose) => this.openView(purpose) });
+    this.sender = new SnapshotSender({
+      openView: (purpose) => this.openView(purpose),
+      onFailure: (error) => this.#reportFailure('sending', error),
+    });
     this.#receiver = new SnapshotReceiver({
       ...shared,
       allocateDatabase: () => this.#allocateDatabase(),
       controlIndex: () => this.controlIndex,
+      onFailure: (error) => this.#reportFailure('receiving', error),
     });
   }
 
@@ -420,6 +426,7 @@ export class StateDb {
     this.#installed = metadata.installed;
     this.#restored = metadata.restored;
     this.integrity.reset(metadata);
+    this.spaceShortage.clear();
     this.#values.clear();
     const hasNewerKeyring = (metadata.control?.index ?? 0) > this.controlIndex;
     if (hasNewerKeyring) this.#control = metadata.control;
@@ -443,11 +450,16 @@ export class StateDb {
     await removeCorruptDatabaseCopy(this.#options.directory);
   }
 
+  #reportFailure(side: SnapshotSpaceShortage, error: unknown): void {
+    this.spaceShortage.observe(side, error);
+    this.#options.onSnapshotFailure?.(error);
+  }
+
   /** Calls `done` once with the result of `work`, or with undefined if it fails. */
   #runWithCallback<T>(work: Promise<T | undefined>, done: (result: T | undefined) => void): void {
     work
       .catch((error: unknown) => {
-        this.#options.onSnapshotFailure?.(error);
+        this.#reportFailure('receiving', error);
         return undefined;
       })
       .then(done)

@@ -4,7 +4,7 @@ import { findMemberHealth, getReplicationLag, type LeaderClusterView } from '../
 import type { AutopilotRules } from './rules.ts';
 
 /** Returns a member's latest status report, or undefined if it is missing, stale or untrusted. */
-export type MemberReportLookup = (node: NodeId) => Pick<MemberStatusReport, 'term' | 'disk'> | undefined;
+export type MemberReportLookup = (node: NodeId) => Pick<MemberStatusReport, 'term' | 'disk' | 'spaceShortage'> | undefined;
 
 /**
  * Returns a lower-case reason why a member is unhealthy, or undefined if it is healthy.
@@ -29,10 +29,14 @@ export function findUnhealthyReason(
   if (silentMs === undefined) return 'no contact yet';
   if (silentMs > rules.lastContactMs)
     return `last contact was ${silentMs} ms ago; the limit is ${rules.lastContactMs} ms`;
-  if (health?.isBehindLog !== false) return 'receiving a snapshot';
-  const lag = getReplicationLag(view, node);
-  if (lag > rules.lagEntriesMax) return `${lag} entries behind; the limit is ${rules.lagEntriesMax}`;
   const report = getReport(node);
+  if (report?.spaceShortage === 'receiving') return 'not enough disk space to receive a snapshot; see its log';
+  const lag = getReplicationLag(view, node);
+  const isWaiting = health?.isBehindLog !== false || health.match === 0 || lag > rules.lagEntriesMax;
+  if (isWaiting && getReport(view.leader)?.spaceShortage === 'sending')
+    return "the leader has not enough disk space to send it a snapshot; see the leader's log";
+  if (health?.isBehindLog !== false) return 'receiving a snapshot';
+  if (lag > rules.lagEntriesMax) return `${lag} entries behind; the limit is ${rules.lagEntriesMax}`;
   if (report === undefined) return 'no recent valid status report';
   if (report.term !== view.term) return `term ${report.term} differs from the leader's term ${view.term}`;
   if (report.disk === 'full' || report.disk === 'exhausted') return `its disk is ${report.disk}`;

@@ -210,6 +210,7 @@ export class DiskHealthMonitor {
       freeBytes,
       stopBytes,
       build: node.build ?? { supportedVersion: 0, program: '' },
+      spaceShortage: node.machine.spaceShortage?.(),
       checkpoint: node.machine.checkpoint?.(),
     };
   }

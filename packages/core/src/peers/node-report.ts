@@ -8,6 +8,9 @@ import { versionStringBytesMax, stateDigestBytesMax } from './limits.ts';
  */
 export type FreeSpaceLevel = 'ok' | 'low' | 'full' | 'exhausted';
 
+/** The side of a snapshot transfer for which a node recently lacked disk space. */
+export type SnapshotSpaceShortage = 'sending' | 'receiving';
+
 /** Digest of the state at a log index. Equal states have equal digests on every node. */
 export interface StateDigestAtIndex {
   readonly index: number;
@@ -41,14 +44,16 @@ export interface NodeStatusReport {
   /** Free space required to accept client writes. */
   readonly stopBytes: number;
   readonly build: BuildInfo;
+  readonly spaceShortage?: SnapshotSpaceShortage | undefined;
   /** Latest digest of the node's state, with its log index. Undefined if the node is sealed or has none yet. */
   readonly checkpoint: StateDigestAtIndex | undefined;
 }
 
 // report := run:u53 sequence:u53 term:u53 lastIndex:u53 floor:u53 disk:u8 freeBytes:u53 stopBytes:u53 build:bytes checkpoint
-// build := supportedVersion:u53 program:str, followed by fields that later builds may add
+// build := supportedVersion:u53 program:str spaceShortage:u8?, followed by fields that later builds may add
 // checkpoint := 0 | 1 index:u53 digest:bytes
 const levels = ['ok', 'low', 'full', 'exhausted'] as const satisfies readonly FreeSpaceLevel[];
+const shortages = [undefined, 'sending', 'receiving'] as const;
 
 export function writeNodeReport(writer: FrameWriter, report: NodeStatusReport): void {
   writer.u53('run', report.run);
@@ -59,7 +64,7 @@ export function writeNodeReport(writer: FrameWriter, report: NodeStatusReport): 
   writer.u8(levels.indexOf(report.disk));
   writer.u53('free bytes', report.freeBytes);
   writer.u53('stop bytes', report.stopBytes);
-  writer.blob(encodeBuild(report.build));
+  writer.blob(encodeBuild(report));
   writer.flag(report.checkpoint !== undefined);
   if (report.checkpoint === undefined) return;
   const { index, digest } = report.checkpoint;
@@ -79,7 +84,7 @@ export function readNodeReport(reader: FrameReader): NodeStatusReport {
     disk: reader.oneOf('disk level', levels, 0),
     freeBytes: reader.u53('free bytes'),
     stopBytes: reader.u53('stop bytes'),
-    build: decodeBuild(reader.blob('build')),
+    ...decodeBuild(reader.blob('build')),
     checkpoint: reader.flag('has checkpoint') ? readCheckpoint(reader) : undefined,
   };
 }
@@ -93,14 +98,18 @@ function readCheckpoint(reader: FrameReader): StateDigestAtIndex {
   return { index, digest };
 }
 
-function encodeBuild({ supportedVersion, program }: BuildInfo): Uint8Array {
-  const writer = new FrameWriter(Buffer.alloc(8 + 2 + Buffer.byteLength(program)));
+function encodeBuild({ build: { supportedVersion, program }, spaceShortage }: NodeStatusReport): Uint8Array {
+  const shortageBytes = spaceShortage === undefined ? 0 : 1;
+  const writer = new FrameWriter(Buffer.alloc(8 + 2 + Buffer.byteLength(program) + shortageBytes));
   writer.u53('version', supportedVersion);
   writer.text('program', program, versionStringBytesMax);
+  if (spaceShortage !== undefined) writer.u8(shortages.indexOf(spaceShortage));
   return writer.bytes();
 }
 
-function decodeBuild(bytes: Uint8Array): BuildInfo {
+function decodeBuild(bytes: Uint8Array): Pick<NodeStatusReport, 'build' | 'spaceShortage'> {
   const reader = new FrameReader(bytes);
-  return { supportedVersion: reader.u53('version'), program: reader.text('program', versionStringBytesMax) };
+  const build = { supportedVersion: reader.u53('version'), program: reader.text('program', versionStringBytesMax) };
+  const spaceShortage = reader.offset < bytes.length ? shortages[reader.u8('space shortage')] : undefined;
+  return spaceShortage === undefined ? { build } : { build, spaceShortage };
 }

@@ -355,6 +355,7 @@ export class NodeStateMachine implements StateMachine {
   readonly installedSnapshot = (): ReturnType<NonNullable<StateMachine['installedSnapshot']>> =>
     this.#state.installedSnapshot;
 
+  readonly spaceShortage: NonNullable<StateMachine['spaceShortage']> = () => this.#state.spaceShortage.current;
   readonly takeSnapshot: StateMachine['takeSnapshot'] = (reader, done) => this.#state.sender.open(reader, done);
   readonly readSnapshot: StateMachine['readSnapshot'] = (at, done) => this.#state.sender.read(at, done);
   readonly receiveSnapshot: StateMachine['receiveSnapshot'] = (at, done) => this.#state.receiveSnapshot(at, done);

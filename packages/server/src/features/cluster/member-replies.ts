@@ -1,7 +1,7 @@
 import type { JsonObject } from '@lockstep/contract/json';
 import { computeClusterHealth } from '@lockstep/core/autopilot/autopilot-state';
 import { findUnhealthyReason } from '@lockstep/core/autopilot/member-health';
-import type { FreeSpaceLevel } from '@lockstep/core/peers/node-report';
+import type { NodeStatusReport } from '@lockstep/core/peers/node-report';
 import { findMemberHealth, type LeaderClusterView } from '@lockstep/core/members/members-view';
 import {
   type MembershipChangePlan,
@@ -19,7 +19,7 @@ export interface MembersReplyOptions {
   /** Returns whether a member should be a voter, or undefined if no desired role is stored for it. */
   readonly isIntendedVoter: (node: NodeId) => boolean | undefined;
   /** The members' latest status reports to this node. */
-  readonly reports: ReadonlyMap<NodeId, { readonly disk: FreeSpaceLevel }>;
+  readonly reports: ReadonlyMap<NodeId, Pick<NodeStatusReport, 'disk' | 'spaceShortage'>>;
 }
 
 /** Builds the response of `sys/cluster/members`: the members, their health and the quorum. */
@@ -49,7 +49,7 @@ export function buildMembersReply(view: LeaderClusterView, context: MembersReply
 function describeProblem(view: LeaderClusterView, node: NodeId, { rules, reports }: MembersReplyOptions): string {
   const reason = findUnhealthyReason(node, {
     view,
-    getReport: () => ({ term: view.term, disk: reports.get(node)?.disk ?? 'ok' }),
+    getReport: (member) => ({ disk: 'ok', ...reports.get(member), term: view.term }),
     rules: { lastContactMs: rules.silentMsMax, lagEntriesMax: rules.lagEntriesMax },
   });
   return reason ?? '';
