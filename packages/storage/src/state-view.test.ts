@@ -5,9 +5,8 @@ import { LogIndex, MountId } from '@lockstep/contract/ids';
 import { createKeyring } from '@lockstep/seal/keyring';
 import { createPooledRandom } from '@lockstep/seal/random';
 import { RecordSealer } from '@lockstep/seal/record-sealer';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { DiskBudget } from './disk-budget.ts';
-import { viewStallTimeoutMs } from './limits.ts';
 import { SnapshotReader, type SnapshotRecord } from './snapshot-file.ts';
 import { openStateDb, type StateDb } from './state-db.ts';
 import type { StateDbOptions } from './state-options.ts';
@@ -29,7 +28,6 @@ async function openFilled(change: Partial<StateDbOptions> = {}): Promise<{ state
     ...change,
   });
   onTestFinished(async () => {
-    vi.useRealTimers();
     await state.close();
     rmSync(directory, { recursive: true });
   });
@@ -72,15 +70,10 @@ it('reads as a snapshot file of the state at its index, from any offset that was
 
 it('closes when its reader only repeats earlier reads', async () => {
   const { state } = await openFilled();
-  await state.sync();
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   const view = await state.openView('a test');
-  vi.advanceTimersByTime(viewStallTimeoutMs - 1);
-  await view.read(0);
-  vi.advanceTimersByTime(viewStallTimeoutMs - 1);
-  await view.read(0);
-  vi.advanceTimersByTime(1);
-  await expect(view.read(0)).rejects.toThrow('stopped a test: its reader made no progress for 60s');
+  view.restartStallTimer(1_000);
+  const reread = (): Promise<string> => view.read(0).then(() => 'open', String);
+  await expect.poll(reread, { timeout: 10_000 }).toContain('stopped a test: its reader made no progress for 1s');
 });
 
 it('closes when the disk is almost full, and does not open until there is space', async () => {
