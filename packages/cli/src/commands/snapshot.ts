@@ -232,12 +232,8 @@ async function restoreFull(
 ): Promise<void> {
   const headers = verify ? { 'X-Lockstep-Verified-Snapshot': await verifyFile(terminal, file) } : {};
   const leader = await connectToLeader(api);
-  using progress = startProgress(
-    terminal,
-    'uploading',
-    bytes,
-    'waiting for the cluster to verify, copy and install the snapshot',
-  );
+  const nextStep = 'waiting for the cluster to verify, copy and install the snapshot';
+  using progress = startProgress(terminal, 'uploading', { totalBytes: bytes, nextStep });
   const response = await leader.upload(force ? `${snapshotApiPath}-force` : snapshotApiPath, {
     bytes,
     data: progress.count(readFileChunks(file)),
@@ -324,7 +320,7 @@ async function connectToLeader(api: ApiClient): Promise<ApiClient> {
 async function inspectFile(terminal: Terminal, file: string, location: string): Promise<JsonObject> {
   const { inspectSnapshotStream } = await import('@lockstep/storage/snapshot-archive/inspect-snapshot');
   try {
-    using progress = startProgress(terminal, 'checking', (await stat(file)).size);
+    using progress = startProgress(terminal, 'checking', { totalBytes: (await stat(file)).size });
     return snapshotToJson(await inspectSnapshotStream(progress.count(readFileChunks(file))));
   } catch (error) {
     if (!(error instanceof Error)) throw error;

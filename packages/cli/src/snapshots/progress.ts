@@ -9,16 +9,18 @@ export interface Progress extends Disposable {
   readonly count: (chunks: AsyncIterable<Uint8Array>) => AsyncGenerator<Uint8Array>;
 }
 
-/**
- * Prints the progress of a transfer to standard error, such as `uploading: 120 of 1024 MiB (10 s)`, until it is disposed.
- *
- * @param nextStep - Printed instead of the sizes once all of `totalBytes` have been transferred.
- */
+export interface ProgressOptions {
+  readonly totalBytes?: number;
+  /** Printed instead of the sizes once all of `totalBytes` have been transferred. */
+  readonly nextStep?: string;
+  readonly intervalMs?: number;
+}
+
+/** Prints the progress of a transfer to standard error, such as `uploading: 120 of 1024 MiB (10 s)`, until disposed. */
 export function startProgress(
   terminal: Pick<Terminal, 'printError'>,
   step: string,
-  totalBytes: number = Number.POSITIVE_INFINITY,
-  nextStep: string = step,
+  { totalBytes = Number.POSITIVE_INFINITY, nextStep = step, intervalMs = progressIntervalMs }: ProgressOptions = {},
 ): Progress {
   const startMs = performance.now();
   const total = Number.isFinite(totalBytes) ? ` of ${toMebibytes(totalBytes)}` : '';
@@ -26,7 +28,7 @@ export function startProgress(
   const timer = setInterval(() => {
     const status = doneBytes < totalBytes ? `${step}: ${toMebibytes(doneBytes)}${total} MiB` : nextStep;
     terminal.printError(`${status} (${Math.round((performance.now() - startMs) / 1_000)} s)\n`);
-  }, progressIntervalMs);
+  }, intervalMs);
   return {
     add: (bytes) => {
       doneBytes += bytes;
