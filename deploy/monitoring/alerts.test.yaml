@@ -42,6 +42,18 @@ tests:
         eval_time: 6m
         exp_samples:
           - { labels: '{alertname="LockstepExpiryBacklog", kind="jobs"}', value: 1 }
+  - name: sustained shedding raises an alert; a burst does not
+    interval: 30s
+    input_series:
+      - { series: 'lockstep_requests_shed_total{instance="a"}', values: 0+50x14 }
+      - { series: 'lockstep_connections_shed_total{instance="a"}', values: 0+0x14 }
+      - { series: 'lockstep_requests_shed_total{instance="b"}', values: 0 900+0x13 }
+      - { series: 'lockstep_connections_shed_total{instance="b"}', values: 0+0x14 }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 7m
+        exp_samples:
+          - { labels: '{alertname="LockstepOverloaded", instance="a"}', value: 1 }
   - name: a limit that is set and removed repeatedly raises an alert; a brief one does not
     interval: 30s
     input_series:

@@ -84,6 +84,13 @@ groups:
         annotations:
           summary: '{{ $labels.job }} limits new tokens or leases because expiry lags; clients may get 429'
           description: '`issuance-limited` in the leader''s log names the mount. See "Expiry backlog" in docs/operations/monitoring.md.'
+      - alert: LockstepOverloaded
+        expr: rate(lockstep_requests_shed_total[2m]) + rate(lockstep_connections_shed_total[2m]) > 0
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: '{{ $labels.instance }} is overloaded; clients get 503 or cannot connect'
+          description: 'Spread or limit the load, or add CPU. See docs/operations/overload.md.'
       - alert: LockstepCertificateReloadFailed
         expr: lockstep_tls_certificate_reload_failed == 1
         for: 5m

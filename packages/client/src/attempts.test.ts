@@ -132,6 +132,44 @@ describe('retry limits and outcomes', () => {
   });
 });
 
+describe('overloaded nodes', () => {
+  const shed = (retryAfterMs: number): RequestAttemptResult<string> => ({
+    kind: 'refused',
+    code: 'unavailable',
+    message: 'overloaded',
+    retryAfterMs,
+  });
+
+  test('are tried again only after Retry-After', async () => {
+    const start = performance.now();
+    const { addresses } = await run('write', [shed(150), unreached, unreached, applied]);
+    expect(addresses).toBe('0120');
+    expect(performance.now() - start).toBeGreaterThan(145);
+  });
+
+  test('are not tried again if Retry-After exceeds the deadline', async () => {
+    const { outcome, addresses } = await run('write', [shed(60_000)]);
+    expect([outcome, addresses]).toEqual([shed(60_000), '012']);
+  });
+
+  test('get 100 retries, and then one for every ten successes', async () => {
+    const retrier = new RequestRetrier({ addresses: ['a', 'b'], attemptsMax: 2 });
+    const countAttempts = async (requests: number, result: RequestAttemptResult<string>): Promise<number> => {
+      let attempts = 0;
+      const send = async (): Promise<RequestAttemptResult<string>> => {
+        attempts += 1;
+        return result;
+      };
+      for (let sent = 0; sent < requests; sent++) await retrier.run('read', {}, send);
+      return attempts;
+    };
+    expect(await countAttempts(300, shed(1_000))).toBe(400);
+    expect(await countAttempts(1, refused('no-leader'))).toBe(2);
+    await countAttempts(55, applied);
+    expect(await countAttempts(300, shed(1_000))).toBe(305);
+  });
+});
+
 test('a client needs an address', () => {
   expect(() => new RequestRetrier({ addresses: [] })).toThrow('a client needs at least one address');
 });

@@ -15,6 +15,8 @@ import {
   requestDeadlineMsDefault,
   requestBackoffMsInitial,
   requestBackoffMsMax,
+  retriesPerSuccess,
+  retryBudgetMax,
 } from './limits.ts';
 
 /** Result of one attempt to send a request to one address. */
@@ -47,6 +49,8 @@ export type RequestAttemptSender<Data> = (attemptContext: RequestAttemptParams) 
 /** Error codes for requests that had no effect and may succeed later or on another node. */
 export const transientErrorCodes: ReadonlySet<ErrorCode> = new Set(['no-leader', 'sealed', 'unavailable', 'contended']);
 
+const readOperations: ReadonlySet<Operation> = new Set(['read', 'list', 'scan']);
+
 export const cancelledOutcome: RefusedOutcome = {
   kind: 'refused',
   code: 'cancelled',
@@ -70,6 +74,8 @@ export class RequestRetrier {
   readonly #addressCount: number;
   readonly #options: ClientOptions;
   #current = 0;
+  /** Shared by all requests, like gRPC's retry throttling (gRFC A6). */
+  #retryBudget = retryBudgetMax;
 
   constructor(options: ClientOptions) {
     if (options.addresses.length === 0) throw new TypeError('a client needs at least one address');
@@ -83,15 +89,9 @@ export class RequestRetrier {
     send: RequestAttemptSender<Data>,
   ): Promise<Outcome<Data>> {
     // A read with an idempotency key may create a lease, so it is retried and reported like a write.
-    const isRead =
-      (operation === 'read' || operation === 'list' || operation === 'scan') &&
-      requestOptions.idempotencyKey === undefined;
-    const {
-      token = this.#options.token,
-      namespace = this.#options.namespace ?? '',
-      wrapSeconds,
-      signal,
-    } = requestOptions;
+    const isRead = readOperations.has(operation) && requestOptions.idempotencyKey === undefined;
+    const { token = this.#options.token, namespace = this.#options.namespace ?? '' } = requestOptions;
+    const { wrapSeconds, signal } = requestOptions;
     const isCancelled = (): boolean => signal?.aborted === true;
     let idempotencyKey = isRead ? undefined : this.#getIdempotencyKey(requestOptions);
     const malformed = findMalformedHeader({ token: token?.trim(), namespace });
@@ -104,24 +104,19 @@ export class RequestRetrier {
       message: 'the deadline passed before anything was sent',
     };
     let unknownMessage: string | undefined;
+    let retryAfterMs = 0;
     for (let count = 0; count < attemptsMax; count++) {
-      if (
-        count > 0 &&
-        count % this.#addressCount === 0 &&
-        !(await backOff(count / this.#addressCount, deadline, signal))
-      )
-        break;
+      if (count > 0 && count % this.#addressCount === 0) {
+        if (!(await backOff(count / this.#addressCount, retryAfterMs, deadline, signal))) break;
+        retryAfterMs = 0;
+      }
       const remainingMs = deadline - performance.now();
       if (remainingMs <= 0 || isCancelled()) break;
       const isRepeatable = isRead || idempotencyKey !== undefined;
       const address = this.#current;
-      // Use half of the remaining time, so that a hung node cannot consume the whole deadline.
-      const timeoutMs =
-        isRepeatable && this.#addressCount > 1
-          ? Math.max(remainingMs / 2, Math.min(remainingMs, attemptTimeoutMsMin))
-          : remainingMs;
+      const timeoutMs = isRepeatable && this.#addressCount > 1 ? limitAttemptTimeout(remainingMs) : remainingMs;
       last = await send({ address, timeoutMs, token, namespace, idempotencyKey, wrapSeconds, signal });
-      if (last.kind === 'applied') return last;
+      if (last.kind === 'applied') return this.#recordSuccess(last);
       // A node refuses an idempotency key if the request issues a credential that is not stored, such as a batch token.
       // Retry without the key, unless the caller supplied it or an earlier attempt may have been applied.
       const isKeyOptional = requestOptions.idempotencyKey === undefined && unknownMessage === undefined;
@@ -135,8 +130,18 @@ export class RequestRetrier {
         if (!isRepeatable || last.code === 'internal') break;
       } else if (last.kind === 'refused' && !transientErrorCodes.has(last.code)) break;
       if (this.#current === address && !isCancelled()) this.#current = (address + 1) % this.#addressCount;
+      // Other refusals, such as `no-leader`, do not come from load, and usually end sooner than their `Retry-After`.
+      if (last.kind !== 'refused' || last.code !== 'unavailable') continue;
+      if (this.#retryBudget < 1 || count + 1 === attemptsMax) break;
+      this.#retryBudget -= 1;
+      retryAfterMs = Math.max(retryAfterMs, last.retryAfterMs ?? 0);
     }
     return toOutcome(isCancelled() ? cancelledOutcome : last, isRead ? undefined : unknownMessage);
+  }
+
+  #recordSuccess<Data>(outcome: AppliedOutcome<Data>): AppliedOutcome<Data> {
+    this.#retryBudget = Math.min(retryBudgetMax, this.#retryBudget + retriesPerSuccess);
+    return outcome;
   }
 
   #getIdempotencyKey(requestOptions: RequestOptions): string | undefined {
@@ -156,10 +161,21 @@ function toOutcome<Data>(last: RequestAttemptResult<Data>, unknownMessage: strin
   return last;
 }
 
+/** Returns half of the remaining time, so that a hung node cannot consume the whole deadline. */
+function limitAttemptTimeout(remainingMs: number): number {
+  return Math.max(remainingMs / 2, Math.min(remainingMs, attemptTimeoutMsMin));
+}
+
 /** Waits before the next round of attempts. Returns false if the delay would pass the deadline, or `signal` aborts. */
-async function backOff(round: number, deadline: number, signal: AbortSignal | undefined): Promise<boolean> {
-  const longest = Math.min(requestBackoffMsInitial * 2 ** (round - 1), requestBackoffMsMax);
-  const ms = longest / 2 + randomInt(Math.ceil(longest / 2) + 1);
+async function backOff(
+  round: number,
+  retryAfterMs: number,
+  deadline: number,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  // The delay is between half of `longest` and all of it, so that clients that were refused together return apart.
+  const longest = Math.max(2 * retryAfterMs, Math.min(requestBackoffMsInitial * 2 ** (round - 1), requestBackoffMsMax));
+  const ms = (longest / 2) * (1 + randomInt(1_001) / 1_000);
   if (performance.now() + ms >= deadline) return false;
   return await pause(ms, true, { signal }).catch(() => false);
 }

@@ -171,6 +171,9 @@ export interface Client {
  * The client uses the node that responded last, and fails over if that node is unreachable, sealed or without a leader.
  * It retries only requests that had no effect, reads, and writes with an idempotency key. Retries are bounded by
  * `attemptsMax` and the deadline.
+ *
+ * An overloaded node responds with `unavailable`. The client then tries the other nodes, and waits for one to two times
+ * `Retry-After` before the next round. Such retries share a budget of 100, and ten successful requests earn one more.
  */
 export interface ClientOptions {
   /** One or more node addresses: `host:port`, or `http://host:port` to disable TLS. */

@@ -5,6 +5,10 @@ export const defaultRequestAttemptsMax = 16;
 /** Delay before retrying a request once every address has failed. Doubles each round, up to `requestBackoffMsMax`. */
 export const requestBackoffMsInitial = 50;
 export const requestBackoffMsMax = 1_000;
+/** Retries that a client may make in a row after `unavailable` responses, before successes must earn more. */
+export const retryBudgetMax = 100;
+/** Retries that each successful request earns. A client then adds at most 10% to the load of an overloaded cluster. */
+export const retriesPerSuccess = 0.1;
 /** How long to wait for a connection before the next address is tried. */
 export const connectTimeoutMs = 2_000;
 /** Minimum timeout per attempt, if the deadline allows. A write needs time for a quorum to fsync. */

@@ -403,6 +403,11 @@ export interface Route<Fact> {
   /** True if the route stays available when disks are almost full. Used for deletions and revocations. */
   readonly allowedWhenDiskFull: boolean;
   /**
+   * True if an overloaded node serves the route first, to callers with a valid token. The request also completes if its
+   * client disconnects. Used for revocations, renewals and the operator's remedies.
+   */
+  readonly isPriority: boolean;
+  /**
    * True if the route exists only to tell callers the correct path. Such routes are omitted from the API documentation.
    */
   readonly isPathHint: boolean;
@@ -444,6 +449,7 @@ export interface RouteDefinition<Fact, S extends Fields> {
   readonly takesBody?: boolean;
   /** Allows the request even if disks are almost full. Set it for revocations; it defaults to true for deletes. */
   readonly allowedWhenDiskFull?: boolean;
+  readonly isPriority?: boolean;
   readonly isPathHint?: boolean;
   readonly isNamespaced?: boolean;
   readonly lockExemption?: LockExemption;
@@ -485,6 +491,7 @@ export function createRouteFactory<Fact>(): <S extends Fields>(definition: Route
     onRepeat: definition.onRepeat ?? 'replay',
     takesBody: definition.takesBody ?? false,
     allowedWhenDiskFull: definition.allowedWhenDiskFull ?? definition.operation === 'delete',
+    isPriority: definition.isPriority ?? false,
     isPathHint: definition.isPathHint ?? false,
     isNamespaced: definition.isNamespaced ?? false,
     lockExemption: definition.lockExemption,

@@ -37,8 +37,9 @@ export const errorTable = {
  * - `policy`: the token is valid, but its policies do not allow the request.
  * - `unknown-namespace`: the request's namespace does not exist or is being deleted.
  * - `unknown-pki-reference`: a PKI issuer or key does not exist. The HTTP status is 500, which Vault's clients expect.
+ * - `overloaded`: the node shed the request before starting it.
  */
-export type ErrorSubcode = 'policy' | 'unknown-namespace' | 'unknown-pki-reference';
+export type ErrorSubcode = 'policy' | 'unknown-namespace' | 'unknown-pki-reference' | 'overloaded';
 
 /**
  * An error that is safe to return to the caller. The message is in lower case, names the object and the rule, and

@@ -94,8 +94,8 @@ const issuanceRoutes: readonly Route<PkiFact>[] = [
   route({ operation: 'write', path: 'issuer/:issuer_ref/issue-many/:role', restrictedBy: ['issue/:role', 'issue-many/:role', 'issuer/:issuer_ref/issue/:role'], summary: 'Generate a batch of keys and certificates with a specific issuer', fields: { ...batchIssuanceFields, ...issuerPathFields }, onRepeat: 'supersede', handle: issueCertificateBatch }),
   route({ operation: 'write', path: 'sign-many/:role', restrictedBy: ['sign/:role'], summary: 'Sign a batch of CSRs', fields: batchIssuanceFields, handle: signCsrBatch }),
   route({ operation: 'write', path: 'issuer/:issuer_ref/sign-many/:role', restrictedBy: ['sign/:role', 'sign-many/:role', 'issuer/:issuer_ref/sign/:role'], summary: 'Sign a batch of CSRs with a specific issuer', fields: { ...batchIssuanceFields, ...issuerPathFields }, handle: signCsrBatch }),
-  route({ operation: 'write', path: 'revoke', summary: 'Revoke a certificate', fields: revokeFields, allowedWhenDiskFull: true, lockExemption: 'revocation', handle: revokeCertificate }),
-  route({ operation: 'write', path: 'revoke-with-key', summary: 'Revoke a certificate by presenting its private key', fields: revokeWithKeyFields, allowedWhenDiskFull: true, lockExemption: 'revocation', handle: revokeWithKey }),
+  route({ operation: 'write', path: 'revoke', summary: 'Revoke a certificate', fields: revokeFields, allowedWhenDiskFull: true, isPriority: true, lockExemption: 'revocation', handle: revokeCertificate }),
+  route({ operation: 'write', path: 'revoke-with-key', summary: 'Revoke a certificate by presenting its private key', fields: revokeWithKeyFields, allowedWhenDiskFull: true, isPriority: true, lockExemption: 'revocation', handle: revokeWithKey }),
 ];
 
 // biome-ignore format: a table, one row for each route
@@ -145,7 +145,7 @@ const issuerRoutes: readonly Route<PkiFact>[] = [
   route({ operation: 'write', path: 'issuer/:issuer_ref', summary: 'Replace an issuer\'s settings, resetting omitted fields', fields: withIssuerRef(issuerUpdateFields), handle: updateIssuer }),
   route({ operation: 'patch', path: 'issuer/:issuer_ref', summary: 'Update selected settings of an issuer', fields: withIssuerRef(issuerUpdateFields), handle: patchIssuer }),
   route({ operation: 'delete', path: 'issuer/:issuer_ref', summary: 'Delete an issuer, keeping its key and certificates', fields: issuerPathFields, handle: deleteIssuer }),
-  route({ operation: 'write', path: 'issuer/:issuer_ref/revoke', summary: 'Revoke an issuer', fields: issuerPathFields, allowedWhenDiskFull: true, lockExemption: 'revocation', handle: revokeIssuer }),
+  route({ operation: 'write', path: 'issuer/:issuer_ref/revoke', summary: 'Revoke an issuer', fields: issuerPathFields, allowedWhenDiskFull: true, isPriority: true, lockExemption: 'revocation', handle: revokeIssuer }),
   route({ operation: 'read', path: 'issuer/:issuer_ref/json', summary: 'Read an issuer\'s certificate and chain', fields: issuerPathFields, isPublic: true, handle: issuers.readIssuerJson }),
   route({ operation: 'read', path: 'issuer/:issuer_ref/der', summary: 'Read an issuer\'s certificate in DER', fields: issuerPathFields, isPublic: true, handle: issuers.readIssuerDer }),
   route({ operation: 'read', path: 'issuer/:issuer_ref/p7c', summary: 'Read an issuer\'s certificate and chain in PKCS #7', fields: issuerPathFields, isPublic: true, handle: issuers.readIssuerP7c }),

@@ -61,6 +61,8 @@ export const slowWorkerTaskQueueMax = 64;
  * delay Raft heartbeats.
  */
 export const unauthenticatedTimeBudgetPerTickMs = 5;
+/** The same limit for the handlers of authenticated requests. It is longer, so that their writes share log entries. */
+export const authenticatedTimeBudgetPerTickMs = 20;
 /**
  * Maximum number of steps in an operation on an external system. Each step writes a log entry, and a password rotation
  * needs three.

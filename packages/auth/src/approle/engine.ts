@@ -62,8 +62,8 @@ const secretIds: readonly Route<AppRoleFact>[] = [
   route({ operation: 'write', path: 'role/:role_name/secret-id/lookup', summary: 'Look up a secret ID', lockExemption: 'revocation', fields: bySecretId, handle: (call, fields) => lookUp(call, findBySecretId(call, fields)) }),
   route({ operation: 'write', path: 'role/:role_name/secret-id-accessor/lookup', summary: 'Look up a secret ID by accessor', lockExemption: 'revocation', fields: byAccessor, handle: (call, fields) => lookUp(call, requireByAccessor(call, fields)) }),
   ...(['write', 'delete'] as const).flatMap((operation) => [
-    route({ operation, path: 'role/:role_name/secret-id/destroy', summary: 'Destroy a secret ID', lockExemption: 'revocation', fields: bySecretId, allowedWhenDiskFull: true, handle: (call, fields) => destroy(findBySecretId(call, fields)) }),
-    route({ operation, path: 'role/:role_name/secret-id-accessor/destroy', summary: 'Destroy a secret ID by accessor', lockExemption: 'revocation', fields: byAccessor, allowedWhenDiskFull: true, handle: (call, fields) => destroy(requireByAccessor(call, fields)) }),
+    route({ operation, path: 'role/:role_name/secret-id/destroy', summary: 'Destroy a secret ID', lockExemption: 'revocation', fields: bySecretId, allowedWhenDiskFull: true, isPriority: true, handle: (call, fields) => destroy(findBySecretId(call, fields)) }),
+    route({ operation, path: 'role/:role_name/secret-id-accessor/destroy', summary: 'Destroy a secret ID by accessor', lockExemption: 'revocation', fields: byAccessor, allowedWhenDiskFull: true, isPriority: true, handle: (call, fields) => destroy(requireByAccessor(call, fields)) }),
   ]),
   route({ operation: 'write', path: 'tidy/secret-id', summary: 'Do nothing; expired secret IDs are deleted automatically', fields: {}, handle: () => tidyDecision }),
 ];

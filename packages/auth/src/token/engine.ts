@@ -141,6 +141,7 @@ const renewRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'renew-self',
+    isPriority: true,
     findSubject: () => ({ kind: 'token', value: '' }),
     summary: "Renew the caller's token",
     fields: { increment },
@@ -159,6 +160,7 @@ const renewRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'renew',
+    isPriority: true,
     summary: 'Renew a token',
     fields: { token, increment },
     findSubject: (fields) => ({ kind: 'token', value: fields.token }),
@@ -177,6 +179,7 @@ const renewRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'renew-accessor',
+    isPriority: true,
     summary: 'Renew a token by accessor',
     fields: { accessor, increment },
     onRepeat: 'supersede',
@@ -197,6 +200,7 @@ const revokeRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'revoke-self',
+    isPriority: true,
     findSubject: () => ({ kind: 'token', value: '' }),
     summary: "Revoke the caller's token and its descendants",
     allowedWhenDiskFull: true,
@@ -206,6 +210,7 @@ const revokeRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'revoke',
+    isPriority: true,
     summary: 'Revoke a token and its descendants',
     lockExemption: 'revocation',
     allowedWhenDiskFull: true,
@@ -216,6 +221,7 @@ const revokeRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'revoke-accessor',
+    isPriority: true,
     summary: 'Revoke a token and its descendants by accessor',
     lockExemption: 'revocation',
     allowedWhenDiskFull: true,
@@ -230,6 +236,7 @@ const revokeRoutes = (host: TokenEngineHost): readonly Route<TokenFact>[] => [
   route({
     operation: 'write',
     path: 'revoke-orphan',
+    isPriority: true,
     restrictedBy: ['revoke'],
     summary: 'Revoke a token and orphan its children',
     lockExemption: 'revocation',

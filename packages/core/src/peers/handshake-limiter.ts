@@ -8,7 +8,8 @@ import {
   rateLimitExemptNetworksMax,
 } from './limits.ts';
 
-interface EventLoopMonitor {
+/** The clock and the load of a thread. */
+export interface EventLoopMonitor {
   readonly nowMs: () => number;
   /** Returns the event loop utilization (0 to 1) since the previous call. */
   readonly utilization: () => number;
@@ -59,7 +60,8 @@ export class HandshakeLimiter {
   }
 }
 
-function createEventLoopMonitor(): EventLoopMonitor {
+/** Returns a monitor of the current thread. */
+export function createEventLoopMonitor(): EventLoopMonitor {
   let last = performance.eventLoopUtilization();
   return {
     nowMs: () => performance.now(),

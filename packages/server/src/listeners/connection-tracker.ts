@@ -1,4 +1,5 @@
 import type { Server, Socket } from 'node:net';
+import { Server as TlsServer } from 'node:tls';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import { BoundedConnectionSet, getNetworkPrefix, formatRemoteAddress } from '@lockstep/net/bounded-connections';
@@ -7,6 +8,7 @@ import { interceptConnections } from '@lockstep/core/peers/filter-connections';
 import { HandshakeLimiter } from '@lockstep/core/peers/handshake-limiter';
 import { inFlightRequestBytesMax, unauthenticatedInFlightBytesMax } from './limits.ts';
 import { normalizeRemoteAddress } from './credentials.ts';
+import type { HandshakeQueue } from './handshake-queue.ts';
 import { getThreadShare, type PortSharing } from './port-sharing.ts';
 import { type ForwardedForConfig, type RequestOrigin, resolveRequestOrigin } from './proxy/forwarded-headers.ts';
 import { type ProxyProtocolConfig, readProxyHeader } from './proxy/proxy-protocol.ts';
@@ -81,8 +83,8 @@ export class ConnectionTracker {
     };
   }
 
-  /** Starts tracking the connections of a TCP or TLS server. */
-  watch(server: Server): void {
+  /** Starts tracking the connections of a TCP or TLS server. Without `handshakes`, a TLS handshake starts at once. */
+  watch(server: Server, handshakes?: HandshakeQueue): void {
     const { protocol } = this.#proxy;
     interceptConnections(server, (socket, accept) => {
       // A socket without an address is either closed or a wrapper around one that is already tracked.
@@ -94,13 +96,17 @@ export class ConnectionTracker {
       if (!isAuthorized && (protocol?.behavior === 'deny_unauthorized' || !this.#allowsHandshake(peer)))
         return void socket.destroy();
       const connection = this.#admit(socket, peer);
-      if (protocol === undefined) return accept();
+      const acceptInTurn = (): void =>
+        handshakes !== undefined && server instanceof TlsServer
+          ? handshakes.add(socket, getNetworkPrefix({ remoteAddress: connection.clientAddress }), accept)
+          : accept();
+      if (protocol === undefined) return acceptInTurn();
       readProxyHeader(socket, (address = peer) => {
-        if (!isAuthorized) return accept();
+        if (!isAuthorized) return acceptInTurn();
         if (!this.#allowsHandshake(address)) return void socket.destroy();
         connection.source = this.#describeSource(address);
         this.#setClientAddress(connection, address);
-        accept();
+        acceptInTurn();
       });
     });
   }

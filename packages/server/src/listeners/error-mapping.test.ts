@@ -127,6 +127,11 @@ test('reports the retry delay and the invalid field', async () => {
   ]);
 });
 
+test('tells gRPC libraries when to retry a shed request', async () => {
+  nextResponse = { kind: 'error', code: 'unavailable', subcode: 'overloaded', messages: ['no'], retryAfterSeconds: 1 };
+  expect((await callGrpc()).metadata.get('grpc-retry-pushback-ms')).toEqual(['1000']);
+});
+
 test('reports a field name that is invalid in a header over gRPC only', async () => {
   nextResponse = { kind: 'error', code: 'invalid-input', messages: ['no'], field: 'meta.é\r\nX-Evil: 1' };
   const { status: received, headers } = await fetch(`http://127.0.0.1:${http.port}/v1/x`);

@@ -83,6 +83,10 @@ export const socketIdleTimeoutMs = 120_000;
  */
 export const uploadResponseTimeoutMs: number = 30 * 60_000;
 export const tlsHandshakeTimeoutMs = 5_000;
+/** Maximum connections accepted between two TLS handshakes. Accepting this many costs about as much as one handshake. */
+export const acceptsPerHandshakeMax = 8;
+/** Interval between a thread's TLS handshakes while it sheds requests. They then take less than a tenth of its time. */
+export const overloadedHandshakeIntervalMs = 25;
 /** Timeout for the first bytes of a connection that may start with a PROXY header. Vault uses the same value. */
 export const proxyHeaderTimeoutMs = 10_000;
 /** Maximum size of a PROXY header. The extensions that load balancers add take a few hundred bytes. */

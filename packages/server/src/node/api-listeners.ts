@@ -2,6 +2,7 @@ import { consoleAssetsDirectory } from '@lockstep/console/built';
 import { createJoinTlsResolver, type TlsCredentials } from '../features/cluster/join-context.ts';
 import type { TokenChecker } from '../listeners/connection-tracker.ts';
 import { startGrpcListener } from '../listeners/grpc/grpc-server.ts';
+import { HandshakeQueue } from '../listeners/handshake-queue.ts';
 import { createConsoleHandler } from '../listeners/http/console-pages.ts';
 import { type HttpListener, type HttpListenerOptions, startHttpListener } from '../listeners/http/http-server.ts';
 import type { PortSharing } from '../listeners/port-sharing.ts';
@@ -16,6 +17,9 @@ export interface ApiListenerHooks {
   readonly handle: RequestHandler;
   readonly onRefused: RejectedRequestHandler;
   readonly callers: TokenChecker;
+  /** Reports whether requests are being shed. */
+  readonly isOverloaded: () => boolean;
+  readonly onConnectionsShed: (count: number) => void;
   readonly onFault: (error: unknown, requestId: string) => void;
   readonly appliedIndex: () => number;
   /** Returns the status that the gRPC health service reports. */
@@ -35,7 +39,8 @@ export interface ApiListeners {
 /** Starts the HTTP and gRPC listeners in the current thread. */
 export async function startApiListeners(settings: ApiListenerSettings, hooks: ApiListenerHooks): Promise<ApiListeners> {
   const { handle, onRefused, callers, onFault, isServing, nowMs } = hooks;
-  const common = { handle, onRefused, callers, onFault, threadCount: settings.threadCount };
+  const handshakes = new HandshakeQueue({ isOverloaded: hooks.isOverloaded, onShed: hooks.onConnectionsShed });
+  const common = { handle, onRefused, callers, handshakes, onFault, threadCount: settings.threadCount };
   const http = await startHttpListener({
     ...common,
     ...toListenerOptions(settings.http),

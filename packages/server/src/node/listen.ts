@@ -9,6 +9,7 @@ import { logCertificateValidityErrors } from './listener-certificate.ts';
 import { toErrorLogFields } from '../telemetry/log.ts';
 import {
   createCompletionRecorder,
+  createLoadShedder,
   createTokenChecker,
   createRequestHandler,
   createRejectedRequestHandler,
@@ -28,8 +29,12 @@ export async function startListeners(
 ): Promise<Omit<ApiListeners, 'close'> & { readonly reloadCertificates: () => Promise<void> }> {
   const { config, log, pendingWrites } = node;
   const onCompleted = createCompletionRecorder(node);
+  const handle = createRequestHandler(node, onCompleted);
+  const shedder = createLoadShedder(node);
   const hooks: ApiListenerHooks = {
-    handle: createRequestHandler(node, onCompleted),
+    handle: (request) => shedder.run(request, handle),
+    isOverloaded: () => shedder.isOverloaded,
+    onConnectionsShed: (count) => node.metrics.recordShedConnections(count),
     onRefused: createRejectedRequestHandler(node),
     callers: createTokenChecker(node),
     onFault: (error, requestId) => log.error('listener-fault', { request: requestId, ...toErrorLogFields(error) }),

@@ -78,3 +78,13 @@ export function getHealthCondition(node: NodeContext): HealthCondition {
 export function getClusterName({ config }: Pick<NodeContext, 'config'>): string {
   return `lockstep-${config.clusterId.slice(0, 8)}`;
 }
+
+export function canServeReads(node: NodeContext): boolean {
+  try {
+    requireNodeCanServeReads(node);
+    return true;
+  } catch (error) {
+    if (error instanceof LockstepError) return false;
+    throw error;
+  }
+}

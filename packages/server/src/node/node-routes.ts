@@ -31,11 +31,11 @@ const formatField = textField({
 /** The node-local routes, which bypass the engines. `node.ts` dispatches them even while the node is sealed. */
 // biome-ignore format: a table, one row for each route
 export const nodeRoutes: RouteTable<NodeRoute<NodeContext>> = new RouteTable([
-  route({ operation: 'read', path: 'health', summary: 'Check the health of this node, reported in the status code', access: 'public', namespaces: 'ignored', fields: healthFields, handle: handleHealth }),
-  route({ operation: 'read', path: 'leader', summary: 'Read the current leader', access: 'public', namespaces: 'ignored', fields: {}, handle: (node) => ({ kind: 'flat', status: 200, body: getLeaderStatus(node) }) }),
+  route({ operation: 'read', path: 'health', summary: 'Check the health of this node, reported in the status code', access: 'public', isPriority: true, namespaces: 'ignored', fields: healthFields, handle: handleHealth }),
+  route({ operation: 'read', path: 'leader', summary: 'Read the current leader', access: 'public', isPriority: true, namespaces: 'ignored', fields: {}, handle: (node) => ({ kind: 'flat', status: 200, body: getLeaderStatus(node) }) }),
   ...sealRoutes,
-  route({ operation: 'write', path: 'step-down', restrictedBy: ['cluster/transfer'], summary: 'Transfer leadership to another node', access: 'sudo', fields: {}, handle: handleStepDown }),
-  route({ operation: 'read', path: 'metrics', summary: "Read this node's metrics in JSON or Prometheus format", access: 'metrics', fields: { format: formatField }, handle: (node, { format }) => handleMetrics(node, format) }),
+  route({ operation: 'write', path: 'step-down', restrictedBy: ['cluster/transfer'], summary: 'Transfer leadership to another node', access: 'sudo', isPriority: true, fields: {}, handle: handleStepDown }),
+  route({ operation: 'read', path: 'metrics', summary: "Read this node's metrics in JSON or Prometheus format", access: 'metrics', isPriority: true, fields: { format: formatField }, handle: (node, { format }) => handleMetrics(node, format) }),
   breakGlassRoute,
   ...keyCeremonyRoutes,
   ...keyRotationRoutes,

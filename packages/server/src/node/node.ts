@@ -6,12 +6,14 @@ import type { RouteMatch } from '@lockstep/contract/route-table';
 import type { ApiResponse, ApiRequest, RejectedRequestHandler, RejectedRequest } from '../request/api-request.ts';
 import type { TokenChecker } from '../listeners/connection-tracker.ts';
 import { requestDeadlineMs, requestsInFlightMax } from '../limits.ts';
-import { type NodeContext, requireNodeCanServeReads } from './node-context.ts';
+import { canServeReads, type NodeContext, requireNodeCanServeReads } from './node-context.ts';
 import { getRequestDeadline } from '../apply/wait.ts';
 import type { NodeCall, NodeRoute } from '../request/node-route.ts';
 import { authorizeNodeRequest } from './authorize-node-request.ts';
 import { matchNodeRoute } from './node-routes.ts';
 import { authenticatesConnection } from '../request/authenticate.ts';
+import { classifyRequest } from '../request/overload/classify-request.ts';
+import { LoadShedder } from '../request/overload/load-shedder.ts';
 import { handleRequest } from '../request/pipeline/handle-request.ts';
 import { tooManyRequests } from '../request/pipeline/5-respond/response-format.ts';
 import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
@@ -47,6 +49,20 @@ export function createRequestHandler(
       node.metrics.requestEnded();
     }
   };
+}
+
+/** Creates the main thread's load shedder. It also queues the requests that workers relay. */
+export function createLoadShedder(node: NodeContext): LoadShedder {
+  return new LoadShedder({
+    classify: (request) =>
+      classifyRequest(
+        canServeReads(node) ? node.host : undefined,
+        request,
+        node.wallMs(),
+        matchNodeRoute(request)?.route,
+      ),
+    onRefused: createRejectedRequestHandler(node),
+  });
 }
 
 /** The outcome of a request. It omits the path, which may contain a token or password. */
@@ -98,6 +114,7 @@ export function createRejectedRequestHandler(node: NodeContext): RejectedRequest
   return async (refused) => {
     const { operation = 'unknown', transport, refusal: rejection } = refused;
     node.metrics.recordRejection({ operation, transport, code: rejection.code });
+    if (rejection.subcode === 'overloaded') node.metrics.recordShedRequest();
     return await auditOrFail(node, refused, rejection, () => node.host.audit.recordListenerRejection(refused));
   };
 }

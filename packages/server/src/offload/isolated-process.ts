@@ -8,7 +8,7 @@ import {
 } from '../limits.ts';
 import { RoundRobinQueue } from '@lockstep/net/round-robin-queue';
 import type { OffloadResult, OffloadTask } from './worker-pool.ts';
-import { createClientDisconnectedError } from './unauthenticated-queue.ts';
+import { createClientDisconnectedError } from './handler-queue.ts';
 
 interface Job {
   readonly work: OffloadTask;

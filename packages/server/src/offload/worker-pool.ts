@@ -8,7 +8,7 @@ import {
   unauthenticatedWorkerTaskQueueMax,
 } from '../limits.ts';
 import { RoundRobinQueue } from '@lockstep/net/round-robin-queue';
-import { createClientDisconnectedError, type UnauthenticatedClient } from './unauthenticated-queue.ts';
+import { createClientDisconnectedError, type UnauthenticatedClient } from './handler-queue.ts';
 import { IsolatedProcess } from './isolated-process.ts';
 
 export interface OffloadTask {

@@ -25,13 +25,13 @@ import type { RequestAuditor } from './audit/request-auditor.ts';
 import { AclCache } from './caller-acl.ts';
 import type { ApiResponse, ApiRequest } from './api-request.ts';
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
-import { jobDeadlineMs } from '../limits.ts';
+import { authenticatedTimeBudgetPerTickMs, jobDeadlineMs, unauthenticatedTimeBudgetPerTickMs } from '../limits.ts';
 import type { MountResourceCache } from './mount-resource-cache.ts';
 import { RateLimiter } from './pipeline/2-limit/rate-limiter.ts';
 import type { WorkerPool, OffloadTask } from '../offload/worker-pool.ts';
 import { OutboundAccess } from './outbound/outbound-access.ts';
 import type { WriteOutcome } from '../apply/pending-writes.ts';
-import { UnauthenticatedQueue } from '../offload/unauthenticated-queue.ts';
+import { HandlerQueue } from '../offload/handler-queue.ts';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { encodeTransaction, type FactRecord, type TransactionExpectation } from '../apply/transaction.ts';
 import { createClusterView } from './cluster-view.ts';
@@ -74,7 +74,8 @@ export class Host implements Authorizer, EngineRunner {
   readonly chargedRequests: WeakSet<ApiRequest> = new WeakSet();
   readonly rateLimits: RateLimiter = new RateLimiter(() => performance.now());
 
-  readonly unauthenticatedQueue: UnauthenticatedQueue = new UnauthenticatedQueue();
+  readonly unauthenticatedQueue: HandlerQueue = new HandlerQueue(unauthenticatedTimeBudgetPerTickMs);
+  readonly authenticatedQueue: HandlerQueue = new HandlerQueue(authenticatedTimeBudgetPerTickMs);
   readonly features: HostFeatures;
   readonly tokens: TokenEngineHost;
   readonly tokenEngine: Engine;

@@ -94,6 +94,7 @@ function clusterRoutes(options: MemberRouteDependencies): readonly Route<SystemF
     route({
       operation: 'read',
       path: 'cluster/members',
+      isPriority: true,
       summary: 'List the members, their health and the quorum',
       fields: {},
       handle: async ({ state }) => {
@@ -110,6 +111,7 @@ function clusterRoutes(options: MemberRouteDependencies): readonly Route<SystemF
     route({
       operation: 'write',
       path: 'cluster/transfer',
+      isPriority: true,
       restrictedBy: ['step-down'],
       summary: 'Transfer leadership to the given voter, or to the most up-to-date one',
       needsSudo: true,
@@ -119,6 +121,7 @@ function clusterRoutes(options: MemberRouteDependencies): readonly Route<SystemF
     route({
       operation: 'write',
       path: 'cluster/leave',
+      isPriority: true,
       restrictedBy: ['cluster/remove'],
       summary: 'Transfer leadership if needed and remove this node from the cluster',
       needsSudo: true,

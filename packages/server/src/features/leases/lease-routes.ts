@@ -97,6 +97,7 @@ function renewalRoutes(host: EngineRunner): readonly Route<LeaseFact>[] {
     route({
       operation: 'write',
       path: 'leases/renew',
+      isPriority: true,
       summary: 'Renew a lease',
       fields: { lease_id: id, url_lease_id: urlId, increment },
       findSubject: (fields) => ({ kind: 'lease', id: fields.url_lease_id || fields.lease_id }),
@@ -115,6 +116,7 @@ function revocationRoutes(host: EngineRunner, onPrefixRevoked: PrefixRevocationH
     route({
       operation: 'write',
       path: 'leases/revoke',
+      isPriority: true,
       summary: 'Revoke a lease',
       lockExemption: 'revocation',
       allowedWhenDiskFull: true,
@@ -145,6 +147,7 @@ function revocationRoutes(host: EngineRunner, onPrefixRevoked: PrefixRevocationH
         summary: isForced
           ? 'Delete all leases under a prefix without revoking their credentials'
           : 'Revoke all leases under a prefix',
+        isPriority: true,
         lockExemption: 'revocation',
         needsSudo: true,
         allowedWhenDiskFull: true,

@@ -22,6 +22,7 @@ export function lockRoutes(host: TokenVerifier): readonly Route<NamespaceFact>[]
       path: 'namespaces/api-lock/lock/:path*',
       summary: 'Lock a namespace and its descendants; their leases still expire',
       allowedWhenDiskFull: true,
+      isPriority: true,
       fields: { path },
       handle: (call, fields) => lock(host, call, fields.path),
     }),
@@ -31,6 +32,7 @@ export function lockRoutes(host: TokenVerifier): readonly Route<NamespaceFact>[]
       summary: 'Unlock a namespace',
       lockExemption: 'unlock',
       allowedWhenDiskFull: true,
+      isPriority: true,
       fields: {
         path,
         unlock_key: textField({

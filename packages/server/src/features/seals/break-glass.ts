@@ -32,6 +32,7 @@ export const breakGlassRoute: NodeRoute<SealManagementDependencies> =
     path: 'break-glass',
     summary: 'Generate a root token with access to a node and its seal',
     access: 'break-glass',
+    isPriority: true,
     fields: breakGlassFields,
     handle: issueToken,
   });

@@ -5,6 +5,7 @@ import { type Server, ServerCredentials } from '@grpc/grpc-js';
 import { catchGrpcStreamErrors } from '@lockstep/core/peers/catch-stream-errors';
 import { tlsHandshakeTimeoutMs } from '../limits.ts';
 import type { ConnectionTracker } from '../connection-tracker.ts';
+import type { HandshakeQueue } from '../handshake-queue.ts';
 import { bindServer, type PortSharing } from '../port-sharing.ts';
 
 const secureContextOptions: SecureContextOptions = {
@@ -17,6 +18,7 @@ interface GrpcAcceptorOptions extends PortSharing {
   readonly host: string;
   readonly port: number;
   readonly tls?: { readonly key: string | Buffer; readonly cert: string | Buffer } | undefined;
+  readonly handshakes?: HandshakeQueue;
   readonly handshakeTimeoutMs?: number;
 }
 
@@ -35,7 +37,7 @@ export interface GrpcAcceptor {
 export async function startGrpcAcceptor(
   server: Server,
   connections: ConnectionTracker,
-  { host, port, threadCount, tls, handshakeTimeoutMs = tlsHandshakeTimeoutMs }: GrpcAcceptorOptions,
+  { host, port, threadCount, tls, handshakes, handshakeTimeoutMs = tlsHandshakeTimeoutMs }: GrpcAcceptorOptions,
 ): Promise<GrpcAcceptor> {
   catchGrpcStreamErrors(server);
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
@@ -61,7 +63,7 @@ export async function startGrpcAcceptor(
         );
   // Node reports a handshake timeout, but leaves the connection open.
   listener.on('tlsClientError', (_error: Error, socket: Socket) => socket.destroy());
-  connections.watch(listener);
+  connections.watch(listener, handshakes);
   return {
     port: await bindServer(listener, { host, port, threadCount }),
     setCertificate: (next) => {

@@ -26,6 +26,9 @@ export function toGrpcError(
   const details = truncate(response.messages.join('; ').toWellFormed() || response.code);
   const metadata = new Metadata();
   metadata.set('grpc-status-details-bin', encodeStatusDetails(response, { code, details, requestId }));
+  // The retry policies of gRPC libraries read this trailer, and not RetryInfo (gRFC A6, "Pushback").
+  if (response.subcode === 'overloaded' && response.retryAfterSeconds !== undefined)
+    metadata.set('grpc-retry-pushback-ms', String(response.retryAfterSeconds * 1000));
   return { code, details, metadata };
 }
 

@@ -29,6 +29,7 @@ import {
 } from '../limits.ts';
 import { type ErrorReply, toErrorReply, isEmptyReadResult } from '../../request/pipeline/5-respond/response-format.ts';
 import { type ProxyConfig, type TokenChecker, rejectAllTokens, ConnectionTracker } from '../connection-tracker.ts';
+import type { HandshakeQueue } from '../handshake-queue.ts';
 import type { PortSharing } from '../port-sharing.ts';
 import { toGrpcError } from './grpc-error.ts';
 import { serveGrpcEventStream } from './grpc-events.ts';
@@ -66,6 +67,8 @@ export interface GrpcListenerOptions extends PortSharing {
   readonly onRefused: RejectedRequestHandler;
   /** Token lookup for the connection limits. If omitted, all clients count as unauthenticated. */
   readonly callers?: TokenChecker;
+  /** The thread's queue for TLS handshakes. If omitted, each starts at once. */
+  readonly handshakes?: HandshakeQueue;
   /** Returns the status that the health service reports. */
   readonly isServing: () => boolean;
   readonly bodyBytesMax?: number;

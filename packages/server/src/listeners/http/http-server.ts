@@ -28,6 +28,7 @@ import {
 } from '../limits.ts';
 import { toErrorReply } from '../../request/pipeline/5-respond/response-format.ts';
 import { type ProxyConfig, type TokenChecker, rejectAllTokens, ConnectionTracker } from '../connection-tracker.ts';
+import type { HandshakeQueue } from '../handshake-queue.ts';
 import { bindServer, type PortSharing } from '../port-sharing.ts';
 import { type BodyLimit, getContentLength, drainBody, hasBody, readBody } from './http-body.ts';
 import { isEventUpgradeRequest, EventWebSocketServer } from './event-sockets.ts';
@@ -78,6 +79,8 @@ export interface HttpListenerOptions extends PortSharing {
   readonly onRefused: RejectedRequestHandler;
   /** Token lookup for the connection limits. If omitted, all clients count as unauthenticated. */
   readonly callers?: TokenChecker;
+  /** The thread's queue for TLS handshakes. If omitted, each starts at once. */
+  readonly handshakes?: HandshakeQueue;
   readonly limits?: Partial<HttpLimits>;
   /** Paths whose POST and PUT bodies are streamed to `handle` instead of buffered. */
   readonly streamedUploadPaths?: ReadonlySet<string>;
@@ -115,7 +118,7 @@ export async function startHttpListener(options: HttpListenerOptions): Promise<H
   const server = createHttpServer(options, limits);
   const { callers = rejectAllTokens, threadCount } = options;
   const connections = new ConnectionTracker(callers, { ...limits, threadCount }, options.proxy);
-  connections.watch(server);
+  connections.watch(server, options.handshakes);
   const uploads = new UploadTracker();
   const listener: ListenerContext = {
     handle: options.handle,

@@ -57,6 +57,7 @@ export function createMainThreadMethods(
     },
     getJoinCredentials: hooks.getJoinCredentials,
     reportCompleted: onCompleted,
+    reportShedConnections: hooks.onConnectionsShed,
     reportTrace: (traced) => node.traces?.add(traced),
     reportCorruption: onCorruption,
     reportFault: ({ source, fields }) =>

@@ -32,6 +32,8 @@ export interface NodeStatus {
   readonly canServeReads: boolean;
   /** Whether health checks report the node as ready. */
   readonly isReady: boolean;
+  /** Whether the main thread is shedding requests. */
+  readonly isOverloaded: boolean;
   readonly members: readonly Member[];
 }
 
@@ -88,6 +90,7 @@ export interface MainThreadMethods extends RelayMethods {
   readonly getJoinCredentials: (nothing: undefined) => Promise<TlsCredentials | undefined>;
   /** Reports a request that ran in the worker, for the metrics and the log. */
   readonly reportCompleted: (request: CompletedRequest) => void;
+  readonly reportShedConnections: (count: number) => void;
   readonly reportTrace: (traced: TracedRequest) => void;
   readonly reportCorruption: (reason: string) => void;
   readonly reportFault: (fault: { readonly source: 'request' | 'listener'; readonly fields: LogFields }) => void;

@@ -11,6 +11,8 @@ import type { ApiRequest, ApiResponse, RejectedRequest } from '../../request/api
 import { authenticatesConnection } from '../../request/authenticate.ts';
 import type { Host } from '../../request/host.ts';
 import type { KeyringSource } from '../../request/client-held-value-encryptor.ts';
+import { classifyRequest } from '../../request/overload/classify-request.ts';
+import { LoadShedder } from '../../request/overload/load-shedder.ts';
 import { handleRequest } from '../../request/pipeline/handle-request.ts';
 import { resolveRoute } from '../../request/pipeline/1-resolve/resolve-request.ts';
 import { resolveRequestScope } from '../../request/pipeline/1-resolve/resolve-scope.ts';
@@ -34,6 +36,11 @@ export class RequestWorker {
   readonly #replica: StateReplica;
   readonly #barrier: { state: KeyringSource['barrier']['state'] } = { state: { state: 'sealed' } };
   readonly #traceSources = { random: createPooledRandom(), nowMs: (): number => this.#main.mainNowMs() };
+  /** Queues the requests that run in this worker. The main thread queues the relayed ones. */
+  readonly #shedder = new LoadShedder({
+    classify: (request) => classifyRequest(this.#unsealed?.host, request, this.#wallMs()),
+    onRefused: (rejected) => this.#reject(rejected),
+  });
   /** The objects that hold keys or plaintext. Undefined while the node is sealed. */
   #unsealed: { readonly host: Host; readonly values: RecordSealer } | undefined;
   #listeners: Promise<ApiListeners> | undefined;
@@ -99,6 +106,8 @@ export class RequestWorker {
     return {
       handle: (request) => this.#handle(request),
       onRefused: (rejected) => this.#reject(rejected),
+      isOverloaded: () => this.#shedder.isOverloaded || this.#main.status.isOverloaded,
+      onConnectionsShed: (count) => channel.notify('reportShedConnections', count),
       callers: {
         isAlive: (token) =>
           validTokens.has(token) ||
@@ -136,14 +145,17 @@ export class RequestWorker {
       const host = this.#findHost((candidate) =>
         canRunInWorker(candidate, request, resolveRoute(candidate, resolveRequestScope(candidate, request))),
       );
-      const response = host === undefined ? needsMainThread : await this.#runPipeline(host, request);
+      const response = host === undefined ? needsMainThread : await this.#shedder.run(request, this.#runPipeline);
       return response === needsMainThread ? await this.#relay.relay(request) : response;
     } finally {
       Atomics.sub(inFlight, slot, 1);
     }
   }
 
-  async #runPipeline(host: Host, request: ApiRequest): Promise<ApiResponse> {
+  readonly #runPipeline = async (request: ApiRequest): Promise<ApiResponse> => {
+    // The node may have been sealed while the request was waiting.
+    const host = this.#findHost(() => true);
+    if (host === undefined) return needsMainThread;
     const { traces } = this.#settings;
     const startedMs = performance.now();
     const trace = traces && beginTrace(request, traces, this.#traceSources);
@@ -155,7 +167,7 @@ export class RequestWorker {
     this.#main.channel.notify('reportCompleted', { requestId, operation, transport, remoteAddress, code, durationMs });
     if (trace !== undefined) this.#main.channel.notify('reportTrace', trace.finish(code));
     return response;
-  }
+  };
 
   #reject({
     requestId,

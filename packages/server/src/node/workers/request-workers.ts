@@ -1,13 +1,12 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
-import { LockstepError } from '@lockstep/contract/errors';
 import type { StateDb } from '@lockstep/storage/state-db';
 import type { TlsCredentials } from '../../features/cluster/join-context.ts';
 import { bindServer } from '../../listeners/port-sharing.ts';
 import type { RequestHandler } from '../../request/api-request.ts';
 import type { ApiListeners, ApiListenerSettings } from '../api-listeners.ts';
 import type { ListenerConfig, NodeConfig } from '../config.ts';
-import { type NodeContext, requireNodeCanServeReads } from '../node-context.ts';
+import { canServeReads } from '../node-context.ts';
 import { workerCheckIntervalMs, workerRestartDelayMs } from './limits.ts';
 import type { MainThreadComponents } from './main-thread-methods.ts';
 import { getClockOriginMs } from './thread-channel.ts';
@@ -170,20 +169,11 @@ class RequestWorkers {
     const status = {
       canServeReads: canServeReads(node),
       isReady: hooks.isServing(),
+      isOverloaded: hooks.isOverloaded(),
       members: node.consensus.status().members,
     };
     const statusJson = JSON.stringify(status);
     const dropping = [...this.#threads].map((thread) => thread.update(status, statusJson));
     for (const dropped of dropping) if (dropped !== undefined) await dropped;
-  }
-}
-
-function canServeReads(node: NodeContext): boolean {
-  try {
-    requireNodeCanServeReads(node);
-    return true;
-  } catch (error) {
-    if (error instanceof LockstepError) return false;
-    throw error;
   }
 }

@@ -22,6 +22,7 @@ import type { HostFeatures } from '../host-features.ts';
 import { type IdempotentOutcome, readIdempotencyRecord, idempotencyRecordStorageKey } from '../../apply/idempotency.ts';
 import { transactionAttemptsMax, idempotencyReplyBytesMax, clientDisconnectCheckDelayMs } from '../../limits.ts';
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
+import { createClientDisconnectedError } from '../../offload/handler-queue.ts';
 import type { WriteOutcome } from '../../apply/pending-writes.ts';
 import { buildEventFacts } from '../../apply/event-facts.ts';
 import { chargeIssuanceLimit } from './4-commit/charge-issuance.ts';
@@ -177,12 +178,7 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   const outcome =
     (decision.facts ?? []).length + hostChanges.facts.length === 0 && !isGuessableLogin(admitted, decision)
       ? completeWithoutWrite(host, admitted, decision, expects)
-      : toOutcome(
-          await host.record(buildTransaction({ admitted, decision, idempotency, hostChanges }), deadline, {
-            allowedWhenDiskFull: route.allowedWhenDiskFull,
-          }),
-          decision,
-        );
+      : toOutcome(await recordDecision(host, attempt, { decision, idempotency, hostChanges }), decision);
   trace?.endStep('record');
   if (outcome.kind === 'over-quota') return await refuse(outcome.error, grants.bookkeeping);
   if (outcome.kind === 'retry') return outcome;
@@ -213,9 +209,20 @@ async function runHandler(
     await host.trackReadsAsync(reads, () =>
       withWorkBudget(() => route.handle({ ...call, noteLogin, supersedes }, fields as never)),
     );
-  return await (isUnauthenticated(admitted)
-    ? host.unauthenticatedQueue.run({ address: request.remoteAddress, signal: request.signal }, decide)
-    : decide());
+  const queue = isUnauthenticated(admitted) ? host.unauthenticatedQueue : host.authenticatedQueue;
+  return await queue.run(request.remoteAddress, route.isPriority ? undefined : request.signal, decide);
+}
+
+/** Proposes a decision's transaction, unless its client has disconnected and would never receive the result. */
+async function recordDecision(
+  host: LogWriter,
+  { request, admitted, deadline }: Attempt,
+  input: Omit<TransactionInput, 'admitted'>,
+): Promise<WriteOutcome> {
+  const { isPriority, allowedWhenDiskFull } = admitted.route;
+  // The facts of a refusal, such as a failed login, must count in any case.
+  if (request.signal.aborted && !isPriority && !input.hostChanges.isRefused) throw createClientDisconnectedError();
+  return await host.record(buildTransaction({ ...input, admitted }), deadline, { allowedWhenDiskFull });
 }
 
 /** A decision that the server refuses after the handler has accepted it. */
@@ -280,8 +287,7 @@ async function requireLiveRetry({ request, number }: Attempt): Promise<void> {
     );
   // Wait for any pending disconnect event. A busy node may read a request before noticing that the client is gone.
   await setTimeout(clientDisconnectCheckDelayMs);
-  if (request.signal.aborted)
-    throw new LockstepError('deadline-exceeded', 'the client has disconnected; nothing was changed by this request');
+  if (request.signal.aborted) throw createClientDisconnectedError();
 }
 
 /**

@@ -27,6 +27,8 @@ export class Metrics {
   #inFlight = 0;
   #countInFlight = (): number => this.#inFlight;
   #completed = 0;
+  #shedRequests = 0;
+  #shedConnections = 0;
   #totalDurationMs = 0;
 
   constructor() {
@@ -66,6 +68,12 @@ export class Metrics {
     });
     build.set({ version }, 1);
     this.#registerCounters([
+      ['lockstep_requests_shed_total', 'Requests refused because the node was overloaded', () => this.#shedRequests],
+      [
+        'lockstep_connections_shed_total',
+        'New connections closed because the node was overloaded',
+        () => this.#shedConnections,
+      ],
       ['vault_core_handle_request_count', 'Completed requests', () => this.#completed],
       ['vault_core_handle_request_sum', 'Total request handling time in milliseconds', () => this.#totalDurationMs],
     ]);
@@ -131,6 +139,14 @@ export class Metrics {
   /** Counts a request that a listener rejected. No duration is recorded. */
   recordRejection(request: { readonly operation: string; readonly transport: string; readonly code: string }): void {
     this.#requests.inc({ operation: request.operation, transport: request.transport, code: request.code });
+  }
+
+  recordShedRequest(): void {
+    this.#shedRequests += 1;
+  }
+
+  recordShedConnections(count: number): void {
+    this.#shedConnections += count;
   }
 
   logSynced(ms: number): void {

@@ -1,11 +1,11 @@
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { WorkerPool } from './worker-pool.ts';
-import { UnauthenticatedQueue } from './unauthenticated-queue.ts';
+import { HandlerQueue } from './handler-queue.ts';
 
 const { signal } = new AbortController();
 
-describe('UnauthenticatedQueue', () => {
+describe('HandlerQueue', () => {
   /** Simulates a state read followed by a slow signature. */
   async function slowWork(done: () => void): Promise<void> {
     await Promise.resolve();
@@ -15,11 +15,9 @@ describe('UnauthenticatedQueue', () => {
   }
 
   test('yields to the event loop during a burst', async () => {
-    const queue = new UnauthenticatedQueue();
+    const queue = new HandlerQueue(5);
     let done = 0;
-    const all = Array.from({ length: 20 }, () =>
-      queue.run({ address: '192.0.2.1', signal }, () => slowWork(() => done++)),
-    );
+    const all = Array.from({ length: 20 }, () => queue.run('192.0.2.1', signal, () => slowWork(() => done++)));
     let maxPerTurn = 0;
     while (done < all.length) {
       const before = done;
@@ -31,10 +29,10 @@ describe('UnauthenticatedQueue', () => {
   });
 
   test('skips the work of a disconnected client', async () => {
-    const queue = new UnauthenticatedQueue();
-    const result = queue.run({ address: '192.0.2.1', signal: AbortSignal.abort() }, () => Promise.resolve('begun'));
+    const queue = new HandlerQueue(5);
+    const result = queue.run('192.0.2.1', AbortSignal.abort(), () => Promise.resolve('begun'));
     await expect(result).rejects.toMatchObject({ code: 'deadline-exceeded' });
-    await expect(queue.run({ address: '192.0.2.1', signal }, () => Promise.resolve('next'))).resolves.toBe('next');
+    await expect(queue.run('192.0.2.1', signal, () => Promise.resolve('next'))).resolves.toBe('next');
   });
 });
 

@@ -1,6 +1,5 @@
 import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
 import { LockstepError } from '@lockstep/contract/errors';
-import { unauthenticatedTimeBudgetPerTickMs } from '../limits.ts';
 import { RoundRobinQueue } from '@lockstep/net/round-robin-queue';
 
 /** An unauthenticated client's address, and a signal that aborts when it disconnects. */
@@ -10,19 +9,24 @@ export interface UnauthenticatedClient {
 }
 
 /**
- * Runs unauthenticated requests for only a short time per event loop turn. This stops CPU-intensive requests, such as
- * RSA signing, from starving Raft and other requests.
+ * Runs request handlers for only a short time per event loop turn. This stops CPU-intensive requests, such as RSA
+ * signing, from starving Raft and other requests.
  */
-export class UnauthenticatedQueue {
+export class HandlerQueue {
   readonly #waiting = new RoundRobinQueue<() => void>();
+  readonly #sliceMs: number;
   #sliceStartMs = 0;
   #isRunning = false;
 
-  /** Queues `work`. Rejects without running it if the client has disconnected by its turn. */
-  run<T>({ address, signal }: UnauthenticatedClient, work: () => Promise<T>): Promise<T> {
+  constructor(sliceMs: number) {
+    this.#sliceMs = sliceMs;
+  }
+
+  /** Queues `work`. Rejects without running it if `signal` has aborted by its turn. */
+  run<T>(address: string, signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#waiting.add(getNetworkPrefix({ remoteAddress: address }), () => {
-        if (signal.aborted) reject(createClientDisconnectedError());
+        if (signal?.aborted === true) reject(createClientDisconnectedError());
         else work().then(resolve, reject);
       });
       if (this.#isRunning) return;
@@ -48,7 +52,7 @@ export class UnauthenticatedQueue {
   };
 
   #continueOrYield = (): void => {
-    if (performance.now() - this.#sliceStartMs < unauthenticatedTimeBudgetPerTickMs) this.#next();
+    if (performance.now() - this.#sliceStartMs < this.#sliceMs) this.#next();
     else setImmediate(this.#startSlice);
   };
 }

@@ -1,0 +1,94 @@
+import type { Socket } from 'node:net';
+import { RoundRobinQueue } from '@lockstep/net/round-robin-queue';
+import { queueDelayTargetMs, shedPerTurnMax } from '../request/overload/limits.ts';
+import { OverloadDetector } from '../request/overload/overload-detector.ts';
+import { acceptsPerHandshakeMax, overloadedHandshakeIntervalMs } from './limits.ts';
+
+export interface HandshakeQueueOptions {
+  /** Reports whether the thread is shedding requests. */
+  readonly isOverloaded: () => boolean;
+  readonly onShed: (connectionCount: number) => void;
+}
+
+interface WaitingConnection {
+  readonly socket: Socket;
+  readonly network: string;
+  readonly queuedMs: number;
+  readonly startHandshake: () => void;
+}
+
+/**
+ * Starts the TLS handshakes of one thread, at most one per event loop turn, and client networks in turn. A handshake costs
+ * more than most requests, so few start while requests are shed. The excess connections are closed before their
+ * handshake, because a 503 would need one.
+ *
+ * The listeners' limit on unauthenticated connections bounds the queue.
+ */
+export class HandshakeQueue {
+  readonly #options: HandshakeQueueOptions;
+  readonly #detector = new OverloadDetector();
+  readonly #turns = new RoundRobinQueue<WaitingConnection>();
+  /** Oldest first. */
+  readonly #waiting = new Set<WaitingConnection>();
+  #isScheduled = false;
+  #hasAccepted = false;
+  #acceptsSinceHandshake = 0;
+  #lastHandshakeMs = 0;
+
+  constructor(options: HandshakeQueueOptions) {
+    this.#options = options;
+  }
+
+  add(socket: Socket, network: string, startHandshake: () => void): void {
+    const connection = { socket, network, startHandshake, queuedMs: performance.now() };
+    this.#turns.add(network, connection);
+    this.#waiting.add(connection);
+    socket.once('close', () => this.#remove(connection));
+    this.#hasAccepted = true;
+    this.#acceptsSinceHandshake += 1;
+    if (!this.#isScheduled) setImmediate(this.#advance);
+    this.#isScheduled = true;
+  }
+
+  readonly #advance = (): void => {
+    const nowMs = performance.now();
+    const isThrottled = this.#options.isOverloaded();
+    // libuv accepts one connection per turn. Keep the turns short while it does, so that the kernel's backlog, whose delay
+    // cannot be measured, moves into this queue.
+    const isAccepting = this.#hasAccepted && this.#acceptsSinceHandshake < acceptsPerHandshakeMax;
+    this.#hasAccepted = false;
+    const waitMs = isThrottled ? this.#lastHandshakeMs + overloadedHandshakeIntervalMs - nowMs : 0;
+    if (waitMs <= 0 && (isThrottled || !isAccepting)) this.#startNext(nowMs);
+    if (isThrottled || this.#detector.isOverloaded(nowMs)) this.#shed(nowMs);
+    this.#isScheduled = this.#waiting.size > 0;
+    if (!this.#isScheduled) return;
+    if (waitMs > 0) setTimeout(this.#advance, waitMs);
+    else setImmediate(this.#advance);
+  };
+
+  #startNext(nowMs: number): void {
+    const connection = this.#turns.next();
+    if (connection === undefined) return;
+    this.#waiting.delete(connection);
+    this.#acceptsSinceHandshake = 0;
+    this.#lastHandshakeMs = nowMs;
+    const oldestMs = this.#waiting.values().next().value?.queuedMs ?? nowMs;
+    this.#detector.observe(nowMs, nowMs - oldestMs, this.#waiting.size);
+    if (!connection.socket.destroyed) connection.startHandshake();
+  }
+
+  #shed(nowMs: number): void {
+    let count = 0;
+    for (const connection of this.#waiting) {
+      if (nowMs - connection.queuedMs <= queueDelayTargetMs || count === shedPerTurnMax) break;
+      this.#remove(connection);
+      connection.socket.destroy();
+      count += 1;
+    }
+    if (count > 0) this.#options.onShed(count);
+  }
+
+  #remove(connection: WaitingConnection): void {
+    if (this.#waiting.delete(connection)) this.#turns.delete(connection.network, connection);
+  }
+}

@@ -1,0 +1,54 @@
+import { getTokenNamespace } from '@lockstep/auth/token/lookup';
+import { LockstepError } from '@lockstep/contract/errors';
+import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
+import type { ApiRequest } from '../api-request.ts';
+import { findValidToken } from '../authenticate.ts';
+import type { Host } from '../host.ts';
+import type { NodeRouteDescription } from '../node-route.ts';
+import { resolveRequestScope } from '../pipeline/1-resolve/resolve-scope.ts';
+import { resolveMount } from '../resolve-mount.ts';
+import { getTenantId, readScope } from '../scope.ts';
+import { isPublicWrappingToken } from '../wrapping/public-wrapping.ts';
+
+/** A waiting request's place in the queue. It grants no access, so it may come from a state that is out of date. */
+export interface RequestClass {
+  readonly isPriority: boolean;
+  /** The token's tenant, namespace and id. All clients without a valid token are one tenant, divided by network. */
+  readonly shareKeys: readonly string[];
+}
+
+/**
+ * Classifies a request by its route and token. Without a valid token, only node-local routes have priority.
+ *
+ * @param host - Undefined if the state cannot be read.
+ * @param nodeRoute - The request's node-local route, if it has one.
+ */
+export function classifyRequest(
+  host: Host | undefined,
+  request: ApiRequest,
+  nowMs: number,
+  nodeRoute?: NodeRouteDescription,
+): RequestClass {
+  const isPriority = nodeRoute?.isPriority === true;
+  try {
+    const token = host && request.token && findValidToken(host, request.token, nowMs);
+    if (host !== undefined && token !== undefined && !isPublicWrappingToken(token)) {
+      const home = readScope(host, getTokenNamespace(token));
+      return {
+        isPriority: isPriority || hasPriorityRoute(host, request),
+        shareKeys: [`tenant ${getTenantId(home)}`, home.id, token.id],
+      };
+    }
+  } catch (error) {
+    // The pipeline reports the error, such as an unknown namespace.
+    if (!(error instanceof LockstepError)) throw error;
+  }
+  return { isPriority, shareKeys: ['unauthenticated', getNetworkPrefix(request)] };
+}
+
+function hasPriorityRoute(host: Host, request: ApiRequest): boolean {
+  const { scope, operation, path } = resolveRequestScope(host, request);
+  const mount = resolveMount(host, scope, operation, path);
+  const found = mount?.routes.find(operation, mount.relativePath);
+  return found?.kind === 'found' && found.match.route.isPriority;
+}

@@ -1,0 +1,37 @@
+// Limits of load shedding. Each applies to one thread. docs/operations/overload.md describes them for operators.
+
+/** Longest wait in a queue while the node sheds load. With `windowPeriodMs`, it keeps responses within a second. */
+export const queueDelayTargetMs = 200;
+/** Time for which a queue must stay above the target delay before shedding starts, and below it before shedding stops. */
+export const overloadIntervalMs = 1_000;
+/** Most time that one gap in a queue's progress adds to the interval, so that a pause does not count as overload. */
+export const progressGapMsMax = 200;
+/** Length up to which a queue does not start shedding. A slow machine then still serves a few hundred clients. */
+export const toleratedQueueLength = 256;
+/** A queue that has shrunk below this fraction of its peak within an interval is draining. */
+export const drainingQueueRatio = 0.9;
+/** Maximum waiting requests. A longer queue sheds its oldest ones even while the node is stalled. */
+export const waitingRequestsMax = 8_192;
+/** Maximum requests or connections shed per event loop turn, which takes about 20 ms. */
+export const shedPerTurnMax = 256;
+
+/** The window holds as many requests as the node completes in this time (Little's law). */
+export const windowPeriodMs = 250;
+/** Smallest window: enough for requests to share fsyncs and round trips. */
+export const windowSlotsMin = 128;
+/** Smallest window while the thread is busy. More requests would then only lengthen its turns. */
+export const busyWindowSlotsMin = 64;
+/** Largest window, which bounds the work that resumes at once after a pause. */
+export const windowSlotsMax = 2_048;
+/** Slots beyond the window, so that a modest client does not wait for another's requests to complete. */
+export const reservedSlots = 32;
+/** A client may use the reserved slots while it has fewer requests running than this. */
+export const reservedSlotsPerClient = 16;
+/** Time after which a request gives up its slot if the thread is not busy. It is waiting, such as for a database. */
+export const slotHoldMs = 500;
+/** Event loop utilization above which slow requests are waiting for the thread itself, and keep their slots. */
+export const busyUtilization = 0.8;
+/** Interval at which a queue without other events is checked for expired slots. */
+export const queuePollIntervalMs = 50;
+/** `Retry-After` of a shed request. The header has no smaller unit. */
+export const shedRetryAfterSeconds = 1;

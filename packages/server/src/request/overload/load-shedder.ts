@@ -1,0 +1,98 @@
+import { createEventLoopMonitor } from '@lockstep/core/peers/handshake-limiter';
+import { getRequestDeadline } from '../../apply/wait.ts';
+import type {
+  ApiRequest,
+  ApiResponse,
+  RejectedRequest,
+  RejectedRequestHandler,
+  RequestHandler,
+} from '../api-request.ts';
+import type { RequestClass } from './classify-request.ts';
+import { queuePollIntervalMs, shedRetryAfterSeconds } from './limits.ts';
+import { RequestQueue, type Slot } from './request-queue.ts';
+
+export interface LoadShedderOptions {
+  /** Called only for a request that has to wait. */
+  readonly classify: (request: ApiRequest) => RequestClass;
+  /** Counts a request that was dropped before it started, and audits it within the limit for floods. */
+  readonly onRefused: RejectedRequestHandler;
+}
+
+/** Runs the requests of one thread through a `RequestQueue`. A request that it refuses has not started. */
+export class LoadShedder {
+  readonly #options: LoadShedderOptions;
+  readonly #queue = new RequestQueue(createEventLoopMonitor());
+  #isScheduled = false;
+  #isPolling = false;
+
+  constructor(options: LoadShedderOptions) {
+    this.#options = options;
+  }
+
+  get isOverloaded(): boolean {
+    return this.#queue.isOverloaded;
+  }
+
+  /** Passes the request to `handle` when its turn comes, with its timeout reduced by the wait. */
+  run(request: ApiRequest, handle: RequestHandler): Promise<ApiResponse> {
+    const free = this.#queue.tryStart();
+    if (free !== undefined) return this.#runInSlot(free, request, handle);
+    return new Promise((resolve) => {
+      const { isPriority, shareKeys } = this.#options.classify(request);
+      const timeoutMs = getRequestDeadline(request, 0);
+      this.#queue.add({
+        // Priority requests form one share, so they go first but take at most half of a contended window.
+        shareKeys: [isPriority ? 'priority' : 'ordinary', ...shareKeys],
+        isAbandoned: (waitedMs) => waitedMs >= timeoutMs || (request.signal.aborted && !isPriority),
+        start: (slot, waitedMs) =>
+          resolve(this.#runInSlot(slot, { ...request, deadlineMs: timeoutMs - waitedMs }, handle)),
+        drop: (reason) => resolve(this.#refuse(request, reason === 'shed' ? overloaded : abandoned)),
+      });
+      this.#schedule();
+    });
+  }
+
+  async #runInSlot(slot: Slot, request: ApiRequest, handle: RequestHandler): Promise<ApiResponse> {
+    try {
+      return await handle(request);
+    } finally {
+      this.#queue.complete(slot);
+      if (this.#queue.waitingCount > 0) this.#schedule();
+    }
+  }
+
+  #refuse(request: ApiRequest, refusal: RejectedRequest['refusal']): Promise<ApiResponse> {
+    const { requestId, transport, remoteAddress, token, operation, path } = request;
+    return this.#options.onRefused({ requestId, transport, remoteAddress, token, operation, path, refusal });
+  }
+
+  /** Advances the queue once per event loop turn, after the turn's timers, peer messages and disconnects. */
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    setImmediate(() => {
+      this.#isScheduled = false;
+      this.#queue.advance();
+      if (this.#queue.waitingCount === 0 || this.#isPolling) return;
+      this.#isPolling = true;
+      setTimeout(() => {
+        this.#isPolling = false;
+        this.#schedule();
+      }, queuePollIntervalMs);
+    });
+  }
+}
+
+const overloaded: RejectedRequest['refusal'] = {
+  kind: 'error',
+  code: 'unavailable',
+  subcode: 'overloaded',
+  messages: ['this node is overloaded; nothing was changed, try again later or on another node'],
+  retryAfterSeconds: shedRetryAfterSeconds,
+};
+
+const abandoned: RejectedRequest['refusal'] = {
+  kind: 'error',
+  code: 'deadline-exceeded',
+  messages: ['the node was too busy to start this request in time; nothing was changed'],
+};

@@ -1,0 +1,144 @@
+import type { EventLoopMonitor } from '@lockstep/core/peers/handshake-limiter';
+import {
+  busyUtilization,
+  busyWindowSlotsMin,
+  queueDelayTargetMs,
+  reservedSlots,
+  reservedSlotsPerClient,
+  shedPerTurnMax,
+  slotHoldMs,
+  waitingRequestsMax,
+  windowPeriodMs,
+  windowSlotsMax,
+  windowSlotsMin,
+} from './limits.ts';
+import { OverloadDetector } from './overload-detector.ts';
+import { type Share, ShareTree } from './share-tree.ts';
+
+/** A request that has to wait. The queue calls either `start` or `drop`, once. */
+export interface QueuedRequest {
+  /** The path to the request's share, such as its namespace and then its token. */
+  readonly shareKeys: readonly string[];
+  /** Reports whether nobody needs the result any more. */
+  readonly isAbandoned: (waitedMs: number) => boolean;
+  readonly start: (slot: Slot, waitedMs: number) => void;
+  readonly drop: (reason: 'shed' | 'abandoned') => void;
+}
+
+/** A running request's place in the window. */
+export interface Slot {
+  readonly startedMs: number;
+  readonly share: Share<QueuedRequest> | undefined;
+}
+
+/**
+ * Bounds the running requests by a window, and queues the others fairly. The window keeps event loop turns short and
+ * bounds the writes that wait for a commit. Excess requests therefore wait here, where their delay can be measured,
+ * and not in the kernel's socket buffers.
+ *
+ * The queue has no timers. Its owner calls `advance` while requests are waiting.
+ */
+export class RequestQueue {
+  readonly #loop: EventLoopMonitor;
+  readonly #detector = new OverloadDetector();
+  readonly #shares = new ShareTree<QueuedRequest>();
+  /** Oldest first. */
+  readonly #waiting = new Map<QueuedRequest, { readonly queuedMs: number; readonly share: Share<QueuedRequest> }>();
+  /** Oldest first. */
+  readonly #slots = new Set<Slot>();
+  #window = windowSlotsMin;
+  #period = { startMs: 0, completed: 0 };
+  #hasCompleted = false;
+
+  constructor(loop: EventLoopMonitor) {
+    this.#loop = loop;
+  }
+
+  get waitingCount(): number {
+    return this.#waiting.size;
+  }
+
+  get isOverloaded(): boolean {
+    return this.#detector.isOverloaded(this.#loop.nowMs());
+  }
+
+  /** Returns a slot if a request may start at once. Otherwise the request must be passed to `add`. */
+  tryStart(): Slot | undefined {
+    if (this.#waiting.size > 0 || this.#slots.size >= this.#window) return undefined;
+    const slot = { startedMs: this.#loop.nowMs(), share: undefined };
+    this.#slots.add(slot);
+    return slot;
+  }
+
+  add(request: QueuedRequest): void {
+    const nowMs = this.#loop.nowMs();
+    if (this.#waiting.size === 0) this.#detector.observe(nowMs, 0, 0);
+    this.#waiting.set(request, { queuedMs: nowMs, share: this.#shares.add(request.shareKeys, request) });
+    if (this.#waiting.size > waitingRequestsMax) this.#shedOldest(1, Number.POSITIVE_INFINITY);
+  }
+
+  /** Records that a started request has completed. */
+  complete(slot: Slot): void {
+    this.#release(slot);
+    this.#period.completed += 1;
+    this.#hasCompleted = true;
+  }
+
+  /** Starts the requests that fit in the window. If the node is overloaded, sheds those that have waited too long. */
+  advance(): void {
+    const nowMs = this.#loop.nowMs();
+    if (nowMs - this.#period.startMs >= windowPeriodMs) this.#endPeriod(nowMs);
+    this.#startWaiting(nowMs);
+    if (this.#hasCompleted) {
+      const oldestMs = this.#waiting.values().next().value?.queuedMs ?? nowMs;
+      this.#detector.observe(nowMs, nowMs - oldestMs, this.#waiting.size);
+    }
+    this.#hasCompleted = false;
+    if (this.#detector.isOverloaded(nowMs)) this.#shedOldest(shedPerTurnMax, nowMs - queueDelayTargetMs);
+  }
+
+  #endPeriod(nowMs: number): void {
+    const completed = (this.#period.completed * windowPeriodMs) / (nowMs - this.#period.startMs);
+    const isBusy = this.#loop.utilization() > busyUtilization;
+    this.#window = Math.min(windowSlotsMax, Math.max(isBusy ? busyWindowSlotsMin : windowSlotsMin, completed));
+    this.#period = { startMs: nowMs, completed: 0 };
+    if (isBusy) return;
+    for (const slot of this.#slots) {
+      if (nowMs - slot.startedMs < slotHoldMs) break;
+      this.#release(slot);
+    }
+  }
+
+  #startWaiting(nowMs: number): void {
+    for (let request = this.#shares.peek(); request !== undefined; request = this.#shares.peek()) {
+      const waiting = this.#waiting.get(request);
+      if (waiting === undefined) throw new Error('a request has a share but is not waiting');
+      const { share, queuedMs } = waiting;
+      if (this.#slots.size >= this.#window + (share.running < reservedSlotsPerClient ? reservedSlots : 0)) return;
+      this.#waiting.delete(request);
+      if (request.isAbandoned(nowMs - queuedMs)) {
+        this.#shares.remove(share, request);
+        request.drop('abandoned');
+        continue;
+      }
+      const slot = { startedMs: nowMs, share };
+      this.#shares.start(share, request);
+      this.#slots.add(slot);
+      request.start(slot, nowMs - queuedMs);
+    }
+  }
+
+  #shedOldest(countMax: number, queuedBeforeMs: number): void {
+    let count = 0;
+    for (const [request, { queuedMs, share }] of this.#waiting) {
+      if (queuedMs >= queuedBeforeMs || ++count > countMax) return;
+      this.#waiting.delete(request);
+      this.#shares.remove(share, request);
+      request.drop('shed');
+    }
+  }
+
+  #release(slot: Slot): void {
+    if (this.#slots.delete(slot) && slot.share !== undefined) this.#shares.finish(slot.share);
+  }
+}

@@ -1,0 +1,79 @@
+/** A node of a `ShareTree`, such as a namespace or a token. Only leaves have items. */
+export interface Share<T> {
+  readonly key: string;
+  readonly parent: Share<T> | undefined;
+  readonly children: Map<string, Share<T>>;
+  /** The children with waiting items, least recently served first. */
+  readonly backlogged: Set<Share<T>>;
+  readonly items: Set<T>;
+  running: number;
+}
+
+/**
+ * A hierarchical fair queue. At each level it selects the share with the fewest running items, and equal shares take
+ * turns. Counting running items instead of starts also bounds a share whose items are slow. A share exists only while it
+ * has waiting or running items.
+ */
+export class ShareTree<T> {
+  readonly #root = createShare<T>('', undefined);
+
+  /** Queues an item and returns its leaf. `keys` is the path to that leaf, and must not be a prefix of another path. */
+  add(keys: readonly string[], item: T): Share<T> {
+    let share = this.#root;
+    for (const key of keys) {
+      const child = share.children.get(key) ?? createShare(key, share);
+      share.children.set(key, child);
+      share.backlogged.add(child);
+      share = child;
+    }
+    share.items.add(item);
+    return share;
+  }
+
+  /** Returns the item that is next in turn, without removing it. */
+  peek(): T | undefined {
+    let share = this.#root;
+    for (;;) {
+      let best: Share<T> | undefined;
+      for (const child of share.backlogged) {
+        if (best === undefined || child.running < best.running) best = child;
+        if (best.running === 0) break;
+      }
+      if (best === undefined) return share.items.values().next().value;
+      share = best;
+    }
+  }
+
+  /** Counts a waiting item as running until `finish` is called. */
+  start(leaf: Share<T>, item: T): void {
+    for (let share = leaf; share.parent !== undefined; share = share.parent) {
+      share.running += 1;
+      share.parent.backlogged.delete(share);
+      share.parent.backlogged.add(share);
+    }
+    this.remove(leaf, item);
+  }
+
+  finish(leaf: Share<T>): void {
+    for (let share = leaf; share.parent !== undefined; share = share.parent) share.running -= 1;
+    prune(leaf);
+  }
+
+  /** Removes a waiting item. */
+  remove(leaf: Share<T>, item: T): void {
+    leaf.items.delete(item);
+    prune(leaf);
+  }
+}
+
+function createShare<T>(key: string, parent: Share<T> | undefined): Share<T> {
+  return { key, parent, children: new Map(), backlogged: new Set(), items: new Set(), running: 0 };
+}
+
+function prune<T>(leaf: Share<T>): void {
+  for (let share = leaf; share.parent !== undefined; share = share.parent) {
+    if (share.items.size + share.backlogged.size > 0) return;
+    share.parent.backlogged.delete(share);
+    if (share.running === 0) share.parent.children.delete(share.key);
+  }
+}

@@ -1,0 +1,49 @@
+// npm run test:system -- overload: checks that a node keeps its goodput, latency and leadership at three times its capacity.
+import { parseArgs } from 'node:util';
+import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { BenchmarkArgs, UsageError } from '../../support/benchmark-args.ts';
+import { setUpPki } from '../../support/pki-cluster.ts';
+import { createTemporaryFolder } from '../../support/temporary-folder.ts';
+import type { ConnectionMode } from './connection-pool.ts';
+import { runOverload } from './run-overload.ts';
+
+const usage = `usage: npm run test:system -- overload [--seconds 30] [--connections MODE]
+
+  --seconds 30         duration of the overload in each mode
+  --connections MODE   only one mode: reused (opened in advance), growing (more when none is idle) or new (one per request)
+
+Run it on an otherwise idle Linux machine, because it compares rates.
+`;
+
+try {
+  const { values } = parseArgs({
+    options: { seconds: { type: 'string' }, connections: { type: 'string' }, help: { type: 'boolean', short: 'h' } },
+  });
+  if (values.help === true) {
+    process.stdout.write(usage);
+    process.exit(0);
+  }
+  const modes = (['reused', 'growing', 'new'] as const).filter((mode) => (values.connections ?? mode) === mode);
+  if (modes.length === 0) throw new UsageError('--connections must be reused, growing or new');
+  const failures = await run(modes, new BenchmarkArgs(values).count('seconds', 30, 600));
+  for (const failure of failures) console.log(`FAILED: ${failure}`);
+  process.exit(failures.length === 0 ? 0 : 1);
+} catch (error) {
+  if (!(error instanceof UsageError)) throw error;
+  process.stderr.write(`overload: ${error.message}\n\n${usage}`);
+  process.exit(2);
+}
+
+async function run(modes: readonly ConnectionMode[], seconds: number): Promise<readonly string[]> {
+  await using started = new AsyncDisposableStack();
+  const folder = createTemporaryFolder('lockstep-overload-');
+  started.defer(folder.remove);
+  const options = { directory: folder.path, nodes: 3, basePort: nextBasePort(), plainHttp: false };
+  const cluster = await DevCluster.start(options, { report: console.log });
+  started.defer(() => cluster.stop());
+  await setUpPki(cluster);
+  const failures: string[] = [];
+  for (const mode of modes) failures.push(...(await runOverload(cluster, { mode, seconds }, console.log)));
+  return failures;
+}
