@@ -132,6 +132,38 @@ describe('a snapshot pull', () => {
     expect(timers.count).toBe(0);
   });
 
+  // A gRPC stream reports its end even while it is paused.
+  test.each([
+    { error: undefined, isStored: true, outcomes: [true], offsets: [0] },
+    { error: undefined, isStored: false, outcomes: [false], offsets: [0] },
+    { error: new Error('disconnected'), isStored: true, outcomes: [], offsets: [0, bytes.length] },
+  ])('waits for a chunk to be stored before it handles the end of the stream: %#', (row) => {
+    const timers = new Timers();
+    const offsets: number[] = [];
+    const outcomes: boolean[] = [];
+    let handlers: SnapshotPullHandlers | undefined;
+    let finishStoring: ((ok: boolean) => void) | undefined;
+    let storedBytes = 0;
+    const options: SnapshotPullOptions = {
+      pull: (_from, _id, offset, given) => {
+        offsets.push(offset);
+        handlers = given;
+        return { cancel: () => undefined };
+      },
+      machine: { receivedBytes: () => storedBytes, receiveSnapshot: (_chunk, done) => (finishStoring = done) },
+      setTimer: timers.setTimer,
+    };
+    startSnapshotPull(options, { from: n2, id: 's1' }, (ok) => outcomes.push(ok));
+    handlers!.onChunk(bytes, 0, bytes.length, () => undefined);
+    handlers!.onEnd(row.error);
+    timers.pass(snapshotPullRetryMs);
+    expect([outcomes, offsets]).toEqual([[], [0]]);
+    storedBytes = bytes.length;
+    finishStoring!(row.isStored);
+    timers.pass(snapshotPullRetryMs);
+    expect([outcomes, offsets]).toEqual([row.outcomes, row.offsets]);
+  });
+
   test('resumes after any number of disconnects while it makes progress', () => {
     const { store, outcomes, sent, net, arriveAll, timers } = startFollower(readSnapshot);
     for (let breaks = 0; store.bytes.length < bytes.length; breaks++) {

@@ -40,6 +40,8 @@ type State =
 /** One download attempt. Callbacks check that their attempt is still the current one, and are ignored otherwise. */
 interface Attempt {
   cancel: () => void;
+  /** Set if the stream ended while a chunk was being stored. */
+  end?: { readonly error: Error | undefined };
 }
 
 class SnapshotPull {
@@ -110,6 +112,7 @@ class SnapshotPull {
       }
       this.#failures = 0;
       this.#state = { step: 'pulling', attempt };
+      if (attempt.end !== undefined) return this.#handleEnd(attempt, attempt.end.error);
       this.#startIdleTimer(attempt);
       chunk.next();
     });
@@ -117,7 +120,8 @@ class SnapshotPull {
 
   #handleEnd(attempt: Attempt, error: Error | undefined): void {
     if (!this.#isCurrent(attempt)) return;
-    if (error === undefined) this.#end(true);
+    if (this.#state.step === 'storing') attempt.end = { error };
+    else if (error === undefined) this.#end(true);
     else this.#handleFailure();
   }
 
