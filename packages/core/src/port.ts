@@ -243,7 +243,7 @@ export interface StateMachine {
    */
   readonly installedSnapshot?: () => SnapshotMeta | undefined;
   /**
-   * Returns whether the state was corrupt at startup. A corrupt state applies no entries until `installSnapshot`
+   * Returns whether the state is corrupt. A corrupt state applies no entries until `installSnapshot` or a restore
    * replaces it.
    */
   readonly isCorrupt?: () => boolean;

@@ -59,9 +59,13 @@ export class CorruptStateRecovery {
   /** Requests a snapshot again if the state is still corrupt and the retry interval has elapsed. Call once per tick. */
   tick(): void {
     if (!this.#isActive) return;
-    const { clock, core, disk, install } = this.#options;
+    const { clock, core, disk, feed, install, machine } = this.#options;
+    if (install.isBusy) return;
+    // A restore, or the leader's snapshot for a lagging follower, also replaces the state. An intact state refuses a
+    // snapshot that is not newer, so further requests would never succeed.
+    if (machine.isCorrupt?.() === false) return this.#finish({ index: feed.applied });
     const nowMs = clock.nowMs();
-    if (install.isBusy || nowMs - this.#lastRequestMs < snapshotRequestIntervalMs) return;
+    if (nowMs - this.#lastRequestMs < snapshotRequestIntervalMs) return;
     this.#lastRequestMs = nowMs;
     const successor = disk.successor();
     if (core.role === 'leader' && successor !== undefined) core.transferLeader(successor);
@@ -81,10 +85,7 @@ export class CorruptStateRecovery {
     if (!this.#isActive || meta === undefined || meta.index < floor()) return;
     if (install.isBusy || machine.installedSnapshot === undefined) return;
     install.replaceState({ from, meta }, (ok) => {
-      if (!ok) return;
-      this.#isActive = false;
-      this.count++;
-      this.#options.log('state-refetched', { index: meta.index, from });
+      if (ok) this.#finish({ index: meta.index, from });
     });
   }
 
@@ -94,6 +95,12 @@ export class CorruptStateRecovery {
     const reply = (meta: SnapshotMeta | undefined): void => send(from, { kind: 'state-offer', from: id, meta });
     if (this.#isActive) return reply(undefined);
     this.#snapshots.provide(from, ({ index }) => index >= minIndex, reply);
+  }
+
+  #finish(fields: { readonly index: LogIndex; readonly from?: NodeId }): void {
+    this.#isActive = false;
+    this.count++;
+    this.#options.log('state-refetched', fields);
   }
 
   /** Selects the leader if it was not just tried, and otherwise the next voter. */

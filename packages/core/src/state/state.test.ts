@@ -146,6 +146,33 @@ describe('a corrupt state', () => {
     expect(takes).toBe(2);
   });
 
+  test('is fetched only once if the node also lags behind the compacted log', () => {
+    const nodes = startCluster();
+    const follower = nodes.get(3);
+    nodes.partitioned.add(follower.id);
+    write(nodes, 'a', 'b', 'c');
+    nodes.get(1).node.stateSynced(LogIndex(4));
+    expect(nodes.get(1).node.compactNow()).toBe(4);
+    markCorrupt(follower);
+    nodes.time.pass(propagationMs);
+    nodes.partitioned.clear();
+    nodes.time.pass(3 * snapshotRequestIntervalMs);
+    expect(listAppliedTexts(follower)).toEqual(['a', 'b', 'c']);
+    expect(follower.node.status()).toMatchObject({ isStateRefetching: false, snapshotsInstalled: 1 });
+  });
+
+  test('is no longer fetched once a restore has replaced it', () => {
+    const nodes = startCluster();
+    write(nodes, 'a');
+    for (const node of nodes.nodes) node.machine.onTake = () => undefined;
+    const follower = nodes.get(3);
+    markCorrupt(follower);
+    nodes.time.pass(propagationMs);
+    follower.machine.isStateCorrupt = false;
+    nodes.time.pass(propagationMs);
+    expect(follower.node.status().isStateRefetching).toBe(false);
+  });
+
   test('is never offered to peers, which keep retrying', () => {
     const nodes = startCluster();
     write(nodes, 'a');
