@@ -30,4 +30,16 @@ export const exceptions: readonly Exception[] = [
     pattern: /^POST auth\/(?:jwt|oidc)\/role\/old .*\{"role_type":"oidc"\}.*OpenBao 400 'allowed_redirect_uris'/,
     reason: "an update without `role_type` keeps the role's type, while OpenBao assumes `oidc`",
   },
+  {
+    pattern: /^P\w+ identity\/group-alias\S* .*OpenBao 400 combination of mount and group alias name is already in use/,
+    reason: 'a repeated write of a group alias updates it, so that the write can be retried',
+  },
+  {
+    pattern: /^(?:GET|HEAD) sys\/(?:health|seal-status)\/ .*: Lockstep 200, changed \[\];/,
+    reason: 'these routes need no token, and a trailing slash does not change that',
+  },
+  {
+    pattern: /^PATCH pki\/issuer\/old .* \[everything\]: Lockstep 200, changed \[pki\/issuer\/old\]; OpenBao 200$/,
+    reason: "both servers accept the update, and Lockstep also rebuilds the issuer's `ca_chain`",
+  },
 ];
