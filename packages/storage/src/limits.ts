@@ -60,6 +60,12 @@ export const snapshotHeaderBytesMax: number = 5 * MiB;
 export const viewBlockBytes: number = 1 * MiB;
 export const viewBlockRecordsMax = 8192;
 
+/**
+ * Number of blocks that a view reads with one LevelDB iterator. An open iterator keeps LevelDB from deleting table files. A
+ * closed one keeps its last block in native memory until it is garbage collected, which that memory does not trigger.
+ */
+export const viewBlocksPerIteratorMax = 64;
+
 /** Maximum open views of the state, for followers and backups together. Each has a thread. */
 export const openViewsMax = 8;
 

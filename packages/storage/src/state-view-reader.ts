@@ -1,7 +1,7 @@
 import { createHash, type Hash } from 'node:crypto';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { type DigestKeys, DigestVerifier } from './digest-verifier.ts';
-import { viewBlockBytes, viewBlockRecordsMax } from './limits.ts';
+import { viewBlockBytes, viewBlockRecordsMax, viewBlocksPerIteratorMax } from './limits.ts';
 import {
   encodeSnapshotHeader,
   encodeSnapshotRecords,
@@ -29,6 +29,16 @@ export interface SnapshotSummary {
 
 type LevelSnapshot = ReturnType<StateDatabase['snapshot']>;
 
+type StoredRecord = readonly [string, Uint8Array];
+
+/** An open iterator, whose next record follows `afterKey`. */
+interface Cursor {
+  readonly iterator: { nextv(size: number): Promise<readonly StoredRecord[]>; close(): Promise<void> };
+  readonly afterKey: string;
+  /** Number of blocks that the iterator has read. */
+  readonly blocks: number;
+}
+
 /** Sorts after every state key. */
 const keyLimit = `${stateStorageKeyPrefix.slice(0, -1)}0`;
 
@@ -47,6 +57,7 @@ export class StateViewReader {
   /** The offset of each block of records, and the key that precedes it. The last block has not been read yet. */
   readonly #starts: { readonly offset: number; readonly afterKey: string }[];
   #verifier = new DigestVerifier(undefined);
+  #cursor: Cursor | undefined;
   #records = 0;
   #trailer: SnapshotBlock | undefined;
 
@@ -118,15 +129,25 @@ export class StateViewReader {
     await this.#database.close();
   }
 
-  /** Uses a new iterator for each block, because an iterator keeps LevelDB from deleting any of its table files. */
-  async #readRecords(afterKey: string): Promise<readonly (readonly [string, Uint8Array])[]> {
+  /** Continues with the previous block's iterator if possible; see `viewBlocksPerIteratorMax`. */
+  async #readRecords(afterKey: string): Promise<readonly StoredRecord[]> {
+    const previous = this.#cursor;
+    this.#cursor = undefined;
+    const isReusable = previous?.afterKey === afterKey && previous.blocks < viewBlocksPerIteratorMax;
+    if (!isReusable) await previous?.iterator.close();
     const range = { gt: afterKey, lt: keyLimit, snapshot: this.#snapshot };
-    const records = this.#database.iterator({ ...range, highWaterMarkBytes: viewBlockBytes, fillCache: false });
-    try {
-      return await records.nextv(viewBlockRecordsMax);
-    } finally {
-      await records.close();
-    }
+    const { iterator, blocks } = isReusable
+      ? previous
+      : {
+          iterator: this.#database.iterator({ ...range, highWaterMarkBytes: viewBlockBytes, fillCache: false }),
+          blocks: 0,
+        };
+    // If this fails, the view closes the database and thereby the iterator.
+    const records = await iterator.nextv(viewBlockRecordsMax);
+    const last = records.at(-1);
+    if (last === undefined || this.#cursor !== undefined) await iterator.close();
+    else this.#cursor = { iterator, afterKey: last[0], blocks: blocks + 1 };
+    return records;
   }
 
   #finish(offset: number): SnapshotBlock {
