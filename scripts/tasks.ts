@@ -37,6 +37,15 @@ export const systemTests: Tasks = {
     file: 'test/faults/power-cuts/main.ts',
     summary: 'Drop all unsynced writes on every node (needs Linux and cc)',
   },
+  'large-state': {
+    file: 'test/faults/large-state/main.ts',
+    summary: 'Back up, join, repair and restore a large state under load (needs Linux and mount namespaces)',
+  },
+  'low-space': {
+    file: 'test/faults/large-state/main.ts',
+    args: ['--low-space'],
+    summary: 'Run the same operations with too little disk space (needs Linux and mount namespaces)',
+  },
   fuzz: { file: 'test/faults/fuzz/main.ts', summary: 'Send malformed and expensive requests to every port' },
   flood: { file: 'test/faults/flood/main.ts', summary: 'Flood a cluster with unauthenticated clients' },
   overload: { file: 'test/faults/overload/main.ts', summary: 'Offer a node three times its capacity (needs Linux)' },

@@ -25,9 +25,9 @@ export class DynamicMembershipTestCluster {
     createStaticKey({ path: join(this.directory, 'seal.key'), random: randomBytes });
   }
 
-  /** Creates a node's directory and configuration without starting it. */
-  async createNode(name: string, program?: string): Promise<DynamicMembershipTestNode> {
-    const [ports] = await pickPorts(1, nextBasePort());
+  /** Creates a node's directory and configuration without starting it. By default, it gets free ports. */
+  async createNode(name: string, program?: string, given?: Ports): Promise<DynamicMembershipTestNode> {
+    const ports = given ?? (await pickPorts(1, nextBasePort()))[0];
     if (ports === undefined) throw new Error('no ports were allocated');
     const node = new DynamicMembershipTestNode(this, { name, ports, program });
     this.nodes.push(node);
@@ -52,7 +52,7 @@ export class DynamicMembershipTestCluster {
   }
 }
 
-interface Ports {
+export interface Ports {
   readonly http: number;
   readonly grpc: number;
   readonly peer: number;
@@ -66,6 +66,7 @@ export class DynamicMembershipTestNode {
   /** Server entry point of another build, with which the node first starts. */
   readonly program: string | undefined;
   readonly address: string;
+  readonly ports: Ports;
   readonly #cluster: DynamicMembershipTestCluster;
   readonly #logFile: string;
   readonly #grpcAddress: string;
@@ -78,6 +79,7 @@ export class DynamicMembershipTestNode {
     this.#cluster = cluster;
     this.name = name;
     this.program = program;
+    this.ports = ports;
     this.folder = join(cluster.directory, name);
     this.configFile = join(this.folder, 'node.json');
     this.#logFile = join(this.folder, 'node.log');

@@ -1,4 +1,4 @@
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { registerExitCleanup } from '../../support/exit-cleanup.ts';
@@ -8,19 +8,29 @@ export interface SizeLimitedDisk {
   /** Fills the disk until at most `leaveBytes` are free. */
   readonly fill: (leaveBytes: number) => void;
   readonly freeBytes: () => number;
+  readonly usedBytes: () => number;
   readonly free: () => void;
   readonly unmount: () => void;
 }
 
-/** Size of the tmpfs: twice a node's low-space warning threshold. Only written data uses memory. */
-const diskBytes = 2 * 1024 * 1024 * 1024;
+/** Twice a node's low-space warning threshold. */
+const defaultDiskBytes = 2 * 1024 * 1024 * 1024;
 const fillerName = 'filling';
 
-/** Mounts a tmpfs. Returns undefined if mounting is not permitted. */
-export function mountSizeLimitedDisk(folder: string): SizeLimitedDisk | undefined {
+/**
+ * Mounts an empty file system. Returns undefined if mounting is not permitted.
+ *
+ * @param kind - A tmpfs uses memory for the data that is written. An ext4 file system is stored in a sparse file next to
+ * the folder, and only root can mount it.
+ */
+export function mountSizeLimitedDisk(
+  folder: string,
+  bytes: number = defaultDiskBytes,
+  kind: 'tmpfs' | 'ext4' = 'tmpfs',
+): SizeLimitedDisk | undefined {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
-  const mounted = spawnSync('mount', ['-t', 'tmpfs', '-o', `size=${diskBytes},mode=700`, 'lockstep-chaos', folder]);
-  if (mounted.status !== 0) return undefined;
+  const isMounted = kind === 'tmpfs' ? mountTmpfs(folder, bytes) : mountExt4(folder, bytes);
+  if (!isMounted) return undefined;
   const unmount = (): void => void spawnSync('umount', ['--lazy', folder]);
   const unregister = registerExitCleanup(unmount);
   const fillerFile = join(folder, fillerName);
@@ -28,17 +38,37 @@ export function mountSizeLimitedDisk(folder: string): SizeLimitedDisk | undefine
     const { bavail, bsize } = statfsSync(folder);
     return bavail * bsize;
   };
+  const free = (): void => rmSync(fillerFile, { force: true });
   return {
     freeBytes,
+    usedBytes: () => {
+      const { blocks, bfree, bsize } = statfsSync(folder);
+      return (blocks - bfree) * bsize;
+    },
     fill: (leaveBytes) => {
-      const bytes = Math.max(1, freeBytes() - leaveBytes);
-      const filled = spawnSync('fallocate', ['--length', String(bytes), fillerFile], { encoding: 'utf8' });
+      free();
+      const length = Math.max(1, freeBytes() - leaveBytes);
+      const filled = spawnSync('fallocate', ['--length', String(length), fillerFile], { encoding: 'utf8' });
       if (filled.status !== 0) throw new Error(`fallocate: ${filled.error?.message ?? filled.stderr}`);
     },
-    free: () => rmSync(fillerFile, { force: true }),
+    free,
     unmount: () => {
       unregister();
       unmount();
     },
   };
+}
+
+function mountTmpfs(folder: string, bytes: number): boolean {
+  return spawnSync('mount', ['-t', 'tmpfs', '-o', `size=${bytes},mode=700`, 'lockstep-test', folder]).status === 0;
+}
+
+function mountExt4(folder: string, bytes: number): boolean {
+  const image = `${folder}.ext4`;
+  execFileSync('mkfs.ext4', ['-q', '-m', '0', '-T', 'largefile', image, `${Math.floor(bytes / 1024)}k`]);
+  const isMounted = spawnSync('mount', ['-o', 'loop', image, folder]).status === 0;
+  // The loop device keeps the file until it is unmounted.
+  rmSync(image);
+  if (isMounted) rmSync(join(folder, 'lost+found'), { recursive: true });
+  return isMounted;
 }

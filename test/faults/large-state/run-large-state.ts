@@ -1,0 +1,244 @@
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
+import { get } from 'node:https';
+import { join } from 'node:path';
+import { pause } from '../../support/wait.ts';
+import { WriteWorkload } from '../upgrade/write-load.ts';
+import { StepRecorder } from './step-recorder.ts';
+import {
+  MiB,
+  smallClusterConfig,
+  VolumeCluster,
+  type VolumeClusterOptions,
+  type VolumeNode,
+} from './volume-cluster.ts';
+
+export interface LargeStateOptions {
+  readonly stateBytes: number;
+  readonly outageMs: number;
+  readonly cache: string | undefined;
+  readonly report: (line: string) => void;
+}
+
+interface Run extends LargeStateOptions {
+  readonly cluster: VolumeCluster;
+  readonly load: WriteWorkload<VolumeNode>;
+  readonly steps: StepRecorder;
+}
+
+interface Backup {
+  readonly file: string;
+  readonly begunMs: number;
+  readonly endedMs: number;
+}
+
+const GiB = 1024 * MiB;
+const firstBytesWithinMs = 5_000;
+/** Pause between the writes of each of six clients. */
+const writePauseMs = 20;
+const transferPollIntervalMs = 5;
+
+/** Runs every operation that copies the whole state, under load. Throws if a guarantee in test/faults/README.md is violated. */
+export async function runLargeState(options: LargeStateOptions): Promise<void> {
+  const { report } = options;
+  const cluster = new VolumeCluster(buildClusterOptions(options));
+  let load: WriteWorkload<VolumeNode> | undefined;
+  try {
+    await cluster.start();
+    report(`node-1 has ${cluster.records.count} records, ${Math.round(cluster.records.bytes / MiB)} MiB`);
+    for (const name of ['node-2', 'node-3']) await addNode({ ...options, cluster }, name);
+    load = new WriteWorkload({ nodes: [...cluster.nodes], call: cluster.call }, writePauseMs);
+    await load.progress();
+    await runSteps({ ...options, cluster, load, steps: new StepRecorder(cluster, load, report) });
+    const failures = JSON.stringify(Object.fromEntries(load.failures));
+    report(`${load.acknowledged.length} writes acknowledged, 0 lost; failed, by status (0: no response): ${failures}`);
+  } catch (error) {
+    console.error(cluster.formatLogs());
+    throw error;
+  } finally {
+    await Promise.all([load?.stop(), cluster.close()]);
+  }
+}
+
+/**
+ * From a GiB, the nodes have the default configuration and volumes of four times the state. Below that, the space that must
+ * stay free and LevelDB's write buffers would take most of such a volume, so they are added.
+ */
+function buildClusterOptions({ stateBytes, cache }: LargeStateOptions): VolumeClusterOptions {
+  const isFullSize = stateBytes >= GiB;
+  const isRoot = /^\s*0\s+0\s+4294967295$/m.test(readFileSync('/proc/self/uid_map', 'utf8'));
+  return {
+    stateBytes,
+    secretBytes: 400,
+    volumeBytes: 4 * stateBytes + (isFullSize ? 0 : 128 * MiB),
+    volumeKind: isRoot && stateBytes >= 128 * MiB ? 'ext4' : 'tmpfs',
+    config: isFullSize ? { disk: { ballast_bytes: 64 * MiB } } : smallClusterConfig,
+    cache,
+  };
+}
+
+async function runSteps(run: Run): Promise<void> {
+  const { cluster, load, steps } = run;
+  const [, follower] = cluster.nodes;
+  assert(follower !== undefined && follower !== (await cluster.findLeader()));
+  const backup = await steps.run('taking a backup', () => takeBackup(run));
+  const added = await steps.run('adding a node', () => addNode(run, 'node-4'));
+  await steps.run('repairing a corrupt node', () => repair(run, follower));
+  await steps.run('restarting a follower after an outage', () => restartAfterOutage(run, follower));
+  await steps.run('removing the added node', async () => {
+    await load.verify([...load.acknowledged], 'present', [added]);
+    await added.process.stop();
+    await cluster.requireSeededRecords(added);
+    await cluster.remove(added);
+  });
+  await steps.run('killing the leader during a transfer', () => killLeaderDuringTransfer(run));
+  const before = [...load.acknowledged];
+  await steps.run('checking every write', () => load.verify(before, 'present', cluster.nodes));
+  const restoredMs = await steps.run('restoring the backup', () => restore(run, backup));
+  await load.stop();
+  const retained = load.acknowledged.filter(
+    (write) => write.acknowledgedMs < backup.begunMs || write.sentMs > restoredMs,
+  );
+  await load.verify(retained, 'present', cluster.nodes);
+  await load.verify(
+    before.filter(({ sentMs }) => sentMs > backup.endedMs),
+    'absent',
+    cluster.nodes,
+  );
+  cluster.requireNoExit();
+  await Promise.all(cluster.nodes.map((node) => node.process.stop()));
+  for (const node of cluster.nodes) await cluster.requireSeededRecords(node);
+}
+
+async function takeBackup({ cluster, report }: Run): Promise<Backup> {
+  const leader = await cluster.findLeader();
+  const firstMs = await measureFirstBytesMs(cluster, leader);
+  report(`  the first MiB arrived after ${Math.round(firstMs)} ms`);
+  assert(firstMs < firstBytesWithinMs, `the backup's first bytes took ${Math.round(firstMs)} ms`);
+  const [file, begunMs] = [join(cluster.directory, 'backup.snapshot'), performance.now()];
+  await cluster.runCli(leader, 'snapshot', 'save', file);
+  report(`  saved ${Math.round(statSync(file).size / MiB)} MiB in ${formatDuration(cluster, begunMs)}`);
+  return { file, begunMs, endedMs: performance.now() };
+}
+
+/** Requests a backup, and disconnects after a MiB, which is more than any header. */
+async function measureFirstBytesMs({ rootToken, timeoutMs }: VolumeCluster, node: VolumeNode): Promise<number> {
+  const startedMs = performance.now();
+  const options = {
+    ca: readFileSync(node.caFile),
+    headers: { 'X-Vault-Token': rootToken },
+    signal: AbortSignal.timeout(timeoutMs),
+  };
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    get(`${node.address}/v1/sys/storage/raft/snapshot`, options, resolve).on('error', reject);
+  });
+  let received = Buffer.alloc(0);
+  for await (const chunk of response) {
+    received = Buffer.concat([received, chunk]);
+    if (received.length >= MiB) return performance.now() - startedMs;
+  }
+  return assert.fail(`the backup failed with ${response.statusCode}: ${received.toString('utf8', 0, 500)}`);
+}
+
+async function addNode({ cluster, report }: Pick<Run, 'cluster' | 'report'>, name: string): Promise<VolumeNode> {
+  const node = await cluster.createNode(name);
+  const startedMs = performance.now();
+  await cluster.invite(node);
+  await cluster.waitUntilServing(node);
+  report(`  ${name} started and caught up in ${formatDuration(cluster, startedMs)}`);
+  assert((await cluster.readMetric(node, 'lockstep_raft_snapshots_installed_total')) > 0);
+  await cluster.promote(node);
+  return node;
+}
+
+async function repair({ cluster, report }: Run, node: VolumeNode): Promise<void> {
+  await node.process.stop();
+  await cluster.startCorrupted(node);
+  const detectedMs = performance.now();
+  await cluster.waitUntilServing(node);
+  report(`  ${node.name} replaced its state in ${formatDuration(cluster, detectedMs)}`);
+  assert.equal(await cluster.readMetric(node, 'lockstep_state_refetched_total'), 1);
+}
+
+/** Stops a follower while more clients write as fast as they can. It must catch up from the leader's log. */
+async function restartAfterOutage({ cluster, outageMs, report }: Run, node: VolumeNode): Promise<void> {
+  const leader = await cluster.findLeader();
+  await node.process.stop();
+  const indexBefore = await cluster.readMetric(leader, 'lockstep_raft_commit_index');
+  const call: VolumeCluster['call'] = (target, method, path, body) =>
+    cluster.call(target, method, path.replace('/load', '/burst'), body);
+  const burst = new WriteWorkload({ nodes: [leader, leader], call }, 0);
+  try {
+    await Promise.all([pause(outageMs), cluster.requireSeededRecords(node)]);
+  } finally {
+    await burst.stop();
+  }
+  const missed = (await cluster.readMetric(leader, 'lockstep_raft_commit_index')) - indexBefore;
+  report(`  ${node.name} missed ${missed} entries, and serves after ${await restart(cluster, node)}`);
+  assert.equal(await cluster.readMetric(node, 'lockstep_raft_snapshots_installed_total'), 0, 'it needed a snapshot');
+  await burst.verify(burst.acknowledged, 'present', [node]);
+}
+
+async function killLeaderDuringTransfer({ cluster, steps, report }: Run): Promise<void> {
+  const leader = await cluster.findLeader();
+  const node = await cluster.createNode('node-5');
+  const { bytes } = cluster.records;
+  await cluster.invite(node);
+  const readReceivedBytes = (): number => measureDirectory(join(node.dataDirectory, 'state'));
+  await cluster.waitFor('the transfer to start', () => readReceivedBytes() > bytes / 4, transferPollIntervalMs);
+  // Pause the receiver, so that the transfer cannot end before the leader does.
+  node.process.pause();
+  const [receivedBytes, killedMs] = [readReceivedBytes(), performance.now()];
+  const elected = steps.killLeader(leader);
+  node.process.resume();
+  await elected;
+  assert(receivedBytes < bytes, 'the transfer ended before the leader was killed');
+  report(`  killed at ${Math.round((100 * receivedBytes) / bytes)}%; a new leader after ${formatSeconds(killedMs)}`);
+  report(`  ${leader.name} serves ${await restart(cluster, leader)} after its start`);
+  await cluster.waitUntilServing(node);
+  report(`  ${node.name} caught up ${formatDuration(cluster, killedMs)} after the kill`);
+  await node.process.stop();
+  await cluster.requireSeededRecords(node);
+  report(`  after an orderly stop, it serves ${await restart(cluster, node)} after its start`);
+  await cluster.promote(node);
+}
+
+/** Restores the backup and waits for every node. Returns the time at which the command ended. */
+async function restore({ cluster, report }: Run, { file }: Backup): Promise<number> {
+  const startedMs = performance.now();
+  await cluster.runCli(await cluster.findLeader(), 'snapshot', 'restore', file);
+  const restoredMs = performance.now();
+  for (const node of cluster.nodes) await cluster.waitUntilServing(node);
+  report(`  every node serves after ${formatDuration(cluster, startedMs)}`);
+  return restoredMs;
+}
+
+/** Starts a stopped node, and returns the time until it serves. */
+async function restart(cluster: VolumeCluster, node: VolumeNode): Promise<string> {
+  const startedMs = performance.now();
+  node.process.start();
+  await cluster.waitUntilServing(node);
+  return formatSeconds(startedMs);
+}
+
+function measureDirectory(directory: string): number {
+  try {
+    return readdirSync(directory, { recursive: true, encoding: 'utf8' }).reduce(
+      (sum, name) => sum + (statSync(join(directory, name), { throwIfNoEntry: false })?.size ?? 0),
+      0,
+    );
+  } catch {
+    // The node has not created the directory yet, or has just removed a subdirectory.
+    return 0;
+  }
+}
+
+function formatSeconds(sinceMs: number): string {
+  return `${((performance.now() - sinceMs) / 1_000).toFixed(1)} s`;
+}
+
+function formatDuration({ records }: VolumeCluster, sinceMs: number): string {
+  const secondsPerGiB = (performance.now() - sinceMs) / 1_000 / (records.bytes / GiB);
+  return `${formatSeconds(sinceMs)} (${Math.round(secondsPerGiB)} s/GiB)`;
+}

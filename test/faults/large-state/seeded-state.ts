@@ -1,0 +1,163 @@
+// Writes and checks the state of a stopped node. Writing a GiB of small records through the API would take an hour.
+import assert from 'node:assert/strict';
+import { createHash, randomBytes } from 'node:crypto';
+import { join } from 'node:path';
+import { newestFactVersion } from '@lockstep/contract/fact-version';
+import { LogIndex, MountId, TimeMs } from '@lockstep/contract/ids';
+import { openLevelLog } from '@lockstep/core/log/level-log';
+import { kv } from '@lockstep/engine-kv/engine';
+import { kvFacts } from '@lockstep/engine-kv/facts.generated';
+import { readMountTable } from '@lockstep/engine-system/mount-table';
+import { Barrier } from '@lockstep/seal/barrier';
+import { unwrapRootKeyWithAutoSeals } from '@lockstep/seal/open-root-key';
+import { createStaticSeal, readStaticKey } from '@lockstep/seal/static/static-seal';
+import { decodeActiveSealConfiguration } from '@lockstep/server/apply/control-entry';
+import { NodeIdentityStore, type NodeIdentity } from '@lockstep/server/node/bootstrap/node-identity';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import { openStateDb, type StateDb } from '@lockstep/storage/state-db';
+import { markCleanShutdown, openCurrentDatabase, type StateDatabase } from '@lockstep/storage/state-directory';
+import { mountPrefix } from '@lockstep/storage/state-key';
+
+/** The path of the KV mount that holds the seeded secrets. */
+export const seededMountPath = 'seeded';
+
+/** A summary of the stored records of the seeded mount. Replication copies them unchanged, so it is equal on all nodes. */
+export interface SeededRecords {
+  readonly mount: string;
+  readonly count: number;
+  readonly bytes: number;
+  readonly sha256: string;
+}
+
+export interface SeedOptions {
+  readonly stateBytes: number;
+  /** Size of one secret's value. Each secret also has a metadata record. */
+  readonly secretBytes: number;
+}
+
+/** Lower bound of the bytes that the two records of a secret need, in addition to its value. */
+const secretOverheadBytes = 260;
+const entryBytes = 1024 * 1024;
+
+export function formatSeededPath(number: number): string {
+  return `secret-${String(number).padStart(9, '0')}`;
+}
+
+/**
+ * Applies KV writes to the state of the only node of a cluster, and then compacts its log past them. The result is the data
+ * directory of a node that has received these writes.
+ */
+export async function seedState(
+  { dataDirectory, sealKeyFile }: { readonly dataDirectory: string; readonly sealKeyFile: string },
+  options: SeedOptions,
+): Promise<SeededRecords> {
+  const identity = readIdentity(dataDirectory);
+  const barrier = new Barrier({ clusterId: identity.clusterId, random: randomBytes });
+  const state = await openStateDb({
+    directory: join(dataDirectory, 'state'),
+    clusterId: identity.clusterId,
+    values: () => barrier.values(),
+    hashKey: () => barrier.stateHashKey(),
+    onFatal: rethrow,
+  });
+  assert(state.controlRecord !== undefined, 'the cluster must be initialized');
+  const configuration = decodeActiveSealConfiguration(state.controlRecord);
+  const seal = createStaticSeal({ key: readStaticKey(sealKeyFile), random: randomBytes });
+  barrier.unseal(configuration, await unwrapRootKeyWithAutoSeals(configuration, [seal], new AbortController().signal));
+  const mount = readMountTable(state.mountState(clusterMounts.system)).mounts.find(
+    ({ path }) => path === `${seededMountPath}/`,
+  );
+  assert(mount !== undefined, `${seededMountPath} must be mounted`);
+  await applySecrets(state, MountId(mount.id), options);
+  await state.close();
+  await resetLog(dataDirectory, identity, state.appliedIndex);
+  const records = await scanSeededRecords(dataDirectory, mount.id);
+  assert(records.bytes >= options.stateBytes, `seeded only ${records.bytes} bytes`);
+  return records;
+}
+
+async function applySecrets(state: StateDb, mount: MountId, { stateBytes, secretBytes }: SeedOptions): Promise<void> {
+  const secretsPerEntry = Math.ceil(entryBytes / (secretBytes + secretOverheadBytes));
+  const data = Buffer.from(JSON.stringify({ value: 'x'.repeat(secretBytes) }));
+  for (let entry = 0; entry < stateBytes / entryBytes; entry++) {
+    const index = LogIndex(state.appliedIndex + 1);
+    const context = { index, timeMs: TimeMs(Date.now()), factVersion: newestFactVersion };
+    state.applyEntry(index, (writer) => {
+      for (let at = 0; at < secretsPerEntry; at++) {
+        const path = formatSeededPath(entry * secretsPerEntry + at);
+        kv.apply(writer.mount(mount), kvFacts.encode({ type: 'secretWritten', path, data }), context);
+      }
+    });
+    await state.sync();
+  }
+}
+
+/** Replaces the log with an empty one that starts after `index`. */
+async function resetLog(dataDirectory: string, { clusterId, node }: NodeIdentity, index: LogIndex): Promise<void> {
+  const directory = join(dataDirectory, 'log');
+  const { store, stored } = await openLevelLog({ directory, clusterId, node, onFatal: rethrow });
+  const batch = {
+    sequence: 1,
+    hardState: { ...stored.hardState, commit: index },
+    snapshot: { id: '', index, term: stored.hardState.term, membership: stored.membership },
+    truncateFrom: undefined,
+    entries: [],
+    mustSync: true,
+  };
+  await new Promise<void>((resolve) => store.write([batch], resolve));
+  await store.close();
+}
+
+/** Counts and hashes the stored records of a mount, without the product's own digest. */
+export async function scanSeededRecords(dataDirectory: string, mount: string): Promise<SeededRecords> {
+  return await withDatabase(dataDirectory, async (database) => {
+    const hash = createHash('sha256');
+    let [count, bytes] = [0, 0];
+    const records = database.iterator({ ...getKeyRange(mount), highWaterMarkBytes: entryBytes });
+    for (let batch = await records.nextv(1_000); batch.length > 0; batch = await records.nextv(1_000)) {
+      for (const [key, value] of batch) {
+        hash.update(key).update(value);
+        bytes += key.length + value.length;
+      }
+      count += batch.length;
+    }
+    return { mount, count, bytes, sha256: hash.digest('hex') };
+  });
+}
+
+/** Flips a bit in the value of the first seeded secret. The node notices when it reads that secret. */
+export async function corruptFirstSecret(dataDirectory: string, mount: string): Promise<void> {
+  await withDatabase(dataDirectory, async (database) => {
+    const [record] = await database.iterator({ ...getKeyRange(mount), limit: 1 }).all();
+    assert(record !== undefined, 'the state has no seeded records');
+    const value = Buffer.from(record[1]);
+    value.writeUInt8(value.readUInt8(value.length - 1) ^ 1, value.length - 1);
+    await database.put(record[0], value);
+  });
+}
+
+function getKeyRange(mount: string): { readonly gt: string; readonly lt: string } {
+  const prefix = mountPrefix(MountId(mount));
+  return { gt: prefix, lt: `${prefix}~` };
+}
+
+async function withDatabase<T>(dataDirectory: string, use: (database: StateDatabase) => Promise<T>): Promise<T> {
+  const directory = join(dataDirectory, 'state');
+  const { database } = await openCurrentDatabase(directory, readIdentity(dataDirectory).clusterId);
+  try {
+    return await use(database);
+  } finally {
+    await database.close();
+    await markCleanShutdown(directory);
+  }
+}
+
+function readIdentity(dataDirectory: string): NodeIdentity {
+  const identity = new NodeIdentityStore(dataDirectory).read();
+  assert(identity !== undefined, `${dataDirectory} belongs to no cluster`);
+  return identity;
+}
+
+function rethrow(error: unknown): never {
+  throw error;
+}
