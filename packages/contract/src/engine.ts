@@ -403,8 +403,8 @@ export interface Route<Fact> {
   /** True if the route stays available when disks are almost full. Used for deletions and revocations. */
   readonly allowedWhenDiskFull: boolean;
   /**
-   * True if an overloaded node serves the route first, to callers with a valid token. The request also completes if its
-   * client disconnects. Used for revocations, renewals and the operator's remedies.
+   * True if an overloaded node serves the route first, to callers with a valid token. The request also runs if its client
+   * has disconnected. Used for revocations, renewals and the operator's remedies.
    */
   readonly isPriority: boolean;
   /**

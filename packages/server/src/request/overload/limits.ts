@@ -23,9 +23,12 @@ export const windowSlotsMin = 128;
 export const busyWindowSlotsMin = 64;
 /** Largest window, which bounds the work that resumes at once after a pause. */
 export const windowSlotsMax = 2_048;
-/** Slots beyond the window, so that a modest client does not wait for another's requests to complete. */
+/**
+ * Slots beyond the window, so that a modest client does not wait for another's requests to complete. Each level of the
+ * shares has this many, so that one tenant's tokens cannot take those of other tenants or of priority requests.
+ */
 export const reservedSlots = 32;
-/** A client may use the reserved slots while it has fewer requests running than this. */
+/** A share may use the reserved slots of its level while it has fewer requests running than this. */
 export const reservedSlotsPerClient = 16;
 /** Time after which a request gives up its slot if the thread is not busy. It is waiting, such as for a database. */
 export const slotHoldMs = 500;

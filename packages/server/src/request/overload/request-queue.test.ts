@@ -135,6 +135,27 @@ test('serves another client at once while hung requests fill the window', () => 
   expect(node.hungCount).toBe(1_000);
 });
 
+test('serves a tenant at once while the hung requests of many tokens of another fill the window', () => {
+  const node = new Simulation(1_000);
+  let token = 0;
+  node.run(10, () => {
+    for (let count = 0; count < 10; count++) node.send('hung', 1, ['ordinary', 'greedy', String(token++ % 50)]);
+    if (node.nowMs % 330 === 0) node.send('ordinary/modest/token', 1);
+  });
+  const latenciesMs = node.served('ordinary/modest/token');
+  expect(latenciesMs.length).toBe(30);
+  expect(Math.max(...latenciesMs)).toBeLessThanOrEqual(stepMs);
+});
+
+test('starts a priority request while the stuck requests of many tokens hold every slot of a busy thread', () => {
+  const node = new Simulation(0);
+  for (let token = 0; token < 300; token++) node.send('stuck', 1, ['ordinary', String(token)]);
+  node.run(2);
+  node.send('health', 1, ['priority', 'address']);
+  node.run(0.1);
+  expect(node.running.map(({ client }) => client)).toContain('health');
+});
+
 test('does not start a request whose client has gone', () => {
   const node = new Simulation(1_000);
   node.send('a', 200);

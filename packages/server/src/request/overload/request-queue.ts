@@ -29,6 +29,13 @@ export interface QueuedRequest {
 export interface Slot {
   readonly startedMs: number;
   readonly share: Share<QueuedRequest> | undefined;
+  /** The reserve that the slot belongs to, if it is beyond the window. */
+  readonly reserve?: Reserve | undefined;
+}
+
+/** The reserved slots of one level of the shares. */
+interface Reserve {
+  usedSlots: number;
 }
 
 /**
@@ -46,6 +53,8 @@ export class RequestQueue {
   readonly #waiting = new Map<QueuedRequest, { readonly queuedMs: number; readonly share: Share<QueuedRequest> }>();
   /** Oldest first. */
   readonly #slots = new Set<Slot>();
+  /** Indexed by the depth of a share. */
+  readonly #reserves: Reserve[] = [];
   #window = windowSlotsMin;
   #period = { startMs: 0, completed: 0 };
   #hasCompleted = false;
@@ -114,18 +123,31 @@ export class RequestQueue {
       const waiting = this.#waiting.get(request);
       if (waiting === undefined) throw new Error('a request has a share but is not waiting');
       const { share, queuedMs } = waiting;
-      if (this.#slots.size >= this.#window + (share.running < reservedSlotsPerClient ? reservedSlots : 0)) return;
+      const isFull = this.#slots.size >= this.#window;
+      const reserve = isFull ? this.#findReserve(share) : undefined;
+      if (isFull && reserve === undefined) return;
       this.#waiting.delete(request);
       if (request.isAbandoned(nowMs - queuedMs)) {
         this.#shares.remove(share, request);
         request.drop('abandoned');
         continue;
       }
-      const slot = { startedMs: nowMs, share };
+      const slot = { startedMs: nowMs, share, reserve };
+      if (reserve !== undefined) reserve.usedSlots += 1;
       this.#shares.start(share, request);
       this.#slots.add(slot);
       request.start(slot, nowMs - queuedMs);
     }
+  }
+
+  /** Returns the deepest reserve that has a free slot for `leaf` or one of its ancestors. */
+  #findReserve(leaf: Share<QueuedRequest>): Reserve | undefined {
+    for (let share = leaf; share.parent !== undefined && share.running < reservedSlotsPerClient; share = share.parent) {
+      const reserve = this.#reserves[share.depth] ?? { usedSlots: 0 };
+      this.#reserves[share.depth] = reserve;
+      if (reserve.usedSlots < reservedSlots) return reserve;
+    }
+    return undefined;
   }
 
   #shedOldest(countMax: number, queuedBeforeMs: number): void {
@@ -139,6 +161,8 @@ export class RequestQueue {
   }
 
   #release(slot: Slot): void {
-    if (this.#slots.delete(slot) && slot.share !== undefined) this.#shares.finish(slot.share);
+    if (!this.#slots.delete(slot)) return;
+    if (slot.share !== undefined) this.#shares.finish(slot.share);
+    if (slot.reserve !== undefined) slot.reserve.usedSlots -= 1;
   }
 }

@@ -2,6 +2,8 @@
 export interface Share<T> {
   readonly key: string;
   readonly parent: Share<T> | undefined;
+  /** Number of ancestors. */
+  readonly depth: number;
   readonly children: Map<string, Share<T>>;
   /** The children with waiting items, least recently served first. */
   readonly backlogged: Set<Share<T>>;
@@ -67,7 +69,8 @@ export class ShareTree<T> {
 }
 
 function createShare<T>(key: string, parent: Share<T> | undefined): Share<T> {
-  return { key, parent, children: new Map(), backlogged: new Set(), items: new Set(), running: 0 };
+  const depth = parent === undefined ? 0 : parent.depth + 1;
+  return { key, parent, depth, children: new Map(), backlogged: new Set(), items: new Set(), running: 0 };
 }
 
 function prune<T>(leaf: Share<T>): void {
