@@ -138,6 +138,7 @@ describe('overloaded nodes', () => {
     code: 'unavailable',
     message: 'overloaded',
     retryAfterMs,
+    isOverloaded: true,
   });
 
   test('are tried again only after Retry-After', async () => {
@@ -167,6 +168,14 @@ describe('overloaded nodes', () => {
     expect(await countAttempts(1, refused('no-leader'))).toBe(2);
     await countAttempts(55, applied);
     expect(await countAttempts(300, shed(1_000))).toBe(305);
+  });
+
+  test('are the only ones with a budget, so any number of requests fail over from a quarantined node', async () => {
+    const retrier = new RequestRetrier({ addresses: ['quarantined', 'healthy'] });
+    const send = async ({ address }: RequestAttemptParams): Promise<RequestAttemptResult<string>> =>
+      address === 0 ? refused('unavailable') : applied;
+    const outcomes = await Promise.all(Array.from({ length: 300 }, () => retrier.run('read', {}, send)));
+    expect(outcomes.filter(({ kind }) => kind !== 'applied').length).toBe(0);
   });
 });
 

@@ -132,11 +132,18 @@ export class RequestRetrier {
       if (this.#current === address && !isCancelled()) this.#current = (address + 1) % this.#addressCount;
       // Other refusals, such as `no-leader`, do not come from load, and usually end sooner than their `Retry-After`.
       if (last.kind !== 'refused' || last.code !== 'unavailable') continue;
-      if (this.#retryBudget < 1 || count + 1 === attemptsMax) break;
-      this.#retryBudget -= 1;
+      if (count + 1 === attemptsMax || !this.#chargeRetry(last)) break;
       retryAfterMs = Math.max(retryAfterMs, last.retryAfterMs ?? 0);
     }
     return toOutcome(isCancelled() ? cancelledOutcome : last, isRead ? undefined : unknownMessage);
+  }
+
+  /** Returns whether the budget allows a retry. Only overload is charged, so that failover from a broken node always works. */
+  #chargeRetry({ isOverloaded }: RefusedOutcome): boolean {
+    if (isOverloaded !== true) return true;
+    if (this.#retryBudget < 1) return false;
+    this.#retryBudget -= 1;
+    return true;
   }
 
   #recordSuccess<Data>(outcome: AppliedOutcome<Data>): AppliedOutcome<Data> {

@@ -69,6 +69,8 @@ export interface RefusedOutcome {
   readonly field?: string;
   /** Time after which the request may succeed, if the node reported one. */
   readonly retryAfterMs?: number;
+  /** True if the node shed the request because it is overloaded. The code is then `unavailable`. */
+  readonly isOverloaded?: true;
 }
 
 /** The write may have been applied, or may still be applied. Read the state before retrying. */

@@ -73,6 +73,8 @@ export function classifyError(error: ServiceError, address: string): RequestAtte
     message: error.details,
     ...(field === undefined ? {} : { field }),
     ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
+    // A node sends this trailer only when it sheds a request.
+    ...(error.metadata.get('grpc-retry-pushback-ms').length > 0 ? { isOverloaded: true } : {}),
   };
 }
 

@@ -173,6 +173,12 @@ test('fails over from dead and leaderless nodes', async () => {
   ).toMatchObject({ kind: 'applied', address: serving });
 });
 
+test('reports that a node has shed a request', async () => {
+  const headers = { 'X-Lockstep-Error': 'unavailable', 'X-Lockstep-Subcode': 'overloaded', 'Retry-After': '60' };
+  const address = await startServer(json(503, { errors: ['overloaded'] }, headers));
+  expect(await createClient([address]).request('write', 'x', {})).toMatchObject({ isOverloaded: true });
+});
+
 test('returns unknown if a write without an idempotency key times out', async () => {
   const silent = await startServer(() => {});
   expect(

@@ -185,12 +185,16 @@ function parse<Data>(body: Buffer): Envelope<Data> | undefined {
   }
 }
 
-type ErrorDetails = Pick<RefusedOutcome, 'field' | 'retryAfterMs'>;
+type ErrorDetails = Pick<RefusedOutcome, 'field' | 'retryAfterMs' | 'isOverloaded'>;
 
 function getErrorDetails(headers: { readonly [name: string]: unknown }): ErrorDetails {
   const field = headers['x-lockstep-field'];
   const retryAfterMs = Number(headers['retry-after']) * 1000;
-  return { ...(typeof field === 'string' ? { field } : {}), ...(retryAfterMs > 0 ? { retryAfterMs } : {}) };
+  return {
+    ...(typeof field === 'string' ? { field } : {}),
+    ...(retryAfterMs > 0 ? { retryAfterMs } : {}),
+    ...(headers['x-lockstep-subcode'] === 'overloaded' ? { isOverloaded: true } : {}),
+  };
 }
 
 function toFailedAttempt(
