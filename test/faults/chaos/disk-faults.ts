@@ -1,4 +1,6 @@
 import { spawnSync } from 'node:child_process';
+import { defaultRaftTimings } from '@lockstep/core/clocks/timings';
+import { hungDiskElectionTimeouts } from '@lockstep/core/limits';
 import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { exitCodeDiskFailure } from '@lockstep/server/node/exit-codes';
 import type { ChaosHarness } from './chaos-harness.ts';
@@ -10,6 +12,8 @@ const fullBytes = 4_096;
 /** Maximum free space left after filling a disk. */
 const freeBytesMax = 256 * 1024;
 const observeTimeoutMs = 10_000;
+/** How long a leader that was elected by a recent transfer keeps leadership with a hung disk. */
+const hungDiskMs = hungDiskElectionTimeouts * defaultRaftTimings.electionTicks * defaultRaftTimings.tickMs;
 /**
  * Delay added to each fsync. Keep it below half the minimum election timeout, or the node treats its disk as stalled.
  */
@@ -122,7 +126,7 @@ function injectStalledSync(harness: ChaosHarness, node: DevNode): InjectedFault 
   return {
     target: node.name,
     heal: async () => {
-      const hasMoved = await pollUntil(observeTimeoutMs, async () => {
+      const hasMoved = await pollUntil(hungDiskMs + observeTimeoutMs, async () => {
         const leader = await harness.cluster.leader();
         return leader !== undefined && leader !== node;
       });
