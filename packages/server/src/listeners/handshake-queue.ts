@@ -7,6 +7,7 @@ import { acceptsPerHandshakeMax, overloadedHandshakeIntervalMs } from './limits.
 export interface HandshakeQueueOptions {
   /** Reports whether the thread is shedding requests. */
   readonly isOverloaded: () => boolean;
+  readonly onAccepted: () => void;
   readonly onShed: (connectionCount: number) => void;
 }
 
@@ -44,6 +45,7 @@ export class HandshakeQueue {
     this.#turns.add(network, connection);
     this.#waiting.add(connection);
     socket.once('close', () => this.#remove(connection));
+    this.#options.onAccepted();
     this.#hasAccepted = true;
     this.#acceptsSinceHandshake += 1;
     if (!this.#isScheduled) setImmediate(this.#advance);

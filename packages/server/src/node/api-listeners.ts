@@ -19,6 +19,7 @@ export interface ApiListenerHooks {
   readonly callers: TokenChecker;
   /** Reports whether requests are being shed. */
   readonly isOverloaded: () => boolean;
+  readonly onConnectionAccepted: () => void;
   readonly onConnectionsShed: (count: number) => void;
   readonly onFault: (error: unknown, requestId: string) => void;
   readonly appliedIndex: () => number;
@@ -39,7 +40,11 @@ export interface ApiListeners {
 /** Starts the HTTP and gRPC listeners in the current thread. */
 export async function startApiListeners(settings: ApiListenerSettings, hooks: ApiListenerHooks): Promise<ApiListeners> {
   const { handle, onRefused, callers, onFault, isServing, nowMs } = hooks;
-  const handshakes = new HandshakeQueue({ isOverloaded: hooks.isOverloaded, onShed: hooks.onConnectionsShed });
+  const handshakes = new HandshakeQueue({
+    isOverloaded: hooks.isOverloaded,
+    onAccepted: hooks.onConnectionAccepted,
+    onShed: hooks.onConnectionsShed,
+  });
   const common = { handle, onRefused, callers, handshakes, onFault, threadCount: settings.threadCount };
   const http = await startHttpListener({
     ...common,

@@ -1,5 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
+import { acceptOnlyTurnsMax } from '../limits.ts';
 import { WorkerPool } from './worker-pool.ts';
 import { HandlerQueue } from './handler-queue.ts';
 
@@ -26,6 +27,20 @@ describe('HandlerQueue', () => {
     }
     await Promise.all(all);
     expect(maxPerTurn).toBeLessThanOrEqual(2);
+  });
+
+  test('waits while a connection is accepted in every turn, but not forever', async () => {
+    const queue = new HandlerQueue(5);
+    let isDone = false;
+    let turns = 0;
+    queue.yieldToAccept();
+    const result = queue.run('192.0.2.1', signal, async () => (isDone = true));
+    for (; !isDone; turns++) {
+      queue.yieldToAccept();
+      await setImmediate();
+    }
+    await result;
+    expect(turns).toBe(acceptOnlyTurnsMax);
   });
 
   test('skips the work of a disconnected client', async () => {
