@@ -211,6 +211,8 @@ export class RestoreInstaller {
   /** Gives up the local state if the file seems to be gone. The node then fetches a peer's state, as after corruption. */
   #fallBackToPeerState({ index }: PendingRestore): void {
     if (++this.#failedRounds < restoreDownloadRoundsMax || this.#peers?.isAppliedByPeer(index) !== true) return;
+    // The transfer makes its own reservation, and a small volume cannot hold both.
+    this.space.release();
     this.#options.state.integrity.markCorrupt(`it precedes the restore at entry ${index}, whose file no peer supplies`);
   }
 
