@@ -8,7 +8,7 @@ const lowerCase = (text: string): string => text.toLowerCase();
  * Lowercases only ASCII letters. Unicode lowercasing would turn look-alikes such as the Kelvin sign into ASCII, letting
  * them pass validation.
  */
-const lowerAscii = (text: string): string => text.replaceAll(/[A-Z]+/g, lowerCase);
+export const lowerAscii = (text: string): string => text.replaceAll(/[A-Z]+/g, lowerCase);
 
 /** Declares an ASCII name that is stored in lower case. Both the ACL and the handler see the lower-case form. */
 export function lowerCaseField(spec: FieldSpec<string>): FieldSpec<string> {

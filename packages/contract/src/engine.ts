@@ -66,9 +66,11 @@ export interface Reply {
     readonly ttlSeconds: number;
     readonly createdMs: number;
     readonly path: string;
-    /** The accessor of the wrapped token, if the response contains one. */
+    /** The accessor of the wrapped token or other credential, if the response contains one. */
     readonly wrappedAccessor?: string;
   };
+  /** The accessor of a credential in `data`, such as a secret ID. A wrapped response shows it as `wrapped_accessor`. */
+  readonly credentialAccessor?: string;
   /** How long a client may cache an unleased value. Returned as `lease_duration` with an empty `lease_id`. */
   readonly refreshSeconds?: number;
 }

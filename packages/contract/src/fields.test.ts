@@ -184,7 +184,8 @@ describe('objectField', () => {
   it('returns objects unchanged and rejects other values', () => {
     const value = { a: [1, { b: null }] };
     expect(parse(objectField(baseOptions), value)).toEqual(value);
-    for (const raw of [[], 'a', 7, true]) {
+    expect(parse(objectField(baseOptions), [])).toEqual({});
+    for (const raw of [[1], 'a', 7, true]) {
       expect(getParseError(objectField(baseOptions), raw)).toBe('field must be an object');
     }
   });
@@ -197,7 +198,7 @@ describe('parseFields', () => {
     note: textField(baseOptions),
   };
 
-  it('uses defaults for absent or null fields', () => {
+  it('uses defaults for absent fields and null durations', () => {
     expect(parseFields(specs, { name: 'a', ttl: null }).values).toEqual({ name: 'a', ttl: 60, note: undefined });
   });
 
@@ -220,7 +221,10 @@ describe('parseFields', () => {
     expect(Object.getPrototypeOf({})).toBe(Object.prototype);
   });
 
-  it('treats an empty string as unset, except for free text and lists', () => {
+  it.each([
+    ['', 0],
+    [null, 60],
+  ])('reads %j as the empty value of each type', (raw, ttl) => {
     const specs = {
       kind: textField({ ...baseOptions, default: 'service', oneOf: ['service', 'batch'] }),
       count: integerField({ ...baseOptions, default: 7 }),
@@ -229,9 +233,15 @@ describe('parseFields', () => {
       note: textField({ ...baseOptions, default: 'kept' }),
       names: listField({ ...baseOptions, default: ['kept'] }),
     };
-    const empty = Object.fromEntries(Object.keys(specs).map((name) => [name, '']));
-    const initial = { kind: 'service', count: 7, ttl: 60, isOpen: true };
-    expect(parseFields(specs, empty).values).toEqual({ ...initial, note: '', names: [] });
+    const empty = Object.fromEntries(Object.keys(specs).map((name) => [name, raw]));
+    expect(parseFields(specs, empty).values).toEqual({
+      kind: 'service',
+      count: 0,
+      ttl,
+      isOpen: false,
+      note: '',
+      names: [],
+    });
   });
 
   it('passes the whole body to a body field, without path parameters', () => {

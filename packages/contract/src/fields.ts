@@ -21,8 +21,10 @@ export interface FieldSpec<T> extends FieldHints {
   readonly isRequiredByHandler?: boolean;
   /** The allowed values of a string field, if they are limited. */
   readonly oneOf?: readonly string[];
-  /** Treats an empty string as a value, for example to clear a list. Otherwise it means that the field is unset. */
+  /** If false, an empty string stands for `emptyValue`. Otherwise `parse` receives it. */
   readonly takesEmpty?: boolean;
+  /** The raw value that `null` stands for. Without one, `null` is an omitted value. See {@link resolveEmptyValue}. */
+  readonly emptyValue?: Json | undefined;
   /**
    * Normalizes a value or list element, for example to lower case. ACL checks compare the normalized form; see
    * canonical.ts.
@@ -93,6 +95,16 @@ const throwFieldError = (name: string, rule: string): never => {
   throw fieldError(name, rule);
 };
 
+/** Go's zero values, to which Vault decodes `null`. It treats a duration of `null` as omitted. */
+const emptyValues: { readonly [type in FieldType]?: Json } = {
+  string: '',
+  integer: 0,
+  boolean: false,
+  list: [],
+  map: {},
+  object: {},
+};
+
 function createField<T>(
   type: FieldType,
   options: BaseOptions,
@@ -107,7 +119,8 @@ function createField<T>(
     ...(options.creationDefault === undefined ? {} : { creationDefault: options.creationDefault }),
     ...(options.grantsPolicies === undefined ? {} : { grantsPolicies: options.grantsPolicies }),
     ...(options.display === undefined ? {} : { display: options.display }),
-    takesEmpty: type === 'list' || type === 'map' || (type === 'string' && !('oneOf' in options)),
+    takesEmpty: type === 'duration' ? given.required !== true : type !== 'integer' && type !== 'boolean',
+    emptyValue: emptyValues[type],
     parse,
   };
 }
@@ -118,6 +131,8 @@ export const textLengthMax = 4096;
 interface TextOptions {
   readonly max?: number;
   readonly oneOf?: readonly string[];
+  /** If true, `null` and `""` are invalid choices of `oneOf`. Otherwise they select the default, also in an update. */
+  readonly refusesEmpty?: true;
 }
 function parseText(options: TextOptions): (name: string, raw: unknown) => string {
   const max = options.max ?? textLengthMax;
@@ -144,7 +159,8 @@ export function textField(options: TextOptions & (WithDefault<string> | Required
 export function textField(options: TextOptions & BaseOptions): FieldSpec<string | undefined>;
 export function textField(options: TextOptions & BaseOptions): FieldSpec<string | undefined> {
   const field = createField('string', options, parseText(options));
-  return options.oneOf === undefined ? field : { ...field, oneOf: options.oneOf };
+  if (options.oneOf === undefined) return field;
+  return { ...(options.refusesEmpty === true ? field : resetOnEmpty(field)), oneOf: options.oneOf };
 }
 
 interface IntegerOptions {
@@ -180,7 +196,8 @@ function parseInteger(options: IntegerOptions): (name: string, raw: unknown) => 
 export function integerField(options: IntegerOptions & (WithDefault<number> | RequiredOptions)): FieldSpec<number>;
 export function integerField(options: IntegerOptions & BaseOptions): FieldSpec<number | undefined>;
 export function integerField(options: IntegerOptions & BaseOptions): FieldSpec<number | undefined> {
-  return createField('integer', options, parseInteger(options));
+  const field = createField('integer', options, parseInteger(options));
+  return (options.min ?? 0) > 0 ? ignoreEmpty(field) : field;
 }
 
 /**
@@ -261,7 +278,19 @@ function parseObject(name: string, raw: unknown): JsonObject {
 export function objectField(options: WithDefault<JsonObject> | (RequiredOptions & BaseOptions)): FieldSpec<JsonObject>;
 export function objectField(options: BaseOptions): FieldSpec<JsonObject | undefined>;
 export function objectField(options: BaseOptions): FieldSpec<JsonObject | undefined> {
-  return createField('object', options, parseObject);
+  // PHP and Lua encode an empty map as `[]`.
+  return createField('object', options, (name, raw) =>
+    Array.isArray(raw) && raw.length === 0 ? {} : parseObject(name, raw),
+  );
+}
+
+/**
+ * Declares an object field of a JSON merge patch (RFC 7396). The value `null`, which removes every key, is parsed as
+ * `null`.
+ */
+export function patchObjectField(options: BaseOptions): FieldSpec<JsonObject | null | undefined> {
+  const field = objectField(options);
+  return { ...field, emptyValue: null, parse: (name, raw) => (raw === null ? null : field.parse(name, raw)) };
 }
 
 /**
@@ -287,7 +316,15 @@ export function objectListField<S extends Fields>(
     });
   };
   const isSecret = Object.values(options.item).some((spec) => spec.isSecret === true);
-  return { type: 'list', description: options.description, isRequired: false, initial: [], isSecret, parse };
+  return {
+    type: 'list',
+    description: options.description,
+    isRequired: false,
+    initial: [],
+    emptyValue: [],
+    isSecret,
+    parse,
+  };
 }
 
 /** Declares a field that receives the whole request body, with any keys. Path parameters are not included. */
@@ -335,9 +372,26 @@ export function mapField(options: MapOptions): FieldSpec<{ readonly [key: string
   });
 }
 
-/** Reports whether `raw` is treated as an omitted value, so that the field's default applies. */
-export function isUnset(spec: FieldSpec<unknown>, raw: unknown): boolean {
-  return raw === undefined || raw === null || (raw === '' && spec.takesEmpty === false);
+/** Declares a field for which `null` and an empty string are omitted values, so that an update keeps the stored one. */
+export function ignoreEmpty<T>(spec: FieldSpec<T>): FieldSpec<T> {
+  return { ...spec, takesEmpty: false, emptyValue: undefined };
+}
+
+/** Declares a field for which `null` and an empty string select the default, also in an update. */
+export function resetOnEmpty<T>(spec: FieldSpec<T>): FieldSpec<T> {
+  const { creationDefault = { value: undefined } } = spec;
+  return { ...spec, takesEmpty: false, emptyValue: 'value' in creationDefault ? creationDefault.value : undefined };
+}
+
+/**
+ * Returns the raw value that a request's value stands for, or undefined if the field counts as omitted.
+ *
+ * As in Vault, `null` stands for the empty value of the field's type, so it clears a stored value. Go encodes a nil slice
+ * or map so. For a duration or a required field, `null` counts as omitted. A field's `emptyValue` declares an exception.
+ */
+export function resolveEmptyValue(spec: FieldSpec<unknown>, raw: unknown): unknown {
+  if (raw !== null && (raw !== '' || spec.takesEmpty !== false)) return raw;
+  return spec.isRequired ? undefined : spec.emptyValue;
 }
 
 type RawFields = { readonly [name: string]: unknown };
@@ -371,8 +425,8 @@ export function parseFields<S extends Fields>(
       takesBody = true;
       continue;
     }
-    const given = Object.hasOwn(raw, name) ? (exactBody ?? raw)[name] : undefined;
-    if (isUnset(spec, given)) {
+    const given = Object.hasOwn(raw, name) ? resolveEmptyValue(spec, (exactBody ?? raw)[name]) : undefined;
+    if (given === undefined) {
       if (spec.isRequired) throwFieldError(name, 'is required');
       values[name] = spec.initial;
     } else values[name] = spec.parse(name, given);

@@ -8,7 +8,14 @@ import {
   createRouteFactory,
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, integerField, objectField, withExactNumbers } from '@lockstep/contract/fields';
+import {
+  booleanField,
+  integerField,
+  objectField,
+  withExactNumbers,
+  ignoreEmpty,
+  patchObjectField,
+} from '@lockstep/contract/fields';
 import { withEventOnSuccess } from '@lockstep/contract/engine-event';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { ignoreVaultFields } from '@lockstep/contract/vault-fields';
@@ -31,7 +38,7 @@ const route = createRouteFactory<KvFact>();
 const version = integerField({ description: 'Version to read; 0 is the latest', default: 0 });
 const writeFields = {
   path: pathField,
-  data: secretField(withExactNumbers(objectField({ description: 'Secret data' }))),
+  data: secretField(withExactNumbers(patchObjectField({ description: 'Secret data' }))),
   options: objectField({
     description: 'Set cas to write only if it matches the current version; 0 writes only if no version exists',
     default: {},
@@ -176,7 +183,11 @@ const metadataRoutes: readonly Route<KvFact>[] = [
     operation: 'patch',
     path: 'metadata/:path*',
     summary: "Update a secret's settings with a JSON merge patch (RFC 7396)",
-    fields: metadataFields,
+    fields: {
+      ...metadataFields,
+      delete_version_after: ignoreEmpty(metadataFields.delete_version_after),
+      custom_metadata: patchObjectField({ description: 'Keys to set; null removes a key' }),
+    },
     handle: withEventOnSuccess(createSecretEventBuilder('metadata-patch', 'metadata', 'metadata'), patchSecretMetadata),
   }),
   route({

@@ -17,7 +17,7 @@ export function readSecretMetadata(call: Call, request: { readonly path: string 
 
 export interface MetadataRequest extends SettingsRequest {
   readonly path: string;
-  readonly custom_metadata: JsonObject | undefined;
+  readonly custom_metadata: JsonObject | null | undefined;
   readonly metadata_cas: number | undefined;
   readonly metadata_cas_required: boolean | undefined;
 }
@@ -29,7 +29,7 @@ export interface MetadataRequest extends SettingsRequest {
 export function writeSecretMetadata(_call: Call, request: MetadataRequest): Decision<KvFact> {
   const path = requireSecretPath(request.path);
   const given = request.custom_metadata;
-  const customMetadata = given === undefined ? undefined : checkCountAndSort(parseCustomMetadata(given));
+  const customMetadata = given === undefined ? undefined : checkCountAndSort(parseCustomMetadata(given ?? {}));
   return { facts: [buildMetadataFact(path, request, customMetadata)], reply: {} };
 }
 
@@ -38,6 +38,7 @@ export function patchSecretMetadata(call: Call, request: MetadataRequest): Decis
   const path = requireSecretPath(request.path);
   if (readMetadata(call.state, path) === undefined) throw createNotFoundError();
   const given = request.custom_metadata;
+  if (given === null) return writeSecretMetadata(call, request);
   return {
     facts: [
       buildMetadataFact(

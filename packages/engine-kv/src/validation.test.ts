@@ -42,7 +42,6 @@ const casMismatch = 'check-and-set parameter did not match the current version';
 
 describe('rejected requests leave the state unchanged', () => {
   it.each<[Operation, string, Body, string, string]>([
-    ['write', 'data/web', { data: null }, 'invalid-input', 'no data provided'],
     ['write', 'data/web', { data: ['a'] }, 'invalid-input', 'data must be an object'],
     ['write', 'data/web', { data: {}, options: { cas: -1 } }, 'invalid-input', 'options.cas must be at least 0'],
     [

@@ -10,7 +10,7 @@ import { requireSecretPath } from './secret-path.ts';
 
 export interface WriteRequest {
   readonly path: string;
-  readonly data: JsonObject | undefined;
+  readonly data: JsonObject | null | undefined;
   readonly options: JsonObject;
 }
 
@@ -32,7 +32,7 @@ export function patchSecret(call: Call, request: WriteRequest): Decision<KvFact>
   // Check the patch against the size and depth limits before merging it recursively.
   encodeSecret(patch);
   const before = requireSecretVersion(call, { path, version: 0, replyName: undefined });
-  const data = encodeSecret(mergePatch(before.data, patch));
+  const data = encodeSecret(request.data === null ? {} : mergePatch(before.data, patch));
   requireCas(call, path, parseCas(request.options));
   return buildWriteDecision(path, data);
 }
@@ -46,7 +46,7 @@ function buildWriteDecision(path: string, data: Uint8Array): Decision<KvFact> {
 
 function requireData(request: WriteRequest): JsonObject {
   if (request.data === undefined) throw new LockstepError('invalid-input', 'no data provided', { field: 'data' });
-  return request.data;
+  return request.data ?? {};
 }
 
 const casField = integerField({ description: 'Expected current version', required: true });

@@ -252,6 +252,20 @@ export const urlsConfiguredCodec: wire.MessageCodec<UrlsConfigured> = wire.messa
   urls: wire.embed(1, storedUrlsCodec),
 });
 
+/** Each field is empty until a client writes it. */
+export interface CrlDurationTexts {
+  readonly expiry: string;
+  readonly ocspExpiry: string;
+  readonly grace: string;
+  readonly delta: string;
+}
+export const crlDurationTextsCodec: wire.MessageCodec<CrlDurationTexts> = wire.message({
+  expiry: wire.text(1),
+  ocspExpiry: wire.text(2),
+  grace: wire.text(3),
+  delta: wire.text(4),
+});
+
 /** CRL and OCSP settings of `config/crl`, other than the CRL lifetime. */
 export interface CrlSettings {
   readonly isDisabled: boolean;
@@ -265,6 +279,8 @@ export interface CrlSettings {
   readonly allowsExpiredRevocation: boolean;
   /** `max_crl_entries`, with 0 for -1. Absent if it was never set. Since fact version 6. */
   readonly entriesMax: number | undefined;
+  /** The durations as the client wrote them, which reads return. Since fact version 6. */
+  readonly texts: CrlDurationTexts | undefined;
 }
 export const crlSettingsCodec: wire.MessageCodec<CrlSettings> = wire.message({
   isDisabled: wire.bool(1),
@@ -276,6 +292,7 @@ export const crlSettingsCodec: wire.MessageCodec<CrlSettings> = wire.message({
   deltaSeconds: wire.uint(7),
   allowsExpiredRevocation: wire.bool(8),
   entriesMax: wire.optionalUint(9),
+  texts: wire.embed(10, crlDurationTextsCodec),
 });
 
 export interface CrlConfigured {

@@ -123,3 +123,5 @@ export const issuerExpiryReminderIntervalMs: number = 24 * 3600_000;
 export const certificatesPerImportMax = 100;
 /** Highest CRL number of a source Vault that the numbers of this mount are certain to exceed. */
 export const importedCrlNumberMax: number = 2 ** 32 - 1;
+/** Maximum length of a duration that is stored as written. The longest that Go formats has 25 characters. */
+export const durationTextLengthMax = 64;

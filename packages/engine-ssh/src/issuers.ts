@@ -99,9 +99,7 @@ async function generateOrImportKeyPair(
     refuse('public_key does not match private_key');
   return {
     pkcs8: key.export({ format: 'der', type: 'pkcs8' }),
-    publicKey: publicKey.trim().startsWith(derivedPublicKey.algorithm)
-      ? `${publicKey.trim()}\n`
-      : formatPublicKey(derivedPublicKey),
+    publicKey: publicKey.trim().startsWith(derivedPublicKey.algorithm) ? publicKey : formatPublicKey(derivedPublicKey),
   };
 }
 

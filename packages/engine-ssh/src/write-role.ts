@@ -148,7 +148,7 @@ function buildRole(request: RoleRequest, algorithmSigner: string): Role {
     ttlSeconds: request.ttl,
     maxTtlSeconds: request.max_ttl,
     notBeforeSeconds: request.not_before_duration,
-    issuerRef: request.issuer_ref,
+    issuerRef: request.issuer_ref || 'default',
     port: request.port || sshPort,
     cidrList: request.cidr_list,
     excludeCidrList: request.exclude_cidr_list,

@@ -93,9 +93,9 @@ export function validateSettingsForMountType(
   available: readonly MountableEngine[],
 ): void {
   const isAuth = mount.path.startsWith('auth/');
-  if (config.tokenKind !== undefined && !isAuth)
+  if ((config.tokenKind ?? '') !== '' && !isAuth)
     throw new LockstepError('invalid-input', "'token_type' can only be modified on auth mounts");
-  if (mount.kind === 'token' && (config.tokenKind ?? 'default-service') !== 'default-service')
+  if (mount.kind === 'token' && (config.tokenKind || 'default-service') !== 'default-service')
     throw new LockstepError('invalid-input', "'token_type' cannot be set for the token auth mount");
   if (Object.keys(config.lockout).length > 0 && findMountableEngine(available, mount)?.buildUnlockFact === undefined)
     throw new LockstepError(
@@ -105,8 +105,8 @@ export function validateSettingsForMountType(
 }
 
 function parseTokenType(given: JsonObject[string]): string | undefined {
-  if (given === undefined || given === null || given === '') return undefined;
-  if (typeof given === 'string' && tokenKinds.includes(given)) return given;
+  if (given === undefined || given === null) return undefined;
+  if (typeof given === 'string' && (given === '' || tokenKinds.includes(given))) return given;
   throw new LockstepError('invalid-input', `token_type must be one of ${tokenKinds.join(', ')}`);
 }
 

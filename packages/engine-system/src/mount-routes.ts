@@ -6,6 +6,7 @@ import {
   booleanField,
   type FieldSpec,
   type FieldValues,
+  ignoreEmpty,
   mapField,
   objectField,
   textField,
@@ -67,7 +68,7 @@ const typeField = (description: string): FieldSpec<string> =>
 const enableFields = {
   ...commonFields,
   type: typeField('Engine type, such as kv (unversioned), kv-v2 (versioned) or pki'),
-  plugin_name: { ...aliasField('type', typeField('Engine type, if type is "plugin"')), takesEmpty: false },
+  plugin_name: ignoreEmpty(aliasField('type', typeField('Engine type, if type is "plugin"'))),
   config: {
     ...objectField({ description: 'The settings of a tune request, such as max_lease_ttl', default: {} }),
     memberFields: settingFields,

@@ -2,7 +2,7 @@
 import { hash as hashOf } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { integerField, textField, type FieldValues } from '@lockstep/contract/fields';
+import { integerField, textField, type FieldValues, ignoreEmpty } from '@lockstep/contract/fields';
 import { aliasField } from '@lockstep/contract/canonical';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { requireBase64 } from './base64.ts';
@@ -30,10 +30,12 @@ export type RandomRequest = FieldValues<typeof randomFields>;
 export const randomFields = {
   bytes: integerField({ description: 'Number of bytes to generate', default: 32 }),
   urlbytes: aliasField('bytes', textField({ description: 'Number of bytes or entropy source, as a path parameter' })),
-  source: textField({
-    description: 'Entropy source: platform, seal or all; they are equivalent in Lockstep',
-    default: 'platform',
-  }),
+  source: ignoreEmpty(
+    textField({
+      description: 'Entropy source: platform, seal or all; they are equivalent in Lockstep',
+      default: 'platform',
+    }),
+  ),
   format: textField({ description: 'Output encoding: base64 or hex', default: 'base64' }),
 };
 

@@ -1,7 +1,14 @@
 // Checks a policy's parameter constraints against normalized request values, so that `"1h"` and `3600` count as the
 // same duration. The literal comparison in constraints.ts runs first, so these checks can only deny more requests.
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, durationField, type Fields, type FieldSpec, isObject, isUnset } from '@lockstep/contract/fields';
+import {
+  booleanField,
+  durationField,
+  type Fields,
+  type FieldSpec,
+  isObject,
+  resolveEmptyValue,
+} from '@lockstep/contract/fields';
 import type { Json } from '@lockstep/contract/json';
 import { isEmptyValue } from '@lockstep/contract/unsupported-field';
 import { chargeWorkBudget } from '@lockstep/contract/work-budget';
@@ -42,7 +49,7 @@ export function findViolationInNormalizedParameters(
   for (const name of required) {
     const isMissing = sets.some(({ specs, values }) => {
       const spec = findSpec(specs, name);
-      return spec !== undefined && isUnset(spec, values[name]);
+      return spec !== undefined && resolveEmptyValue(spec, values[name]) === undefined;
     });
     if (isMissing) return `the parameter "${name}" is required`;
   }
@@ -103,7 +110,7 @@ function collectValues(
     for (const [name, raw] of Object.entries(values)) {
       const spec = findSpec(specs, name) ?? findSpec(fields, name);
       if (isFreeForm && (spec === undefined || spec.type === 'body' || Object.hasOwn(pathParameters, name))) continue;
-      if (spec?.aliasOf === undefined ? isInPath : isUnset(spec, raw)) continue;
+      if (spec?.aliasOf === undefined ? isInPath : resolveEmptyValue(spec, raw) === undefined) continue;
       const entry: SuppliedValues = supplied.get(spec?.aliasOf ?? name) ?? { spec, values: [] };
       supplied.set(spec?.aliasOf ?? name, entry);
       entry.values.push({ name, raw, isInPath });
@@ -163,9 +170,11 @@ function toCanonicalElements(spec: Spec | undefined, raw: unknown): readonly unk
  * in policies. Invalid request values are rejected later, by field validation.
  */
 function parseIfValid(spec: Spec | undefined, raw: unknown): unknown {
-  if (spec === undefined || isUnset(spec, raw)) return raw;
+  const given = spec && resolveEmptyValue(spec, raw);
+  // Another server may read `null` as any empty value.
+  if (spec === undefined || given === undefined) return raw ?? '';
   try {
-    return spec.parse('value', raw) ?? raw;
+    return spec.parse('value', given) ?? given ?? {};
   } catch (error) {
     // Count additional CPU time for a parse error, because capturing its stack trace costs more than parsing.
     chargeWorkBudget(activity, 10_000);

@@ -51,16 +51,23 @@ export function findConstraintViolation(
   const own = Object.entries(parameters).filter(([name]) => !isOnlyBatch || name !== batchName);
   return (
     findViolationInLiteralParameters(constraints, [
-      ...own,
-      ...listBatchItems(parameters[batchName], batch).flatMap(Object.entries),
+      ...replaceNulls(own, fields),
+      ...replaceNulls(listBatchItems(parameters[batchName], batch).flatMap(Object.entries), batch?.itemFields ?? {}),
     ]) ??
     (given.fields === undefined ? undefined : findViolationInNormalizedParameters(constraints, given, given.fields))
   );
 }
 
+type Parameter = readonly [name: string, value: unknown];
+
+/** Replaces each `null` with the empty value that the handler receives for it. */
+function replaceNulls(parameters: readonly Parameter[], fields: Fields): readonly Parameter[] {
+  return parameters.map(([name, value]) => [name, value ?? fields[name]?.emptyValue ?? value]);
+}
+
 function findViolationInLiteralParameters(
   { allowed, denied }: RuleConstraints,
-  parameters: readonly (readonly [name: string, value: unknown])[],
+  parameters: readonly Parameter[],
 ): string | undefined {
   for (const [name, value] of parameters) {
     const key = name.toLowerCase();

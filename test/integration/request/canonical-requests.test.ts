@@ -125,7 +125,7 @@ describe('parameter constraints', () => {
     [role, allowed({ token_policies: ['web-*'] }), { token_policies: 'web-a,admin' }, { token_policies: 'web-a,web-b' }],
     [role, allowed({ token_policies: [['web']] }), { policies: 'admin' }, { policies: ['web'] }],
     [role, { required_parameters: ['token_ttl'] }, { token_ttl: null }, { token_ttl: 1 }],
-    [role, { required_parameters: ['token_ttl'] }, { token_ttl: '' }, { token_ttl: 0 }],
+    [role, { required_parameters: ['token_ttl'] }, {}, { token_ttl: '' }],
     [create, denied({ ttl: ['1h'] }), { lease: '60m' }, { lease: '61m' }],
     [create, denied({ meta: [{ a: 'b' }] }), { meta: 'a=b' }, { meta: 'a=c' }],
     ['identity/entity', denied({ policies: ['kv'] }), { policies: '\u212av' }, { policies: 'web' }],

@@ -116,7 +116,9 @@ function requireByAccessor(call: Call, fields: ByAccessor): IssuedSecretId {
 }
 
 function lookUp(call: Call, found: IssuedSecretId | undefined): Decision<AppRoleFact> {
-  return { reply: found === undefined ? {} : { data: formatSecretId(call, found) } };
+  return {
+    reply: found === undefined ? {} : { data: formatSecretId(call, found), credentialAccessor: found.accessor },
+  };
 }
 
 function destroy(found: IssuedSecretId | undefined): Decision<AppRoleFact> {

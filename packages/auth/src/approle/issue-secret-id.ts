@@ -57,7 +57,7 @@ export function issueSecretId(
   const replaced = former === undefined ? repeated : [...repeated, issued.hash];
   return {
     facts: [...buildDeletionFacts(role.uid, replaced), { type: 'secretIdIssued', ...issued }],
-    reply: { data: formatIssuedSecretId(issued, secretId) },
+    reply: { data: formatIssuedSecretId(issued, secretId), credentialAccessor: issued.accessor },
   };
 }
 

@@ -58,7 +58,9 @@ function writeRoute(path: string, names: readonly SettingName[]): Route<AppRoleF
     fields: { ...own, ...nameFields },
     handle: (call, fields: FieldValues<typeof nameFields>) => {
       const given: AppRoleFieldValues & FieldValues<typeof nameFields> = { ...emptyValues, ...fields };
-      if (names.every((name) => given[name] === undefined))
+      // As in Vault, only a delete request removes this restriction.
+      const clearsCidrs = (given.secret_id_bound_cidrs ?? given.bound_cidr_list)?.length === 0;
+      if (clearsCidrs || names.every((name) => given[name] === undefined))
         throw new LockstepError('invalid-input', `missing ${names[0]}`);
       return updateRole(call, given);
     },

@@ -54,7 +54,9 @@ export function writeClientConfig(call: Call, fields: ClientConfigRequest): Deci
     usesClientRegion: fields.use_sts_region_from_client ?? before.usesClientRegion,
     iamEndpoint: fields.iam_endpoint ?? before.iamEndpoint,
     serverId: fields.iam_server_id_header_value ?? before.serverId,
-    allowedHeaders: fields.allowed_sts_header_values?.map(canonicalizeHeaderName) ?? before.allowedHeaders,
+    allowedHeaders: [
+      ...new Set(fields.allowed_sts_header_values?.map(canonicalizeHeaderName) ?? before.allowedHeaders),
+    ],
     attemptsMax: fields.max_retries === undefined ? before.attemptsMax : fields.max_retries + 1,
   };
   validateEndpoint('sts_endpoint', config.stsEndpoint);

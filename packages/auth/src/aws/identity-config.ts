@@ -19,6 +19,7 @@ const defaultConfig: AwsIdentityConfig = {
 export const identityConfigFields = {
   iam_alias: textField({
     description: 'Source of the alias name; defaults to role_id',
+    refusesEmpty: true,
     oneOf: ['role_id', 'unique_id', 'full_arn', 'canonical_arn'],
     creationDefault: { value: defaultConfig.iamAlias },
   }),
@@ -30,6 +31,7 @@ export const identityConfigFields = {
   ec2_alias: textField({
     display: 'hidden',
     description: 'Has no effect, because EC2 logins are refused',
+    refusesEmpty: true,
     oneOf: ['role_id', 'instance_id', 'image_id'],
     creationDefault: { value: defaultConfig.ec2Alias },
   }),
@@ -74,7 +76,7 @@ function parseMetadataKeys(field: string, keys: readonly string[], available: re
   if (keys.length === 1 && keys[0] === 'default') return defaultMetadata;
   if (keys.some((key) => !available.includes(key)))
     throw fieldError(field, `must be "default" or a list of: ${available.join(', ')}`);
-  return [...new Set(keys)];
+  return [...new Set(keys)].sort();
 }
 
 export function readIdentityConfig(call: Call): Decision<AwsFact> {

@@ -42,7 +42,7 @@ export const certRoleFields = {
   ...tokenSettingFields,
   ...legacyTokenFields,
   name: roleNameField,
-  lease: aliasField('token_ttl', durationField({ description: 'Deprecated alias of token_ttl' })),
+  lease: aliasField('token_ttl', { ...durationField({ description: 'Deprecated alias of token_ttl' }), emptyValue: 0 }),
   certificate: textField({
     display: 'multiline',
     description: 'Trusted CA or leaf certificate, in PEM',

@@ -23,6 +23,7 @@ const id = textField({ description: 'ID of the group', default: '', max: nameLen
 const settings = {
   type: textField({
     description: 'Group type: internal, or external if an auth method determines membership',
+    refusesEmpty: true,
     oneOf: ['internal', 'external'],
   }),
   metadata: mapField({ description: 'Metadata, also available in policy templates' }),

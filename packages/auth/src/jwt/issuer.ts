@@ -79,7 +79,8 @@ export async function discoverProvider(call: Call, config: JwtConfig): Promise<P
 }
 
 function getDiscoverySource(config: JwtConfig) {
-  return { url: `${config.discoveryUrl}/.well-known/openid-configuration`, ca: emptyToUndefined(config.discoveryCa) };
+  const url = `${config.discoveryUrl.replace(/\/$/, '')}/.well-known/openid-configuration`;
+  return { url, ca: emptyToUndefined(config.discoveryCa) };
 }
 
 function parseProviderMetadata(json: unknown): ProviderMetadata | undefined {
@@ -120,7 +121,7 @@ export async function requireIssuerReachable(call: Call, config: JwtConfig): Pro
  * (OpenID Connect Discovery 1.0 §4.3).
  */
 function requireMatchingIssuer(config: JwtConfig, { issuer }: ProviderMetadata): void {
-  if (issuer.replace(/\/+$/, '') !== config.discoveryUrl)
+  if (issuer.replace(/\/+$/, '') !== config.discoveryUrl.replace(/\/+$/, ''))
     throw new LockstepError(
       'invalid-input',
       `the provider at ${config.discoveryUrl} reports a different issuer: ${issuer}`,

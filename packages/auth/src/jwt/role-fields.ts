@@ -44,6 +44,7 @@ export const roleFields = {
   bound_claims: objectField({ description: 'Required claims, each with one or more allowed values' }),
   bound_claims_type: textField({
     description: 'Matching mode for bound_claims: string for exact values, glob for * wildcards',
+    refusesEmpty: true,
     oneOf: ['string', 'glob'],
     creationDefault: { value: 'string' },
   }),
@@ -62,6 +63,7 @@ export const roleFields = {
   callback_mode: textField({
     description:
       'client: the browser redirects to the client. direct: the browser redirects to Lockstep and the client polls. device: the user enters a code on another device and the client polls',
+    refusesEmpty: true,
     oneOf: ['client', 'direct', 'device'],
     creationDefault: { value: 'client' },
   }),

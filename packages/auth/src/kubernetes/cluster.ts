@@ -11,7 +11,7 @@ import { tokenLengthMax } from '../signed-token/limits.ts';
 import { parsePemKeys } from '../signed-token/verify-signature.ts';
 import { type KubernetesConfig, kubernetesConfigCodec, type KubernetesFact } from './facts.generated.ts';
 import { configStorageKey } from './keys.ts';
-import { resolveApiServerConnection } from './pod.ts';
+import { resolveApiServerConnection, toApiServerUrl } from './pod.ts';
 
 /** Resolved API server connection and token validation settings. */
 export interface KubernetesCluster {
@@ -73,7 +73,7 @@ export async function writeConfig(
   fields: FieldValues<typeof configFields>,
 ): Promise<Decision<KubernetesFact>> {
   const config: KubernetesConfig = {
-    host: parseHost(fields.kubernetes_host),
+    host: parseHost(call, fields.kubernetes_host),
     caCertificate: fields.kubernetes_ca_cert,
     reviewerToken: fields.token_reviewer_jwt,
     publicKeys: fields.pem_keys,
@@ -96,11 +96,11 @@ export async function writeConfig(
   };
 }
 
-/** Returns the API server's URL without a trailing slash. A host or `host:port` uses HTTPS. */
-function parseHost(text: string): string {
-  const host = text.replace(/\/+$/, '');
-  const url = /^(?:[\w.-]+|\[[\da-f:]+\])(?::\d+)?$/i.test(host) ? `https://${host}` : host;
-  if (url === '' || (/^https?:\/\/[^/]\P{Cc}*$/u.test(url) && URL.canParse(url))) return url;
+/** Validates the API server's address, and returns it as written. Older nodes expect its URL. */
+function parseHost(call: Pick<Call, 'factVersion'>, text: string): string {
+  const url = toApiServerUrl(text);
+  if (text === '' || (/^https?:\/\/[^/]\P{Cc}*$/u.test(url) && URL.canParse(url)))
+    return call.factVersion >= 6 ? text : url;
   throw fieldError('kubernetes_host', 'must be an address such as https://10.96.0.1:443');
 }
 

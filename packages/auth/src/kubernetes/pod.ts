@@ -34,7 +34,7 @@ export async function resolveApiServerConnection(
 ): Promise<ApiServerConnection> {
   if (environment === undefined)
     return {
-      url: config.host || undefined,
+      url: toApiServerUrl(config.host) || undefined,
       ca: config.caCertificate || undefined,
       token: config.reviewerToken || undefined,
       isPodTokenWithheld: false,
@@ -43,7 +43,7 @@ export async function resolveApiServerConnection(
     ? []
     : await Promise.all(['ca.crt', 'token'].map((name) => readPodFile(environment, name)));
   const ownUrl = getLocalApiServerUrl(environment);
-  const url = config.host === '' ? ownUrl : config.host;
+  const url = config.host === '' ? ownUrl : toApiServerUrl(config.host);
   const ca = config.caCertificate === '' ? podCa : config.caCertificate;
   const connection = { url, ca, token: undefined, isPodTokenWithheld: false };
   if (config.reviewerToken !== '') return { ...connection, token: config.reviewerToken };
@@ -52,6 +52,12 @@ export async function resolveApiServerConnection(
   if (podCa !== undefined && isListed(url, [ownUrl ?? '', ...inClusterUrls]))
     return { ...connection, ca: podCa, token: podToken };
   return { ...connection, isPodTokenWithheld: true };
+}
+
+/** Returns the URL for `kubernetes_host`, without a final slash. A host or `host:port` uses HTTPS. */
+export function toApiServerUrl(address: string): string {
+  const host = address.replace(/\/+$/, '');
+  return /^(?:[\w.-]+|\[[\da-f:]+\])(?::\d+)?$/i.test(host) ? `https://${host}` : host;
 }
 
 /**

@@ -6,6 +6,7 @@ import {
   integerField,
   listField,
   textField,
+  resetOnEmpty,
 } from '@lockstep/contract/fields';
 import { tokenSettingFields } from '@lockstep/contract/token-settings';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';
@@ -56,9 +57,8 @@ const ldapFields = {
   }),
   userdn: text('Base DN for user searches, such as ou=people,dc=example,dc=com'),
   userattr: textWithDefault('Attribute that holds the username', defaultConfig.userAttribute),
-  userfilter: textWithDefault(
-    'User search filter, with {{.UserAttr}} and {{.Username}} placeholders',
-    defaultConfig.userFilter,
+  userfilter: resetOnEmpty(
+    textWithDefault('User search filter, with {{.UserAttr}} and {{.Username}} placeholders', defaultConfig.userFilter),
   ),
   upndomain: text('Domain for binding with a user principal name (name@domain)'),
   groupdn: text('Base DN for group searches'),
@@ -78,22 +78,28 @@ const ldapFields = {
   insecure_tls: flag('Skip server certificate verification, which exposes passwords to interception'),
   tls_min_version: textField({
     description: 'Minimum TLS version',
+    refusesEmpty: true,
     oneOf: tlsVersions,
     creationDefault: { value: defaultConfig.tlsMin },
   }),
   tls_max_version: textField({
     description: 'Maximum TLS version',
+    refusesEmpty: true,
     oneOf: tlsVersions,
     creationDefault: { value: defaultConfig.tlsMax },
   }),
-  connection_timeout: durationField({
-    description: 'Connection timeout before the next server is tried',
-    creationDefault: { value: defaultConfig.connectSeconds },
-  }),
-  request_timeout: durationField({
-    description: 'Timeout for each LDAP request',
-    creationDefault: { value: defaultConfig.requestSeconds },
-  }),
+  connection_timeout: resetOnEmpty(
+    durationField({
+      description: 'Connection timeout before the next server is tried',
+      creationDefault: { value: defaultConfig.connectSeconds },
+    }),
+  ),
+  request_timeout: resetOnEmpty(
+    durationField({
+      description: 'Timeout for each LDAP request',
+      creationDefault: { value: defaultConfig.requestSeconds },
+    }),
+  ),
   max_page_size: integerField({
     description: 'Page size for group searches; 0 or -1 disables paging',
     min: -1,

@@ -85,7 +85,8 @@ function writeUser(
   input: { readonly name: string; readonly policies: readonly string[]; readonly groups: readonly string[] },
 ): Decision<LdapFact> {
   const name = normalizeName(call, input.name);
-  const user: LdapUser = { name, policies: parseIdentityPolicyNames(input.policies), groups: input.groups };
+  const groupNames = [...new Set(input.groups.map((group) => normalizeName(call, group)))].sort();
+  const user: LdapUser = { name, policies: parseIdentityPolicyNames(input.policies), groups: groupNames };
   return { facts: [{ type: 'userWritten', ...user }], reply: {} };
 }
 

@@ -2,6 +2,7 @@ import { durationField, type FieldValues, integerField, listField } from '@locks
 import type { JsonObject } from '@lockstep/contract/json';
 import { formatTokenSettings, type tokenSettingFields, type TokenSettings } from '@lockstep/contract/token-settings';
 import { aliasField } from '@lockstep/contract/canonical';
+import { toSortedNames } from './sorted-names.ts';
 
 type TermValues = FieldValues<typeof tokenSettingFields>;
 
@@ -34,7 +35,7 @@ type OldValues = Partial<FieldValues<typeof legacyTokenFields>>;
 export function resolveLegacyFields(given: TermValues & OldValues): TermValues {
   return {
     ...given,
-    token_policies: given.token_policies ?? given.policies,
+    token_policies: given.token_policies ?? toSortedNames(given.policies),
     token_ttl: given.token_ttl ?? given.ttl,
     token_max_ttl: given.token_max_ttl ?? given.max_ttl,
     token_period: given.token_period ?? given.period,

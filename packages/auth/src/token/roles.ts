@@ -16,6 +16,7 @@ import { type TokenFact, type TokenRole, tokenRoleCodec } from './facts.generate
 import { tokenRoleStorageKey, rolePrefix } from './keys.ts';
 import { roleNameLengthMax, rolesListedMax } from './limits.ts';
 import type { TokenEngineHost } from './token-host.ts';
+import { toSortedNames } from '../roles/sorted-names.ts';
 
 const route = createRouteFactory<TokenFact>();
 const name = textField({ description: 'Name of the role', required: true, max: roleNameLengthMax });
@@ -43,7 +44,7 @@ const fields = {
   ),
   bound_cidrs: aliasField('token_bound_cidrs', listField({ description: 'Deprecated: use token_bound_cidrs' })),
   ...tokenSettings,
-  token_type: { ...tokenSettings.token_type, creationDefault: { value: 'default-service' } },
+  token_type: { ...tokenSettings.token_type, creationDefault: { value: 'default-service' }, emptyValue: '' },
 };
 
 /** Returns the named token role, or undefined if it does not exist. */
@@ -74,14 +75,15 @@ function writeRole(call: Call, input: FieldValues<typeof fields>): Decision<Toke
   const role: TokenRole = {
     namespace: encodeNamespaceId(call.namespace.id),
     name: input.role_name,
-    allowedPolicies: input.allowed_policies ?? before?.allowedPolicies ?? [],
-    disallowedPolicies: input.disallowed_policies ?? before?.disallowedPolicies ?? [],
-    allowedGlobs: input.allowed_policies_glob ?? before?.allowedGlobs ?? [],
-    disallowedGlobs: input.disallowed_policies_glob ?? before?.disallowedGlobs ?? [],
+    allowedPolicies: toSortedNames(input.allowed_policies) ?? before?.allowedPolicies ?? [],
+    disallowedPolicies: toSortedNames(input.disallowed_policies) ?? before?.disallowedPolicies ?? [],
+    allowedGlobs: toSortedNames(input.allowed_policies_glob) ?? before?.allowedGlobs ?? [],
+    disallowedGlobs: toSortedNames(input.disallowed_policies_glob) ?? before?.disallowedGlobs ?? [],
     isOrphan: input.orphan ?? before?.isOrphan ?? false,
     isRenewable: input.renewable ?? before?.isRenewable ?? true,
     pathSuffix: input.path_suffix ?? before?.pathSuffix ?? '',
-    allowedAliases: input.allowed_entity_aliases?.map((alias) => alias.toLowerCase()) ?? before?.allowedAliases ?? [],
+    allowedAliases:
+      toSortedNames(input.allowed_entity_aliases?.map((alias) => alias.toLowerCase())) ?? before?.allowedAliases ?? [],
     tokenSettings: updateTokenSettings(parseStoredTokenSettings(before?.tokenSettings), {
       ...input,
       token_ttl: undefined,

@@ -192,6 +192,14 @@ test('neither reports nor resets the fields in ignore_changes', async () => {
   expect(await read('pki/roles/a')).toMatchObject(ignored);
 });
 
+test('gives a field without a value its default', async () => {
+  const file = { objects: { 'pki/roles/blank': { enforce_hostnames: null, allowed_domains: null, ttl: null } } };
+  await lockstep('apply', file);
+  expect(await read('pki/roles/blank')).toMatchObject({ enforce_hostnames: true });
+  await write('pki/roles/blank', { allowed_domains: ['shop.test'], ttl: 60 });
+  await expectRepairedDrift(file, 'allowed_domains');
+});
+
 test.each([{ env: 'UNSET' }, { file: 'missing' }])('requires %j only if it is compared or written', async (source) => {
   const file = { objects: { 'auth/userpass/users/a': { password: source } } };
   const failure = { code: 1, err: expect.stringMatching(/UNSET|missing/) };

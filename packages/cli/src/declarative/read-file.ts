@@ -250,7 +250,9 @@ interface Item {
 
 function parseResource(section: ResourceSection, item: Item): DeclaredResource {
   if (section === 'secrets' || !isObject(item.given)) return parseResourceFields(section, item);
-  const { ignore_changes: ignored = [], ...given } = item.given;
+  // A field without a value has its default, like an omitted one. The server would read `null` as false or empty.
+  const declared = Object.entries(item.given).filter(([, value]) => value !== null);
+  const { ignore_changes: ignored = [], ...given } = Object.fromEntries(declared);
   if (!Array.isArray(ignored) || !ignored.every((field) => typeof field === 'string'))
     throw createLocalError(`${item.place}: ignore_changes must be a list of field names`);
   return { ...parseResourceFields(section, { ...item, given }), ignored };

@@ -12,10 +12,11 @@ export function createStatementsField(description: string): FieldSpec<readonly s
     display: 'multiline',
     isRequired: false,
     initial: undefined,
+    emptyValue: [],
     parse: (name, raw) => {
       const items: readonly unknown[] = Array.isArray(raw) ? raw : [raw];
       if (items.length > roleStatementsMax) throw fieldError(name, `must have at most ${roleStatementsMax} statements`);
-      const statements = items.map((item) => statement.parse(name, item)).filter((item) => item.trim() !== '');
+      const statements = items.map((item) => statement.parse(name, item).trim()).filter((item) => item !== '');
       if (statements.join('').length > statementListLengthMax)
         throw fieldError(name, `must have at most ${statementListLengthMax} characters in total`);
       return statements;

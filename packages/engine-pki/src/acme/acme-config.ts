@@ -46,6 +46,7 @@ export const acmeConfigFields = {
   }),
   dns_resolver: textField({ max: 300, description: 'host:port of the DNS server used to validate challenges' }),
   eab_policy: textField({
+    refusesEmpty: true,
     oneOf: ['not-required', 'new-account-required', 'always-required'],
     description:
       'whether an external account binding is optional, required for new accounts, or required for all accounts',

@@ -17,6 +17,7 @@ export const issuerUpdateFields = {
   issuer_name: textField({ max: 128, description: 'a name for the issuer' }),
   leaf_not_after_behavior: textField({
     oneOf: ['err', 'truncate', 'permit'],
+    refusesEmpty: true,
     description: 'behavior if a certificate would outlive the issuer',
   }),
   usage: listField({ description: 'read-only, issuing-certificates, crl-signing, ocsp-signing' }),

@@ -53,6 +53,7 @@ export const roleFields: { readonly [K in keyof Role]: FieldSpec<Role[K]> } = {
   email_protection_flag: offByDefault('extended key usage: email'),
   key_type: textField({
     default: 'rsa',
+    refusesEmpty: true,
     oneOf: ['rsa', 'ec', 'ed25519', 'any'],
     description:
       'key type; "any" accepts any valid CSR key, and generates P-256 keys unless the request specifies a type',
@@ -126,6 +127,7 @@ export const roleFields: { readonly [K in keyof Role]: FieldSpec<Role[K]> } = {
   }),
   not_before_bound: textField({
     default: 'permit',
+    refusesEmpty: true,
     oneOf: ['permit', 'duration', 'forbid'],
     description:
       "limit on a request's not_before: permit, duration (no earlier than not_before_duration ago), or forbid",

@@ -124,10 +124,10 @@ describe('settings', () => {
     });
     await mount.request('write', 'config/crl', { ocsp_expiry: 90 });
     expect((await mount.request('read', 'config/crl')).data).toMatchObject({
-      expiry: '90m',
+      expiry: '5400s',
       auto_rebuild: true,
       auto_rebuild_grace_period: '5m',
-      ocsp_expiry: '90s',
+      ocsp_expiry: '90',
     });
   });
 

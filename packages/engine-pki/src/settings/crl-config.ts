@@ -1,7 +1,16 @@
 // Handlers for `config/crl`, which configures CRLs and OCSP.
+import { withCanonicalForm } from '@lockstep/contract/canonical';
+import { parseDuration, tryParseDuration } from '@lockstep/contract/duration';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, durationField, integerField, type FieldValues } from '@lockstep/contract/fields';
+import {
+  booleanField,
+  durationField,
+  integerField,
+  type FieldSpec,
+  type FieldValues,
+  textField,
+} from '@lockstep/contract/fields';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
 import { decodeCrlConfig } from '../apply.ts';
@@ -13,33 +22,57 @@ import {
   crlExpirySecondsMin,
   crlGraceSecondsDefault,
   deltaCrlIntervalSecondsDefault,
+  durationTextLengthMax,
   ocspExpirySecondsDefault,
 } from '../limits.ts';
 import type { CrlConfig, CrlSettings, PkiFact } from '../facts.generated.ts';
 
+/** Declares a duration that is a string in Vault: it reads back as written, and `null` and `""` stand for `emptyValue`. */
+function durationTextField(options: {
+  readonly description: string;
+  readonly defaultSeconds: number;
+  readonly emptyValue: string;
+}): FieldSpec<string | undefined> {
+  const { description, defaultSeconds, emptyValue } = options;
+  const field = durationField({ description, creationDefault: { value: defaultSeconds } });
+  const text = textField({ description, max: durationTextLengthMax });
+  const parse = (name: string, raw: unknown): string | undefined => {
+    field.parse(name, raw);
+    return text.parse(name, raw);
+  };
+  return withCanonicalForm({ ...field, initial: undefined, takesEmpty: false, emptyValue, parse }, (value) => {
+    const seconds = tryParseDuration(value.trim() || 0);
+    return seconds === undefined ? value : String(Math.floor(seconds));
+  });
+}
+
 export type CrlConfigParams = FieldValues<typeof crlConfigFields>;
 export const crlConfigFields = {
-  expiry: durationField({
+  expiry: durationTextField({
     description: 'validity period of a CRL',
-    creationDefault: { value: crlExpirySecondsDefault },
+    defaultSeconds: crlExpirySecondsDefault,
+    emptyValue: formatShortDuration(crlExpirySecondsDefault),
   }),
   disable: booleanField({ description: 'serve empty CRLs' }),
   ocsp_disable: booleanField({ description: 'respond to all OCSP requests with "unauthorized"' }),
-  ocsp_expiry: durationField({
+  ocsp_expiry: durationTextField({
     description: 'validity period of an OCSP response; 0 omits nextUpdate',
-    creationDefault: { value: ocspExpirySecondsDefault },
+    defaultSeconds: ocspExpirySecondsDefault,
+    emptyValue: '0s',
   }),
   auto_rebuild: booleanField({
     description: 'rebuild the complete CRL only shortly before it expires, instead of after each revocation',
   }),
-  auto_rebuild_grace_period: durationField({
+  auto_rebuild_grace_period: durationTextField({
     description: 'time before expiry at which the CRL is rebuilt',
-    creationDefault: { value: crlGraceSecondsDefault },
+    defaultSeconds: crlGraceSecondsDefault,
+    emptyValue: '0s',
   }),
   enable_delta: booleanField({ description: 'publish newer revocations in delta CRLs; requires auto_rebuild' }),
-  delta_rebuild_interval: durationField({
+  delta_rebuild_interval: durationTextField({
     description: 'interval between delta CRL rebuilds',
-    creationDefault: { value: deltaCrlIntervalSecondsDefault },
+    defaultSeconds: deltaCrlIntervalSecondsDefault,
+    emptyValue: formatShortDuration(deltaCrlIntervalSecondsDefault),
   }),
   allow_expired_cert_revocation: booleanField({ description: 'allow revocation of expired certificates' }),
   max_crl_entries: integerField({
@@ -56,18 +89,25 @@ export function readCrlConfig(call: Call): Decision<PkiFact> {
 export function writeCrlConfig(call: Call, values: CrlConfigParams): Decision<PkiFact> {
   const before = decodeCrlConfig(call.state.get(crlConfigKey));
   const old = getCrlSettings(before);
+  const texts = {
+    expiry: values.expiry ?? old.texts?.expiry ?? '',
+    ocspExpiry: values.ocsp_expiry ?? old.texts?.ocspExpiry ?? '',
+    grace: values.auto_rebuild_grace_period ?? old.texts?.grace ?? '',
+    delta: values.delta_rebuild_interval ?? old.texts?.delta ?? '',
+  };
   const settings: CrlSettings = {
     isDisabled: values.disable ?? old.isDisabled,
     isOcspDisabled: values.ocsp_disable ?? old.isOcspDisabled,
-    ocspExpirySeconds: values.ocsp_expiry ?? old.ocspExpirySeconds,
+    ocspExpirySeconds: parseDuration('ocsp_expiry', values.ocsp_expiry ?? old.ocspExpirySeconds),
     autoRebuild: values.auto_rebuild ?? old.autoRebuild,
-    graceSeconds: values.auto_rebuild_grace_period ?? old.graceSeconds,
+    graceSeconds: parseDuration('auto_rebuild_grace_period', values.auto_rebuild_grace_period ?? old.graceSeconds),
     hasDeltas: values.enable_delta ?? old.hasDeltas,
-    deltaSeconds: values.delta_rebuild_interval ?? old.deltaSeconds,
+    deltaSeconds: parseDuration('delta_rebuild_interval', values.delta_rebuild_interval ?? old.deltaSeconds),
     allowsExpiredRevocation: values.allow_expired_cert_revocation ?? old.allowsExpiredRevocation,
     entriesMax: resolveEntriesMax(call, values.max_crl_entries, old.entriesMax),
+    texts: call.factVersion >= 6 ? texts : undefined,
   };
-  const expirySeconds = values.expiry ?? before.expirySeconds;
+  const expirySeconds = parseDuration('expiry', values.expiry ?? before.expirySeconds);
   checkSettings(expirySeconds, settings);
   return {
     facts: [{ type: 'crlConfigured', expirySeconds, settings }],
@@ -116,6 +156,7 @@ export function getCrlSettings({ settings }: Pick<CrlConfig, 'settings'>): CrlSe
       deltaSeconds: deltaCrlIntervalSecondsDefault,
       allowsExpiredRevocation: false,
       entriesMax: undefined,
+      texts: undefined,
     }
   );
 }
@@ -124,14 +165,14 @@ export function getCrlSettings({ settings }: Pick<CrlConfig, 'settings'>): CrlSe
 function formatCrlConfig(config: CrlConfig): JsonObject {
   const settings = getCrlSettings(config);
   return {
-    expiry: formatShortDuration(config.expirySeconds),
+    expiry: settings.texts?.expiry || formatShortDuration(config.expirySeconds),
     disable: settings.isDisabled,
     ocsp_disable: settings.isOcspDisabled,
-    ocsp_expiry: formatShortDuration(settings.ocspExpirySeconds),
+    ocsp_expiry: settings.texts?.ocspExpiry || formatShortDuration(settings.ocspExpirySeconds),
     auto_rebuild: settings.autoRebuild,
-    auto_rebuild_grace_period: formatShortDuration(settings.graceSeconds),
+    auto_rebuild_grace_period: settings.texts?.grace || formatShortDuration(settings.graceSeconds),
     enable_delta: settings.hasDeltas,
-    delta_rebuild_interval: formatShortDuration(settings.deltaSeconds),
+    delta_rebuild_interval: settings.texts?.delta || formatShortDuration(settings.deltaSeconds),
     allow_expired_cert_revocation: settings.allowsExpiredRevocation,
     max_crl_entries: settings.entriesMax === 0 ? -1 : (settings.entriesMax ?? crlEntriesMax),
   };

@@ -1,4 +1,5 @@
 // Request fields for tidy, with Vault's names.
+import { formatGoDuration } from '@lockstep/contract/duration';
 import { fieldError } from '@lockstep/contract/errors';
 import { booleanField, durationField, integerField, type FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -61,19 +62,28 @@ export const tidyFields = {
     description: 'number of certificates to examine per step',
     creationDefault: { value: defaultTidyOptions.pageSize },
   }),
-  pause_duration: durationField({ description: 'pause between steps' }),
+  pause_duration: { ...durationField({ description: 'pause between steps' }), emptyValue: 0 },
 };
 
 export function mergeTidyOptions(before: TidyOptions, values: TidyParams): TidyOptions {
-  for (const name of ['safety_buffer', 'revoked_safety_buffer', 'issuer_safety_buffer'] as const)
+  for (const name of [
+    'safety_buffer',
+    'revoked_safety_buffer',
+    'issuer_safety_buffer',
+    'acme_account_safety_buffer',
+  ] as const)
     if (values[name] === 0) throw fieldError(name, 'must be greater than zero');
+  const followsSafetyBuffer = before.revokedSafetySeconds === before.safetySeconds;
   return {
     certificates: values.tidy_cert_store ?? before.certificates,
     revokedCertificates: values.tidy_revoked_certs ?? values.tidy_revocation_list ?? before.revokedCertificates,
     expiredIssuers: values.tidy_expired_issuers ?? before.expiredIssuers,
     acme: values.tidy_acme ?? before.acme,
     safetySeconds: values.safety_buffer ?? before.safetySeconds,
-    revokedSafetySeconds: values.revoked_safety_buffer ?? values.safety_buffer ?? before.revokedSafetySeconds,
+    revokedSafetySeconds:
+      values.revoked_safety_buffer ??
+      (followsSafetyBuffer ? values.safety_buffer : undefined) ??
+      before.revokedSafetySeconds,
     issuerSafetySeconds: values.issuer_safety_buffer ?? before.issuerSafetySeconds,
     acmeSafetySeconds: values.acme_account_safety_buffer ?? before.acmeSafetySeconds,
     pageSize: values.page_size ?? before.pageSize,
@@ -102,6 +112,6 @@ export function formatTidyOptions(work: TidyOptions): JsonObject {
     issuer_safety_buffer: work.issuerSafetySeconds,
     acme_account_safety_buffer: work.acmeSafetySeconds,
     page_size: work.pageSize,
-    pause_duration: `${work.pauseSeconds}s`,
+    pause_duration: formatGoDuration(work.pauseSeconds),
   };
 }

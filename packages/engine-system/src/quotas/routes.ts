@@ -1,6 +1,13 @@
 import { type Call, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, durationField, type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
+import {
+  booleanField,
+  durationField,
+  type FieldSpec,
+  integerField,
+  textField,
+  ignoreEmpty,
+} from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { buildDeletion } from '@lockstep/contract/read-set';
 import type { Quota, SystemFact } from '../facts.generated.ts';
@@ -53,7 +60,7 @@ const createRateLimitRoute = (available: readonly MountableEngine[]): Route<Syst
       name,
       path,
       rate,
-      interval: durationField({ description: 'Length of the rate limit interval', default: 1 }),
+      interval: ignoreEmpty(durationField({ description: 'Length of the rate limit interval', default: 1 })),
       block_interval: durationField({ description: 'Time to block a client that exceeds the limit', default: 0 }),
       role: textField({
         description: 'Apply the quota only to logins with this role; path must be an auth mount',

@@ -1,6 +1,6 @@
 import type { Reply } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpec, textField } from '@lockstep/contract/fields';
+import { ignoreEmpty, type FieldSpec, textField } from '@lockstep/contract/fields';
 import { type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { createNodeRouteFactory, type NodeRoute } from '../request/node-route.ts';
 import { type LoggerName, loggerNames, type LogLevel, logLevels, parseLogLevel } from '../telemetry/log-levels.ts';
@@ -64,5 +64,5 @@ export function logLevelField(options: {
     if (parsed === undefined) throw fieldError(field, `must be one of ${logLevels.join(', ')}`);
     return parsed;
   };
-  return { ...text, isRequired: options.required, initial: 'info', takesEmpty: options.required, parse };
+  return { ...ignoreEmpty(text), isRequired: options.required, initial: 'info', takesEmpty: options.required, parse };
 }

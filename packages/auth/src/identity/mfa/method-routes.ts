@@ -20,11 +20,14 @@ const settingFields = {
     max: mfaNameLengthMax,
   }),
   issuer: textField({ description: 'Name that authenticator apps show', required: true, max: totpNameLengthMax }),
-  algorithm: textField({ description: 'Hash algorithm', oneOf: totpAlgorithms, default: 'SHA1' }),
+  algorithm: textField({ description: 'Hash algorithm', refusesEmpty: true, oneOf: totpAlgorithms, default: 'SHA1' }),
   digits: integerField({ description: 'Number of digits in a code: 6 or 8', default: 6 }),
   period: durationField({ description: 'Validity period of each code', default: 30 }),
   skew: integerField({ description: 'Allowed clock skew in periods: 0 or 1', default: 1, max: 1 }),
-  key_size: integerField({ description: 'Size of a secret in bytes', default: 20, min: 1, max: totpSecretBytesMax }),
+  key_size: {
+    ...integerField({ description: 'Size of a secret in bytes', default: 20, min: 1, max: totpSecretBytesMax }),
+    emptyValue: 0,
+  },
   qr_size: integerField({
     description: 'Size of the QR code in pixels; 0 omits it',
     default: 200,

@@ -37,7 +37,7 @@ async function writeRole(call: Call, input: RoleInput): Promise<Decision<Identit
   const role: OidcRole = {
     name: input.name,
     key: input.key ?? before?.key ?? '',
-    clientId: input.client_id ?? before?.clientId ?? call.random(13).toString('hex'),
+    clientId: (input.client_id ?? before?.clientId) || call.random(13).toString('hex'),
     template: input.template === undefined ? (before?.template ?? '') : validateClaimsTemplate(input.template),
     ttlSeconds: input.ttl ?? before?.ttlSeconds ?? daySeconds,
   };

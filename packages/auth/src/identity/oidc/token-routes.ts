@@ -193,7 +193,7 @@ export const tokenRoutes: readonly Route<IdentityFact>[] = [
       }),
     },
     handle: (call, { issuer }) => {
-      if (issuer !== '' && URL.parse(issuer)?.origin !== issuer.replace(/\/$/, ''))
+      if (issuer !== '' && URL.parse(issuer)?.origin !== issuer)
         throw new LockstepError(
           'invalid-input',
           'invalid issuer, which must include only a scheme, host, and optional port (e.g. https://example.com:8200)',
@@ -201,7 +201,7 @@ export const tokenRoutes: readonly Route<IdentityFact>[] = [
       const config = readConfig(call);
       const warnings = ['Tokens signed with the previous issuer will no longer verify.'];
       return {
-        facts: [{ type: 'oidcConfigStored', ...config, issuer: issuer.replace(/\/$/, '') }],
+        facts: [{ type: 'oidcConfigStored', ...config, issuer }],
         reply: issuer === '' ? {} : { warnings },
       };
     },

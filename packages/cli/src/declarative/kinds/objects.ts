@@ -67,7 +67,9 @@ const fieldsOmittedIfEmpty = new Set([
  * named or nested differently in responses.
  */
 function toRequestFields(response: JsonObject): JsonObject {
-  const { connection_details: details, root_credentials_rotate_statements: statements } = response;
+  const { connection_details: details, root_credentials_rotate_statements: statements, groups } = response;
+  // An LDAP user's groups are returned sorted, in one string.
+  if (typeof groups === 'string') return { ...response, groups: groups.split(',').filter((name) => name !== '') };
   if (!isObject(details)) return withLegacyFieldNames(response);
   return { ...details, ...response, root_rotation_statements: statements };
 }

@@ -9,7 +9,7 @@ import {
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { applyNamespaceFact } from '@lockstep/engine-system/namespaces/apply';
-import { booleanField, objectField, textField } from '@lockstep/contract/fields';
+import { booleanField, objectField, textField, patchObjectField } from '@lockstep/contract/fields';
 import {
   findChildNamespace,
   listChildNamespaces,
@@ -117,11 +117,12 @@ function writeRoutes(host: StateReader): readonly Route<NamespaceFact>[] {
       operation: 'patch',
       path,
       summary: "Change some keys of a namespace's custom metadata",
-      fields: { name, custom_metadata: objectField({ description: 'Keys to set; null removes a key', default: {} }) },
+      fields: { name, custom_metadata: patchObjectField({ description: 'Keys to set; null removes a key' }) },
       handle: (call, fields) => {
         const existing = findChild(call, fields.name);
         if (existing === undefined) throw new LockstepError('invalid-input', 'namespace not found');
-        const merged = Object.entries({ ...formatMetadata(existing), ...fields.custom_metadata });
+        const patch = fields.custom_metadata;
+        const merged = patch === null ? [] : Object.entries({ ...formatMetadata(existing), ...patch });
         return setMetadata(
           existing,
           parseNamespaceMetadata(Object.fromEntries(merged.filter(([, value]) => value !== null))),

@@ -65,6 +65,7 @@ export function buildWrappingToken(
   const stored = cubbyholeFacts.encode({ type: 'valueStored', tokenId: id, path: wrappedResponsePath, value });
   const slot = isPublic ? occupyPublicWrappingSlot(host, admitted, { tokenId: id, reply }) : { facts: [], expects: [] };
   const wrapped = { token: token.revealText(), accessor, ttlSeconds, createdMs: now, path };
+  const wrappedAccessor = reply.auth?.accessor ?? reply.credentialAccessor;
   return {
     facts: [
       { mount: clusterMounts.token, factVersion, fact: issued },
@@ -73,7 +74,7 @@ export function buildWrappingToken(
       ...slot.facts,
     ],
     expects: slot.expects,
-    wrapped: reply.auth === undefined ? wrapped : { ...wrapped, wrappedAccessor: reply.auth.accessor },
+    wrapped: wrappedAccessor === undefined ? wrapped : { ...wrapped, wrappedAccessor },
   };
 }
 

@@ -1,6 +1,6 @@
 import type { Operation, Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpec, type Fields, isUnset } from '@lockstep/contract/fields';
+import { type FieldSpec, type Fields, resolveEmptyValue } from '@lockstep/contract/fields';
 import { isListOperation } from '@lockstep/contract/operation';
 import type { RouteMatch } from '@lockstep/contract/route-table';
 import type { AclRequestPath, EquivalentPath } from '@lockstep/policy/policy-path';
@@ -82,9 +82,10 @@ function expandEquivalentPattern(
 
 /** Returns a field's value or its elements as text. Returns none for an invalid value, which validation refuses later. */
 function listValues(spec: FieldSpec<unknown> | undefined, raw: unknown): readonly string[] {
-  if (spec === undefined || isUnset(spec, raw)) return [];
+  const given = spec && resolveEmptyValue(spec, raw);
+  if (spec === undefined || given === undefined) return [];
   try {
-    return [spec.parse('value', raw)]
+    return [spec.parse('value', given)]
       .flat()
       .map(String)
       .filter((value) => value !== '');
