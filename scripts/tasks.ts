@@ -68,6 +68,10 @@ export const systemTests: Tasks = {
     file: 'test/compatibility/route-probes/main.ts',
     summary: "Compare the effects of variants of every route's requests with OpenBao (needs bao)",
   },
+  'read-back': {
+    file: 'test/compatibility/read-back/main.ts',
+    summary: 'Compare how written and empty values read back with OpenBao and Vault (needs bao and vault)',
+  },
   'aws-login': {
     file: 'test/compatibility/aws-login/main.ts',
     summary: 'Compare AWS login with HashiCorp Vault, using its CLI and hvac (needs moto_server and micromamba)',

@@ -28,7 +28,14 @@ export async function startFakeJwtIssuer(nowMs: number): Promise<FakeJwtIssuer> 
   const server = createServer({ cert, key }, (request, response) => {
     const kid = state.publishedKey;
     const jwk = { ...keys[kid].publicKey.export({ format: 'jwk' }), kid, alg: 'ES256', use: 'sig' };
-    const [status, body] = request.url === '/jwks' ? [200, { keys: [jwk] }] : serveKubernetes(request.url ?? '', state);
+    const url = `https://${request.headers.host}`;
+    // The issuer ends in a slash, as Auth0's does.
+    const documents = new Map<unknown, Fields>([
+      ['/jwks', { keys: [jwk] }],
+      ['/.well-known/openid-configuration', { issuer: `${url}/`, jwks_uri: `${url}/jwks` }],
+    ]);
+    const document = documents.get(request.url);
+    const [status, body] = document === undefined ? serveKubernetes(request.url ?? '', state) : [200, document];
     request
       .resume()
       .on('end', () => response.writeHead(status, { 'Content-Type': 'application/json' }).end(JSON.stringify(body)));

@@ -51,6 +51,17 @@ export class ProbedServer {
     this.#reads = reads;
   }
 
+  /** Creates the fixture's objects again. */
+  async reset(): Promise<void> {
+    await this.#restore(this.#leftovers ?? []);
+  }
+
+  /** Replaces the values of this server's variables in a JSON text by their `$name`. */
+  nameVariables(json: string): string {
+    const escaped = [...this.#variables].map(([name, value]) => [name, JSON.stringify(value.trim()).slice(1, -1)]);
+    return escaped.reduce((text, [name, value = '']) => text.replaceAll(value, () => `$${name}`), json);
+  }
+
   /** Sends a probe, and reports what it changed. */
   async observe(probe: Probe, policy: Policy): Promise<Outcome> {
     const token = await this.#prepare(policy);
