@@ -15,7 +15,13 @@ test.each<[string, Partial<MemberHealth>, 'low' | 'full', number, SnapshotSpaceS
   ['40000 entries behind; the limit is 1000', { match: LogIndex(10_000) }, 'low', 0],
   ['receiving a snapshot', { isBehindLog: true }, 'low', 0],
   ['not enough disk space to receive a snapshot; see its log', { isBehindLog: true }, 'low', 0, 'receiving'],
-  ["the leader has not enough disk space to send it a snapshot; see the leader's log", { match: LogIndex(0) }, 'low', 0, 'sending'],
+  [
+    "the leader has not enough disk space to send it a snapshot; see the leader's log",
+    { match: LogIndex(0) },
+    'low',
+    0,
+    'sending',
+  ],
   ['its disk is full', {}, 'full', 0],
 ])('counts only healthy voters toward the failures left: "%s"', (reason, third, disk, ...[left, spaceShortage]) => {
   const healthy = { match: lastIndex, silentMs: 0, isBehindLog: false };
