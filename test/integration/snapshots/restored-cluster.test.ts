@@ -37,11 +37,11 @@ interface RawResponse {
 function exchange(
   target: DevCluster,
   node: DevNode,
-  sent: { method: string; path: string; body?: Buffer },
+  sent: { method: string; path: string; body?: Buffer; headers?: Record<string, string> },
   caFile = target.files.caFile,
 ): Promise<RawResponse> {
   return new Promise((resolve, reject) => {
-    const headers = { 'X-Vault-Token': target.rootToken };
+    const headers = { 'X-Vault-Token': target.rootToken, ...sent.headers };
     const ca = readFileSync(caFile);
     const { method, path, body } = sent;
     const input = request(`${node.http}/v1/${path}`, { method, headers, ca, agent: false }, (response) => {
@@ -119,6 +119,19 @@ describe('a cluster', () => {
       const body = await save(cluster, follower);
       const refused = await exchange(cluster, follower, { method: 'POST', path: 'sys/storage/raft/snapshot', body });
       expect(refused.status).toBe(307);
+      expect(refused.body.toString()).toContain(`this node is not the leader; send the restore to ${leader.http}`);
+    },
+    timeoutMs,
+  );
+
+  test(
+    'refuses a chunked restore on a follower, because its client cannot send the file again',
+    async () => {
+      const leader = await cluster.waitForLeader();
+      const follower = cluster.nodes.find((node) => node !== leader)!;
+      const sent = { method: 'POST', body: await save(cluster, follower), headers: { 'Transfer-Encoding': 'chunked' } };
+      const refused = await exchange(cluster, follower, { ...sent, path: 'sys/storage/raft/snapshot' });
+      expect(refused.status).toBe(503);
       expect(refused.body.toString()).toContain(`this node is not the leader; send the restore to ${leader.http}`);
     },
     timeoutMs,

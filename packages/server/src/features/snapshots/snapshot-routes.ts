@@ -54,11 +54,14 @@ async function restore(node: SnapshotContext, request: ApiRequest, force: boolea
       'send the snapshot as the HTTP request body, or stream it with RestoreSnapshot',
     );
   const leader = node.restorer.getRedirectAddress();
-  if (request.transport === 'http' && leader !== undefined) return redirect(request, leader);
+  const length = request.transport === 'http' ? request.headerValues?.('content-length')[0] : undefined;
+  // A client that streams a body of unknown length cannot send it again, so it gets an error instead of a redirect.
+  // `bao` would follow the redirect with the rest of its file, ignore the leader's error and exit with 0.
+  if (leader !== undefined && length !== undefined) return redirect(request, leader);
   const verifiedId = request.headerValues?.('x-lockstep-verified-snapshot')[0];
   const { index, saved, isSealed } = await node.restorer.restore({
     data: extractSnapshotArchive(body),
-    expectedBytes: request.transport === 'http' ? Number(request.headerValues?.('content-length')[0] ?? 0) : 0,
+    expectedBytes: Number(length ?? 0),
     force,
     verifiedId,
     signal,
@@ -67,7 +70,7 @@ async function restore(node: SnapshotContext, request: ApiRequest, force: boolea
   return { data: { index, snapshot_index: saved.index, cluster_id: saved.clusterId, sealed: isSealed } };
 }
 
-/** Redirects to the leader like a Vault standby. Vault clients then upload the file again. */
+/** Redirects to the leader like a Vault standby. */
 function redirect({ path }: ApiRequest, leader: string): Reply {
   const errors = [`this node is not the leader; send the restore to ${leader}`];
   const raw = { contentType: 'application/json', body: Buffer.from(JSON.stringify({ errors })) };
