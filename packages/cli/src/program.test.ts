@@ -771,6 +771,27 @@ describe('initialization and unsealing', () => {
     expect(await lockstep('status -address=http://127.0.0.1:1')).toMatchObject({ code: 1, out: '' });
   });
 
+  test('status shows low disk space and the failure tolerance, also as JSON', async () => {
+    const members = [{ name: 'node-3', unhealthy_reason: 'receiving a snapshot' }];
+    const bodies: Record<string, StubResponse['body']> = {
+      'sys/leader': { ha_enabled: true, is_self: true, leader_address: 'https://a:8200' },
+      'sys/health': { disk: 'low' },
+      'sys/cluster/members': { request_id: '1', data: { quorum: { failures_left: 0 }, members } },
+    };
+    respond = ({ path }) => ({
+      status: 200,
+      body: bodies[path.split('?')[0] ?? ''] ?? { ...sealStatus, sealed: false },
+    });
+    expect((await lockstep('status')).out).toMatch(
+      /Disk Space +low\nFailure Tolerance +0 \(the cluster cannot lose another node\)\nUnhealthy Member +node-3: receiving/,
+    );
+    expect(JSON.parse((await lockstep('status -format=json')).out)).toMatchObject({
+      disk: 'low',
+      failure_tolerance: 0,
+      unhealthy_members: ['node-3: receiving a snapshot'],
+    });
+  });
+
   test("init prints the shares as text or in Vault's JSON format", async () => {
     respond = () => ({
       status: 200,

@@ -1,6 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
-import { type NodeResponse, isObject } from '../api.ts';
+import { type NodeResponse, getObjectField, isObject } from '../api.ts';
 import { command, type SessionFactory, type CommandSession } from '../command.ts';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
 import {
@@ -13,7 +13,6 @@ import {
 } from '../output.ts';
 import { parseWholeNumber } from '../option-values.ts';
 import { readPgpKeys } from './pgp-key-files.ts';
-import { getObjectField } from '../api.ts';
 import { listUnhealthyMembers } from '../unhealthy-members.ts';
 
 /** Builds `status`, `init`, `unseal` and `seal`. */
@@ -29,9 +28,9 @@ function status(connect: SessionFactory): Command {
     const session = connect(self);
     const { data = {} } = await session.api.call('read', 'sys/seal-status').catch(rethrowAsLocalFailure);
     const leader = data['sealed'] === false ? await fetchLeader(session) : {};
-    if (session.format === 'json') session.terminal.print(formatJson({ ...data, ...leader }));
-    else
-      session.terminal.print(formatTable([...statusRows(data, leader), ...(await fetchHealthRows(session, leader))]));
+    const health = await fetchHealth(session, leader);
+    if (session.format === 'json') session.terminal.print(formatJson({ ...data, ...leader, ...health }));
+    else session.terminal.print(formatTable([...statusRows(data, leader), ...healthRows(health)]));
     if (data['sealed'] !== false) session.exitWith(remoteErrorExitCode);
   });
 }
@@ -51,9 +50,16 @@ async function fetchLeader({ api }: CommandSession): Promise<JsonObject> {
   }
 }
 
-/** Returns rows for a disk that is short of space and, if the token may list the members, the failure tolerance. */
-async function fetchHealthRows({ api }: CommandSession, leader: JsonObject): Promise<readonly TableRow[]> {
-  if (typeof leader['leader_address'] !== 'string' || leader['leader_address'] === '') return [];
+/** The fields that `status` adds to Vault's. A field that could not be read is absent. */
+interface HealthSummary {
+  readonly disk?: string;
+  readonly failure_tolerance?: number;
+  readonly unhealthy_members?: readonly string[];
+}
+
+/** Reads the node's disk level and, if the token may list the members, the cluster's failure tolerance. */
+async function fetchHealth({ api }: CommandSession, leader: JsonObject): Promise<HealthSummary> {
+  if (typeof leader['leader_address'] !== 'string' || leader['leader_address'] === '') return {};
   const root = api.inNamespace('/');
   const read = async (path: string, query?: JsonObject): Promise<JsonObject> => {
     try {
@@ -63,13 +69,21 @@ async function fetchHealthRows({ api }: CommandSession, leader: JsonObject): Pro
       throw error;
     }
   };
-  const { disk = 'ok' } = await read('sys/health', { standbyok: true });
+  const { disk } = await read('sys/health', { standbyok: true });
   const members = api.hasToken ? await read('sys/cluster/members') : {};
   const left = getObjectField(members, 'quorum')?.['failures_left'];
+  return {
+    ...(typeof disk === 'string' && { disk }),
+    ...(typeof left === 'number' && { failure_tolerance: left, unhealthy_members: listUnhealthyMembers(members) }),
+  };
+}
+
+function healthRows(health: HealthSummary): readonly TableRow[] {
+  const { disk = 'ok', failure_tolerance: left, unhealthy_members: unhealthy = [] } = health;
   const rows: TableRow[] = disk === 'ok' ? [] : [['Disk Space', disk]];
-  if (typeof left === 'number')
+  if (left !== undefined)
     rows.push(['Failure Tolerance', left > 0 ? left : '0 (the cluster cannot lose another node)']);
-  return [...rows, ...listUnhealthyMembers(members).map((reason): TableRow => ['Unhealthy Member', reason])];
+  return [...rows, ...unhealthy.map((reason): TableRow => ['Unhealthy Member', reason])];
 }
 
 function statusRows(seal: JsonObject, leader: JsonObject): readonly TableRow[] {
