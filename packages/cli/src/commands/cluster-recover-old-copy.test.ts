@@ -94,13 +94,16 @@ test('fences the majority if it did not answer the probe', { timeout }, async ()
   for (const node of nodes) node.process.start();
   for (const node of nodes.slice(1)) await waitForStatus(530, node, 'GET', 'sys/health');
   await waitForStatus(404, nodeAt(0), 'GET', 'kv/newer');
+  expect(JSON.stringify((await call(nodeAt(1), 'GET', 'kv/newer')).body)).toContain('keep this directory');
 });
 
 test('recovers the newer writes from a fenced node, with a flag', { timeout }, async () => {
   const target = ['--config', nodeAt(1).configFile, '-surviving', nodeAt(2).name, confirm];
   await nodeAt(1).process.stop();
   expect(await recover(...target)).toEqual(refusal('add --allow-fenced'));
-  expect(await recover(...target, '-allow-fenced')).toEqual(refusal(`${nodeAt(0).http} is the leader`));
+  expect(await recover(...target, '-allow-fenced')).toEqual(
+    refusal(`${nodeAt(0).http} is the leader. To undo the recovery`),
+  );
   await nodeAt(0).process.stop();
   expect(await recover(...target, '-allow-fenced')).toEqual({ code: 0, errors: '' });
   expect(await recover(...target, '-allow-fenced')).toEqual(refusal('no recovery is needed'));

@@ -24,7 +24,9 @@ test.each([
   [{ health: { sealed: true } }, 'problem', /is sealed/, /lockstep unseal -address=https:\/\/node-1:8200/],
   [{ health: { sealed: true } }, 'problem', /is sealed/, /with auto-unseal, restart/],
   [{ health: { sealed: true, initialized: false } }, 'problem', /not initialized/, /lockstep init/],
+  [{ health: { initialized: false, membership_status: 'joining' } }, 'problem', /is joining/, /cluster members/],
   [{ health: { removed_from_cluster: true } }, 'problem', /no longer a member/, /join again/],
+  [{ health: { removed_from_cluster: true, membership_status: 'excluded' } }, 'problem', /is fenced/, /keep its dir/],
   [{ health: { quarantined: true } }, 'problem', /is quarantined/, /docs\/operations\/disk\.md/],
   [{ health: { state: 'corrupt' } }, 'problem', /corrupt state/, /restart/],
   [{ health: { disk: 'low' } }, 'warning', /disk is low/, /df -h/],
@@ -37,6 +39,11 @@ test.each([
   expect(found).toHaveLength(1);
   expect(found[0]).toMatchObject({ level, message: expect.stringMatching(message) });
   if (fix !== undefined) expect(found[0]?.fix).toMatch(fix);
+});
+
+test('reports the full disk of a node that is still joining', () => {
+  const health = { initialized: false, sealed: true, membership_status: 'joining', disk: 'full' };
+  expect(diagnoseNode({ ...healthy, health }, now).map(({ message }) => message)).toContain('node-1: its disk is full');
 });
 
 const healthyCluster: ClusterState = {

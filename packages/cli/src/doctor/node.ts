@@ -26,13 +26,8 @@ const expiryWarningMs = 14 * dayMs;
 export function diagnoseNode(node: NodeProbeResult, now: Date): readonly DoctorFinding[] {
   const { name, address, health, clockOffSeconds: skew, certificateEnds: expiry } = node;
   if (health === undefined) return [diagnoseFailedProbe(node)];
-  if (health['initialized'] === false)
-    return [
-      createProblemFinding(
-        `${name} is not initialized`,
-        'lockstep init   (for a new cluster; to join one, see docs/operations/membership.md)',
-      ),
-    ];
+  const nonMember = diagnoseNonMember(name, health);
+  if (nonMember.length > 0) return nonMember;
   const found: DoctorFinding[] = [];
   if (health['removed_from_cluster'] === true)
     found.push(
@@ -80,6 +75,33 @@ export function diagnoseNode(node: NodeProbeResult, now: Date): readonly DoctorF
       ),
     );
   return found.length > 0 ? found : [createOkFinding(`${name} serves requests (build ${node.version})`)];
+}
+
+/** Diagnoses a node that is joining, not initialized or fenced. The other checks would mislead for such a node. */
+function diagnoseNonMember(name: string, health: JsonObject): readonly DoctorFinding[] {
+  if (health['initialized'] === false && health['membership_status'] === 'joining')
+    return [
+      createProblemFinding(
+        `${name} is joining, and has not received the cluster's state yet`,
+        `lockstep cluster members; on ${name}: journalctl -u lockstep`,
+      ),
+      ...diagnoseDisks(name, health),
+    ];
+  if (health['initialized'] === false)
+    return [
+      createProblemFinding(
+        `${name} is not initialized`,
+        'lockstep init   (for a new cluster; to join one, see docs/operations/membership.md)',
+      ),
+    ];
+  if (health['membership_status'] === 'excluded')
+    return [
+      createProblemFinding(
+        `${name} is fenced: the cluster was recovered without it`,
+        'if that recovery was a mistake, keep its directory; otherwise join again with an empty one   (docs/operations/recovery.md)',
+      ),
+    ];
+  return [];
 }
 
 function diagnoseFailedProbe({ name, address, failure, certificateEnds }: NodeProbeResult): DoctorFinding {

@@ -84,7 +84,7 @@ const joint = membership({ voters: ids(1, 4, 5), votersOutgoing: ids(1, 2, 3) })
 
 describe('rejects a recovery', () => {
   test.each<readonly [string, DiskStateBeforeRecovery, readonly string[], RegExp]>([
-    ['if two of three voters survive', disk(), ['node-2'], /^1, 2 are a quorum of the voters/],
+    ['if two of three voters survive', disk(), ['node-2'], /^node-1, node-2 are a quorum of the voters/],
     ['if the other survivors form a quorum', disk(), ['2', '3'], /are a quorum/],
     ['if both halves of a joint configuration have a quorum', disk({ membership: joint }), ['4', '2'], /are a quorum/],
     ['of a corrupt state', disk({ corruption: 'a value was moved' }), [], /copy of the state is corrupt \(a value was/],
@@ -181,4 +181,16 @@ test.for<readonly [MemberCondition, readonly unknown[]]>([
 ])('decides by a voter whose probe finds %s', ([condition, refusals]) => {
   const probes = [{ member: member(2), condition }];
   expect(planRecovery(disk(), { surviving: [], probes, allowsFenced: false }).refusals).toEqual(refusals);
+});
+
+test('does not advise removing a running node if the disk is a copy of its own', () => {
+  const probes = [
+    { member: member(1), condition: 'follower' },
+    { member: member(2), condition: 'leader' },
+  ] as const;
+  const { refusals } = planRecovery(disk(), { surviving: [], probes, allowsFenced: false });
+  expect(refusals).toEqual([
+    expect.stringContaining('node-1 is running too, so this directory is a copy: do not start it'),
+  ]);
+  expect(refusals[0]).not.toMatch(/remove/i);
 });

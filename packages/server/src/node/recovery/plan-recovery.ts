@@ -58,7 +58,7 @@ export function planRecovery(
     forced.isFenced && !allowsFenced
       ? 'this node is fenced, because another node was recovered without it: if that was a mistake, stop that node and add --allow-fenced, which discards the writes that it has accepted since'
       : undefined,
-    checkNoLeader(probes),
+    checkNoLeader(probes, disk),
     self === undefined ? 'the log has no member list: give --config to read it from the configuration' : undefined,
     // Skip the check for a lost quorum if the Raft term is too high to increment, or the nodes are fenced. Even a
     // quorum cannot elect a leader in these cases.
@@ -81,13 +81,20 @@ export function planRecovery(
 }
 
 /** Returns an error message if the cluster has a leader, whose majority the recovery would fence. */
-function checkNoLeader(probes: readonly MemberProbe[]): string | undefined {
+function checkNoLeader(probes: readonly MemberProbe[], { node, forced }: DiskStateBeforeRecovery): string | undefined {
   const found =
     probes.find(({ condition }) => condition === 'leader') ?? probes.find(({ condition }) => condition === 'follower');
   if (found === undefined) return undefined;
   const { member, condition } = found;
   const role = condition === 'leader' ? 'is the leader' : 'is in contact with a leader';
-  return `the cluster has a quorum: the node at ${member.apiAddress} ${role}. Remove this node from the cluster, and let it join again with an empty directory. To discard that cluster's newer writes instead, stop all its nodes first`;
+  const reason = `the cluster has a quorum: the node at ${member.apiAddress} ${role}`;
+  if (forced.isFenced) return `${reason}. To undo the recovery that fenced this node, stop that cluster first`;
+  const original = probes.find((probe) => probe.member.node === node && probe.condition !== 'no-answer');
+  const advice =
+    original === undefined
+      ? 'Start this node; if this directory is an old copy, remove the node from the cluster instead, and let it join again with an empty directory'
+      : `${original.member.name} is running too, so this directory is a copy: do not start it`;
+  return `${reason}. ${advice}. To discard that cluster's newer writes instead, stop all its nodes first`;
 }
 
 function resolveMember(membership: Membership, idOrName: string): NodeId {
@@ -106,11 +113,13 @@ function resolveMember(membership: Membership, idOrName: string): NodeId {
  * Returns an error message if the surviving nodes still form a quorum. Restarting them then recovers the cluster
  * without data loss.
  */
-function checkQuorumLost({ voters, votersOutgoing }: Membership, survivors: readonly NodeId[]): string | undefined {
+function checkQuorumLost(membership: Membership, survivors: readonly NodeId[]): string | undefined {
+  const { voters, votersOutgoing } = membership;
   const hasMajority = (half: readonly NodeId[]): boolean =>
     half.filter((node) => survivors.includes(node)).length > Math.floor(half.length / 2);
   if (!hasMajority(voters) || (votersOutgoing.length > 0 && !hasMajority(votersOutgoing))) return undefined;
-  return `${[...new Set(survivors)].join(', ')} are a quorum of the voters: start them, and nothing is lost`;
+  const names = [...new Set(survivors)].map((node) => findMemberById(membership, node)?.name ?? node);
+  return `${names.join(', ')} are a quorum of the voters: start them, and nothing is lost`;
 }
 
 /** Returns an error message if the state and the log disagree in a way that startup would reject or have to repair. */
