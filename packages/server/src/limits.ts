@@ -348,3 +348,5 @@ export const electionTimeoutMsMax = 10_000;
 
 /** Minimum number of heartbeat intervals in an election timeout, so that a lost heartbeat causes no election (etcd: 5). */
 export const heartbeatsPerElectionTimeoutMin = 5;
+/** Least time allowed for cancelling the lease of a credential that was never created, even after the request's deadline. */
+export const leaseCancellationTimeoutMs = 1_000;

@@ -4,7 +4,7 @@ import { TimeMs } from '@lockstep/contract/ids';
 import type { ReadSet } from '@lockstep/contract/read-set';
 import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { getSiblingMounts } from '@lockstep/storage/mounts';
-import { stepsPerExternalOperationMax } from '../../../limits.ts';
+import { leaseCancellationTimeoutMs, stepsPerExternalOperationMax } from '../../../limits.ts';
 import { buildEventFacts } from '../../../apply/event-facts.ts';
 import type { FactRecord } from '../../../apply/transaction.ts';
 import type { Host } from '../../host.ts';
@@ -70,18 +70,19 @@ export async function runEffectSteps(
       throw new LockstepError('deadline-exceeded', 'the request timed out; anything it created is being revoked');
     const { effect } = decision;
     decision = await host.trackReadsAsync(context.reads, () => effect(context.call));
-    const results = await host.recordFacts(
-      {
-        facts: [
-          ...(decision.facts ?? []).map((fact) => ({ mount, factVersion, fact })),
-          ...buildEventFacts(context.call.mount, decision.events, factVersion),
-          ...(decision.cancelsLease === true ? buildLeaseDeletion(context.call) : []),
-        ],
-        expects: context.reads.takeForDecision(mount, decision),
-      },
-      context.deadline,
-    );
-    if (decision.cancelsLease === true) context.onLeaseCancelled?.();
+    const facts = [
+      ...(decision.facts ?? []).map((fact) => ({ mount, factVersion, fact })),
+      ...buildEventFacts(context.call.mount, decision.events, factVersion),
+    ];
+    const expects = context.reads.takeForDecision(mount, decision);
+    if (decision.cancelsLease === true) {
+      // The step may have failed because the deadline passed. If this commit fails, the lease is revoked instead.
+      const changes = { facts: [...facts, ...buildLeaseDeletion(context.call)], expects };
+      const deadline = Math.max(context.deadline, performance.now() + leaseCancellationTimeoutMs);
+      await host.recordFacts(changes, deadline).then(context.onLeaseCancelled, () => undefined);
+      throw decision.refusal ?? new Error(`an effect of ${mount} cancelled its lease without a refusal`);
+    }
+    const results = await host.recordFacts({ facts, expects }, context.deadline);
     if (decision.refusal !== undefined) throw decision.refusal;
     reply = typeof decision.reply === 'function' ? decision.reply(results) : decision.reply;
   }
