@@ -89,7 +89,7 @@ describe('an unauthorized client', () => {
 test.each([
   ['POST', 'sys/loggers', 'denied_parameters = { level = ["warn"] }', { level: 'WARNING' }],
   ['POST', 'sys/rotate/config', 'denied_parameters = { enabled = [false] }', { enabled: '0' }],
-  ['POST', 'sys/rekey/init', 'required_parameters = ["require_verification"]', { require_verification: '' }],
+  ['POST', 'sys/rekey/init', 'denied_parameters = { require_verification = [false] }', { require_verification: '' }],
   ['POST', 'sys/rekey/init', 'denied_parameters = { secret_threshold = [1] }', { secret_threshold: '01' }],
   ['GET', 'sys/events/subscribe/kv?path=/secret/a/', 'denied_parameters = { path = ["secret/a"] }', undefined],
 ])('checks the parsed fields of %s %s against %s', async (method, path, rule, body) => {

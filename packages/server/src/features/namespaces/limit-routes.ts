@@ -2,7 +2,14 @@
 import { allowInNamespaces, type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
-import { type FieldSpec, type FieldValues, integerField, listField, textField } from '@lockstep/contract/fields';
+import {
+  type FieldSpec,
+  type FieldValues,
+  ignoreEmpty,
+  integerField,
+  listField,
+  textField,
+} from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { resolveAccess } from '@lockstep/engine-system/namespaces/access';
 import { readDefaultQuota } from '@lockstep/engine-system/namespaces/default-quota';
@@ -23,8 +30,9 @@ import { getCallScope, type Scope } from '../../request/scope.ts';
 
 const route = createRouteFactory<NamespaceFact>();
 
+/** `null` keeps the limit, because 0 would lift it and Vault has no such route to follow. */
 const limitField = (subject: string): FieldSpec<number | undefined> =>
-  integerField({ description: `Maximum ${subject}; 0 is unlimited`, min: 0 });
+  ignoreEmpty(integerField({ description: `Maximum ${subject}; 0 is unlimited`, min: 0 }));
 
 const quotaFields = {
   max_requests_per_second: limitField('requests per second on each node'),
