@@ -270,7 +270,7 @@ describe('parses a CSR', () => {
       }),
     );
     expect(csr.commonName).toBe('a.example.com');
-    expect(csr.names).toEqual(['me@example.com', 'a.example.com', '*.b.example.com']);
+    expect(csr.names).toEqual(['a.example.com', '*.b.example.com', 'me@example.com']);
     expect(csr.uris).toEqual(['spiffe://x/y']);
     expect(csr.ips.map((ip) => [...ip])).toEqual([[10, 0, 0, 1]]);
     expect(csr.others.map(({ oid, value }) => `${oid}=${value}`)).toEqual(['1.3.6.1.4.1.311.20.2.3=me@corp']);
@@ -366,7 +366,7 @@ describe('parses a CSR', () => {
       fc.asyncProperty(names, async (requested) => {
         const der = buildCsrDer({ key, names: requested });
         const csr = verifyCsrDer(der);
-        expect(csr.names).toEqual([...requested.emails, ...requested.dns]);
+        expect(csr.names).toEqual([...requested.dns, ...requested.emails]);
         expect(csr.uris).toEqual(requested.uris);
         const peer = new x509.Pkcs10CertificateRequest(der).getExtension('2.5.29.17');
         const theirs = peer === null ? [] : new x509.SubjectAlternativeNameExtension(peer.rawData).names.items;
