@@ -258,8 +258,8 @@ export const backgroundWorkShutdownTimeoutMs = 1_500;
 /** Maximum number of results per page of an audit log search. Each result is about 1 kB. */
 export const auditSearchPageSizeMax = 200;
 export const auditSearchPageSizeDefault = 50;
-/** Maximum queued audit searches. Sized for interactive use in the console. */
-export const queuedAuditSearchesMax = 8;
+/** Maximum queued member queries of one topic, such as audit searches. Sized for interactive use in the console. */
+export const queuedQueriesMax = 8;
 /** Timeout for a search of audit files. Shorter than the request deadline. */
 export const auditSearchTimeoutMs = 20_000;
 /**
@@ -267,8 +267,10 @@ export const auditSearchTimeoutMs = 20_000;
  * report its own timeout.
  */
 export const memberAuditSearchTimeoutMs = 22_000;
-/** Interval at which an audit search checks that the node it waits for is still reachable. */
-export const auditSearchPeerCheckIntervalMs = 500;
+/** Interval at which a member query checks that the node it waits for is still reachable. */
+export const memberQueryPeerCheckIntervalMs = 500;
+/** Maximum size of a node's response to a member query: half of a peer frame. */
+export const memberQueryResponseBytesMax: number = 4 * 1024 * 1024;
 /** Maximum characters of results in one node's page of an audit search, so that the page fits in a peer message. */
 export const auditSearchPageCharsMax = 500_000;
 /** Maximum characters of a path or error in the results of an audit search. */

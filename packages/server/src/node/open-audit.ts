@@ -15,7 +15,8 @@ import { createAuditDeviceRoutes } from '../features/audit/device-routes.ts';
 import { AuditChainHeadPublisher } from '../features/audit/head-publisher.ts';
 import { openNodeAuditDevices } from '../features/audit/node-devices.ts';
 import { createClusterAuditSearch } from '../features/audit/cluster-search.ts';
-import type { NodeAuditSearcher } from '../features/audit/node-search.ts';
+import type { MemberQueries } from '../features/cluster/member-queries.ts';
+import { NodeAuditSearcher } from '../features/audit/node-search.ts';
 import { prepareAuditDevice } from '../features/audit/prepare-device.ts';
 import { AuditSpaceMonitor } from '../features/audit/space-monitor.ts';
 import type { WorkerPool } from '../offload/worker-pool.ts';
@@ -43,7 +44,7 @@ export async function openAudit(options: {
   readonly sealController: SealController;
   readonly state: StateDb;
   readonly consensus: Pick<ConsensusNode, 'status' | 'callMember'>;
-  readonly auditSearcher: NodeAuditSearcher;
+  readonly memberQueries: MemberQueries;
   readonly offload: WorkerPool;
   readonly opened: AsyncDisposableStack;
   readonly log: Logger;
@@ -63,8 +64,8 @@ export async function openAudit(options: {
   const monitor = new AuditSpaceMonitor({ directories: listAuditDirectories(config), log, setTimer });
   opened.defer(() => monitor.stop());
   await monitor.measure();
-  options.auditSearcher.open({ configured: config.audit, enabled, fingerprint, offload: options.offload });
-  const search = createClusterAuditSearch(consensus, options.auditSearcher);
+  const searcher = new NodeAuditSearcher({ configured: config.audit, enabled, fingerprint, offload: options.offload });
+  const search = createClusterAuditSearch(consensus, options.memberQueries, searcher);
   return {
     audit,
     auditFiles: { monitor, deletedCount: () => devices.deletedFileCount },

@@ -127,7 +127,7 @@ export async function openConsensus(dependencies: ConsensusDependencies): Promis
     onQuarantine: disk.onQuarantine,
     autopilot,
     onHostRequest: dependencies.ceremonyHandler.onHostRequest,
-    onMemberRequest: dependencies.auditSearcher.onMemberRequest,
+    onMemberRequest: dependencies.memberQueries.onMemberRequest,
     ...(disk.quarantine === undefined ? {} : { quarantine: disk.quarantine }),
   });
   driverResources.move();

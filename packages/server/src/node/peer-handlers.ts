@@ -1,10 +1,10 @@
-import { NodeAuditSearcher } from '../features/audit/node-search.ts';
+import { MemberQueries } from '../features/cluster/member-queries.ts';
 import { CeremonyRequestHandler } from '../features/seals/ceremony-rpc.ts';
 import { type RootLogger, toErrorLogFields } from '../telemetry/log.ts';
 
 export interface PeerRequestHandlers {
   readonly ceremonyHandler: CeremonyRequestHandler;
-  readonly auditSearcher: NodeAuditSearcher;
+  readonly memberQueries: MemberQueries;
 }
 
 /** Creates the handlers for requests from other nodes. They refuse requests until this node's services have started. */
@@ -13,8 +13,8 @@ export function createPeerRequestHandlers(log: RootLogger): PeerRequestHandlers 
     ceremonyHandler: new CeremonyRequestHandler((error) =>
       log.named('seal').error('ceremony-fault', toErrorLogFields(error)),
     ),
-    auditSearcher: new NodeAuditSearcher((error) =>
-      log.named('audit').error('audit-search-fault', toErrorLogFields(error)),
+    memberQueries: new MemberQueries((error) =>
+      log.named('request').error('member-query-fault', toErrorLogFields(error)),
     ),
   };
 }

@@ -2,12 +2,12 @@ import { formatAuditedAction } from '@lockstep/audit/query-trail';
 import type { Call, Reply } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { NodeId } from '@lockstep/contract/ids';
-import type { AppLayerRequestOutcome, Consensus } from '@lockstep/core/port';
+import type { Consensus } from '@lockstep/core/port';
 import type { Member } from '@lockstep/core/raft/types';
-import { auditSearchPeerCheckIntervalMs, memberAuditSearchTimeoutMs } from '../../limits.ts';
+import { memberAuditSearchTimeoutMs } from '../../limits.ts';
+import { auditSearchTopic, formatFailedNode, type MemberQueries } from '../cluster/member-queries.ts';
 import { mergeAuditPages } from './merge-pages.ts';
 import type { NodeAuditSearcher, AuditSearchRequestToNode, AuditSearchResponseFromNode } from './node-search.ts';
-import { AuditSearchQueue } from './search-queue.ts';
 
 export interface ClusterWideAuditSearchRequest extends AuditSearchRequestToNode {
   /** Name or id of the only member to search, or undefined for all members. */
@@ -30,21 +30,21 @@ interface Target extends Pick<Member, 'node' | 'name'> {
 }
 
 /** Creates the function that searches the audit logs of all members over the peer connections. */
-export function createClusterAuditSearch(peers: Peers, local: Pick<NodeAuditSearcher, 'search'>): ClusterAuditSearch {
-  // Run one audit search at a time, so that searches do not use up the limit on pending requests to peers.
-  const queue = new AuditSearchQueue();
+export function createClusterAuditSearch(
+  peers: Peers,
+  queries: MemberQueries,
+  local: NodeAuditSearcher,
+): ClusterAuditSearch {
+  const search = queries.define(peers, {
+    topic: auditSearchTopic,
+    since: 5,
+    timeoutMs: memberAuditSearchTimeoutMs,
+    handle: (request: AuditSearchRequestToNode) => local.search(request),
+  });
   return async (call, request) => {
     const targets = listTargets(peers.status().members, request);
-    const searchTarget = async ({ node, after }: Target): Promise<AuditSearchResponseFromNode> => {
-      const own = { device: request.device, query: { ...request.query, after } };
-      if (node === peers.status().id) return await local.search(own);
-      return await searchMember(peers, node, own);
-    };
-    const responses = await queue.run(() => {
-      if (call.signal.aborted)
-        throw new LockstepError('deadline-exceeded', 'timed out waiting for other audit searches: try again');
-      return Promise.all(targets.map(async (node) => ({ node, ...(await searchTarget(node)) })));
-    });
+    const { device, query } = request;
+    const responses = await search(targets, ({ after }) => ({ device, query: { ...query, after } }), call.signal);
     return buildReply(responses, request);
   };
 }
@@ -71,37 +71,6 @@ function listTargets(
   });
 }
 
-async function searchMember(
-  peers: Peers,
-  to: NodeId,
-  request: AuditSearchRequestToNode,
-): Promise<AuditSearchResponseFromNode> {
-  // Do not wait for the timeout if the member has stopped sending status reports.
-  const isUnreachable = (): boolean => !peers.status().reports.has(to);
-  if (isUnreachable()) return createRefusal('the node is unreachable');
-  const data = Buffer.from(JSON.stringify(request));
-  const { promise, resolve } = Promise.withResolvers<AppLayerRequestOutcome>();
-  peers.callMember({ to, data, timeoutMs: memberAuditSearchTimeoutMs }, resolve);
-  const timer = setInterval(() => {
-    if (isUnreachable()) resolve({ kind: 'unknown' });
-  }, auditSearchPeerCheckIntervalMs);
-  const outcome = await promise.finally(() => clearInterval(timer));
-  switch (outcome.kind) {
-    case 'host':
-      return JSON.parse(Buffer.from(outcome.data).toString());
-    case 'refused':
-      return createRefusal(outcome.reason === 'no-leader' ? 'the node is sealed or starting' : outcome.text);
-    case 'unknown':
-      return createRefusal('the node did not respond');
-    default:
-      return outcome satisfies never;
-  }
-}
-
-function createRefusal(message: string): AuditSearchResponseFromNode {
-  return { kind: 'refused', code: 'unavailable', message };
-}
-
 function buildReply(
   responses: readonly (AuditSearchResponseFromNode & { readonly node: Target })[],
   { query }: ClusterWideAuditSearchRequest,
@@ -116,7 +85,7 @@ function buildReply(
     device: `${pages[0]?.device}/`,
     requests: actions.map(({ node, action }) => ({ ...formatAuditedAction(action), node: node.name })),
     next: next.map(({ node, cursor }) => `${node.node}:${cursor}`).join(','),
-    failed_nodes: failures.map(({ node, message }) => ({ id: String(node.node), name: node.name, error: message })),
+    failed_nodes: failures.map(formatFailedNode),
   };
   if (failures.length === 0) return { data };
   return { data, warnings: failures.map(({ node, message }) => `${node.name} was not searched: ${message}`) };

@@ -1,14 +1,15 @@
 import type { AuditLineFormat } from '@lockstep/audit/line-format';
 import type { AuditActionsPage } from '@lockstep/audit/newest-actions';
-import { type ErrorCode, fieldError, LockstepError } from '@lockstep/contract/errors';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { DeviceRecord } from '@lockstep/engine-system/audit/facts.generated';
 import { auditSearchTimeoutMs } from '../../limits.ts';
 import type { WorkerPool } from '../../offload/worker-pool.ts';
+import type { MemberRefusal } from '../cluster/member-queries.ts';
+import { QueryQueue } from '../cluster/query-queue.ts';
 import type { AuditDeviceConfig } from './audit-config.ts';
 import { toAuditDeviceConfig } from './node-devices.ts';
 import { prepareAuditDevice } from './prepare-device.ts';
 import type { AuditFileSearchParams, AuditSearchResult } from './search-audit.ts';
-import { AuditSearchQueue } from './search-queue.ts';
 
 /** A search of one node's audit log. Nodes exchange it as JSON. */
 export interface AuditSearchRequestToNode {
@@ -20,7 +21,7 @@ export interface AuditSearchRequestToNode {
 
 export type AuditSearchResponseFromNode =
   | { readonly kind: 'page'; readonly device: string; readonly page: AuditActionsPage }
-  | { readonly kind: 'refused'; readonly code: ErrorCode; readonly message: string };
+  | MemberRefusal;
 
 interface SearchDependencies {
   readonly configured: readonly AuditDeviceConfig[];
@@ -30,39 +31,18 @@ interface SearchDependencies {
   readonly offload: Pick<WorkerPool, 'run'>;
 }
 
-/**
- * Searches this node's audit files, for itself and for other members. The member that received the client's request has
- * authorized and audited it. Refuses searches until `open` is called.
- */
+/** Searches this node's audit files, for itself and for other members. */
 export class NodeAuditSearcher {
-  readonly #onFault: (error: unknown) => void;
-  readonly #queue = new AuditSearchQueue();
-  #dependencies: SearchDependencies | undefined;
+  /** Searches run one at a time, so that they leave worker threads free for password hashing. */
+  readonly #queue = new QueryQueue();
+  readonly #dependencies: SearchDependencies;
 
-  /** @param onFault - Receives unexpected errors, whose details are never sent to the client. */
-  constructor(onFault: (error: unknown) => void) {
-    this.#onFault = onFault;
-  }
-
-  open(dependencies: SearchDependencies): void {
+  constructor(dependencies: SearchDependencies) {
     this.#dependencies = dependencies;
   }
 
-  /** Returns one page of matching requests, or the reason for the failure. Never rejects. */
-  async search(request: AuditSearchRequestToNode): Promise<AuditSearchResponseFromNode> {
-    return await this.#search(request).catch((error: unknown) => this.#toRefusal(error));
-  }
-
-  readonly onMemberRequest = (request: Uint8Array, done: (response: Uint8Array) => void): void => {
-    const handle = async (): Promise<AuditSearchResponseFromNode> =>
-      await this.#search(JSON.parse(Buffer.from(request).toString()));
-    void handle()
-      .catch((error: unknown) => this.#toRefusal(error))
-      .then((response) => done(Buffer.from(JSON.stringify(response))));
-  };
-
-  async #search({ device, query }: AuditSearchRequestToNode): Promise<AuditSearchResponseFromNode> {
-    if (this.#dependencies === undefined) throw new LockstepError('unavailable', 'the node is starting');
+  /** Returns one page of matching requests. */
+  async search({ device, query }: AuditSearchRequestToNode): Promise<AuditSearchResponseFromNode> {
     const { configured, enabled, fingerprint, offload } = this.#dependencies;
     const others = (enabled() ?? []).map((record) => toAuditDeviceConfig(record, undefined));
     const { name, path, form } = findFileDevice([...configured, ...others], device);
@@ -80,12 +60,6 @@ export class NodeAuditSearcher {
       return offload.run<AuditSearchResult>({ module, exportName: 'searchAudit', argument });
     });
     return result.kind === 'page' ? { ...result, device: name } : result;
-  }
-
-  #toRefusal(error: unknown): AuditSearchResponseFromNode {
-    if (error instanceof LockstepError) return { kind: 'refused', code: error.code, message: error.message };
-    this.#onFault(error);
-    return { kind: 'refused', code: 'internal', message: "internal error; see the node's log" };
   }
 }
 

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { queuedAuditSearchesMax } from '../../limits.ts';
-import { AuditSearchQueue } from './search-queue.ts';
+import { queuedQueriesMax } from '../../limits.ts';
+import { QueryQueue } from './query-queue.ts';
 
 test('runs searches in order, continues after a failure, and rejects when the queue is full', async () => {
-  const queue = new AuditSearchQueue();
+  const queue = new QueryQueue();
   const log: string[] = [];
   const search = async (name: number): Promise<number> => {
     log.push(`${name} begins`);
@@ -12,7 +12,7 @@ test('runs searches in order, continues after a failure, and rejects when the qu
     if (name === 0) throw new Error('unreadable');
     return name;
   };
-  const searches = Array.from({ length: queuedAuditSearchesMax }, (_, name) => queue.run(() => search(name)));
+  const searches = Array.from({ length: queuedQueriesMax }, (_, name) => queue.run(() => search(name)));
   await expect(queue.run(() => search(99))).rejects.toMatchObject({ code: 'rate-limited' });
   const settled = await Promise.allSettled(searches);
   expect(settled.map(({ status }) => status)).toEqual(['rejected', ...settled.slice(1).map(() => 'fulfilled')]);
