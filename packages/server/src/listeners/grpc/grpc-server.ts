@@ -109,6 +109,7 @@ export async function startGrpcListener(options: GrpcListenerOptions): Promise<G
   const closing = new AbortController();
   const listener: ListenerContext = {
     closing: closing.signal,
+    unansweredCalls: new Set(),
     resolveOrigin: (call) => connections.resolveOrigin(call.getPeer(), (name) => call.metadata.get(name).map(String)),
     handle: options.handle,
     onRefused: options.onRefused,
@@ -132,7 +133,17 @@ export async function startGrpcListener(options: GrpcListenerOptions): Promise<G
     close: async () => {
       health.close();
       closing.abort();
-      await shutDown(server, acceptor, connections, options.closeGraceMs ?? listenerShutdownGraceMs);
+      const forceTimer = setTimeout(() => {
+        // A client may report a connection that closes during a call as INTERNAL, which no retry policy covers.
+        for (const respond of listener.unansweredCalls) respond(shutdownStatus);
+        // Node writes HTTP/2 frames in an immediate callback, which runs before this one.
+        setImmediate(() => {
+          server.forceShutdown();
+          connections.closeAll();
+        });
+      }, options.closeGraceMs ?? listenerShutdownGraceMs);
+      await Promise.all([acceptor.close(), new Promise((resolve) => server.tryShutdown(resolve))]);
+      clearTimeout(forceTimer);
     },
   };
 }
@@ -152,9 +163,14 @@ export function buildGrpcServerOptions(messageBytesMax: number): ServerOptions {
   };
 }
 
+/** Has no `ErrorInfo`, because the call may still take effect. */
+const shutdownStatus = { code: status.UNAVAILABLE, details: 'the node shut down before the call completed' };
+
 interface ListenerContext {
   /** Ends the event streams, which would otherwise delay a shutdown. */
   readonly closing: AbortSignal;
+  /** The callbacks of the unary calls in progress. */
+  readonly unansweredCalls: Set<sendUnaryData<GrpcMessage>>;
   readonly handle: RequestHandler;
   readonly onRefused: RejectedRequestHandler;
   readonly resolveOrigin: GrpcClientOriginResolver;
@@ -257,6 +273,7 @@ async function serve(
   call.once('cancelled', () => {
     if (!hasResponded) abortController.abort();
   });
+  listener.unansweredCalls.add(callback);
   try {
     const context = parseGrpcCallMetadata(call, listener);
     if (call.request instanceof UndecodableMessage) throw call.request.error;
@@ -289,6 +306,8 @@ async function serve(
         refusal: rejection,
       }),
     );
+  } finally {
+    listener.unansweredCalls.delete(callback);
   }
 
   function sendError(reply: ErrorReply): void {
@@ -296,18 +315,4 @@ async function serve(
     const isBare = reply.code === 'not-found' && reply.messages.join('') === '' && target !== undefined;
     callback(toGrpcError(isBare ? { ...reply, messages: [`no value found at ${target?.path}`] } : reply, requestId));
   }
-}
-
-async function shutDown(
-  server: Server,
-  acceptor: GrpcAcceptor,
-  connections: ConnectionTracker,
-  graceMs: number,
-): Promise<void> {
-  const forceTimer = setTimeout(() => {
-    server.forceShutdown();
-    connections.closeAll();
-  }, graceMs);
-  await Promise.all([acceptor.close(), new Promise((resolve) => server.tryShutdown(resolve))]);
-  clearTimeout(forceTimer);
 }

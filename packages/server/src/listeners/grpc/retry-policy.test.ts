@@ -21,9 +21,7 @@ let listeners: readonly GrpcListener[];
 let client: Client;
 /** The index of the listener that received each request. */
 let received: number[];
-/**
- * The error with which the next request fails. `disconnect` closes the listener's connections instead of responding.
- */
+/** The error with which the next request fails. `disconnect` closes the listener instead of responding. */
 let nextFailure: ErrorCode | 'disconnect' | undefined;
 
 async function handle(index: number): Promise<ApiResponse> {
@@ -83,7 +81,7 @@ async function expectAttempts(
   expect({ failure, isOk: code === status.OK, count: received.length }).toEqual({ failure, isOk: count > 1, count });
 }
 
-test('retries a read after a refusal or a broken connection', async () => {
+test('retries a read after a refusal or a shutdown', async () => {
   for (const failure of ['sealed', 'no-leader', 'disconnect'] as const) await expectAttempts(get, failure, 2);
 });
 
