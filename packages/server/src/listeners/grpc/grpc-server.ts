@@ -33,7 +33,7 @@ import type { HandshakeQueue } from '../handshake-queue.ts';
 import type { PortSharing } from '../port-sharing.ts';
 import { toGrpcError } from './grpc-error.ts';
 import { serveGrpcEventStream } from './grpc-events.ts';
-import { type GrpcAcceptor, startGrpcAcceptor } from './grpc-acceptor.ts';
+import { startGrpcAcceptor } from './grpc-acceptor.ts';
 import { toGenericCallResponse, createTypedResponseMapper } from './grpc-reply.ts';
 import {
   type GrpcClientOriginResolver,
