@@ -384,6 +384,22 @@ export function resetOnEmpty<T>(spec: FieldSpec<T>): FieldSpec<T> {
 }
 
 /**
+ * Declares a field that Vault does not have. It refuses `null`, and an empty string in place of a number or boolean.
+ * No reference says whether they clear the field or keep it, and either guess could leave more access than the client
+ * intended. The read-back test finds the fields that need this declaration.
+ */
+export function refuseNull<T>(spec: FieldSpec<T>): FieldSpec<T> {
+  const rule = `must not be ${spec.takesEmpty === false ? 'null or empty' : 'null'}; omit it, or give a value`;
+  const parse = (name: string, raw: unknown): T => (raw === null ? throwFieldError(name, rule) : spec.parse(name, raw));
+  return { ...spec, emptyValue: null, parse };
+}
+
+/** Applies {@link refuseNull} to each field of a route that Vault does not have. */
+export function refuseNulls<S extends Fields>(specs: S): S {
+  return Object.fromEntries(Object.entries(specs).map(([name, spec]) => [name, refuseNull(spec)])) as S;
+}
+
+/**
  * Returns the raw value that a request's value stands for, or undefined if the field counts as omitted.
  *
  * As in Vault, `null` stands for the empty value of the field's type, so it clears a stored value. Go encodes a nil slice

@@ -1,7 +1,7 @@
 // The `import/…` routes through which `lockstep import vault --raw` stores credentials of a source Vault.
 import { type Call, createRouteFactory, type Expectation, type Route } from './engine.ts';
 import { fieldError } from './errors.ts';
-import { booleanField, type Fields, type FieldSpec, type FieldValues, textField } from './fields.ts';
+import { booleanField, type Fields, type FieldSpec, type FieldValues, textField, refuseNull } from './fields.ts';
 
 /** The changes that make a mount agree with one entry of the source Vault. Empty if it already agrees. */
 export interface ImportDecision<Fact> {
@@ -35,7 +35,9 @@ export const importedIdField: FieldSpec<string> = {
   },
 };
 
-const dryRunField = booleanField({ description: 'Validate and compare, but change nothing', default: false });
+const dryRunField = refuseNull(
+  booleanField({ description: 'Validate and compare, but change nothing', default: false }),
+);
 
 /**
  * Creates a write route at `import/<path>`. It requires `sudo`, accepts `dry_run`, and responds with

@@ -16,6 +16,7 @@ export function parseTokenKind(value: string | undefined): TokenKind {
 
 /**
  * Token settings shared by the roles of all auth methods. A TTL of 0 uses the mount's value; `numUses` 0 is unlimited.
+ * As in Vault, `policies` keeps the client's spelling, and a login converts the names to lower case.
  */
 export type TokenSettings = Omit<StoredTokenSettings, 'kind'> & { readonly kind: TokenKind };
 
@@ -68,7 +69,7 @@ export function updateTokenSettings(
   given: FieldValues<typeof tokenSettingFields>,
 ): TokenSettings {
   const tokenSettings: TokenSettings = {
-    policies: given.token_policies?.map((name) => parsePolicyName('token_policies', name)) ?? current.policies,
+    policies: given.token_policies ?? current.policies,
     ttlSeconds: given.token_ttl ?? current.ttlSeconds,
     maxTtlSeconds: given.token_max_ttl ?? current.maxTtlSeconds,
     explicitMaxTtlSeconds: given.token_explicit_max_ttl ?? current.explicitMaxTtlSeconds,
@@ -80,7 +81,7 @@ export function updateTokenSettings(
     bindsToAddress: given.token_strictly_bind_ip ?? current.bindsToAddress,
   };
   // Reject the `root` policy. Otherwise, anyone who can write a role could obtain a root token.
-  if (tokenSettings.policies.includes('root'))
+  if (given.token_policies?.some((name) => parsePolicyName('token_policies', name) === 'root') === true)
     throw fieldError('token_policies', 'cannot have "root": no login gives a root token');
   if (tokenSettings.maxTtlSeconds > 0 && tokenSettings.ttlSeconds > tokenSettings.maxTtlSeconds)
     throw fieldError('token_ttl', 'cannot be greater than token_max_ttl');

@@ -32,6 +32,25 @@ test.each([...settings, ['config/auto-tidy', tidySettings] as const])('%s reads 
   expect((await mount.request('read', path)).data).toMatchObject(fields);
 });
 
+test('auto-tidy warns about a setting that has no effect, unless it has its default', async () => {
+  const mount = tryEngine(pki, { random: randomBytes });
+  const write = (fields: RawFields) => mount.request('write', 'config/auto-tidy', fields);
+  expect((await write((await write({})).data ?? {})).warnings).toBeUndefined();
+  expect((await write({ min_startup_backoff_duration: 60, tidy_revocation_queue: true })).warnings).toEqual([
+    'tidy_revocation_queue is stored, but ignored: there is no revocation queue',
+    'min_startup_backoff_duration is stored, but ignored: a restart does not start a tidy operation',
+  ]);
+});
+
+test("enforce_leaf_not_after_behavior keeps an intermediate within its issuer's validity", async () => {
+  const mount = tryEngine(pki, { random: randomBytes });
+  const root = await issue(mount, { common_name: 'root', key_type: 'ec', ttl: '1h' }, 'root/generate/internal');
+  const request = { csr: runOpensslReq('/CN=ca'), ttl: '2h', enforce_leaf_not_after_behavior: true };
+  await expect(issue(mount, request, 'root/sign-intermediate')).rejects.toThrow('beyond the expiration of the CA');
+  await mount.request('patch', 'issuer/default', { leaf_not_after_behavior: 'truncate' });
+  expect((await issue(mount, request, 'root/sign-intermediate'))['expiration']).toBe(root['expiration']);
+});
+
 test.each(settings)('%s refuses %j until the upgrade is finished', async (path, fields) => {
   const mount = tryEngine(pki, { random: randomBytes, factVersion: 5 });
   await expect(mount.request('write', path, fields)).rejects.toThrow('needs a finished upgrade');

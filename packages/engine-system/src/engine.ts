@@ -113,6 +113,7 @@ export function createSystemEngine(
     facts: systemFacts,
     vaultFields: [
       rejectVaultFields('tune', 'allowed_managed_keys delegated_auth_accessors identity_token_key', notImplemented),
+      rejectVaultFields('rate-limit/*', 'group_by secondary_rate', 'requests are counted by client address', 'ip'),
     ],
     routes: [
       ...allowInNamespaces([...createMountRoutes(available, waitForUnmount), ...createUiMountRoutes(locate)]),

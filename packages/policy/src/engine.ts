@@ -1,5 +1,6 @@
 // Routes of the policy engine, which serves Vault's policy endpoints under sys/.
 import { type Call, defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
+import { rejectVaultFields } from '@lockstep/contract/vault-fields';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -145,6 +146,9 @@ export const policyEngine: Engine = defineEngine<PolicyFact>({
   kind: 'policy',
   description: 'ACL and password policies',
   facts: policyFacts,
+  vaultFields: [
+    rejectVaultFields('policies/password/*', 'entropy_source', 'Lockstep has no external entropy source', 'platform'),
+  ],
   routes,
   apply: applyPolicyFact,
 });

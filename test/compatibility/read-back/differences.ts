@@ -62,8 +62,8 @@ export const differences: readonly Difference[] = [
     reason: 'the field cannot be empty, so Lockstep keeps it where the reference refuses the write',
   },
   {
-    pattern: match('token_policies, default_role', 'set .*"(?:Beta|Alpha)".*', '[["]'),
-    reason: 'these names are case-insensitive, and only one server stores them in lower case',
+    pattern: match('default_role', 'set .*"(?:Beta|Alpha)".*', '[["]'),
+    reason: 'the name is case-insensitive, and only one server stores it in lower case',
   },
   {
     pattern: match(

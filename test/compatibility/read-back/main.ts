@@ -11,13 +11,14 @@ import { type Pair, compareResource } from './compare.ts';
 import { differences } from './differences.ts';
 import { generateVariables, listResources } from './resources.ts';
 import { revertedReadBackFixes } from './reverted-fixes.ts';
+import { checkOwnFields, checkVaultFields } from './unshared-fields.ts';
 
 const usage = `usage: npm run test:system -- read-back [options]
 
 Writes typical, empty and reordered values to every field, in Lockstep and in OpenBao or Vault (\`bao\` and \`vault\` on
 the PATH). Fails if a value reads back differently, or if only one server accepts it.
 
-  --route REGEXP  compare only the routes whose path matches
+  --route REGEXP  compare only the routes whose path matches; ^$ checks only the fields that one server lacks
   --sabotage      revert each of these fixes in turn, and fail unless the comparison finds it:
                   ${revertedReadBackFixes.map(({ name }) => name).join(', ')}
   --verbose       list the accepted differences, and the fields that were not compared
@@ -104,6 +105,15 @@ async function compareServers(
     mountEngines('OpenBao', servers.openBao),
     mountEngines('Vault', servers.vault),
   ]);
+  if (selected.test('')) {
+    const [openBao, vault] = references;
+    const lockstep = {
+      document: ours.document,
+      client: new ProbedServer(ours.server, variables, { hasAppliedIndex: false }),
+    };
+    onResult('fields that only Lockstep has', await checkOwnFields(lockstep, [openBao.document, vault.document]));
+    onResult('fields that only Vault has', await checkVaultFields(lockstep, vault.document));
+  }
   const compareFixture = async ([fixture, routes]: readonly [Fixture, readonly Route[]]): Promise<void> => {
     // A fixture needs its variables to remove its objects, so it keeps one client for each server.
     const clients = new Map<Server, ProbedServer>();
@@ -151,6 +161,7 @@ function isUnexpected(line: string): boolean {
 interface MountedServer {
   readonly name: string;
   readonly server: Server;
+  readonly document: unknown;
   readonly routes: readonly Route[];
 }
 
@@ -158,5 +169,6 @@ interface MountedServer {
 async function mountEngines(name: string, server: Server): Promise<MountedServer> {
   const probed = new ProbedServer(server, new Map(), { hasAppliedIndex: false });
   for (const { sysPath, type } of engineMounts) await probed.send('POST', sysPath, { type });
-  return { name, server, routes: listRoutes((await probed.send('GET', 'sys/internal/specs/openapi')).body) };
+  const { body: document } = await probed.send('GET', 'sys/internal/specs/openapi');
+  return { name, server, document, routes: listRoutes(document) };
 }

@@ -54,11 +54,11 @@ it('lets no tenant read or change the defaults', async () => {
   expect(await root.read('data.max_mounts', path)).toBe(3);
 });
 
-it('keeps omitted and null fields, and rejects invalid ones', async () => {
+it('keeps omitted fields, and rejects empty and invalid ones', async () => {
   await root.write(path, {});
   await root.write(path, { max_mounts: 3, max_leases: 4 });
-  for (const body of [{}, { max_mounts: null }, { max_mounts: '' }, { max_leases: 0 }]) await root.write(path, body);
-  for (const max_tokens of [-1, 1.5, 'many', []])
+  for (const body of [{}, { max_leases: 0 }]) await root.write(path, body);
+  for (const max_tokens of [-1, 1.5, 'many', [], null, ''])
     expect(await root.status('POST', path, { max_mounts: 9, max_tokens })).toBe(400);
   expect(await root.read('data', path)).toEqual({
     max_requests_per_second: 0,

@@ -9,6 +9,7 @@ import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts'
 import { observeHost } from '../namespaces/tenants.fixture.ts';
 import {
   extractRequestFields,
+  findRoute,
   listBodyFields,
   type RequestFieldsByOperation,
   readOpenBaoFields,
@@ -28,15 +29,7 @@ afterAll(async () => await node?.close(), 60_000);
 
 /** Returns the fields of the most specific route for an operation, or undefined if it has no route. */
 function findDeclaredFields(routes: RequestFieldsByOperation, operation: string): readonly string[] | undefined {
-  const segments = operation.split('/');
-  const [best] = [...routes.keys()]
-    .filter((route) => {
-      const pattern = route.split('/');
-      return (
-        pattern.length === segments.length && pattern.every((part, at) => part.startsWith('{') || part === segments[at])
-      );
-    })
-    .sort((a, b) => a.split('{').length - b.split('{').length);
+  const best = findRoute(routes.keys(), operation);
   return best === undefined ? undefined : [...(routes.get(best) ?? []), ...(best.match(/(?<=\{)\w+/g) ?? [])];
 }
 

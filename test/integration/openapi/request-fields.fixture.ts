@@ -12,23 +12,43 @@ export function readOpenBaoFields(): RequestFieldsByOperation {
   return new Map(rows.map(([method, path, ...fields]) => [`${method} ${path}`, fields]));
 }
 
-/** Extracts the fields of every operation from an OpenAPI document. */
+/** Extracts the field names of every operation from an OpenAPI document. `*` means that it accepts any field. */
 export function extractRequestFields(document: unknown): RequestFieldsByOperation {
-  const table: RequestFieldsByOperation = new Map();
+  return new Map([...extractFieldSchemas(document)].map(([operation, fields]) => [operation, Object.keys(fields)]));
+}
+
+type Schema = { readonly [keyword: string]: unknown };
+
+/** Like {@link extractRequestFields}, with the schema of each field. A required body field has `required: true`. */
+export function extractFieldSchemas(document: unknown): ReadonlyMap<string, { readonly [name: string]: Schema }> {
+  const table = new Map<string, { readonly [name: string]: Schema }>();
   for (const [path, item] of Object.entries(getObject(document, 'paths')))
     for (const method of ['get', 'post', 'patch', 'delete'].filter((name) => name in getObject(item))) {
       const inline = getObject(item, method, 'requestBody', 'content', 'application/json', 'schema');
       const reference = inline['$ref'];
       const schema = typeof reference === 'string' ? getObject(document, ...reference.split('/').slice(1)) : inline;
       const parameters = [getObject(item)['parameters'], getObject(item, method)['parameters']].flat().filter(isObject);
-      table.set(`${method} ${path.replaceAll(/^\/|\/$/g, '')}`, [
-        ...Object.keys(getObject(schema, 'properties')),
-        ...parameters.filter((parameter) => parameter['in'] === 'query').map(({ name }) => String(name)),
-        // The operation accepts any field.
-        ...(schema['additionalProperties'] === true ? ['*'] : []),
-      ]);
+      const fields = [
+        ...Object.keys(getObject(schema, 'properties')).map((name) => [
+          name,
+          { ...getObject(schema, 'properties', name), required: [schema['required']].flat().includes(name) },
+        ]),
+        ...parameters.filter((one) => one['in'] === 'query').map((one) => [one['name'], getObject(one, 'schema')]),
+        ...(schema['additionalProperties'] === true ? [['*', {}]] : []),
+      ];
+      table.set(`${method} ${path.replaceAll(/^\/|\/$/g, '')}`, Object.fromEntries(fields));
     }
   return table;
+}
+
+/** Returns the most specific of `routes` that serves an operation. All have the form `post pki/roles/{name}`. */
+export function findRoute(routes: Iterable<string>, operation: string): string | undefined {
+  const segments = operation.split('/');
+  const matches = (pattern: readonly string[]): boolean =>
+    pattern.length === segments.length && pattern.every((part, at) => part.startsWith('{') || part === segments[at]);
+  return [...routes]
+    .filter((route) => matches(route.split('/')))
+    .sort((a, b) => a.split('{').length - b.split('{').length)[0];
 }
 
 /** Lists the fields of every request body in an OpenAPI document of Lockstep. `path` has no leading slash. */
@@ -50,7 +70,7 @@ interface BodyField {
   readonly method: string;
   readonly path: string;
   readonly name: string;
-  readonly schema: { readonly [keyword: string]: unknown };
+  readonly schema: Schema;
 }
 
 function getObject(root: unknown, ...keys: readonly string[]): { readonly [name: string]: unknown } {

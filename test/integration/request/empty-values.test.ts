@@ -59,6 +59,17 @@ describe('null', () => {
     expect(await send('GET', path)).toEqual(before);
   });
 
+  test.each<readonly [string, Body]>([
+    ['sys/config/namespace-access', { denied_addresses: ['127.0.0.0/8'] }],
+    ['pki/config/acme', { challenge_networks: ['127.0.0.0/8'] }],
+  ])('is refused in a field of %s that Vault does not have', async (path, valid) => {
+    const before = await writeAndRead(path, valid);
+    const [name = ''] = Object.keys(valid);
+    expect((await node.call('POST', path, { body: { [name]: null } })).text).toContain(`${name} must not be null`);
+    expect(await send('GET', path)).toEqual(before);
+    expect((await writeAndRead(path, { [name]: '' }))[name]).toEqual([]);
+  });
+
   test.each(['kv-v2/metadata/a', 'sys/namespaces/a'])('in a patch of %s removes one key or all', async (path) => {
     await send('POST', path, { custom_metadata: { a: '1', b: '2' } });
     await send('PATCH', path, { custom_metadata: { a: null } });
@@ -131,8 +142,17 @@ test.each<readonly [string, Body]>([
   ['pki/config/crl', { expiry: '1440m', ocsp_expiry: '1h0m0s' }],
   ['pki/config/auto-tidy', { tidy_revoked_cert_issuer_associations: true, pause_duration: '1m0s' }],
   [user, { token_policies: ['b', 'a'] }],
+  [user, { token_policies: ['T', 'Beta', 'beta'] }],
 ])('%s reads back %j', async (path, body) => {
   expect(await writeAndRead(path, body)).toMatchObject(body);
+});
+
+test('gives a token the policies of its role in lower case, but never root', async () => {
+  await send('POST', user, { token_policies: ['T', 'Beta', 'beta'] });
+  const auth = await send('POST', 'auth/userpass/login/ann', { password: 'a' });
+  expect(auth['policies']).toEqual(['beta', 'default', 't']);
+  await send('POST', 'auth/token/renew', { token: auth['client_token'] });
+  expect((await node.call('POST', user, { body: { token_policies: 'Root' } })).status).toBe(400);
 });
 
 test.each([

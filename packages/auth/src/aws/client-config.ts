@@ -15,6 +15,7 @@ type ClientConfigRequest = FieldValues<typeof clientConfigFields>;
 export const clientConfigFields = {
   access_key: textField({ description: "Access key ID for IAM lookups; defaults to the node's AWS credentials" }),
   secret_key: secretField(textField({ description: 'Secret access key for IAM lookups' })),
+  endpoint: textField({ display: 'hidden', description: 'URL of EC2; has no effect, because EC2 logins are refused' }),
   sts_endpoint: textField({ description: 'URL of STS; defaults to https://sts.amazonaws.com' }),
   sts_region: textField({ description: 'Region of sts_endpoint, for assuming roles in other accounts' }),
   use_sts_region_from_client: booleanField({
@@ -58,12 +59,14 @@ export function writeClientConfig(call: Call, fields: ClientConfigRequest): Deci
       ...new Set(fields.allowed_sts_header_values?.map(canonicalizeHeaderName) ?? before.allowedHeaders),
     ],
     attemptsMax: fields.max_retries === undefined ? before.attemptsMax : fields.max_retries + 1,
+    ec2Endpoint: call.factVersion >= 6 ? (fields.endpoint ?? before.ec2Endpoint) : '',
   };
   validateEndpoint('sts_endpoint', config.stsEndpoint);
   validateEndpoint('iam_endpoint', config.iamEndpoint);
   if (config.stsRegion !== '' && !isRegion(config.stsRegion))
     throw fieldError('sts_region', 'must be a region such as eu-central-1');
-  return { facts: [{ type: 'clientConfigWritten', ...config }], reply: {} };
+  const warnings = ['endpoint has no effect, because Lockstep never calls EC2; set iam_endpoint and sts_endpoint'];
+  return { facts: [{ type: 'clientConfigWritten', ...config }], reply: fields.endpoint ? { warnings } : {} };
 }
 
 function validateEndpoint(field: string, endpoint: string): void {
@@ -80,7 +83,7 @@ export function readClientConfig(call: Call): Decision<AwsFact> {
   const config = getClientConfig(call.state);
   const data = {
     access_key: config.accessKey,
-    endpoint: '',
+    endpoint: config.ec2Endpoint,
     sts_endpoint: config.stsEndpoint,
     sts_region: config.stsRegion,
     use_sts_region_from_client: config.usesClientRegion,

@@ -67,6 +67,14 @@ async function openMount(config: object = {}, options: Partial<TryEngineOptions>
   return { mount, sent, standIn, bind, logIn: (parts?: RequestParts) => mount.logIn('login', buildLogin(parts)) };
 }
 
+test('stores the EC2 endpoint as Vault does, and warns that it has no effect', async () => {
+  const mount = tryEngine(aws, { random: randomBytes });
+  const config = { endpoint: 'http://127.0.0.1:1' };
+  expect((await mount.request('write', 'config/client', config)).warnings?.join()).toContain('endpoint has no effect');
+  expect((await mount.request('write', 'config/client', {})).warnings).toBeUndefined();
+  expect((await mount.request('read', 'config/client')).data).toMatchObject(config);
+});
+
 describe('the signed request', () => {
   test.each<[string, RequestParts, string]>([
     [

@@ -17,6 +17,8 @@ export interface AwsClientConfig {
   readonly allowedHeaders: readonly string[];
   /** Maximum number of attempts of each AWS API call. 0 selects the default. */
   readonly attemptsMax: number;
+  /** Stored only so that clients read back the value that they wrote. Since fact version 6. */
+  readonly ec2Endpoint: string;
 }
 export const awsClientConfigCodec: wire.MessageCodec<AwsClientConfig> = wire.message({
   accessKey: wire.text(1),
@@ -28,6 +30,7 @@ export const awsClientConfigCodec: wire.MessageCodec<AwsClientConfig> = wire.mes
   serverId: wire.text(7),
   allowedHeaders: wire.repeatedText(8),
   attemptsMax: wire.uint(9),
+  ec2Endpoint: wire.text(10),
 });
 
 export interface ClientConfigDeleted {

@@ -6,7 +6,7 @@ export const runScenario: RecordingScenario = async (send) => {
     send({ operation: 'write', path, data });
   const client = { sts_endpoint: 'http://127.0.0.1:1', iam_endpoint: 'http://127.0.0.1:1' };
   await write('sys/auth/aws', { type: 'aws' });
-  await write('auth/aws/config/client', client);
+  await write('auth/aws/config/client', { ...client, endpoint: 'http://127.0.0.1:1' });
   await send({ operation: 'delete', path: 'auth/aws/config/client' });
   await write('auth/aws/config/client', { ...client, access_key: 'recorded', secret_key: 'recorded' });
   await write('auth/aws/config/identity', { iam_alias: 'unique_id' });

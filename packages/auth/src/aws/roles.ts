@@ -1,6 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldValues, listField, textField } from '@lockstep/contract/fields';
+import { booleanField, type FieldValues, listField, textField, refuseNull } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { parseStoredTokenSettings, tokenSettingFields, updateTokenSettings } from '@lockstep/contract/token-settings';
 import { generateUuid } from '@lockstep/contract/uuid';
@@ -37,12 +37,16 @@ export const roleFields = {
     description: 'Bind to the unique IDs of the principals, so that a recreated one is not admitted; defaults to true',
     creationDefault: { value: true },
   }),
-  imported_role_id: textField({ description: 'The role_id of a role from another server; requires sudo', max: 128 }),
-  imported_principal_ids: listField({
-    description: 'The bound_iam_principal_id of a role from another server, instead of a lookup; requires sudo',
-    max: principalsPerRoleMax,
-    elementMax: 128,
-  }),
+  imported_role_id: refuseNull(
+    textField({ description: 'The role_id of a role from another server; requires sudo', max: 128 }),
+  ),
+  imported_principal_ids: refuseNull(
+    listField({
+      description: 'The bound_iam_principal_id of a role from another server, instead of a lookup; requires sudo',
+      max: principalsPerRoleMax,
+      elementMax: 128,
+    }),
+  ),
 };
 type RoleRequest = FieldValues<typeof roleFields>;
 

@@ -2,7 +2,7 @@
 import { type Call, defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
-import { ignoreVaultFields } from '@lockstep/contract/vault-fields';
+import { ignoreVaultFields, notImplemented, rejectVaultFields } from '@lockstep/contract/vault-fields';
 import { aliasRoutes } from './alias-routes.ts';
 import { applyIdentityFact } from './apply.ts';
 import { entityRoutes } from './entity-routes.ts';
@@ -60,6 +60,11 @@ export const identity: Engine = defineEngine<IdentityFact>({
     // Ignore identifying fields in the body, which clients send when they write back an object that they read. Only the
     // path may select the record, because policies check only the path.
     ignoreVaultFields('(entity|group)/name/*', 'id'),
+    rejectVaultFields(
+      'identity/(entity|group|alias|entity-alias)(/(id|name)/*)?',
+      'external_id issuer scim_client_id',
+      notImplemented,
+    ),
   ],
   routes: [
     ...entityRoutes,

@@ -1,7 +1,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { requireNodeEnvironment } from '@lockstep/contract/node-environment';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldValues, listField, textField } from '@lockstep/contract/fields';
+import { booleanField, type FieldValues, listField, textField, refuseNull } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser } from '@lockstep/contract/state';
 import { caBundleLengthMax, checkTlsCertificates } from '@lockstep/x509/untrusted-key';
@@ -54,11 +54,13 @@ export const configFields = {
   disable_local_ca_jwt: booleanField({ description: "Do not use the pod's CA certificate and token", default: false }),
   issuer: textField({ description: 'Required token issuer, if issuer validation is enabled', default: '' }),
   disable_iss_validation: booleanField({ description: 'Skip issuer validation', default: true }),
-  verify_locally: booleanField({
-    description:
-      "Verify tokens with pem_keys or the API server's JWKS instead of TokenReview. This is faster, but tokens of deleted accounts or pods stay valid until they expire",
-    default: false,
-  }),
+  verify_locally: refuseNull(
+    booleanField({
+      description:
+        "Verify tokens with pem_keys or the API server's JWKS instead of TokenReview. This is faster, but tokens of deleted accounts or pods stay valid until they expire",
+      default: false,
+    }),
+  ),
   use_annotations_as_alias_metadata: booleanField({
     description: "Copy the service account's vault.hashicorp.com/alias-metadata-KEY annotations to its alias metadata",
     default: false,

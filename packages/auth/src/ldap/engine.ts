@@ -23,7 +23,7 @@ export const ldap: Engine = defineEngine<LdapFact>({
     aliasMetadataRule,
     rejectVaultFields(
       'config',
-      'enable_samaccountname_login rotation_period rotation_schedule rotation_window',
+      'enable_samaccountname_login rotation_period rotation_policy rotation_schedule rotation_window',
       notImplemented,
     ),
     rejectVaultFields('config', 'schema', notImplemented, 'openldap'),

@@ -1,4 +1,12 @@
-import { booleanField, durationField, integerField, listField, mapField, textField } from '@lockstep/contract/fields';
+import {
+  booleanField,
+  durationField,
+  integerField,
+  listField,
+  mapField,
+  textField,
+  refuseNull,
+} from '@lockstep/contract/fields';
 import { aliasField } from '@lockstep/contract/canonical';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { displayNameLengthMax, tokenUsesMax } from './limits.ts';
@@ -36,8 +44,10 @@ export const createTokenFields = {
     default: '',
     max: displayNameLengthMax,
   }),
-  bound_cidrs: listField({
-    description: 'CIDR blocks from which the token may be used; an empty list allows all',
-    default: [],
-  }),
+  bound_cidrs: refuseNull(
+    listField({
+      description: 'CIDR blocks from which the token may be used; an empty list allows all',
+      default: [],
+    }),
+  ),
 };

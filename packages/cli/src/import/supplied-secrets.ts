@@ -23,7 +23,9 @@ export function readImportSecretsFile(
   );
 
   function resolveValue(name: string, value: Json | undefined): Json {
-    if (!isObject(value)) return value ?? null;
+    // The server would read `null` as an empty value, and erase the stored secret.
+    if (value === undefined || value === null) throw createLocalError(`${file}: ${name} has no value`);
+    if (!isObject(value)) return value;
     const { env, file: source } = value;
     if (typeof source === 'string') return readText(source).replace(/\n$/, '');
     const found = typeof env === 'string' ? environment[env] : undefined;

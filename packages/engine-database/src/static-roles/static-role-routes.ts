@@ -1,6 +1,6 @@
 import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldValues, textField } from '@lockstep/contract/fields';
+import { booleanField, type FieldValues, textField, refuseNull } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { Secret } from '@lockstep/contract/secret';
@@ -45,9 +45,11 @@ export const staticRoleFields = {
   name: nameField,
   db_name: textField({ description: 'Name of the database connection', max: connectionOrRoleNameLengthMax }),
   username: textField({ description: 'Name of an existing database account; cannot be changed later' }),
-  second_username: textField({
-    description: 'Second account; rotations alternate between the two, so each password survives one rotation',
-  }),
+  second_username: refuseNull(
+    textField({
+      description: 'Second account; rotations alternate between the two, so each password survives one rotation',
+    }),
+  ),
   ...rotationPlanFields,
   rotation_statements: createStatementsField('Custom statements that rotate the password'),
   skip_import_rotation: booleanField({

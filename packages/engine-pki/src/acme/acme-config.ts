@@ -1,7 +1,14 @@
 // Handlers for `config/acme` and for external account binding (EAB) keys.
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, durationField, listField, textField, type FieldValues } from '@lockstep/contract/fields';
+import {
+  booleanField,
+  durationField,
+  listField,
+  textField,
+  type FieldValues,
+  refuseNull,
+} from '@lockstep/contract/fields';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { type JsonObject, nullIfEmpty } from '@lockstep/contract/json';
 import type { ReadableState } from '@lockstep/contract/state';
@@ -52,10 +59,12 @@ export const acmeConfigFields = {
       'whether an external account binding is optional, required for new accounts, or required for all accounts',
     creationDefault: { value: defaultConfig.eabPolicy },
   }),
-  challenge_networks: listField({
-    description:
-      'networks that challenge validation may connect to; empty allows all but loopback and link-local addresses',
-  }),
+  challenge_networks: refuseNull(
+    listField({
+      description:
+        'networks that challenge validation may connect to; empty allows all but loopback and link-local addresses',
+    }),
+  ),
   challenge_permitted_ip_ranges: listField({
     description:
       "Vault's form of challenge_networks, which also takes single addresses; if both are set, both must allow an address",

@@ -109,13 +109,16 @@ export function computeRootValidity(
   return checkValidityOrder({ notBeforeMs, decidedMs: call.now, ...computeNotAfter(call, limits, { ttl, notAfter }) });
 }
 
-/** Computes an intermediate CA's validity. As in Vault it may outlive its issuer, which produces a warning. */
+/** Computes an intermediate CA's validity. As in Vault it may outlive its issuer by default, with a warning. */
 export function computeIntermediateValidity(
   call: ValidityContext,
   issuer: ParsedIssuer,
-  values: ValidityParams & { readonly not_before_duration: number },
+  values: ValidityParams & { readonly not_before_duration: number; readonly enforce_leaf_not_after_behavior: boolean },
 ): Validity {
-  const validity = computeRootValidity(call, values);
+  const requested = computeRootValidity(call, values);
+  const behavior = values.enforce_leaf_not_after_behavior ? issuer.record.leafNotAfterBehavior : 'permit';
+  const end = applyIssuerExpiry(requested.notAfterMs, issuer, behavior);
+  const validity = checkValidityOrder({ ...requested, ...end, warnings: [...requested.warnings, ...end.warnings] });
   const issuerEndMs = issuer.certificate.notAfterMs;
   if (validity.notAfterMs <= issuerEndMs) return validity;
   const warning = `the certificate outlives its issuer, which expires at ${formatIsoTime(issuerEndMs)}`;

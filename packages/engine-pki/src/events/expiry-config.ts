@@ -1,17 +1,17 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
-import { durationField, listField, type FieldValues } from '@lockstep/contract/fields';
+import { durationField, listField, type FieldValues, refuseNulls } from '@lockstep/contract/fields';
 import type { PkiFact } from '../facts.generated.ts';
 import { rolesPerExpiryEventFilterMax, resourceNameLengthMax } from '../limits.ts';
 import { readExpiryScanState } from './expiry-record.ts';
 
 type Values = FieldValues<typeof expiryEventConfigFields>;
 
-export const expiryEventConfigFields = {
+export const expiryEventConfigFields = refuseNulls({
   certificate_notice: durationField({ description: 'report a certificate this long before it expires; 0 is off' }),
   issuer_notice: durationField({ description: 'report an issuer daily from this long before it expires; 0 is off' }),
   roles: listField({ description: 'report only certificates of these roles; empty for all' }),
-};
+});
 
 export function readExpiryEventConfig({ state }: Call): Decision<PkiFact> {
   const { certificateNoticeSeconds, issuerNoticeSeconds, roles } = readExpiryScanState(state);

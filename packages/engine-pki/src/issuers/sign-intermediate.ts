@@ -56,6 +56,10 @@ export const signIntermediateFields = {
     description:
       'use the subject, SANs and extensions of the CSR; constraints and usages in the request take precedence',
   }),
+  enforce_leaf_not_after_behavior: booleanField({
+    default: false,
+    description: "apply the issuer's leaf_not_after_behavior if the certificate would outlive the issuer",
+  }),
   skid: textField({
     default: '',
     max: 128,

@@ -22,7 +22,7 @@ export const storedOnlyTidyFields = {
   tidy_move_legacy_ca_bundle: tidyFields.tidy_move_legacy_ca_bundle,
   tidy_revocation_queue: booleanField({ description: 'ignored: there is no revocation queue' }),
   tidy_cross_cluster_revoked_certs: booleanField({ description: 'ignored: there are no cross-cluster revocations' }),
-  maintain_stored_certificate_counts: booleanField({ description: 'ignored: counts are always maintained' }),
+  maintain_stored_certificate_counts: booleanField({ description: 'ignored: tidy-status has no counts' }),
   publish_stored_certificate_count_metrics: booleanField({
     description: 'ignored: count metrics are always published',
   }),
@@ -50,6 +50,15 @@ export function mergeStoredOnlySettings(
   if (after.startupBackoffSecondsMax < after.startupBackoffSecondsMin)
     throw fieldError('max_startup_backoff_duration', 'must be greater or equal to min_startup_backoff_duration');
   return after;
+}
+
+/** Returns a warning for each setting that the request gives a value other than its default. */
+export function getStoredOnlyWarnings(values: FieldValues<typeof storedOnlyTidyFields>): readonly string[] {
+  const given = new Map(Object.entries(values));
+  const initial = formatStoredOnlySettings();
+  return Object.entries(storedOnlyTidyFields)
+    .filter(([name]) => (given.get(name) ?? initial[name]) !== initial[name])
+    .map(([name, { description }]) => `${name} is stored, but ${description}`);
 }
 
 export function formatStoredOnlySettings(settings: StoredOnlyTidySettings = defaults): JsonObject {

@@ -1,6 +1,7 @@
 // Tidy deletes expired records on the leader, one page at a time. Its progress is replicated, so a new leader resumes
 // it.
 import type { Call, Decision } from '@lockstep/contract/engine';
+import { buildReplyWithWarnings } from '../issuers/ca-certificate.ts';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -17,7 +18,12 @@ import {
   type TidyOptions,
 } from '../facts.generated.ts';
 import { deleteExpiredIssuers, scanExpiredRecords } from './expired.ts';
-import { formatStoredOnlySettings, mergeStoredOnlySettings, storedOnlyTidyFields } from './stored-only-settings.ts';
+import {
+  formatStoredOnlySettings,
+  mergeStoredOnlySettings,
+  storedOnlyTidyFields,
+  getStoredOnlyWarnings,
+} from './stored-only-settings.ts';
 import {
   isAnyTidyOperationEnabled,
   missingTidyOperationHint,
@@ -170,7 +176,8 @@ export function writeAutoTidy(call: Call, values: AutoTidyParams): Decision<PkiF
       'invalid-input',
       `Auto-tidy enabled but no tidy operations were requested. ${missingTidyOperationHint}`,
     );
-  return { facts: [{ type: 'autoTidyConfigured', settings }], reply: { data: formatAutoTidy(settings) } };
+  const reply = buildReplyWithWarnings(formatAutoTidy(settings), getStoredOnlyWarnings(values));
+  return { facts: [{ type: 'autoTidyConfigured', settings }], reply };
 }
 
 function formatAutoTidy({ isEnabled, intervalSeconds, options: work, storedOnly }: AutoTidy): JsonObject {

@@ -1,6 +1,13 @@
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, durationField, type FieldValues, integerField, textField } from '@lockstep/contract/fields';
+import {
+  booleanField,
+  durationField,
+  type FieldValues,
+  integerField,
+  textField,
+  refuseNull,
+} from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import { renderQrCodePng } from '@lockstep/otp/barcode';
 import { decodeBase32 } from '@lockstep/otp/base32';
@@ -28,7 +35,7 @@ const importFields = {
   period: durationField({ description: "Validity period of each code; defaults to the method's" }),
   skew: integerField({ description: "Allowed clock skew in periods; defaults to the method's", max: 1 }),
   replace: booleanField({ description: 'Replace another secret of the entity', default: true }),
-  dry_run: booleanField({ description: 'Validate and compare, but change nothing', default: false }),
+  dry_run: refuseNull(booleanField({ description: 'Validate and compare, but change nothing', default: false })),
 };
 
 /** An entity's enrollment in a method. */

@@ -42,7 +42,10 @@ export function capabilityRoutes(host: Authorizer): Engine {
   return defineEngine<never>({
     kind: 'capabilities',
     description: 'token capabilities',
-    vaultFields: [rejectVaultFields('specs/openapi', 'context', notImplemented)],
+    vaultFields: [
+      rejectVaultFields('specs/openapi', 'context', notImplemented),
+      rejectVaultFields('capabilities(-self|-accessor)?', 'namespace', 'use the X-Vault-Namespace header'),
+    ],
     facts: { encode: () => Buffer.alloc(0), decode: neverRecorded },
     routes: [
       ...allowInNamespaces([

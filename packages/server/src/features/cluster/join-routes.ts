@@ -1,6 +1,13 @@
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type Route, createRouteFactory } from '@lockstep/contract/engine';
-import { booleanField, durationField, type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
+import {
+  booleanField,
+  durationField,
+  type FieldSpec,
+  integerField,
+  textField,
+  refuseNulls,
+} from '@lockstep/contract/fields';
 import { readInvite } from '@lockstep/engine-system/cluster-state';
 import type { ClusterCa, SystemFact } from '@lockstep/engine-system/facts.generated';
 import { admitNode, type AdmitNodeDependencies } from './admit-node.ts';
@@ -44,7 +51,7 @@ function inviteRoutes(options: JoinRouteDependencies): readonly Route<SystemFact
       path: 'cluster/invite',
       summary: 'Create a single-use join token, which is returned only once',
       needsSudo: true,
-      fields: {
+      fields: refuseNulls({
         ttl: durationField({
           description: 'Lifetime of the invitation (at most one week)',
           default: defaultInviteTtlSeconds,
@@ -55,7 +62,7 @@ function inviteRoutes(options: JoinRouteDependencies): readonly Route<SystemFact
           description: 'Report the effect on the quorum without making changes',
           default: false,
         }),
-      },
+      }),
       handle: async (call, fields) => {
         if (fields.ttl < 1 || fields.ttl > inviteTtlSecondsMax)
           throw fieldError('ttl', `must be from 1 to ${inviteTtlSecondsMax} seconds`);

@@ -2,7 +2,7 @@
 import { aliasField } from '@lockstep/contract/canonical';
 import { defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, integerField, textField } from '@lockstep/contract/fields';
+import { booleanField, integerField, textField, refuseNull, refuseNulls } from '@lockstep/contract/fields';
 import type { NodeId } from '@lockstep/contract/ids';
 import { getDefaultMembershipChangeRules } from '@lockstep/core/members/plan-change';
 import type { Consensus } from '@lockstep/core/port';
@@ -31,12 +31,16 @@ export interface MemberRouteDependencies extends Omit<JoinRouteDependencies, 'ru
   readonly state: () => ReadableState;
 }
 
-const dryRun = booleanField({ description: 'Report the effect on the quorum without making changes', default: false });
+const dryRun = refuseNull(
+  booleanField({ description: 'Report the effect on the quorum without making changes', default: false }),
+);
 const changeFields = {
-  if_membership_index: integerField({
-    description: 'Apply the change only if the current membership_index equals this value',
-    min: 1,
-  }),
+  if_membership_index: refuseNull(
+    integerField({
+      description: 'Apply the change only if the current membership_index equals this value',
+      min: 1,
+    }),
+  ),
   dry_run: dryRun,
 };
 const node = textField({ description: 'Id or name of the member', required: true, max: 64 });
@@ -115,7 +119,7 @@ function clusterRoutes(options: MemberRouteDependencies): readonly Route<SystemF
       restrictedBy: ['step-down'],
       summary: 'Transfer leadership to the given voter, or to the most up-to-date one',
       needsSudo: true,
-      fields: { node: textField({ description: 'Id or name of the voter', max: 64 }), dry_run: dryRun },
+      fields: { node: refuseNull(textField({ description: 'Id or name of the voter', max: 64 })), dry_run: dryRun },
       handle: async (_call, fields) => await transferLeadership(buildChangeDependencies(options), fields),
     }),
     route({
@@ -152,9 +156,9 @@ function upgradeRoutes({ consensus }: MemberRouteDependencies): readonly Route<S
       path: 'cluster/upgrade',
       summary: 'Finish an upgrade, which enables new features and prevents a downgrade',
       needsSudo: true,
-      fields: {
+      fields: refuseNulls({
         dry_run: booleanField({ description: 'Report the upgrade status without making changes', default: false }),
-      },
+      }),
       handle: (call, fields) => finishUpgrade(call, consensus.status(), fields.dry_run),
     }),
   ];

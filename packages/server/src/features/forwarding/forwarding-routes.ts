@@ -7,7 +7,7 @@ import {
   createRouteFactory,
 } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, durationField, textField } from '@lockstep/contract/fields';
+import { booleanField, durationField, textField, refuseNulls } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ReadableState } from '@lockstep/contract/state';
 import {
@@ -87,7 +87,7 @@ function configureRoute(host: Pick<StateReader, 'areExternalCallsAllowed'>): Rou
     path: 'forwarding',
     summary: 'Configure and verify the Vault to migrate from',
     needsSudo: true,
-    fields: {
+    fields: refuseNulls({
       address: textField({
         description: 'Address of the source Vault, such as https://vault.example.com:8200',
         required: true,
@@ -109,7 +109,7 @@ function configureRoute(host: Pick<StateReader, 'areExternalCallsAllowed'>): Rou
         default: defaultForwardingTimeoutSeconds,
       }),
       honour_tokens: booleanField({ description: 'Accept tokens issued by the source Vault', default: true }),
-    },
+    }),
     handle: async (call, fields) => {
       if (!host.areExternalCallsAllowed()) throw createExternalCallsPausedError();
       const vault = {
@@ -134,14 +134,14 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
       path: 'forwarding/mounts/:path*',
       summary: 'Forward a mount to the source Vault, even if a local mount has the same path',
       needsSudo: true,
-      fields: {
+      fields: refuseNulls({
         path: mountPathField,
         hold: booleanField({ description: 'Hold writes while the mount is migrated', default: false }),
         hold_for: durationField({
           description: 'Maximum duration of the hold, after which writes are forwarded again',
           default: migrationWritePauseSecondsDefault,
         }),
-      },
+      }),
       handle: (call, fields) => {
         requireConfigured(call);
         const mount = parseMountPath(fields.path);
@@ -162,13 +162,13 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
       path: 'forwarding/mounts/:path*',
       summary: 'Stop forwarding a mount and serve it locally',
       needsSudo: true,
-      fields: {
+      fields: refuseNulls({
         path: mountPathField,
         held_until: textField({
           description: 'Value returned for `hold`; the request fails if that hold has ended',
         }),
         cursor: textField({ description: 'Journal cursor; the request fails if a write was forwarded after it' }),
-      },
+      }),
       handle: ({ state }, fields) => {
         const mount = parseMountPath(fields.path);
         if (fields.held_until !== undefined) requireHeld(state, mount, fields.held_until);

@@ -1,6 +1,6 @@
 import { type Call, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
-import { booleanField, textField } from '@lockstep/contract/fields';
+import { booleanField, textField, refuseNulls } from '@lockstep/contract/fields';
 import { getMountNamespace } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
@@ -87,7 +87,7 @@ function resumeRoute(host: LogWriter): Route<LeaseFact> {
     path: 'leases/resume',
     summary: 'Resume changes to external systems after a restore or recovery, or preview the revocations with dry_run',
     needsSudo: true,
-    fields: { dry_run: booleanField({ description: 'Only show what would happen', default: false }) },
+    fields: refuseNulls({ dry_run: booleanField({ description: 'Only show what would happen', default: false }) }),
     handle: async (call, fields) => {
       const due = await listDueJobs(host.state(internalMountId), {
         nowMs: call.now,

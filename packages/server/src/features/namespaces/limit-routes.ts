@@ -5,10 +5,10 @@ import { requireFactVersion } from '@lockstep/contract/fact-version';
 import {
   type FieldSpec,
   type FieldValues,
-  ignoreEmpty,
   integerField,
   listField,
   textField,
+  refuseNulls,
 } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { resolveAccess } from '@lockstep/engine-system/namespaces/access';
@@ -30,18 +30,17 @@ import { getCallScope, type Scope } from '../../request/scope.ts';
 
 const route = createRouteFactory<NamespaceFact>();
 
-/** `null` keeps the limit, because 0 would lift it and Vault has no such route to follow. */
 const limitField = (subject: string): FieldSpec<number | undefined> =>
-  ignoreEmpty(integerField({ description: `Maximum ${subject}; 0 is unlimited`, min: 0 }));
+  integerField({ description: `Maximum ${subject}; 0 is unlimited`, min: 0 });
 
-const quotaFields = {
+const quotaFields = refuseNulls({
   max_requests_per_second: limitField('requests per second on each node'),
   max_leases: limitField('number of leases'),
   max_tokens: limitField('number of stored tokens'),
   max_mounts: limitField('number of secrets engines and auth methods'),
   max_namespaces: limitField('number of descendant namespaces'),
   max_storage_bytes: limitField('size of the stored keys and values'),
-};
+});
 
 /** Returns the routes with which a namespace sets the quotas of its descendants, and reads its own. */
 export function quotaRoutes(host: Pick<StateReader, 'state'>): readonly Route<NamespaceFact>[] {
@@ -160,11 +159,11 @@ function formatLimits(quota: NamespaceQuota): JsonObject {
 const accessList = (description: string): FieldSpec<readonly string[] | undefined> =>
   listField({ description, max: accessListLengthMax });
 
-const accessFields = {
+const accessFields = refuseNulls({
   allowed_addresses: accessList('IP addresses or CIDR blocks, with optional ports, that the namespace may connect to'),
   denied_addresses: accessList('Exceptions to allowed_addresses, in the same format'),
   plugins: accessList('Names of the external plugins that the namespace may run'),
-};
+});
 
 /** Returns the root-only routes that set the addresses and plugins that namespaces may use. */
 export function accessRoutes(host: Pick<StateReader, 'state'>): readonly Route<NamespaceFact>[] {

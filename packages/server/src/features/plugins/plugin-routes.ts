@@ -1,5 +1,6 @@
 // Only database plugins can be registered. Secrets engines and auth methods are built in.
 import { basename } from 'node:path';
+import { rejectVaultFields } from '@lockstep/contract/vault-fields';
 import {
   type Call,
   type Decision,
@@ -44,6 +45,13 @@ export function pluginRoutes(plugins: PluginCatalog): Engine {
     kind: 'plugins',
     description: 'database plugin catalog',
     facts: systemFacts,
+    vaultFields: [
+      rejectVaultFields(
+        'catalog/.+',
+        'download oci_image runtime',
+        'plugins are local files, and run without a container',
+      ),
+    ],
     routes: [...readRoutes(plugins), ...writeRoutes(plugins)],
     apply: () => {
       throw new Error('invariant broken: facts of plugins are applied by the system’s mount');

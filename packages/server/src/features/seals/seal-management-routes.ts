@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldValues, integerField, textField } from '@lockstep/contract/fields';
+import { type FieldValues, integerField, textField, refuseNulls } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Secret } from '@lockstep/contract/secret';
 import { generateSymmetricKey } from '@lockstep/seal/keyring';
@@ -19,11 +19,11 @@ import type { SealManagementDependencies } from './seal-context.ts';
 const route = createNodeRouteFactory<SealManagementDependencies>();
 
 const nameField = textField({ description: 'Name of the seal', required: true });
-const addFields = {
+const addFields = refuseNulls({
   name: nameField,
   secret_shares: integerField({ description: 'Number of shares to generate', min: 1, max: 255, default: 5 }),
   secret_threshold: integerField({ description: 'Shares needed to unseal', min: 1, max: 255, default: 3 }),
-};
+});
 
 /** The routes of `sys/seals`. */
 // biome-ignore format: a table, one row for each route

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, parseFields, textField } from '@lockstep/contract/fields';
+import { booleanField, parseFields, textField, refuseNulls } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { encodePem } from '@lockstep/x509/pem';
 import type { DynamicMemberListenerConfig, DynamicMembershipConfig } from '../config.ts';
@@ -135,10 +135,10 @@ function buildStatusFields(): JsonObject {
   return { initialized: false, sealed: true, version: vaultApiVersion, build_version: version };
 }
 
-const joinFields = {
+const joinFields = refuseNulls({
   token: textField({ description: 'A join token', required: true, max: 16_384 }),
   dry_run: booleanField({ description: 'Only check whether the members in the token are reachable', default: false }),
-};
+});
 
 async function join(waiting: WaitingNode, { data, requestId }: ApiRequest): Promise<ApiResponse> {
   const vaultOnlyFields = ['leader_api_addr', 'leader_ca_cert', 'auto_join', 'retry'].filter(

@@ -1,6 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { assert, fieldError, LockstepError } from '@lockstep/contract/errors';
-import { durationField, integerField, textField, type FieldValues } from '@lockstep/contract/fields';
+import { durationField, integerField, textField, type FieldValues, refuseNulls } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import { caBundleLengthMax, checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import type { TokenVerifier } from '../../../request/host-interfaces.ts';
@@ -23,7 +23,7 @@ const defaults = {
   attemptsMax: limits.webhookDeliveryAttemptsDefault,
 };
 
-export const webhookFields = {
+export const webhookFields = refuseNulls({
   name: textField({ description: 'The name of the webhook', required: true, max: limits.webhookNameLengthMax }),
   url: textField({ description: 'Webhook URL: HTTPS, or HTTP to a loopback address' }),
   secret: textField({ description: 'The signing key: whsec_ and 24 to 64 bytes in base64. Never returned' }),
@@ -48,7 +48,7 @@ export const webhookFields = {
     max: limits.webhookDeliveryAttemptsMax,
     creationDefault: { value: defaults.attemptsMax },
   }),
-};
+});
 
 /** Creates or changes a webhook. Omitted fields keep their values. */
 export function writeWebhook(host: TokenVerifier, call: Call, values: Values): Decision<WebhookFact> {
