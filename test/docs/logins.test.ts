@@ -112,7 +112,7 @@ test('docs/auth/approle.md', { timeout: timeoutMs }, async () => {
 test('docs/auth/tokens.md', { timeout: timeoutMs }, async () => {
   const printed = await run('auth/tokens.md');
   expect(printed).toMatch(/^display_name +token-nightly$/m);
-  expect(printed).toMatch(/^creation_path +auth\/token\/create$/m);
+  expect(printed).toMatch(/^creation_path +auth\/token\/create-orphan$/m);
   expect(printed).toMatch(/^seen +yesterday$/m);
 });
 

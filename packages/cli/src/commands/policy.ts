@@ -64,7 +64,7 @@ export function buildPolicyCommand(connect: SessionFactory, test: Command): Comm
   return command('policy', 'manage access policies', [
     'lockstep policy write web web.hcl',
     'lockstep policy test web.test.hcl',
-    'lockstep token create -policy=web',
+    'lockstep token create -orphan -policy=web',
   ])
     .addCommand(write)
     .addCommand(read)

@@ -1,9 +1,12 @@
 import type { Json } from '@lockstep/client/client';
 import type { Command } from 'commander';
+import { createApiClient } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { createLocalError } from '../failure.ts';
 import { formatJson, printResponse } from '../output.ts';
 import { parseKeyValueOptions, collectRepeatedOption, parseWholeNumber } from '../option-values.ts';
+import { resolveClientSettings } from '../settings.ts';
+import { findInheritanceWarning } from './token-inheritance.ts';
 
 interface CreateOptions {
   readonly policy?: readonly string[];
@@ -32,7 +35,7 @@ interface TokenSelectorOptions {
 /** Builds the `lockstep token` command, which creates, inspects, renews and revokes tokens. */
 export function buildTokenCommand(connect: SessionFactory): Command {
   return command('token', 'manage tokens', [
-    'lockstep token create -policy=web -ttl=8h',
+    'lockstep token create -orphan -policy=web -ttl=8h',
     'lockstep token lookup',
     'lockstep token revoke -accessor hvs.acc…',
   ])
@@ -45,8 +48,8 @@ export function buildTokenCommand(connect: SessionFactory): Command {
 
 function create(connect: SessionFactory): Command {
   return command('create', 'issue a token', [
-    'lockstep token create -policy=web -policy=metrics -ttl=8h',
-    'lockstep token create -field=token -policy=web',
+    'lockstep token create -orphan -policy=web -policy=metrics -ttl=8h',
+    'lockstep token create -orphan -policy=web -field=token',
   ])
     .option('--policy <name>', 'can be repeated', collectRepeatedOption)
     .option('--ttl <duration>', "the token's time to live")
@@ -57,7 +60,7 @@ function create(connect: SessionFactory): Command {
     .option('--metadata <key=value>', 'can be repeated', collectRepeatedOption)
     .option('--renewable <true|false>')
     .option('--type <service|batch>')
-    .option('--orphan', 'create a token with no parent, which can outlive yours')
+    .option('--orphan', "create a token with no parent: it can outlive yours, and does not get your entity's policies")
     .option('--no-default-policy', 'without the policy "default"')
     .option('--role <name>', 'create the token with this token role')
     .option('--entity-alias <name>', 'the entity alias to associate with the token; requires a token role')
@@ -70,6 +73,14 @@ function create(connect: SessionFactory): Command {
         options.orphan === true && roleSuffix === '' ? 'auth/token/create-orphan' : `auth/token/create${roleSuffix}`;
       const response = await api.call('write', path, createFields(options));
       printResponse(terminal, response, { format, field: options.field, done: '' });
+      // Without these options, the user has asked for a copy of their own access, or has chosen the entity.
+      if ((options.policy ?? options.role) === undefined || options.entityAlias !== undefined) return;
+      const unwrapped = createApiClient({
+        ...resolveClientSettings(self.optsWithGlobals(), terminal),
+        wrapTtl: undefined,
+      });
+      const warning = await findInheritanceWarning(unwrapped, response, options);
+      if (warning !== undefined) terminal.printError(warning);
     });
 }
 
