@@ -57,12 +57,14 @@ export class Machine {
   start(): void {
     assert(this.#child === undefined, `${this.name} is already running`);
     const unit = readFileSync(join(this.installation, 'deploy/systemd/lockstep.service'), 'utf8');
-    const clusterFile = '/etc/lockstep/cluster.yaml';
-    const command = /^ExecStart=(.*)$/m.exec(unit)?.[1] ?? assert.fail('the unit has no ExecStart');
-    const options = existsSync(this.localize(clusterFile)) ? ['-f', clusterFile] : [];
-    const [program = '', ...args] = [...command.split(' '), ...options].map((word) => this.localize(word));
+    const script = /^ExecStart=\/bin\/sh -c '(.*)'$/m.exec(unit)?.[1] ?? assert.fail('the unit has no ExecStart');
+    // The simulated machines share one host name.
+    const env = { ...this.#env, LOCKSTEP_SERVER_OPTIONS: `--node ${this.name}` };
     const journal = openSync(join(this.folder, 'journal'), 'a');
-    const child = spawn(program, args, { env: this.#env, stdio: ['ignore', journal, journal] });
+    const child = spawn('/bin/sh', ['-c', this.localize(script.replaceAll('$$', () => '$'))], {
+      env,
+      stdio: ['ignore', journal, journal],
+    });
     closeSync(journal);
     this.#child = child;
     this.#unregister = registerExitCleanup(() => child.kill('SIGKILL'));

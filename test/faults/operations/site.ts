@@ -110,7 +110,7 @@ export async function issueCertificate(
 }
 
 /**
- * Writes each machine's certificate, cluster file and node configuration, as in docs/operations/cluster-file.md.
+ * Writes each machine's certificate and cluster file, as in docs/operations/cluster-file.md.
  *
  * @param resources - The sections of the cluster file other than `cluster`.
  */
@@ -127,8 +127,6 @@ export async function configureCluster(
     writeConfigFile(machine, 'cluster-secret', secret);
     writeConfigFile(machine, 'kubernetes-ca.pem', readFileSync(site.caFile, 'utf8'));
     writeConfigFile(machine, 'cluster.yaml', `cluster: ${cluster}\n${resources}`);
-    const print = `lockstep server -f /etc/lockstep/cluster.yaml --node ${machine.name} --print-config`;
-    await site.run(machine, `${print} > /etc/lockstep/node.json`);
   }
 }
 
