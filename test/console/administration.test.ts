@@ -302,14 +302,14 @@ describe('pages', () => {
     await row(/^Attention.*auth\/people\/ada from 127\.0\.0\.1/);
     await row(/^OK.*1 of 1 node healthy/);
     await row(/^OK.*No lease is stuck/);
-    await row(/^AttentionLast snapshotNone in the audit log/);
+    await row(/^AttentionLast snapshotNone from the current nodes/);
     await fetch(`${node.files.http}/v1/sys/storage/raft/snapshot`, {
       headers: { 'X-Vault-Token': node.rootToken },
     }).then((response) => response.bytes());
     await follow(page, 'Tools');
     await page.getByRole('heading', { level: 1, name: 'Tools' }).waitFor();
     await follow(page, 'Home');
-    await row(/^OKLast snapshotSaved .* ago by root/);
+    await row(/^OKLast snapshotSaved .* ago/);
   });
 
   browserTest('list leases for the documented administrator policy', async (page) => {

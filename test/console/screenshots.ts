@@ -23,7 +23,7 @@ const click = (page: Page, name: string): Promise<void> => page.getByRole('butto
 const expand = (page: Page, text: string): Promise<void> => page.locator('summary', { hasText: text }).click();
 
 const documentedShots: readonly Shot[] = [
-  { name: 'home', hash: '#/home', ready: 'None in the' },
+  { name: 'home', hash: '#/home', ready: 'None from the' },
   { name: 'find', hash: '#/find?q=shop', ready: 'found among' },
   { name: 'secret', hash: '#/secrets/secret/web/session-key', ready: 'Versions' },
   { name: 'certificates', hash: '#/certificates/pki', ready: 'node-1.example.com' },

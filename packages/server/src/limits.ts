@@ -267,6 +267,8 @@ export const auditSearchTimeoutMs = 20_000;
  * report its own timeout.
  */
 export const memberAuditSearchTimeoutMs = 22_000;
+/** Timeout for another node's diagnostic data. It is shorter than the 10 s that `lockstep debug` waits. */
+export const memberDiagnosticsTimeoutMs = 5_000;
 /** Interval at which a member query checks that the node it waits for is still reachable. */
 export const memberQueryPeerCheckIntervalMs = 500;
 /** Maximum size of a node's response to a member query: half of a peer frame. */

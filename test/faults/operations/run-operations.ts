@@ -261,6 +261,7 @@ async function addNode(run: Run): Promise<void> {
 async function checkHealth(run: Run): Promise<void> {
   const machine = run.getMachine('node-8');
   await run.run(machine, 'lockstep doctor --config /etc/lockstep/node.json');
+  await run.run(run.getMachine('node-5'), 'lockstep doctor -f /etc/lockstep/cluster.yaml --node node-5');
   const found = await run.run(machine, "lockstep audit query --path 'secret/*' --operation read --limit 1000");
   for (const one of listRunning(run)) {
     assert(found.includes(` ${one.name} `), `the audit search found no request to ${one.name}`);

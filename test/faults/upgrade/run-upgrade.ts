@@ -4,6 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { exitCodeOutdatedBuild } from '@lockstep/server/node/exit-codes';
+import { diagnoseAcrossBuilds } from './diagnose-builds.ts';
 import { exerciseEngines } from './use-engines.ts';
 import { exerciseNamespaces } from './use-namespaces.ts';
 import { WriteWorkload } from './write-load.ts';
@@ -66,6 +67,7 @@ async function upgradeAndDowngrade(run: Run): Promise<void> {
   assert.equal(await recordsNewFacts(cluster, first), false);
   await load.progress(writesForReports);
   assert.match((await cluster.call(first, 'POST', 'sys/cluster/upgrade', {})).text, /node-3 .* update it/);
+  await diagnoseAcrossBuilds(cluster, { current: first, previous: last });
   await replace(run, last, { by: 'stop', build: 'new' });
   report('downgrading');
   for (const node of cluster.nodes) await replace(run, node, { by: 'stop', build: 'old' });

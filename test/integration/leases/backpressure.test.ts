@@ -5,7 +5,7 @@ import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import { hostFacts } from '@lockstep/server/apply/facts.generated';
-import { ExpiryBackpressure } from '@lockstep/server/features/cleanup/backpressure';
+import { ExpiryBackpressure, listLimitedGroups } from '@lockstep/server/features/cleanup/backpressure';
 import { newSweepCursor, sweepExpiredRecords } from '@lockstep/server/features/cleanup/sweep';
 import { ScheduledJobWorker } from '@lockstep/server/features/scheduler/scheduled-job-worker';
 import { registerOverdueWorkGauges } from '@lockstep/server/features/usage/backlog-gauges';
@@ -116,8 +116,11 @@ test('limits new tokens to a share of the removal rate while removal is late', a
   const validation = await beginBatchLogin();
   expect(await countAccepted(1, 'sys/mfa/validate', { ...validation, mfa_payload: { app: ['xxxxxx'] } })).toBe(0);
   expect(await countAccepted(1, 'sys/mfa/validate', validation)).toBe(0);
+  const limit = { kind: 'tokens', mount: 'auth/token/', per_second: 8 };
+  expect(await listLimitedGroups(node.host, node.clock.wallMs())).toEqual([limit]);
   // The limit lapses if no leader renews it.
   node.clock.advance(3_000);
+  expect(await listLimitedGroups(node.host, node.clock.wallMs())).toEqual([]);
   expect(await countAccepted(1, 'sys/mfa/validate', validation)).toBe(1);
   expect(await countAccepted(20, 'auth/token/create', {})).toBe(20);
 });

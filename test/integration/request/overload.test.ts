@@ -67,6 +67,7 @@ test('sheds the excess writes of one token with 503, stores none of them, and se
   const listed = await node.call('GET', 'load?list=true');
   expect(JSON.parse(listed.text).data.keys.toSorted()).toEqual(written.toSorted());
   expect((await node.call('GET', 'sys/metrics')).text).toContain(`\nlockstep_requests_shed_total ${shed.length}\n`);
+  expect((await node.call('GET', 'sys/diagnostics')).text).toMatch(/"seconds_since_shedding":\d/);
 });
 
 test('stores nothing for a client that has disconnected', { timeout }, async () => {

@@ -59,6 +59,7 @@ const lockstepSudoPaths = [
 /** Routes that need sudo because they reveal sensitive data. */
 const sensitiveRoutes = [
   'list sys/cluster/invites',
+  'read sys/diagnostics/bundle/:node',
   'read sys/login-failures',
   'read sys/storage/raft/snapshot',
   'write sys/policies/explain',

@@ -1,4 +1,4 @@
-import type { JsonObject } from '@lockstep/client/client';
+import type { Json, JsonObject } from '@lockstep/client/client';
 import { isObject } from '../api.ts';
 import { readTextFile } from '../declarative/read-file.ts';
 import { parseStrictYaml } from '../declarative/strict-yaml.ts';
@@ -20,20 +20,12 @@ export function readNodeConfigFromClusterFile(
   nodeName: string | undefined,
   hostname: string,
 ): JsonObject {
+  const { all, common, secretFile, addresses } = readClusterSection(file);
   const refuse = (name: string, rule: string): never => {
     throw createLocalError(`${file}: ${name} ${rule}`);
   };
-  const content: unknown = parseStrictYaml(file, readTextFile(file)).document.toJS();
-  const cluster = isObject(content) ? content['cluster'] : undefined;
-  if (!isObject(cluster)) return refuse('cluster', 'must list the nodes: nodes: { node-1: node-1.example.com, … }');
-  const { nodes, secret_file: secretFile, ...common } = cluster;
-  if (!isObject(nodes)) return refuse('cluster.nodes', 'must map names to hosts: { node-1: node-1.example.com }');
-  const all = Object.entries(nodes).map(([name, input]) => {
-    const own = typeof input === 'string' ? defaultListeners(input) : input;
-    return isObject(own) ? { name, own } : refuse(`cluster.nodes.${name}`, 'must be a host, or a node’s own settings');
-  });
-  const isLocalNode = ({ name, own }: (typeof all)[number]): boolean =>
-    nodeName === undefined ? [name, getHost(own)].some((item) => matchesHostname(item, hostname)) : name === nodeName;
+  const isLocalNode = (entry: NodeEntry): boolean =>
+    nodeName === undefined ? runsOnHost(entry, hostname) : entry.name === nodeName;
   const node = all.find(isLocalNode);
   if (node === undefined)
     return refuse(
@@ -50,11 +42,48 @@ export function readNodeConfigFromClusterFile(
     ...node.own,
     ...mergeListeners(common, node.own),
     node: { name: node.name },
-    auto_join: {
-      nodes: all.map(({ own }) => getApiUrl({ ...own, ...mergeListeners(common, own) })),
-      secret_file: secretFile,
-    },
+    auto_join: { nodes: addresses, secret_file: secretFile },
   };
+}
+
+/** Returns the API addresses of the nodes in a cluster file, and whether one of them runs on `hostname`. */
+export function readClusterFileNodes(
+  file: string,
+  hostname: string,
+): { readonly addresses: readonly string[]; readonly hasHost: boolean } {
+  const { all, addresses } = readClusterSection(file);
+  return { addresses, hasHost: all.some((entry) => runsOnHost(entry, hostname)) };
+}
+
+interface NodeEntry {
+  readonly name: string;
+  readonly own: JsonObject;
+}
+
+function readClusterSection(file: string): {
+  readonly all: readonly NodeEntry[];
+  readonly common: JsonObject;
+  readonly secretFile: Json | undefined;
+  readonly addresses: readonly string[];
+} {
+  const refuse = (name: string, rule: string): never => {
+    throw createLocalError(`${file}: ${name} ${rule}`);
+  };
+  const content: unknown = parseStrictYaml(file, readTextFile(file)).document.toJS();
+  const cluster = isObject(content) ? content['cluster'] : undefined;
+  if (!isObject(cluster)) return refuse('cluster', 'must list the nodes: nodes: { node-1: node-1.example.com, … }');
+  const { nodes, secret_file: secretFile, ...common } = cluster;
+  if (!isObject(nodes)) return refuse('cluster.nodes', 'must map names to hosts: { node-1: node-1.example.com }');
+  const all = Object.entries(nodes).map(([name, input]) => {
+    const own = typeof input === 'string' ? defaultListeners(input) : input;
+    return isObject(own) ? { name, own } : refuse(`cluster.nodes.${name}`, 'must be a host, or a node’s own settings');
+  });
+  const addresses = all.map(({ own }) => getApiUrl({ ...own, ...mergeListeners(common, own) }));
+  return { all, common, secretFile, addresses };
+}
+
+function runsOnHost({ name, own }: NodeEntry, hostname: string): boolean {
+  return [name, getHost(own)].some((item) => matchesHostname(item, hostname));
 }
 
 /** Combines the listener options that all nodes share with a node's own, which take precedence. */

@@ -36,55 +36,39 @@ export function buildAuthExplainCommand(connect: SessionFactory): Command {
 export async function explainLoginFailures(session: CommandSession, filter: LoginFailureFilter): Promise<void> {
   const { format, terminal } = session;
   const conditions = Object.entries(filter).filter(([, value]) => value !== undefined);
-  const failures = (await fetchLoginFailures(session))
+  const { all, isComplete } = await fetchLoginFailures(session);
+  const scope = isComplete ? '' : ' on the nodes that were searched';
+  const failures = all
     .filter((failure) =>
       conditions.every(([name, value]) => formatValue(failure[name]).toLowerCase() === value.toLowerCase()),
     )
     .toSorted((one, other) => formatValue(one['time']).localeCompare(formatValue(other['time'])));
   const hint = 'Nodes keep only recent failures, until they restart. The audit log has older ones, as "login_failure".';
   if (failures.length === 0 && filter.request !== undefined)
-    throw new CliError(remoteErrorExitCode, 'no node has a failed login with this request id', hint);
+    throw new CliError(remoteErrorExitCode, `no failed login has this request id${scope}`, hint);
   if (format === 'json') return terminal.print(formatJson(failures));
-  if (failures.length === 0) return terminal.print(`No failed logins found. ${hint}\n`);
+  if (failures.length === 0) return terminal.print(`No failed logins found${scope}. ${hint}\n`);
   if (failures.length > tableRowsMax)
     terminal.printError(`Showing the latest ${tableRowsMax} of ${failures.length}; use -format=json for all.\n`);
   terminal.print(failures.slice(-tableRowsMax).map(formatFailure).join('\n'));
 }
 
-/** Reads the failed logins of every member. Reports members that fail, and throws if all do. */
-async function fetchLoginFailures({ api, terminal }: CommandSession): Promise<readonly JsonObject[]> {
-  const members = await listMembers({ api, terminal });
-  const results = await Promise.allSettled(
-    members.map((member) => api.at(formatValue(member['api_address'])).call('read', 'sys/login-failures')),
-  );
-  // If no member responded, fall back to the configured address. Behind a load balancer, the members' own addresses may
-  // be unreachable.
-  const responses = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
-  if (responses.length === 0) responses.push(await api.call('read', 'sys/login-failures'));
-  const missing = members.filter(({ name }) => !responses.some((response) => response.data?.['node'] === name));
-  if (missing.length > 0)
-    terminal.printError(`Warning: no response from ${missing.map(({ name }) => formatValue(name)).join(', ')}.\n`);
-  return responses.flatMap(({ data: { node = '', failures } = {} }) =>
-    [failures]
-      .flat()
-      .filter(isObject)
-      .map((failure) => ({ ...failure, node })),
-  );
-}
-
-/** Lists the cluster's members. Returns none for a tenant, because only the root namespace has the list. */
-async function listMembers({
+/** Reads the failed logins of every member, and warns about those that gave no result. */
+async function fetchLoginFailures({
   api,
   terminal,
-}: Pick<CommandSession, 'api' | 'terminal'>): Promise<readonly JsonObject[]> {
-  try {
-    const { data } = await api.inNamespace('/').call('read', 'sys/cluster/members');
-    return [data?.['members']].flat().filter(isObject);
-  } catch (error) {
-    if (!(error instanceof CliError) || error.status !== 403 || api.namespace === '') throw error;
-    terminal.printError(`Warning: showing only the failed logins of the node at ${api.address}.\n`);
-    return [];
-  }
+}: CommandSession): Promise<{ readonly all: readonly JsonObject[]; readonly isComplete: boolean }> {
+  const { data = {} } = await api.call('read', 'sys/login-failures', { all_nodes: true });
+  const { node = '', failures, failed_nodes: failed } = data;
+  const warnings = Array.isArray(failed)
+    ? failed.filter(isObject).map(({ name, error }) => `${formatValue(name)} was not searched: ${formatValue(error)}`)
+    : [`only ${formatValue(node)} was searched, because it runs an older build`];
+  for (const warning of warnings) terminal.printError(`Warning: ${warning}.\n`);
+  const all = [failures]
+    .flat()
+    .filter(isObject)
+    .map((failure) => ({ node, ...failure }));
+  return { all, isComplete: warnings.length === 0 };
 }
 
 function formatFailure(failure: JsonObject): string {

@@ -7,10 +7,10 @@ import { readNodeConfigFile } from '../bootstrap/node-config-file.ts';
 import { command, type CommandSession, type SessionFactory } from '../command.ts';
 import { collectSupportBundle } from '../debug/collect.ts';
 import { listConfiguredAddresses, sanitizeNodeConfig, extractRecentServerLogLines } from '../debug/local-files.ts';
+import { checkCluster } from '../doctor/check-cluster.ts';
 import { diagnoseLocalFiles } from '../doctor/machine.ts';
 import { createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { formatJson } from '../output.ts';
-import { checkCluster } from './doctor.ts';
 import { resolveClientSettings } from '../settings.ts';
 
 interface Options {
@@ -65,9 +65,9 @@ async function writeSupportBundle(
   terminal.printError('Collecting from the cluster…\n');
   const [{ files, nodes, missing }, findings] = await Promise.all([
     collectSupportBundle(api, { addresses, metricsToken }),
-    checkCluster(api),
+    checkCluster(api, addresses),
   ]);
-  const localFindings = options.config === undefined ? [] : diagnoseLocalFiles(options.config);
+  const localFindings = options.config === undefined ? [] : diagnoseLocalFiles(options.config, config ?? {});
   files.set('doctor.json', formatJson([...findings, ...localFindings].map((finding) => ({ ...finding }))));
   if (config !== undefined) files.set('local/config.json', formatJson(sanitizeNodeConfig(config)));
   if (log !== undefined) files.set('local/log.txt', extractRecentServerLogLines(log));

@@ -1,26 +1,42 @@
+import { hostname } from 'node:os';
 import type { JsonObject } from '@lockstep/client/client';
-import type { Command } from 'commander';
-import { type ApiClient, isObject } from '../api.ts';
+import { type Command, Option } from 'commander';
+import { readNodeConfigFile } from '../bootstrap/node-config-file.ts';
+import { readClusterFileNodes, readNodeConfigFromClusterFile } from '../bootstrap/node-from-file.ts';
 import { command, type SessionFactory } from '../command.ts';
-import { diagnoseCluster } from '../doctor/cluster.ts';
-import { type DoctorFinding, createProblemFinding } from '../doctor/finding.ts';
+import { listConfiguredAddresses } from '../debug/local-files.ts';
+import { checkCluster } from '../doctor/check-cluster.ts';
+import type { DoctorFinding } from '../doctor/finding.ts';
 import { diagnoseLocalFiles } from '../doctor/machine.ts';
-import { probeNode, diagnoseNode } from '../doctor/node.ts';
-import { CliError } from '../failure.ts';
-import { formatJson, formatValue } from '../output.ts';
+import { createLocalError } from '../failure.ts';
+import { formatJson } from '../output.ts';
+import type { Terminal } from '../terminal.ts';
 
 const exitProblem = 2;
+
+interface DoctorOptions {
+  readonly config?: string;
+  readonly file?: string;
+  readonly node?: string;
+}
 
 /** Builds the `lockstep doctor` command, which reports current and upcoming problems and suggests a fix for each. */
 export function buildDoctorCommand(connect: SessionFactory): Command {
   return command('doctor', 'check the cluster for current and upcoming problems; exits with 2 if it finds a problem', [
     'lockstep doctor',
+    'lockstep doctor -f /etc/lockstep/cluster.yaml',
     'lockstep doctor --config /etc/lockstep/node.json',
   ])
-    .option('--config <file>', 'also check the files named in this local node configuration')
-    .action(async ({ config }: { readonly config?: string }, self: Command) => {
+    .option(
+      '-f, --file <file>',
+      "the cluster file: check this node's files, and probe each node if the cluster is down",
+    )
+    .option('--node <name>', "this node's name in the cluster file (default: chosen by hostname)")
+    .addOption(new Option('--config <file>', 'as -f, for a node configuration').conflicts(['file', 'node']))
+    .action(async (options: DoctorOptions, self: Command) => {
       const { api, format, terminal, exitWith } = connect(self);
-      const findings = [...(await checkCluster(api)), ...(config === undefined ? [] : diagnoseLocalFiles(config))];
+      const local = checkLocalFiles(options, terminal);
+      const findings = [...(await checkCluster(api, local.addresses)), ...local.findings];
       terminal.print(
         format === 'json' ? formatJson(findings.map((item) => ({ ...item }))) : findings.map(formatFinding).join(''),
       );
@@ -28,43 +44,28 @@ export function buildDoctorCommand(connect: SessionFactory): Command {
     });
 }
 
-/**
- * Runs the cluster checks and returns their results. Starts with `sys/health`, which works even without a token or a
- * quorum.
- */
-export async function checkCluster(api: ApiClient): Promise<readonly DoctorFinding[]> {
-  const read = async (path: string, query?: JsonObject): Promise<JsonObject> =>
-    (await api.call('read', path, query)).data ?? {};
-  const now = new Date();
-  const initialNode = await probeNode(api, { name: 'the node', address: api.address });
-  let findings = diagnoseNode(initialNode, now);
-  if (initialNode.health === undefined || initialNode.health['sealed'] === true) return findings;
-  try {
-    const members = await read('sys/cluster/members');
-    const nodes = (Array.isArray(members['members']) ? members['members'] : []).filter(isObject);
-    const probes = await Promise.all(
-      nodes.map((node) =>
-        probeNode(api, { name: formatValue(node['name']), address: formatValue(node['api_address']) }),
-      ),
-    );
-    findings = probes.flatMap((node) => diagnoseNode(node, now));
-    return [
-      ...findings,
-      ...diagnoseCluster({
-        members,
-        upgrade: await read('sys/cluster/upgrade'),
-        seals: await read('sys/seals'),
-        leases: await read('sys/leases', { include_child_namespaces: true }),
-        sealStatus: await read('sys/seal-status'),
-        audit: await read('sys/audit'),
-      }),
-    ];
-  } catch (error) {
-    if (!(error instanceof CliError)) throw error;
-    const fix = error.hint ?? 'run lockstep status on each node; docs/operations/recovery.md covers a lost quorum';
-    const failed = createProblemFinding(`the cluster can't be checked: ${error.message.replaceAll(/\s+/g, ' ')}`, fix);
-    return [...findings.filter(({ level }) => level !== 'ok'), failed];
+interface LocalCheck {
+  readonly findings: readonly DoctorFinding[];
+  /** The API addresses of the nodes in the file. */
+  readonly addresses: readonly string[];
+}
+
+function checkLocalFiles({ config, file, node }: DoctorOptions, terminal: Terminal): LocalCheck {
+  const check = (source: string, content: JsonObject): LocalCheck => ({
+    findings: diagnoseLocalFiles(source, content),
+    addresses: listConfiguredAddresses(content),
+  });
+  if (config !== undefined) return check(config, readNodeConfigFile(config));
+  if (file === undefined) {
+    if (node !== undefined) throw createLocalError('--node needs a cluster file: add -f');
+    return { findings: [], addresses: [] };
   }
+  const { addresses, hasHost } = readClusterFileNodes(file, hostname());
+  if (node !== undefined || hasHost) return check(file, readNodeConfigFromClusterFile(file, node, hostname()));
+  terminal.printError(
+    `${file} has no entry for hostname ${hostname()}, so no local files were checked. On a node, add --node.\n`,
+  );
+  return { findings: [], addresses };
 }
 
 function formatFinding({ level, message, fix }: DoctorFinding): string {

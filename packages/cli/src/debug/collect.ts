@@ -45,6 +45,7 @@ const clusterSources: readonly Source[] = [
 const metricsSource: Source = { file: 'metrics.txt', path: 'sys/metrics' };
 
 const nodeSources: readonly Source[] = [
+  metricsSource,
   { file: 'health.json', path: 'sys/health' },
   { file: 'leader.json', path: 'sys/leader' },
   {
@@ -72,8 +73,8 @@ export interface SupportBundle {
 }
 
 /**
- * Collects the support bundle: the cluster's status through `api`, and each node's status directly from that node.
- * Failed requests are recorded instead of thrown, so a sealed or partitioned node still yields a partial bundle.
+ * Collects the support bundle through `api`. A node that the cluster cannot report on is asked directly. Failed requests
+ * are recorded instead of thrown, so a sealed or partitioned node still yields a partial bundle.
  *
  * @param options.addresses - Additional nodes to query. Without a quorum, the member list is unavailable.
  */
@@ -81,47 +82,79 @@ export async function collectSupportBundle(
   api: ApiClient,
   options: { readonly addresses: readonly string[]; readonly metricsToken: string | undefined },
 ): Promise<SupportBundle> {
-  const files = new Map<string, string>();
-  const missing: SupportBundle['missing'][number][] = [];
-  const collect = async (connect: () => ApiClient, folder: string, source: Source): Promise<JsonObject> => {
-    const file = `${folder}/${source.file}`;
-    try {
-      const { data = {}, raw } = await connect().call('read', source.path, source.query);
-      files.set(file, raw ?? formatJson(source.select?.(data) ?? data));
-      return data;
-    } catch (error) {
-      if (!(error instanceof CliError)) throw error;
-      missing.push({ file, error: error.message.replaceAll(/\s+/g, ' ') });
-      return {};
-    }
-  };
+  const contents: Contents = { files: new Map(), missing: [] };
   const [{ members }] = await Promise.all([
-    collect(() => api, 'cluster', membersSource),
-    ...clusterSources.map((source) => collect(() => api, 'cluster', source)),
+    collect(contents, () => api, 'cluster', membersSource),
+    ...clusterSources.map((source) => collect(contents, () => api, 'cluster', source)),
   ]);
-  const listed = [members]
-    .flat()
-    .filter(isObject)
-    .map((member) => formatValue(member['api_address']));
-  const addresses = [api.address, ...listed, ...options.addresses].map((address) => address.replace(/\/$/, ''));
-  const nodes = await Promise.all(
-    [...new Set(addresses)].map(async (address, index) => {
-      const folder = `nodes/${index + 1}-${address
-        .replace(/^\w+:\/\//, '')
-        .replaceAll(/[^\w.-]/g, '_')
-        .slice(0, folderLengthMax)}`;
-      const connect = (): ApiClient => api.at(address);
-      const { metricsToken } = options;
-      await Promise.all([
-        collect(
-          () => (metricsToken === undefined ? connect() : connect().withToken(metricsToken)),
-          folder,
-          metricsSource,
-        ),
-        ...nodeSources.map((source) => collect(connect, folder, source)),
-      ]);
-      return { address, folder, responded: files.has(`${folder}/health.json`) };
-    }),
+  const listed = [members].flat().filter(isObject);
+  const nodes: { readonly address: string; readonly folder: string }[] = [];
+  const addNode = (address: string, name = address.replace(/^\w+:\/\//, '')): string => {
+    const folder = `nodes/${nodes.length + 1}-${name.replaceAll(/[^\w.-]/g, '_').slice(0, folderLengthMax)}`;
+    nodes.push({ address, folder });
+    return folder;
+  };
+  for (const { id, name, api_address: address } of listed)
+    await collectThroughCluster(contents, api, addNode(formatValue(address), formatValue(name)), formatValue(id));
+  // The configured address may be a load balancer, so it counts as a node only if no member could be read through it.
+  const hasResponded = ({ folder }: (typeof nodes)[number]): boolean => contents.files.has(`${folder}/health.json`);
+  const others = [...(nodes.some(hasResponded) ? [] : [api.address]), ...options.addresses];
+  for (const address of others.map((item) => item.replace(/\/$/, '')))
+    if (!nodes.some((node) => node.address === address)) addNode(address);
+  const { metricsToken } = options;
+  const remaining = nodes.filter((node) => !hasResponded(node));
+  await Promise.all(
+    remaining.flatMap(({ address, folder }) =>
+      nodeSources.map((source) => {
+        const usesMetricsToken = source === metricsSource && metricsToken !== undefined;
+        const connect = (): ApiClient => (usesMetricsToken ? api.at(address).withToken(metricsToken) : api.at(address));
+        return collect(contents, connect, folder, source);
+      }),
+    ),
   );
-  return { files, nodes, missing };
+  return { ...contents, nodes: nodes.map((node) => ({ ...node, responded: hasResponded(node) })) };
+}
+
+interface Contents {
+  readonly files: SupportBundle['files'];
+  readonly missing: SupportBundle['missing'][number][];
+}
+
+async function collectThroughCluster(contents: Contents, api: ApiClient, folder: string, id: string): Promise<void> {
+  try {
+    const { data = {} } = await api.call('read', `sys/diagnostics/bundle/${id}`);
+    for (const source of nodeSources) {
+      const response = data[source.path];
+      if (typeof response === 'string' || isObject(response))
+        contents.files.set(`${folder}/${source.file}`, formatFile(source, response));
+    }
+  } catch (error) {
+    recordFailure(contents, folder, error);
+  }
+}
+
+async function collect(
+  contents: Contents,
+  connect: () => ApiClient,
+  folder: string,
+  source: Source,
+): Promise<JsonObject> {
+  const file = `${folder}/${source.file}`;
+  try {
+    const { data = {}, raw } = await connect().call('read', source.path, source.query);
+    contents.files.set(file, formatFile(source, raw ?? data));
+    return data;
+  } catch (error) {
+    recordFailure(contents, file, error);
+    return {};
+  }
+}
+
+function formatFile({ select }: Source, response: string | JsonObject): string {
+  return typeof response === 'string' ? response : formatJson(select?.(response) ?? response);
+}
+
+function recordFailure({ missing }: Contents, file: string, error: unknown): void {
+  if (!(error instanceof CliError)) throw error;
+  missing.push({ file, error: error.message.replaceAll(/\s+/g, ' ') });
 }

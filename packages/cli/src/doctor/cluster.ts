@@ -16,19 +16,16 @@ export interface ClusterState {
   readonly leases: JsonObject;
   /** Response of `sys/seal-status`. */
   readonly sealStatus: JsonObject;
-  /** Response of `sys/audit`. */
-  readonly audit: JsonObject;
 }
 
 export function diagnoseCluster(state: ClusterState): readonly DoctorFinding[] {
   return [
     quorumFinding(state.members),
     ...upgradeFindings(state.upgrade),
-    ...sealFindings(state.seals),
+    sealFinding(state.seals),
     ...keyShareFindings(state.sealStatus),
     ...pauseFindings(state.leases),
     ...leaseFindings(state.leases),
-    auditFinding(state.audit),
   ];
 }
 
@@ -62,18 +59,11 @@ function upgradeFindings({
     : [];
 }
 
-function sealFindings({ seals }: JsonObject): readonly DoctorFinding[] {
+function sealFinding({ seals }: JsonObject): DoctorFinding {
   const all = Array.isArray(seals) ? seals.filter(isObject) : [];
-  const missing = all.filter((seal) => seal['on_this_node'] === false);
-  return [
-    createOkFinding(`the cluster can be unsealed by ${all.map((seal) => formatValue(seal['name'])).join(', or ')}`),
-    ...missing.map(({ name }) =>
-      createWarningFinding(
-        `this node can't use the seal ${formatValue(name)}: its configuration lacks it`,
-        'add it to the node’s configuration, and restart the node   (docs/operations/seals.md)',
-      ),
-    ),
-  ];
+  return createOkFinding(
+    `the cluster can be unsealed by ${all.map((seal) => formatValue(seal['name'])).join(', or ')}`,
+  );
 }
 
 function keyShareFindings({ n: shares }: JsonObject): readonly DoctorFinding[] {
@@ -105,14 +95,4 @@ function leaseFindings({ lease_count: count }: JsonObject): readonly DoctorFindi
         ),
       ]
     : [];
-}
-
-function auditFinding(audit: JsonObject): DoctorFinding {
-  const devices = Object.values(audit).filter((device) => isObject(device) && 'type' in device).length;
-  return devices > 1
-    ? createOkFinding(`${devices} audit devices`)
-    : createWarningFinding(
-        "only one audit device: requests fail whenever it can't write",
-        'add a second device under "audit" in each node’s configuration, and restart the nodes one by one   (docs/operations/audit.md)',
-      );
 }

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { openRealNode } from '@lockstep/test/support/real-node.fixture';
 import { expect, test } from 'vitest';
+import { readNodeConfigFile } from '../bootstrap/node-config-file.ts';
 import { run } from '../program.ts';
 import { diagnoseCluster, type ClusterState } from './cluster.ts';
 import { diagnoseLocalFiles } from './machine.ts';
@@ -52,7 +53,6 @@ const healthyCluster: ClusterState = {
   seals: { seals: [{ name: 'aws', on_this_node: true }] },
   sealStatus: { n: 5 },
   leases: { lease_count: 0 },
-  audit: { 'file/': { type: 'file' }, 'syslog/': { type: 'syslog' } },
 };
 
 test.each([
@@ -61,13 +61,11 @@ test.each([
   [{ members: { quorum: { voters: ['1', '2', '3'], failures_tolerated: 1, failures_left: 0 } } }, ['problem']],
   [{ upgrade: { can_finish: true, blocked_reason: '' } }, ['warning']],
   [{ upgrade: { can_finish: false, blocked_reason: 'node-2 is older' } }, ['warning']],
-  [{ seals: { seals: [{ name: 'aws', on_this_node: false }] } }, ['warning']],
   [{ leases: { lease_count: 3 } }, ['warning']],
-  [{ audit: { 'file/': { type: 'file' } } }, ['warning']],
 ])('a cluster with %j: %j', (changed, levels) => {
   const found = diagnoseCluster({ ...healthyCluster, ...changed }).filter(({ level }) => level !== 'ok');
   expect(found.map(({ level }) => level)).toEqual(levels);
-  for (const { fix } of found) expect(fix).toMatch(/^(lockstep |add )/);
+  for (const { fix } of found) expect(fix).toMatch(/^lockstep /);
 });
 
 test('names the voter that leaves the cluster without failure tolerance', () => {
@@ -92,7 +90,7 @@ test('reports a key file that others can read, and suggests chmod', () => {
     JSON.stringify({ data_dir: '.', http: { tls_key_file: 'tls.key' }, audit: [{ path: 'gone/audit.log' }] }),
   );
   chmodSync(join(home, 'tls.key'), 0o640);
-  expect(diagnoseLocalFiles(config)).toEqual([
+  expect(diagnoseLocalFiles(config, readNodeConfigFile(config))).toEqual([
     {
       level: 'warning',
       message: `${home}/tls.key is accessible to other users on this machine`,
@@ -101,7 +99,7 @@ test('reports a key file that others can read, and suggests chmod', () => {
     { level: 'problem', message: `the audit directory ${home}/gone can't be read`, fix: `ls -ld ${home}/gone` },
   ]);
   writeFileSync(config, JSON.stringify({ seal: [{ key_file: 'tls.key' }] }));
-  expect(diagnoseLocalFiles(config)).toMatchObject([{ fix: `chmod go= ${home}/tls.key` }]);
+  expect(diagnoseLocalFiles(config, readNodeConfigFile(config))).toMatchObject([{ fix: `chmod go= ${home}/tls.key` }]);
   for (const [content, exposed] of [
     [{ auto_join: { secret_file: 'tls.key' } }, 'tls.key'],
     [{ join_token_file: 'tls.key' }, 'tls.key'],
@@ -110,7 +108,9 @@ test('reports a key file that others can read, and suggests chmod', () => {
   ] as const) {
     writeFileSync(config, JSON.stringify(content));
     chmodSync(config, 0o644);
-    expect(diagnoseLocalFiles(config)).toMatchObject([{ fix: `chmod go= ${home}/${exposed}` }]);
+    expect(diagnoseLocalFiles(config, readNodeConfigFile(config))).toMatchObject([
+      { fix: `chmod go= ${home}/${exposed}` },
+    ]);
   }
   rmSync(home, { recursive: true });
 });
@@ -133,9 +133,16 @@ test('a node is diagnosed while it runs, denies the token, is sealed, and is dow
   expect(await doctor()).toMatch(/^0 ok {7}\S+ serves.*can't tolerate a failure \(voters: 1\)/s);
   expect(await doctor('wrong')).toMatch(/^2 problem .*permission denied/);
   expect(await doctor('', ['doctor'], 'false')).toMatch(/^2 problem .*TLS handshake failed.*\n.*LOCKSTEP_CACERT.*\n$/);
+  const file = join(node.config.dataDirectory, '..', 'cluster.yaml');
+  const own = { http: { address: '127.0.0.1:1' }, data_dir: 'data', audit: [] };
+  writeFileSync(file, JSON.stringify({ cluster: { nodes: { one: own }, secret_file: 'cluster.yaml' } }));
+  chmodSync(file, 0o644);
+  expect(await doctor(node.rootToken, ['doctor', '-f', file, '--node=one'])).toContain(`chmod go= ${file}`);
+  expect(await doctor(node.rootToken, ['doctor', '-f', file, '--node=two'])).toMatch(/^1 .*has no two/);
+  expect(await doctor()).toContain('no snapshot was ever saved');
   const snapshot = join(node.config.dataDirectory, '..', 'saved.snapshot');
   for (const verb of ['save', 'restore']) await doctor(node.rootToken, ['snapshot', verb, snapshot]);
-  expect(await doctor()).toMatch(/^2 .*no recovery keys.*lockstep lease resume/s);
+  expect(await doctor()).toMatch(/^2 .*a snapshot was saved at.*no recovery keys.*lockstep lease resume/s);
   await node.call('PUT', 'sys/leases/resume');
   expect(await doctor()).toMatch(/^0 /);
   const plaintext = `-address=${node.files.http.replace('https:', 'http:')}`;

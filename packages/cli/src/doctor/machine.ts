@@ -2,14 +2,16 @@ import { existsSync, statfsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
 import { isObject } from '../api.ts';
-import { readNodeConfigFile } from '../bootstrap/node-config-file.ts';
 import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 
 const auditBytesMin = 1024 ** 3;
 
-/** Checks the permissions of the files in a node's configuration, and the free space for its audit logs. */
-export function diagnoseLocalFiles(configFile: string): readonly DoctorFinding[] {
-  const config = readNodeConfigFile(configFile);
+/**
+ * Checks the permissions of the files in a node's configuration, and the free space for its audit logs.
+ *
+ * @param configFile - The node configuration or cluster file that `config` comes from.
+ */
+export function diagnoseLocalFiles(configFile: string, config: JsonObject): readonly DoctorFinding[] {
   const resolvePath = (path: string): string => resolve(dirname(configFile), path);
   const audits = (Array.isArray(config['audit']) ? config['audit'] : []).filter(isObject);
   const privatePaths = listSettings(config).flatMap(([name, value]) => {

@@ -5,7 +5,7 @@ import { CliError, CliTlsError } from '../failure.ts';
 import { formatValue } from '../output.ts';
 import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 
-/** A node's state as observed from this machine. */
+/** A node's state, as probed from this machine or reported through another node. */
 export interface NodeProbeResult {
   readonly name: string;
   readonly address: string;
@@ -24,7 +24,7 @@ const dayMs = 24 * 3_600_000;
 const expiryWarningMs = 14 * dayMs;
 
 export function diagnoseNode(node: NodeProbeResult, now: Date): readonly DoctorFinding[] {
-  const { name, address, health, clockOffSeconds: skew, certificateEnds: expiry } = node;
+  const { name, address, health, clockOffSeconds: skew } = node;
   if (health === undefined) return [diagnoseFailedProbe(node)];
   const nonMember = diagnoseNonMember(name, health);
   if (nonMember.length > 0) return nonMember;
@@ -67,14 +67,25 @@ export function diagnoseNode(node: NodeProbeResult, now: Date): readonly DoctorF
         `on ${name}: timedatectl set-ntp true`,
       ),
     );
-  if (expiry !== undefined && expiry.getTime() - now.getTime() < expiryWarningMs)
-    found.push(
-      createWarningFinding(
-        `${name}: its TLS certificate ${expiry < now ? 'expired' : 'expires'} ${expiry.toISOString()}`,
-        `on ${name}: replace tls_cert_file and tls_key_file: the node reloads them`,
-      ),
-    );
+  found.push(
+    ...diagnoseCertificate(node, now, `on ${name}: replace tls_cert_file and tls_key_file: the node reloads them`),
+  );
   return found.length > 0 ? found : [createOkFinding(`${name} serves requests (build ${node.version})`)];
+}
+
+/** Warns about a certificate that has expired or soon will. */
+export function diagnoseCertificate(
+  { name, certificateEnds: expiry }: NodeProbeResult,
+  now: Date,
+  fix: string,
+): readonly DoctorFinding[] {
+  if (expiry === undefined || expiry.getTime() - now.getTime() >= expiryWarningMs) return [];
+  return [
+    createWarningFinding(
+      `${name}: its TLS certificate ${expiry < now ? 'expired' : 'expires'} ${expiry.toISOString()}`,
+      fix,
+    ),
+  ];
 }
 
 /** Diagnoses a node that is joining, not initialized or fenced. The other checks would mislead for such a node. */
@@ -173,7 +184,7 @@ async function fetchCertificateExpiry(address: string): Promise<Date | undefined
   });
 }
 
-function diagnoseDisks(name: string, health: JsonObject): readonly DoctorFinding[] {
+export function diagnoseDisks(name: string, health: JsonObject): readonly DoctorFinding[] {
   const found: DoctorFinding[] = [];
   if (typeof health['disk'] === 'string' && health['disk'] !== 'ok')
     found.push(

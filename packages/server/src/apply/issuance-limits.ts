@@ -38,11 +38,14 @@ export function readIssuanceLimit(host: ReadableState, group: string, nowMs: num
   return limit !== undefined && nowMs < limit.untilMs ? limit : undefined;
 }
 
-/** Counts the limits that are in force, among the first `limit` stored ones. */
-export async function countIssuanceLimits(host: ReadableState, nowMs: number, limit: number): Promise<number> {
+/** Lists the limits that are in force, among the first `limit` stored ones. */
+export async function listIssuanceLimits(
+  host: ReadableState,
+  nowMs: number,
+  limit: number,
+): Promise<readonly IssuanceLimitSet[]> {
   const keys = await host.keys({ prefix: limitStoragePrefix, limit });
-  return keys.filter((key) => readIssuanceLimit(host, key.slice(limitStoragePrefix.length), nowMs) !== undefined)
-    .length;
+  return keys.flatMap((key) => readIssuanceLimit(host, key.slice(limitStoragePrefix.length), nowMs) ?? []);
 }
 
 /** Replaces a group's limit and resets its count. A limit with `untilMs` 0 is removed. */

@@ -38,7 +38,7 @@ export class CertificateReloader implements Disposable {
     return {
       transport: this.#options.transport,
       expiresMs: getCertificateExpiryMs(this.#active.certPem),
-      hasReloadFailed: this.#reportedProblem !== undefined,
+      reloadError: this.#reportedProblem,
     };
   }
 

@@ -61,6 +61,7 @@ export async function startListeners(
     for (const monitor of node.monitors) monitor.end('the node is stopping');
   });
   const reloaders = startCertificateReloaders(node, { http, grpc }, opened);
+  for (const reloader of reloaders) node.certificates.add(reloader);
   registerCertificateGauges(node.metrics.registry, () => reloaders.map(({ status }) => status));
   const renewIfDue = startCertificateRenewal(node, opened);
   const reloadCertificates = async (): Promise<void> => {

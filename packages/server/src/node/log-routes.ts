@@ -1,7 +1,6 @@
 import type { Reply } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { ignoreEmpty, type FieldSpec, textField } from '@lockstep/contract/fields';
-import { type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { createNodeRouteFactory, type NodeRoute } from '../request/node-route.ts';
 import { type LoggerName, loggerNames, type LogLevel, logLevels, parseLogLevel } from '../telemetry/log-levels.ts';
 import type { NodeContext } from './node-context.ts';
@@ -21,7 +20,6 @@ export const logRoutes: readonly NodeRoute<NodeContext>[] = [
   route({ operation: 'write', path: 'loggers/:name', summary: 'Set the level of a logger', access: 'token', fields: { name, level }, handle: (node, values) => changeLevels(node, selectLogger(values.name), values.level) }),
   route({ operation: 'delete', path: 'loggers/:name', summary: 'Revert a logger to the configured level', access: 'token', fields: { name }, handle: (node, values) => changeLevels(node, selectLogger(values.name), undefined) }),
   route({ operation: 'read', path: 'monitor/recent', restrictedBy: ['monitor'], summary: "Read this node's latest log lines", access: 'token', fields: {}, handle: readRecentLines }),
-  route({ operation: 'read', path: 'login-failures', summary: "Read this node's latest failed logins, with their reasons", access: 'sudo', namespaces: 'any', fields: {}, handle: (node, _fields, { request }) => readLoginFailures(node, request.scope?.id ?? rootNamespace) }),
 ];
 
 function readLevels({ log }: NodeContext, loggers: readonly LoggerName[]): Reply {
@@ -46,11 +44,6 @@ function selectLogger(selected: string): readonly LoggerName[] {
 
 function readRecentLines({ log }: NodeContext): Reply {
   return { raw: { contentType: 'application/x-ndjson', body: Buffer.from(log.tail.listRecent().join('')) } };
-}
-
-/** The route needs `sudo`, because the reasons show which users and roles exist. */
-function readLoginFailures({ config, host }: NodeContext, namespace: NamespaceId): Reply {
-  return { data: { node: config.node.name, failures: host.loginFailures.listRecent(namespace) } };
 }
 
 /** Declares a field that accepts any spelling of a log level. An optional field defaults to `info`. */

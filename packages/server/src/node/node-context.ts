@@ -1,10 +1,14 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import type { LogIndex } from '@lockstep/contract/ids';
+import type { LogIndex, NamespaceId } from '@lockstep/contract/ids';
+import type { JsonObject } from '@lockstep/contract/json';
 import type { ConsensusNode } from '@lockstep/core/node';
 import { createNodeQuarantinedError } from '../disk/disk-errors.ts';
 import type { Subscriptions } from '../features/events/subscriptions.ts';
 import { isExcludedFromCluster, createExcludedNodeError } from '../features/cluster/excluded-node.ts';
 import { createCorruptStateError } from '@lockstep/storage/corruption-marker';
+import type { MemberQuery } from '../features/cluster/member-queries.ts';
+import type { RecordedLoginFailure } from '../request/login/login-failures.ts';
+import type { CertificateReloader } from './certificate-reloader.ts';
 import type { NodeConfig } from './config.ts';
 import type { HealthCondition } from './health-status.ts';
 import type { ReadinessMonitor } from './readiness.ts';
@@ -43,6 +47,20 @@ export interface NodeContext {
   readonly subscriptions: Subscriptions;
   /** The open `sys/monitor` streams. */
   readonly monitors: Set<LogMonitor>;
+  /** The certificates of the listeners that have started. */
+  readonly certificates: Set<Pick<CertificateReloader, 'status'>>;
+  readonly diagnostics: DiagnosticQueries;
+}
+
+/** Queries for the data that each member keeps for itself. */
+export interface DiagnosticQueries {
+  readonly status: MemberQuery<object, { readonly kind: 'status'; readonly status: JsonObject }>;
+  /** `responses` has the data or text of several routes, by path. */
+  readonly bundle: MemberQuery<object, { readonly kind: 'bundle'; readonly responses: JsonObject }>;
+  readonly loginFailures: MemberQuery<
+    { readonly namespace: NamespaceId },
+    { readonly kind: 'failures'; readonly failures: readonly RecordedLoginFailure[] }
+  >;
 }
 
 /**

@@ -13,6 +13,7 @@ import type { ApiRequest } from '../request/api-request.ts';
 import { createNodeRouteFactory, type NodeRoute, findNodeRoute, type NodeReply } from '../request/node-route.ts';
 import { formatMetricsJson } from '../telemetry/metrics/metrics-json.ts';
 import { vaultApiVersion, version } from '../version.ts';
+import { clusterDiagnosticRoutes } from './cluster-diagnostic-routes.ts';
 import { handleHostInfo, handleSanitizedConfig } from './diagnostic-routes.ts';
 import { getHealthStatusCode, healthFields, type HealthQuery } from './health-status.ts';
 import { logRoutes } from './log-routes.ts';
@@ -42,6 +43,7 @@ export const nodeRoutes: RouteTable<NodeRoute<NodeContext>> = new RouteTable([
   route({ operation: 'read', path: 'host-info', summary: "Read this node's processors, memory and data disk", access: 'token', fields: {}, handle: handleHostInfo }),
   route({ operation: 'read', path: 'config/state/sanitized', summary: "Read this node's configuration, without secrets", access: 'token', fields: {}, handle: handleSanitizedConfig }),
   ...logRoutes,
+  ...clusterDiagnosticRoutes,
   monitorRoute,
   ...sealManagementRoutes,
   ...snapshotRoutes,

@@ -18,14 +18,13 @@ import { AuditedAutopilotHost, createSystemStateGetter } from '../features/clust
 import { createBootstrapCaReader } from './open-members.ts';
 import { createMetricsSource } from './metrics-source.ts';
 import { Metrics } from '../telemetry/metrics/metrics.ts';
-import { registerOverdueWorkGauges } from '../features/usage/backlog-gauges.ts';
-import { registerCircuitBreakerGauge, registerMountGauges } from '../features/usage/mount-gauges.ts';
-import { registerUsageGauges } from '../features/usage/usage-gauges.ts';
+import { registerStateGauges } from './state-gauges.ts';
 import { ReadinessMonitor } from './readiness.ts';
 import { stepDown } from './step-down.ts';
 import { startListeners } from './listen.ts';
 import { autoInitialize } from './initialize-node.ts';
 import type { NodeContext } from './node-context.ts';
+import { defineDiagnosticQueries } from './node-diagnostics.ts';
 import { hasPeers, openConsensus, openRaftLog, setTimer, startQuorumStatusLogger } from './open-consensus.ts';
 import {
   type RestoreInstallerAndFileStore,
@@ -369,7 +368,18 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     ...createSnapshotServices({ ...dependencies, ...dependencies.snapshots, host, setTimer }, members.readBootstrapCa),
     compact: () => compactLog(dependencies),
     monitors: new Set(),
+    certificates: new Set(),
+    diagnostics: defineDiagnosticQueries(dependencies, () => node),
   };
+  return await startServing(node, dependencies, offload);
+}
+
+async function startServing(
+  node: NodeContext,
+  dependencies: ServiceDependencies,
+  offload: WorkerPool,
+): Promise<RunningNode> {
+  const { config, state, consensus, log, wallMs, opened } = dependencies;
   startKeyManagement(node, { ...dependencies, setTimer });
   const { http, grpc, reloadCertificates } = await startListeners(node, { state, offload, opened }, () => Date.now());
   startStateSync(dependencies);
@@ -377,9 +387,9 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
   return {
     httpPort: http.port,
     grpcPort: grpc.port,
-    reopenAudit: () => audit.reopen(),
+    reopenAudit: () => node.host.audit.reopen(),
     reloadCertificates,
-    createRootToken: () => recordRootToken(host, wallMs()),
+    createRootToken: () => recordRootToken(node.host, wallMs()),
     initialize: async (rootToken) => await autoInitialize(node, rootToken),
     stepDown: () => stepDown(consensus, log),
     close: () => opened.disposeAsync(),
@@ -394,18 +404,6 @@ function logRequestFault(log: Logger, request: string, error: unknown): void {
 async function compactLog({ state, consensus }: ServiceDependencies): ReturnType<NodeContext['compact']> {
   consensus.stateSynced(await state.sync());
   return consensus.compactNow();
-}
-
-function registerStateGauges(
-  host: Host,
-  { metrics, sealController, wallMs, consensus, state }: ServiceDependencies,
-): void {
-  const isReporting = (): boolean =>
-    consensus.status().raft.role === 'leader' && state.integrity.corruption === undefined;
-  registerMountGauges(metrics.registry, { sealController, host, wallMs });
-  registerCircuitBreakerGauge(metrics.registry, () => host.countOpenCircuitBreakers());
-  registerUsageGauges(metrics.registry, { sealController, host, wallMs }, isReporting);
-  registerOverdueWorkGauges(metrics.registry, { sealController, host, wallMs }, isReporting);
 }
 
 function openTraces({ config, log, wallMs, metrics, opened }: ServiceDependencies): TraceExporter | undefined {

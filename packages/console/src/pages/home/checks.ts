@@ -125,18 +125,33 @@ async function checkLeases(request: Requester): Promise<Finding> {
 }
 
 async function checkLogins(request: Requester, nowMs: number): Promise<Finding> {
-  const { data } = await request('sys/login-failures');
+  const { data } = await request('sys/login-failures', { query: { all_nodes: 'true' } });
   const recent = asObjectArray(data['failures']).filter(({ time }) => nowMs - Date.parse(asString(time)) < hourMs);
+  // During an upgrade, the request may reach an older build than the one that served this page.
+  const unchecked =
+    'failed_nodes' in data
+      ? listUncheckedNodes(data)
+      : [`Only ${asString(data['node'])} was checked: it runs an older build`];
+  const scope = unchecked.length === 0 ? '' : ' on the nodes that were checked';
   return {
-    needsAttention: recent.length > 0,
-    summary: `${recent.length === 0 ? 'None' : recent.length} on ${asString(data['node'])} in the last hour`,
-    details: recent
-      .toReversed()
-      .map(
-        ({ mount, user, role, client, reason }) =>
-          `${asString(mount)}${asString(user) || asString(role)} from ${asString(client)}: ${asString(reason)}`,
-      ),
+    needsAttention: recent.length + unchecked.length > 0,
+    summary: `${recent.length === 0 ? 'None' : recent.length} in the last hour${scope}`,
+    details: [
+      ...unchecked,
+      ...recent
+        .toReversed()
+        .map(
+          ({ mount, user, role, client, reason }) =>
+            `${asString(mount)}${asString(user) || asString(role)} from ${asString(client)}: ${asString(reason)}`,
+        ),
+    ],
   };
+}
+
+function listUncheckedNodes(data: { readonly [field: string]: unknown }): readonly string[] {
+  return asObjectArray(data['failed_nodes']).map(
+    ({ name, error }) => `${asString(name)} was not checked: ${asString(error)}`,
+  );
 }
 
 async function checkLockedUsers(request: Requester): Promise<Finding> {
@@ -147,18 +162,20 @@ async function checkLockedUsers(request: Requester): Promise<Finding> {
   };
 }
 
-/** Finds the last snapshot in the audit log, which is the only record of it. One search covers a limited amount. */
 async function checkSnapshot(request: Requester, nowMs: number): Promise<Finding> {
-  const { data } = await request('sys/audit-query', { query: { path: snapshotPath, operation: 'read', limit: 20 } });
-  const last = asObjectArray(data['requests']).find(({ outcome }) => outcome === 'succeeded');
-  if (last === undefined) {
-    const isComplete = asString(data['next']) === '' && asObjectArray(data['failed_nodes']).length === 0;
+  const { data } = await request('sys/diagnostics');
+  const details = listUncheckedNodes(data);
+  const last =
+    asObjectArray(data['nodes'])
+      .map((node) => asString(node['last_snapshot']))
+      .toSorted()
+      .at(-1) ?? '';
+  if (last === '')
     return {
       needsAttention: true,
-      summary: isComplete ? 'None in the audit log' : 'None in the most recent audit entries',
+      summary: `None from the ${details.length === 0 ? 'current nodes' : 'nodes that were checked'}`,
+      details,
     };
-  }
-  const ageMs = nowMs - Date.parse(asString(last['time']));
-  const summary = `Saved ${formatDuration(ageMs)} ago by ${asString(last['display_name'])}`;
-  return { needsAttention: ageMs > snapshotAgeMsMax, summary };
+  const ageMs = nowMs - Date.parse(last);
+  return { needsAttention: ageMs > snapshotAgeMsMax, summary: `Saved ${formatDuration(ageMs)} ago`, details };
 }

@@ -1,8 +1,9 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { NamespaceId, rootNamespace } from '@lockstep/contract/ids';
+import type { JsonObject } from '@lockstep/contract/json';
 import { getSiblingMounts, internalMountId } from '@lockstep/storage/mounts';
 import { hostFacts, type IssuanceLimitSet } from '../../apply/facts.generated.ts';
-import { isTokenIssuanceGroup } from '../../apply/issuance-limits.ts';
+import { isTokenIssuanceGroup, listIssuanceLimits } from '../../apply/issuance-limits.ts';
 import { expiryLagMsMax, expirySweepTimeoutMs } from '../../limits.ts';
 import type { LogWriter, StateReader } from '../../request/host-interfaces.ts';
 import { findMountedEngine } from '../../request/resolve-mount.ts';
@@ -20,6 +21,8 @@ const lateIntervalsMin = 5;
 const issuedShare = 0.8;
 /** Lifetime of a limit. A limit lapses by itself if its leader is lost. */
 const limitLifetimeMs = 3_000;
+/** Maximum number of stored limits that one diagnosis reads. */
+const listedLimitsMax = 1_000;
 
 /**
  * Derives issuance limits from the rate at which overdue credentials are removed. The limit follows that rate, so a
@@ -105,6 +108,15 @@ export class ExpiryBackpressure {
     for (const group of lifted) this.#log.info('issuance-limit-removed', describeGroup(this.#host, group));
     this.#limited = new Set(allowances.keys());
   }
+}
+
+/** Describes the groups whose issuance is limited, with the fields of the `issuance-limited` log event. */
+export async function listLimitedGroups(
+  host: Pick<StateReader, 'state'>,
+  nowMs: number,
+): Promise<readonly JsonObject[]> {
+  const limits = await listIssuanceLimits(host.state(internalMountId), nowMs, listedLimitsMax);
+  return limits.map(({ group, allowance }) => ({ ...describeGroup(host, group), per_second: allowance }));
 }
 
 /** Returns the log fields of a group. Operators know mounts and namespaces by path, not by the ids in `group`. */

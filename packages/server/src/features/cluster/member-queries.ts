@@ -18,6 +18,7 @@ export type QueryTarget = Pick<Member, 'node' | 'name'>;
 
 /**
  * Runs a query on each target, which may include this node, and returns the outcomes in the order of the targets.
+ * `receivedAtMs` is the value of `performance.now()` when an outcome arrived.
  *
  * @throws {LockstepError} `rate-limited` or `deadline-exceeded` if too many queries of the same topic are waiting.
  */
@@ -25,7 +26,7 @@ export type MemberQuery<Request, Result> = <Target extends QueryTarget>(
   targets: readonly Target[],
   buildRequest: (target: Target) => Request,
   signal: AbortSignal | undefined,
-) => Promise<readonly ((Result | MemberRefusal) & { readonly node: Target })[]>;
+) => Promise<readonly ((Result | MemberRefusal) & { readonly node: Target; readonly receivedAtMs: number })[]>;
 
 interface QueryDefinition<Request, Result> {
   readonly topic: string;
@@ -74,7 +75,13 @@ export class MemberQueries {
       await queue.run(() => {
         if (signal?.aborted === true)
           throw new LockstepError('deadline-exceeded', 'timed out waiting for other queries: try again');
-        return Promise.all(targets.map(async (node) => ({ ...(await ask(node.node, buildRequest(node))), node })));
+        return Promise.all(
+          targets.map(async (node) => ({
+            ...(await ask(node.node, buildRequest(node))),
+            node,
+            receivedAtMs: performance.now(),
+          })),
+        );
       });
   }
 

@@ -3,7 +3,8 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { ApiRequest } from '../../request/api-request.ts';
 import { createSnapshotArchive, extractSnapshotArchive } from '@lockstep/storage/snapshot-archive/archive';
 import { createNodeRouteFactory, type NodeRoute, type NodeReply } from '../../request/node-route.ts';
-import type { Logger } from '../../telemetry/log.ts';
+import { type Logger, toErrorLogFields } from '../../telemetry/log.ts';
+import { recordSnapshotSave } from './last-save.ts';
 import type { SnapshotRestorer } from './restore/restore-snapshot.ts';
 import type { SnapshotSaver } from './save-snapshot.ts';
 
@@ -11,6 +12,8 @@ interface SnapshotContext {
   readonly saver: SnapshotSaver;
   readonly restorer: SnapshotRestorer;
   readonly log: Logger;
+  readonly config: { readonly dataDirectory: string };
+  readonly wallMs: () => number;
 }
 
 const route = createNodeRouteFactory<SnapshotContext>();
@@ -33,6 +36,10 @@ async function save(node: SnapshotContext, request: ApiRequest): Promise<NodeRep
       yield chunk;
     }
     node.log.named('storage').info('snapshot-saved', { index: saved.index, bytes });
+    // A backup must succeed even if the node's disk is failing.
+    await recordSnapshotSave(node.config.dataDirectory, node.wallMs()).catch((error: unknown) =>
+      node.log.named('storage').warn('snapshot-time-not-recorded', toErrorLogFields(error)),
+    );
   }
   const fileName = `lockstep-${saved.clusterId.slice(0, 8)}-${saved.index}.snapshot`;
   return {

@@ -3,7 +3,7 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
 import { parseScheduleKey, jobScheduleStoragePrefix } from '@lockstep/storage/schedule-index';
 import { Gauge, type Registry } from 'prom-client';
-import { countIssuanceLimits } from '../../apply/issuance-limits.ts';
+import { listIssuanceLimits } from '../../apply/issuance-limits.ts';
 import { overdueKeysCountedPerScrapeMax } from '../../limits.ts';
 import type { GaugeDependencies } from './mount-gauges.ts';
 
@@ -56,7 +56,7 @@ export function registerOverdueWorkGauges(
     registers: [registry],
     collect: async () => {
       if (!isReporting() || source.sealController.isSealed) return limits.remove();
-      limits.set(await countIssuanceLimits(source.host.state(internalMountId), source.wallMs(), keysPerRead));
+      limits.set((await listIssuanceLimits(source.host.state(internalMountId), source.wallMs(), keysPerRead)).length);
     },
   });
 }

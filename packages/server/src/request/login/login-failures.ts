@@ -29,7 +29,7 @@ export type LoginFailure = {
   readonly reason: string;
 };
 
-type RecordedLoginFailure = Omit<LoginFailure, 'visibleIn'> & { readonly time: string };
+export type RecordedLoginFailure = Omit<LoginFailure, 'visibleIn'> & { readonly time: string };
 
 /** Reports whether the request is a step of a login. */
 export function isLoginRoute({ engine, route }: Pick<AdmittedRequest, 'engine' | 'route'>): boolean {

@@ -4,7 +4,8 @@ export interface ListenerCertificateStatus {
   readonly transport: string;
   /** Expiry of the certificate in use, in milliseconds since the Unix epoch. */
   readonly expiresMs: number;
-  readonly hasReloadFailed: boolean;
+  /** The reason why the certificate files are unusable, if they are. */
+  readonly reloadError: string | undefined;
 }
 
 /** Registers the gauges of the listeners' TLS certificates. `list` is called on each scrape. */
@@ -28,6 +29,6 @@ export function registerCertificateGauges(registry: Registry, list: () => readon
   register(
     'lockstep_tls_certificate_reload_failed',
     '1 while the certificate files are unusable and the listener keeps its previous certificate',
-    ({ hasReloadFailed }) => Number(hasReloadFailed),
+    ({ reloadError }) => Number(reloadError !== undefined),
   );
 }

@@ -29,6 +29,7 @@ export class Metrics {
   #completed = 0;
   #shedRequests = 0;
   #shedConnections = 0;
+  #lastShedAtMs: number | undefined;
   #totalDurationMs = 0;
 
   constructor() {
@@ -143,10 +144,17 @@ export class Metrics {
 
   recordShedRequest(): void {
     this.#shedRequests += 1;
+    this.#lastShedAtMs = performance.now();
   }
 
   recordShedConnections(count: number): void {
     this.#shedConnections += count;
+    if (count > 0) this.#lastShedAtMs = performance.now();
+  }
+
+  /** Time since the node last shed a request or connection. Undefined if it has shed none since it started. */
+  get secondsSinceShedding(): number | undefined {
+    return this.#lastShedAtMs === undefined ? undefined : Math.floor((performance.now() - this.#lastShedAtMs) / 1000);
   }
 
   logSynced(ms: number): void {

@@ -1,0 +1,70 @@
+import type { JsonObject } from '@lockstep/client/client';
+import type { ApiClient } from '../api.ts';
+import { CliError } from '../failure.ts';
+import { diagnoseCluster } from './cluster.ts';
+import { diagnoseMembers, listCertificateExpiries } from './diagnostics.ts';
+import { type DoctorFinding, createProblemFinding, createWarningFinding } from './finding.ts';
+import { diagnoseCertificate, diagnoseNode, type NodeProbeResult, probeNode } from './node.ts';
+
+/**
+ * Runs the cluster checks through the node or load balancer at `api.address`. Starts with `sys/health`, which works even
+ * without a token or a quorum.
+ *
+ * @param addresses - The nodes to probe directly if the cluster cannot report on them.
+ */
+export async function checkCluster(api: ApiClient, addresses: readonly string[]): Promise<readonly DoctorFinding[]> {
+  const entry = await probeNode(api, { name: 'the node', address: api.address });
+  const probeDirectly = async (): Promise<readonly DoctorFinding[]> => {
+    const others = [...new Set(addresses)].filter((address) => address !== api.address.replace(/\/$/, ''));
+    const probes = await Promise.all(others.map((address) => probeNode(api, { name: address, address })));
+    return [entry, ...probes].flatMap((probe) => diagnoseNode(probe, new Date()));
+  };
+  if (entry.health === undefined || entry.health['sealed'] === true) return await probeDirectly();
+  const read = async (path: string, query?: JsonObject): Promise<JsonObject> =>
+    (await api.call('read', path, query)).data ?? {};
+  let nodeFindings: readonly DoctorFinding[] | undefined;
+  try {
+    const members = await read('sys/cluster/members');
+    nodeFindings = await checkMembers(api, entry, probeDirectly);
+    return [
+      ...nodeFindings,
+      ...diagnoseCluster({
+        members,
+        upgrade: await read('sys/cluster/upgrade'),
+        seals: await read('sys/seals'),
+        leases: await read('sys/leases', { include_child_namespaces: true }),
+        sealStatus: await read('sys/seal-status'),
+      }),
+    ];
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error;
+    const fix = error.hint ?? 'run lockstep status on each node; docs/operations/recovery.md covers a lost quorum';
+    const failed = createProblemFinding(`the cluster can't be checked: ${error.message.replaceAll(/\s+/g, ' ')}`, fix);
+    return [...(nodeFindings ?? (await probeDirectly())).filter(({ level }) => level !== 'ok'), failed];
+  }
+}
+
+async function checkMembers(
+  api: ApiClient,
+  entry: NodeProbeResult,
+  probeDirectly: () => Promise<readonly DoctorFinding[]>,
+): Promise<readonly DoctorFinding[]> {
+  try {
+    const { data = {} } = await api.call('read', 'sys/diagnostics');
+    const now = new Date();
+    // A load balancer that terminates TLS has a certificate of its own.
+    const isNodeCertificate = listCertificateExpiries(data).includes(entry.certificateEnds?.getTime() ?? 0);
+    const fix = 'replace the certificate of the load balancer';
+    return [
+      ...(isNodeCertificate ? [] : diagnoseCertificate({ ...entry, name: api.address }, now, fix)),
+      ...diagnoseMembers(data, now),
+    ];
+  } catch (error) {
+    if (!(error instanceof CliError) || error.status !== 404) throw error;
+    const outdated = createWarningFinding(
+      `the node runs an older build (${entry.version}), which can't report on the other nodes, snapshots or audit devices`,
+      'use the address of an upgraded node, or name the nodes with -f or --config',
+    );
+    return [...(await probeDirectly()), outdated];
+  }
+}

@@ -1,0 +1,131 @@
+import type { JsonObject } from '@lockstep/client/client';
+import { getObjectField, isObject } from '../api.ts';
+import { formatValue } from '../output.ts';
+import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
+import { diagnoseDisks, diagnoseNode } from './node.ts';
+
+/** Load shedding is reported for this long after it has ended. */
+const sheddingNoticeSeconds = 15 * 60;
+const hourMs = 3_600_000;
+/** A daily backup is overdue after this time. */
+const snapshotAgeMsMax = 26 * hourMs;
+
+/**
+ * Derives findings from a response of `sys/diagnostics`. They do not depend on the node that served the request.
+ *
+ * @param now - The time at which the response arrived.
+ */
+export function diagnoseMembers(diagnostics: JsonObject, now: Date): readonly DoctorFinding[] {
+  const [nodes, failed] = [listObjects(diagnostics, 'nodes'), listObjects(diagnostics, 'failed_nodes')];
+  return [
+    ...nodes.flatMap((node) => diagnoseMember(node, now)),
+    ...failed.flatMap((node) => [diagnoseFailedMember(node), ...diagnoseDisks(formatValue(node['name']), node)]),
+    ...listObjects(diagnostics, 'backpressure').map(({ kind, mount }) =>
+      createWarningFinding(
+        `backpressure limits new ${formatValue(kind)} of ${formatValue(mount)}, because the removal of expired ones is behind`,
+        'see "Expiry backlog" in docs/operations/monitoring.md',
+      ),
+    ),
+    auditFinding(nodes),
+    snapshotFinding(nodes, failed.length === 0, now),
+  ];
+}
+
+/** Returns the expiry of each node's listener certificates, in milliseconds since the Unix epoch. */
+export function listCertificateExpiries(diagnostics: JsonObject): readonly number[] {
+  return listObjects(diagnostics, 'nodes').flatMap(listExpiries);
+}
+
+function listExpiries(node: JsonObject): readonly number[] {
+  return listObjects(node, 'certificates').map(({ expires }) => Date.parse(formatValue(expires)));
+}
+
+function listObjects(parent: JsonObject | undefined, field: string): readonly JsonObject[] {
+  return [parent?.[field]].flat().filter(isObject);
+}
+
+function diagnoseMember(node: JsonObject, now: Date): readonly DoctorFinding[] {
+  const [name, health, expiries] = [
+    formatValue(node['name']),
+    getObjectField(node, 'health') ?? {},
+    listExpiries(node),
+  ];
+  const probe = {
+    name,
+    address: formatValue(node['api_address']),
+    health,
+    clockOffSeconds: Number(health['server_time_utc']) - (now.getTime() - Number(node['age_ms'])) / 1000,
+    certificateEnds: expiries.length === 0 ? undefined : new Date(Math.min(...expiries)),
+    version: formatValue(health['build_version']),
+  };
+  const shedSeconds = node['seconds_since_shedding'];
+  const isOverloaded = typeof shedSeconds === 'number' && shedSeconds < sheddingNoticeSeconds;
+  const overload = createWarningFinding(
+    `${name} was overloaded, and shed requests or connections in the last ${sheddingNoticeSeconds / 60} minutes`,
+    'spread the clients over all nodes, or add capacity   (docs/operations/overload.md)',
+  );
+  return [
+    ...diagnoseNode(probe, now),
+    ...listObjects(node, 'certificates')
+      .filter(({ reload_error: error }) => error !== '')
+      .map(({ transport, reload_error: error }) =>
+        createProblemFinding(
+          `${name} can't reload its ${formatValue(transport)} certificate, and a restart may fail: ${formatValue(error)}`,
+          `on ${name}: correct tls_cert_file and tls_key_file; until then, the node keeps its previous certificate`,
+        ),
+      ),
+    ...(isOverloaded ? [overload] : []),
+    ...listObjects(getObjectField(node, 'seals'), 'seals')
+      .filter((seal) => seal['on_this_node'] === false)
+      .map((seal) =>
+        createWarningFinding(
+          `${name} can't use the seal ${formatValue(seal['name'])}: its configuration lacks it`,
+          'add it to the node’s configuration, and restart the node   (docs/operations/seals.md)',
+        ),
+      ),
+  ];
+}
+
+function diagnoseFailedMember(node: JsonObject): DoctorFinding {
+  const [name, address] = [formatValue(node['name']), formatValue(node['api_address'])];
+  const inspect = `on ${name}: systemctl status lockstep; journalctl -u lockstep`;
+  const unchecked = `${name} was not checked: ${formatValue(node['error'])}`;
+  switch (node['reason']) {
+    case 'unreachable':
+      return createProblemFinding(`${name} is down, or unreachable on its peer port`, inspect);
+    case 'sealed':
+      return createProblemFinding(
+        `${name} is sealed, or still starting or joining`,
+        `lockstep unseal -address=${address}   (with auto-unseal, restart the node, and look for unseal-failed in its log)`,
+      );
+    case 'outdated':
+      return createWarningFinding(unchecked, `upgrade it, or run lockstep doctor -address=${address}`);
+    default:
+      return createProblemFinding(unchecked, inspect);
+  }
+}
+
+function auditFinding(nodes: readonly JsonObject[]): DoctorFinding {
+  const count = (node: JsonObject): number => Object.keys(getObjectField(node, 'audit_devices') ?? {}).length;
+  const lacking = nodes.filter((node) => count(node) < 2).map(({ name }) => formatValue(name));
+  return lacking.length === 0
+    ? createOkFinding(`${Math.min(...nodes.map(count))} audit devices`)
+    : createWarningFinding(
+        `only one audit device on ${lacking.join(', ')}: requests fail whenever it can't write`,
+        'add a second device under "audit" in each node’s configuration, and restart the nodes one by one   (docs/operations/audit.md)',
+      );
+}
+
+function snapshotFinding(nodes: readonly JsonObject[], isComplete: boolean, now: Date): DoctorFinding {
+  const last = nodes
+    .map((node) => node['last_snapshot'])
+    .filter((time) => typeof time === 'string')
+    .toSorted()
+    .at(-1);
+  const source = isComplete ? 'the current nodes' : 'the nodes that were checked';
+  const fix = 'lockstep snapshot backup FOLDER, at least daily   (docs/operations/snapshots.md)';
+  if (last === undefined) return createWarningFinding(`no snapshot was ever saved from ${source}`, fix);
+  return now.getTime() - Date.parse(last) > snapshotAgeMsMax
+    ? createWarningFinding(`no snapshot was saved from ${source} since ${last}`, fix)
+    : createOkFinding(`a snapshot was saved at ${last}`);
+}

@@ -1,0 +1,83 @@
+import { parseFields } from '@lockstep/contract/fields';
+import type { NamespaceId } from '@lockstep/contract/ids';
+import type { Json, JsonObject } from '@lockstep/contract/json';
+import { readAuditDevices } from '@lockstep/engine-system/audit/records';
+import { rootNamespaceMounts } from '@lockstep/storage/mounts';
+import type { MemberQueries } from '../features/cluster/member-queries.ts';
+import { readLastSnapshotSave } from '../features/snapshots/last-save.ts';
+import { memberDiagnosticsTimeoutMs } from '../limits.ts';
+import { canServeReads, type DiagnosticQueries, type NodeContext } from './node-context.ts';
+import { matchNodeRoute } from './node-routes.ts';
+
+/** The node-local routes whose responses go into a support bundle. Their handlers must not use the call. */
+const bundledPaths = [
+  'sys/health',
+  'sys/leader',
+  'sys/seal-status',
+  'sys/seals',
+  'sys/config/state/sanitized',
+  'sys/host-info',
+  'sys/loggers',
+  'sys/monitor/recent',
+  'sys/metrics',
+];
+
+/** Serves this node's diagnostic data to the other members. `getNode` is not called before the first query. */
+export function defineDiagnosticQueries(
+  { memberQueries, consensus }: Pick<NodeContext, 'consensus'> & { readonly memberQueries: MemberQueries },
+  getNode: () => NodeContext,
+): DiagnosticQueries {
+  const common = { since: 6, timeoutMs: memberDiagnosticsTimeoutMs };
+  return {
+    status: memberQueries.define(consensus, { ...common, topic: 'status', handle: () => readStatus(getNode()) }),
+    bundle: memberQueries.define(consensus, { ...common, topic: 'bundle', handle: () => readBundle(getNode()) }),
+    loginFailures: memberQueries.define(consensus, {
+      ...common,
+      topic: 'login-failures',
+      handle: ({ namespace }: { readonly namespace: NamespaceId }) => ({
+        kind: 'failures' as const,
+        failures: getNode().host.loginFailures.listRecent(namespace),
+      }),
+    }),
+  };
+}
+
+async function readStatus(node: NodeContext): Promise<{ readonly kind: 'status'; readonly status: JsonObject }> {
+  const status = {
+    seals: await readOwnRoute(node, 'sys/seals'),
+    audit_devices: listAuditDevices(node),
+    certificates: [...node.certificates].map(({ status: { transport, expiresMs, reloadError = '' } }) => ({
+      transport,
+      expires: new Date(expiresMs).toISOString(),
+      reload_error: reloadError,
+    })),
+    seconds_since_shedding: node.metrics.secondsSinceShedding ?? null,
+    last_snapshot: (await readLastSnapshotSave(node.config.dataDirectory)) ?? null,
+    // Read last, because it has the node's time.
+    health: await readOwnRoute(node, 'sys/health'),
+  };
+  return { kind: 'status', status };
+}
+
+async function readBundle(node: NodeContext): Promise<{ readonly kind: 'bundle'; readonly responses: JsonObject }> {
+  const responses = await Promise.all(bundledPaths.map(async (path) => [path, await readOwnRoute(node, path)]));
+  return { kind: 'bundle', responses: { ...Object.fromEntries(responses), 'sys/audit': listAuditDevices(node) } };
+}
+
+/** Returns the data or text with which a node-local route responds to a read without parameters. */
+async function readOwnRoute(node: NodeContext, path: string): Promise<Json> {
+  const route = matchNodeRoute({ operation: 'read', path })?.route;
+  if (route === undefined) throw new Error(`invariant broken: ${path} is not a node-local route`);
+  const reply = await route.handle(node, parseFields(route.fields, {}).values as never, undefined as never);
+  if ('kind' in reply) return reply.kind === 'flat' ? reply.body : null;
+  return reply.raw === undefined ? (reply.data ?? null) : Buffer.from(reply.raw.body).toString();
+}
+
+/** Lists the devices like `sys/audit`, but without their options, which may be sensitive. */
+function listAuditDevices(node: NodeContext): JsonObject {
+  const enabled = canServeReads(node) ? readAuditDevices(node.host.state(rootNamespaceMounts.audit)) : [];
+  return Object.fromEntries([
+    ...node.config.audit.map(({ name = 'file', type }) => [`${name}/`, { type, local: false }]),
+    ...enabled.map(({ name, kind, isLocal }) => [`${name}/`, { type: kind, local: isLocal }]),
+  ]);
+}

@@ -1,0 +1,25 @@
+import type { Consensus } from '@lockstep/core/port';
+import type { StateDb } from '@lockstep/storage/state-db';
+import { registerOverdueWorkGauges } from '../features/usage/backlog-gauges.ts';
+import { registerCircuitBreakerGauge, registerMountGauges } from '../features/usage/mount-gauges.ts';
+import { registerUsageGauges } from '../features/usage/usage-gauges.ts';
+import type { Host } from '../request/host.ts';
+import type { NodeContext } from './node-context.ts';
+
+interface GaugeDependencies extends Pick<NodeContext, 'metrics' | 'sealController' | 'wallMs'> {
+  readonly consensus: Pick<Consensus, 'status'>;
+  readonly state: StateDb;
+}
+
+/** Registers the gauges that are computed from the replicated state. Only the leader reports usage and overdue work. */
+export function registerStateGauges(
+  host: Host,
+  { metrics, sealController, wallMs, consensus, state }: GaugeDependencies,
+): void {
+  const isReporting = (): boolean =>
+    consensus.status().raft.role === 'leader' && state.integrity.corruption === undefined;
+  registerMountGauges(metrics.registry, { sealController, host, wallMs });
+  registerCircuitBreakerGauge(metrics.registry, () => host.countOpenCircuitBreakers());
+  registerUsageGauges(metrics.registry, { sealController, host, wallMs }, isReporting);
+  registerOverdueWorkGauges(metrics.registry, { sealController, host, wallMs }, isReporting);
+}

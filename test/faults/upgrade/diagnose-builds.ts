@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { repositoryRoot } from '../../../scripts/source-tree.ts';
+
+/** Checks that the diagnostic commands name a node of the previous build, and that audit search still includes it. */
+export async function diagnoseAcrossBuilds(
+  cluster: DevCluster,
+  { current, previous }: { readonly current: DevNode; readonly previous: DevNode },
+): Promise<void> {
+  const lockstep = async ({ http }: DevNode, command: string): Promise<string> => {
+    const args = [join(repositoryRoot, 'packages/cli/src/main.ts'), ...command.split(' ')];
+    const env = { LOCKSTEP_ADDR: http, LOCKSTEP_TOKEN: cluster.rootToken };
+    // `doctor` exits with 2 while the restarted node is not yet counted as healthy.
+    const { stdout, stderr } = await promisify(execFile)(process.execPath, args, { env }).catch((error) => error);
+    return `${stderr}${stdout}`;
+  };
+  assert.match(await lockstep(current, 'doctor'), new RegExp(`${previous.name} was not checked: .*older build`));
+  assert.match(await lockstep(previous, 'doctor'), /the node runs an older build.*can be unsealed by/s);
+  assert.match(await lockstep(current, 'auth explain'), new RegExp(`${previous.name} was not searched: .*older build`));
+  assert.match(await lockstep(previous, 'auth explain'), new RegExp(`only ${previous.name} was searched`));
+  for (const node of [current, previous])
+    assert.match((await cluster.call(node, 'GET', 'sys/audit-query?limit=1')).text, /"failed_nodes":\[\]/);
+  assert.doesNotMatch(readFileSync(previous.logFile, 'utf8'), /audit-search-fault/);
+}
