@@ -164,7 +164,7 @@ function buildUnresolvedRestrictions(
 /** Expands a templated rule for an identity. Returns an empty list if a value is missing or unsafe. */
 export function expandTemplateRule(rule: TemplateRule, identity: TemplateIdentity): readonly Rule[] {
   const { template, isDeny, capabilities, constraints } = rule;
-  const path = expandPathTemplate(template, identity, { isDeny });
+  const path = expandPathTemplate(template, identity, rule);
   return path === undefined ? [] : [{ pattern: parsePathPattern(path), isDeny, capabilities, constraints }];
 }
 

@@ -1,4 +1,5 @@
 import { encodeCounter, readCounter } from '@lockstep/contract/counter';
+import { encodeStoredPolicy } from './stored-policy.ts';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
 import type { PolicyFact } from './facts.generated.ts';
@@ -10,7 +11,7 @@ export function applyPolicyFact(state: WritableState, fact: PolicyFact): JsonObj
   const count = readCounter(state.get(policyCountStorageKey));
   switch (fact.type) {
     case 'policyWritten':
-      state.put(key, Buffer.from(fact.text));
+      state.put(key, encodeStoredPolicy(fact));
       if (!exists) state.put(policyCountStorageKey, encodeCounter(count + 1));
       return undefined;
     case 'policyDeleted':

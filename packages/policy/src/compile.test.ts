@@ -43,12 +43,13 @@ describe('rejects a policy that cannot be enforced as written', () => {
     ['path = "a"', 'a path rule must be a block'],
     [rule(''), 'the path "" is empty'],
     [rule('/'), 'the path "" is empty'],
-    [rule('a*b'), 'may contain "*" only at its end'],
-    [rule('a/*/b'), 'may contain "*" only at its end'],
-    [rule('**'), 'may contain "*" only at its end'],
+    ...['a*b', 'a/*/b', '*/b', '**', 'a+/b', 'a/{{identity.entity.id}}*b'].flatMap((path) => [
+      [rule(path, 'capabilities = ["read", "deny"]'), 'would not deny the paths that it seems to'],
+      [rule(path, 'policy = "deny"'), 'would not deny the paths that it seems to'],
+    ]),
     [rule('+*'), 'contains "+*", which is forbidden'],
     [rule('a/+*'), 'contains "+*", which is forbidden'],
-    [rule('a+/b'), 'may contain "+" only as a whole segment'],
+    [rule('a+/+/b'), 'may contain "+" only as a whole segment'],
     [rule('a/../b'), 'must not contain "." or ".."'],
     [rule('a/\\u0000'), 'contains a character that is invalid in request paths'],
     ...['{{identity.entity.id', 'identity.entity.id}}', '{{a}}}}', '{{identity.{{entity}}.id}}', '}}{{'].map((path) => [
@@ -59,7 +60,6 @@ describe('rejects a policy that cannot be enforced as written', () => {
       rule(`a/{{${name}}}`),
       `uses "${name}", which is not an identity attribute`,
     ]),
-    [rule('a/{{identity.entity.id}}*b'), 'may contain "*" only at its end'],
     [rule('a/x{{identity.entity.id}}/+b'), 'may contain "+" only as a whole segment'],
   ])('%j', (text, message) => {
     expect(refusalOf(text)).toContain(message);
@@ -68,7 +68,7 @@ describe('rejects a policy that cannot be enforced as written', () => {
   it('enforces the policy size limit', () => {
     const padPolicy = (bytes: number): string => rule('a').padEnd(bytes, '#');
     expect(refusalOf(padPolicy(policyBytesMax))).toBe('no error');
-    expect(refusalOf(padPolicy(policyBytesMax + 1))).toBe('policy must be at most 65536 bytes long');
+    expect(refusalOf(padPolicy(policyBytesMax + 1))).toBe('policy must be at most 524288 bytes long');
   });
 
   it('enforces the limit on segments in paths with "+"', () => {
@@ -76,7 +76,7 @@ describe('rejects a policy that cannot be enforced as written', () => {
     const full = Array.from({ length: 8 }, () => buildWildcardRule(wildcardPathSegmentsPerPolicyMax / 8)).join('\n');
     expect(refusalOf(full)).toBe('no error');
     expect(refusalOf(`${full}\n${buildWildcardRule(2)}`)).toMatch(
-      /"\+" have 8194 segments together, but may have at most 8192$/,
+      /"\+" have 16386 segments together, but may have at most 16384$/,
     );
   });
 

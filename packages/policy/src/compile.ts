@@ -20,6 +20,8 @@ export interface CompiledPolicy {
   readonly rules: readonly Rule[];
   /** Rules whose paths contain identity templates. */
   readonly templates: readonly TemplateRule[];
+  /** Rules with a `*` or `+` that is not a wildcard at its position. As in Vault, it matches only itself. */
+  readonly literalWildcardRules: readonly { readonly path: string; readonly isDeny: boolean }[];
   /** Bytes that this policy counts toward `aclSizeMax`. */
   readonly size: number;
 }
@@ -28,32 +30,47 @@ export interface TemplateRule extends Permissions {
   /** The rule's path as written in the policy. */
   readonly text: string;
   readonly template: IdentityTemplate;
+  /** Whether an identity attribute may contain `/`. */
+  readonly allowsSlashes: boolean;
 }
 
-export const rootPolicy: CompiledPolicy = { isRoot: true, rules: [], templates: [], size: 0 };
+export interface CompileOptions {
+  /** The policy's `allow_slashes_in_identity_templates`. */
+  readonly allowsSlashes?: boolean;
+  /** Accepts a `deny` rule with a misplaced wildcard. Set it for a policy that a server has already accepted. */
+  readonly allowsIneffectiveDeny?: boolean;
+}
+
+export const rootPolicy: CompiledPolicy = { isRoot: true, rules: [], templates: [], literalWildcardRules: [], size: 0 };
 
 /**
  * Compiles an ACL policy written in HCL or JSON.
  *
  * @throws {LockstepError} `invalid-input`, with the line and column, for anything that cannot be enforced: unknown keys
- * or capabilities, misplaced wildcards and unknown template variables.
+ * or capabilities, unknown template variables, and misplaced wildcards in a `deny` rule.
  */
-export function compilePolicy(text: string): CompiledPolicy {
+export function compilePolicy(text: string, { allowsSlashes = false, allowsIneffectiveDeny = false }: CompileOptions = {}): CompiledPolicy {
   if (Buffer.byteLength(text) > policyBytesMax)
     throw new LockstepError('invalid-input', `policy must be at most ${policyBytesMax} bytes long`);
   const rules: Rule[] = [];
   const templates: TemplateRule[] = [];
+  const literalWildcardRules = [];
   for (const { path, body, at } of extractRuleBlocks(text, parseHcl(text))) {
     const refuse = (rule: string): never => {
       throw createPolicySyntaxError(text, at, `the path ${quoteTruncated(path)} ${rule}`);
     };
     const template = parseIdentityTemplate(path, refuse);
-    requirePath(template === undefined ? path : renderSamplePath(template), refuse);
+    const sample = template === undefined ? path : renderSamplePath(template);
+    requirePath(sample, refuse);
     const permissions = parsePermissions(text, body);
+    if (sample.slice(0, -1).includes('*') || literalPlus.test(sample)) {
+      if (permissions.isDeny && !allowsIneffectiveDeny) refuse(`would not deny the paths that it seems to: ${wildcardSyntax}`);
+      literalWildcardRules.push({ path, isDeny: permissions.isDeny });
+    }
     if (template === undefined) rules.push({ pattern: parsePathPattern(path), ...permissions });
-    else templates.push({ text: path, template, ...permissions });
+    else templates.push({ text: path, template, allowsSlashes, ...permissions });
   }
-  const segments = rules.reduce((sum, { pattern }) => sum + (pattern.segments?.length ?? 0), 0);
+  const segments = countWildcardPathSegments(rules);
   if (segments > wildcardPathSegmentsPerPolicyMax)
     throw new LockstepError(
       'invalid-input',
@@ -64,7 +81,16 @@ export function compilePolicy(text: string): CompiledPolicy {
     ruleOverheadBytes * templates.length,
   );
   const constraints = [...rules, ...templates].reduce((sum, rule) => sum + estimateConstraintOverheadBytes(rule), 0);
-  return { isRoot: false, rules, templates, size: Buffer.byteLength(text) + overhead + constraints };
+  return { isRoot: false, rules, templates, literalWildcardRules, size: Buffer.byteLength(text) + overhead + constraints };
+}
+
+/** Explains why a rule is among `literalWildcardRules`. */
+export const wildcardSyntax = '"*" is a wildcard only at the end of a path, and "+" only as a whole segment';
+const literalPlus = /[^/]\+|\+[^/]/;
+
+/** Sums the segments of the paths that have a `+` wildcard. */
+export function countWildcardPathSegments(rules: readonly Rule[]): number {
+  return rules.reduce((sum, { pattern }) => sum + (pattern.segments?.length ?? 0), 0);
 }
 
 interface RuleBlock {
@@ -115,8 +141,8 @@ function requirePath(path: string, refuse: (rule: string) => never): void {
   if (path === '') refuse('is empty');
   if (path.length > rulePathLengthMax) refuse(`is longer than ${rulePathLengthMax} characters`);
   if (path.includes('+*')) refuse('contains "+*", which is forbidden');
-  if (path.slice(0, -1).includes('*')) refuse('may contain "*" only at its end');
-  if (/[^/]\+|\+[^/]/.test(path)) refuse('may contain "+" only as a whole segment');
+  // If a segment starts with `+`, Vault ranks the rule by its first `+`, even if that one is literal.
+  if (literalPlus.test(path) && /^\+\/|\/\+/.test(path)) refuse('may contain "+" only as a whole segment');
   if (/(?:^|\/)\.\.?(?:\/|$)/.test(path)) refuse('must not contain "." or ".." as a segment');
   if (!path.isWellFormed() || /[^ -~\u0080-\uffff]/.test(path))
     refuse('contains a character that is invalid in request paths');

@@ -1,8 +1,9 @@
 // Routes of the policy engine, which serves Vault's policy endpoints under sys/.
 import { type Call, defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
+import { decodeStoredPolicy, type PolicySource } from './stored-policy.ts';
 import { rejectVaultFields } from '@lockstep/contract/vault-fields';
 import { LockstepError } from '@lockstep/contract/errors';
-import { textField } from '@lockstep/contract/fields';
+import { textField, booleanField, refuseNull } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { parsePolicyName } from '@lockstep/contract/policy-name';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';
@@ -23,6 +24,18 @@ const legacyRulesField = aliasField(
   'policy',
   textField({ description: 'Deprecated: use policy', default: '', max: policyBytesMax }),
 );
+const optionFields = {
+  allow_slashes_in_identity_templates: booleanField({
+    description: 'Allow "/" in the values of identity templates; a write that omits this turns it off',
+    default: false,
+  }),
+  allow_ineffective_deny_rules: refuseNull(
+    booleanField({
+      description: 'Accept a deny rule with a misplaced wildcard, as Vault does; lockstep import sets this',
+      default: false,
+    }),
+  ),
+};
 const prefix = textField({ description: 'List only the policies in this folder', default: '' });
 /**
  * OpenBao fields that Lockstep does not support. They are rejected because ignoring them is unsafe: for example, a
@@ -33,17 +46,21 @@ const unsupportedFields = {
   expiration: unsupportedField('policies do not expire', ''),
   cas: unsupportedField('policies have no versions', ''),
   cas_required: unsupportedField('policies have no versions', false),
-  allow_slashes_in_identity_templates: unsupportedField('a name must not widen a rule', false),
   allow_wildcards_in_identity_templates: unsupportedField('a name must not widen a rule', false),
 };
 const route = createRouteFactory<PolicyFact>();
 
-/** Returns a policy's text, or undefined if it does not exist. The text of `root` is empty. */
-function readPolicyText(call: Call, normalizedName: string): string | undefined {
-  if (normalizedName === rootPolicyName) return '';
+/** Returns a policy, or undefined if it does not exist. The text of `root` is empty. */
+function readPolicySource(call: Call, normalizedName: string): PolicySource | undefined {
+  if (normalizedName === rootPolicyName) return { text: '', allowsSlashes: false };
   const stored = call.state.get(policyStorageKey(normalizedName));
-  if (stored !== undefined) return Buffer.from(stored).toString('utf8');
-  return normalizedName === defaultPolicyName ? defaultPolicyText : undefined;
+  if (stored !== undefined) return decodeStoredPolicy(stored);
+  return normalizedName === defaultPolicyName ? { text: defaultPolicyText, allowsSlashes: false } : undefined;
+}
+
+/** Omits the option while it is off, because Vault does not have it. */
+function formatOptions({ allowsSlashes }: PolicySource): JsonObject {
+  return allowsSlashes ? { allow_slashes_in_identity_templates: true } : {};
 }
 
 /** Creates the policy routes under `path`. Vault's legacy endpoint returns the text as `rules` instead of `policy`. */
@@ -56,21 +73,27 @@ function createPolicyRoutes(path: string, textProperty: 'policy' | 'rules'): rea
       fields: { name },
       handle: (call, fields) => {
         const normalizedName = parsePolicyName('name', fields.name);
-        const text = readPolicyText(call, normalizedName);
-        if (text === undefined) throw new LockstepError('not-found', '');
-        return { reply: { data: { name: normalizedName, [textProperty]: text } } };
+        const policy = readPolicySource(call, normalizedName);
+        if (policy === undefined) throw new LockstepError('not-found', '');
+        return { reply: { data: { name: normalizedName, [textProperty]: policy.text, ...formatOptions(policy) } } };
       },
     }),
     route({
       operation: 'write',
       path,
       summary: 'Create or replace a policy',
-      fields: { name, policy: policyText, rules: legacyRulesField, ...unsupportedFields },
+      fields: { name, policy: policyText, rules: legacyRulesField, ...optionFields, ...unsupportedFields },
       handle: (call, fields) => {
-        if (fields.policy !== '' || fields.rules === '')
-          return writePolicy(call, { name: fields.name, text: fields.policy });
-        const warnings = ["'rules' is deprecated, please use 'policy' instead"];
-        return { ...writePolicy(call, { name: fields.name, text: fields.rules }), reply: { warnings } };
+        const isLegacy = fields.policy === '' && fields.rules !== '';
+        const decision = writePolicy(call, {
+          name: fields.name,
+          text: isLegacy ? fields.rules : fields.policy,
+          allowsSlashes: fields.allow_slashes_in_identity_templates,
+          allowsIneffectiveDeny: fields.allow_ineffective_deny_rules,
+        });
+        if (!isLegacy) return decision;
+        const warnings = ["'rules' is deprecated, please use 'policy' instead", ...(decision.reply.warnings ?? [])];
+        return { ...decision, reply: { warnings } };
       },
     }),
     route({ operation: 'delete', path, summary: 'Delete a policy', fields: { name }, handle: deletePolicy }),
@@ -92,15 +115,15 @@ async function listPoliciesInFolder(call: Call, folder: string): Promise<readonl
 function buildDetailedList(call: Call, keys: readonly string[]): JsonObject {
   let length = 0;
   const entries = keys.flatMap((one) => {
-    const policy = readPolicyText(call, one);
+    const policy = readPolicySource(call, one);
     if (policy === undefined) return [];
-    length += policy.length;
+    length += policy.text.length;
     if (length > policyTextPerListResponseLengthMax)
       throw new LockstepError(
         'too-large',
         'these policies do not fit in one reply; list a folder, or read them one by one',
       );
-    return [[one, { name: one, policy }] as const];
+    return [[one, { name: one, policy: policy.text, ...formatOptions(policy) }] as const];
   });
   return { keys: entries.map(([one]) => one), key_info: Object.fromEntries(entries) };
 }

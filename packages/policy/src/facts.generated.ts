@@ -5,10 +5,13 @@ export interface PolicyWritten {
   readonly name: string;
   /** HCL or JSON, as the caller sent it. */
   readonly text: string;
+  /** Whether the values of identity templates may contain slashes. Since fact version 6. */
+  readonly allowsSlashes: boolean;
 }
 export const policyWrittenCodec: wire.MessageCodec<PolicyWritten> = wire.message({
   name: wire.text(1),
   text: wire.text(2),
+  allowsSlashes: wire.bool(3),
 });
 
 export interface PolicyDeleted {

@@ -1,15 +1,21 @@
-/** Maximum size of a policy. It fits a few hundred rules and parses in about a millisecond. */
-export const policyBytesMax: number = 64 * 1024;
+/** Maximum size of an ACL policy. It fits thousands of generated rules, and half of `aclSizeMax`. */
+export const policyBytesMax: number = 512 * 1024;
+/** Maximum size of a password policy, which is parsed for each password. */
+export const passwordPolicyBytesMax: number = 64 * 1024;
+/** The limits of an ACL policy before fact version 6. Older nodes cannot compile a policy that exceeds them. */
+export const version5PolicyLimits = { bytes: 64 * 1024, wildcardPathSegments: 8192 } as const;
+/** Maximum number of rules that the warnings of one write name. */
+export const rulesPerWarningMax = 10;
 /** Maximum nesting depth of blocks and lists, which protects the parser's stack. A policy needs only three levels. */
 export const hclNestingDepthMax = 16;
 /**
  * Maximum number of path segments in a policy, summed over its rules that use the `+` wildcard. Matching one request
- * may examine every segment, which takes about 5 ms.
+ * may examine every segment, which takes about 10 ms.
  */
-export const wildcardPathSegmentsPerPolicyMax = 8192;
+export const wildcardPathSegmentsPerPolicyMax = 16_384;
 /** Maximum length of a rule's path, equal to the longest request path that the listeners accept. */
 export const rulePathLengthMax = 4096;
-/** Maximum policies per namespace. Each uses up to 64 KiB of state, and all names must fit in one response. */
+/** Maximum policies per namespace. All their names must fit in one response. */
 export const policiesPerNamespaceMax = 10_000;
 /** Number of keys per range read when listing policies. */
 export const policyListBatchSize = 1000;

@@ -1,4 +1,5 @@
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
+import { decodeStoredPolicy } from './stored-policy.ts';
 import {
   defaultPolicyName,
   defaultPolicyText,
@@ -12,7 +13,10 @@ import { policyStorageKey } from './keys.ts';
 import { aclBytesPerMissingPolicy } from './limits.ts';
 import { requireAclSizeWithinLimit } from './acl-size.ts';
 
-const compileBytes = memoizeParser((bytes) => compilePolicy(Buffer.from(bytes).toString('utf8')));
+const compileBytes = memoizeParser((bytes) => {
+  const { text, allowsSlashes } = decodeStoredPolicy(bytes);
+  return compilePolicy(text, { allowsSlashes, allowsIneffectiveDeny: true });
+});
 const defaultPolicy: CompiledPolicy = compilePolicy(defaultPolicyText);
 const responseWrappingPolicy: CompiledPolicy = compilePolicy(responseWrappingPolicyText);
 

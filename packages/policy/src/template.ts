@@ -6,18 +6,18 @@ import { rulePathLengthMax } from './limits.ts';
  * the path is too long.
  *
  * An attribute is unsafe if it is empty or contains `*`, `+` or `/`, because the rule could then grant unintended
- * paths. `deny` rules are exempt from this check.
+ * paths. `deny` rules are exempt from this check, and `allowsSlashes` permits `/`.
  */
 export function expandPathTemplate(
   template: IdentityTemplate,
   identity: TemplateIdentity,
-  { isDeny }: { readonly isDeny: boolean },
+  { isDeny, allowsSlashes = false }: { readonly isDeny: boolean; readonly allowsSlashes?: boolean },
 ): string | undefined {
   const source = isDeny ? (identity.forDenyRules ?? identity) : identity;
   let path = '';
   for (const part of template) {
     const value = typeof part === 'string' ? part : part(source);
-    if (value === undefined || (typeof part !== 'string' && !isDeny && !isSafeSegment(value))) return undefined;
+    if (value === undefined || (typeof part !== 'string' && !isDeny && !isSafeValue(value, allowsSlashes))) return undefined;
     path += value;
   }
   return path.length > rulePathLengthMax ? undefined : path;
@@ -32,6 +32,8 @@ export function pathTemplateToGlob(template: IdentityTemplate, identity: Templat
   return `${values.slice(0, values.indexOf(undefined)).join('').slice(0, rulePathLengthMax)}*`;
 }
 
-function isSafeSegment(value: string): boolean {
-  return value !== '' && !/[*+/]/.test(value);
+function isSafeValue(value: string, allowsSlashes: boolean): boolean {
+  if (/[*+]/.test(value)) return false;
+  // An empty segment, as in `/` or `a/`, would extend `{{name}}*` to the paths of other identities.
+  return allowsSlashes ? !value.split('/').includes('') : value !== '' && !value.includes('/');
 }

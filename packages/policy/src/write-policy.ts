@@ -1,13 +1,16 @@
 import { readCounter } from '@lockstep/contract/counter';
-import type { Call, Decision } from '@lockstep/contract/engine';
-import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors';
+import { quoteTruncated } from './hcl.ts';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
+import type { Call, Decision, Reply } from '@lockstep/contract/engine';
+import { withFieldNameInErrors, LockstepError, fieldError } from '@lockstep/contract/errors';
 import { parsePolicyName } from '@lockstep/contract/policy-name';
 import { ignoreUpdates } from '@lockstep/contract/read-set';
 import { responseWrappingPolicyName, rootPolicyName } from './built-in.ts';
-import { compilePolicy } from './compile.ts';
+import { compilePolicy, type CompiledPolicy, countWildcardPathSegments, wildcardSyntax } from './compile.ts';
 import type { PolicyFact } from './facts.generated.ts';
 import { policyCountStorageKey, policyStorageKey } from './keys.ts';
-import { policiesPerNamespaceMax } from './limits.ts';
+import { policiesPerNamespaceMax, aclSizeMax, rulesPerWarningMax, version5PolicyLimits } from './limits.ts';
+import type { PolicySource } from './stored-policy.ts';
 
 /**
  * Creates or replaces a policy. Throws `invalid-input` if it does not compile, or is named `root` or
@@ -15,23 +18,42 @@ import { policiesPerNamespaceMax } from './limits.ts';
  */
 export function writePolicy(
   call: Call,
-  request: { readonly name: string; readonly text: string },
-): Decision<PolicyFact> {
+  request: PolicySource & { readonly name: string; readonly allowsIneffectiveDeny: boolean },
+): Decision<PolicyFact> & { readonly reply: Reply } {
   const name = parsePolicyName('name', request.name);
   if (name === rootPolicyName || name === responseWrappingPolicyName)
     throw new LockstepError('invalid-input', `cannot update "${name}" policy`, { field: 'name' });
   const text = decodeIfBase64(request.text);
   if (text.trim() === '')
     throw new LockstepError('invalid-input', "'policy' parameter not supplied or empty", { field: 'policy' });
-  withFieldNameInErrors('policy', () => compilePolicy(text));
+  const { allowsSlashes } = request;
+  const compiled = withFieldNameInErrors('policy', () => compilePolicy(text, request));
+  if (compiled.size > aclSizeMax) throw fieldError('policy', `has too many rules for a token's limit of ${aclSizeMax} bytes`);
+  const feature = findVersion6Feature({ text, allowsSlashes }, compiled);
+  if (feature !== undefined) requireFactVersion(call, 6, feature);
   const isNew = ignoreUpdates(call.state, 'the text is replaced as a whole').get(policyStorageKey(name)) === undefined;
   if (isNew && readCounter(call.state.get(policyCountStorageKey)) >= policiesPerNamespaceMax)
     throw new LockstepError('failed-precondition', `the limit of ${policiesPerNamespaceMax} policies has been reached`);
   return {
-    facts: [{ type: 'policyWritten', name, text }],
+    facts: [{ type: 'policyWritten', name, text, allowsSlashes }],
     expects: isNew ? [{ kind: 'below', key: policyCountStorageKey, limit: policiesPerNamespaceMax }] : [],
-    reply: {},
+    reply: compiled.literalWildcardRules.length === 0 ? {} : { warnings: [describeLiteralWildcards(compiled)] },
   };
+}
+
+/** Names a feature of the policy that nodes of the previous release cannot enforce. */
+function findVersion6Feature({ text, allowsSlashes }: PolicySource, compiled: CompiledPolicy): string | undefined {
+  if (allowsSlashes) return 'allow_slashes_in_identity_templates';
+  if (compiled.literalWildcardRules.length > 0) return 'a path with a literal "*" or "+"';
+  const { bytes, wildcardPathSegments } = version5PolicyLimits;
+  const isLarge = Buffer.byteLength(text) > bytes || countWildcardPathSegments(compiled.rules) > wildcardPathSegments;
+  return isLarge ? 'a policy of this size' : undefined;
+}
+
+function describeLiteralWildcards({ literalWildcardRules: rules }: CompiledPolicy): string {
+  const named = rules.slice(0, rulesPerWarningMax).map(({ path }) => quoteTruncated(path));
+  const more = rules.length > named.length ? ` and ${rules.length - named.length} more` : '';
+  return `these paths have a "*" or "+" that matches only itself, because ${wildcardSyntax}: ${named.join(', ')}${more}`;
 }
 
 /**

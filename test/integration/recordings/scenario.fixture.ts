@@ -183,6 +183,7 @@ export class BackwardCompatibilityScenario {
     const policy = 'path "secret/data/*" { capabilities = ["create", "update", "read"] }';
     await this.#write('sys/policies/acl/reader', { policy });
     await this.#write('sys/policies/acl/gone', { policy });
+    await this.#write('sys/policies/acl/slashes', { policy, allow_slashes_in_identity_templates: true });
     await this.#send({ operation: 'delete', path: 'sys/policies/acl/gone' });
   }
 

@@ -66,7 +66,7 @@ test.each([
     /broken\.hcl: line 1, column 1: the path/,
   ],
 ])('rejects %s and reports the error location', async (name, text, message) => {
-  write('broken.hcl', 'path "a*b" { capabilities = ["read"] }');
+  write('broken.hcl', 'path "a*b" { capabilities = ["deny"] }');
   write(name, text);
   const { code, err } = await policyTest(name);
   expect([code, err]).toEqual([1, expect.stringMatching(message)]);

@@ -58,6 +58,10 @@ async function seedSource({ call }: OpenBaoDevServer): Promise<void> {
   await call('POST', 'auth/approle/role/older-names', { policies: 'team-1', period: '1h' });
   await call('POST', 'auth/token/roles/jobs', { allowed_policies: 'team-1', orphan: true, period: '72h' });
   await call('POST', 'sys/auth/userpass', { type: 'userpass', config: { listing_visibility: 'unauth' } });
+  await call('POST', 'sys/policies/acl/team-0', {
+    policy: 'path "*/a" { capabilities = ["read"] } path "secret/*/prod" { capabilities = ["deny"] }',
+    allow_slashes_in_identity_templates: true,
+  });
   await call('POST', 'sys/quotas/rate-limit/logins', { path: 'auth/userpass', rate: 1000 });
   for (const name of ['ann', 'bob'])
     await call('POST', `auth/userpass/users/${name}`, { password: 'secret-of-old', token_policies: 'team-1' });
@@ -155,6 +159,7 @@ test(
     });
     const found = Object.fromEntries(report.findings.map(({ path, reason }) => [path, reason]));
     expect(found).toMatchObject({
+      'sys/policies/acl/team-0': expect.stringContaining('the deny on secret/*/prod has no effect'),
       'sys/quotas/rate-limit/logins': expect.stringMatching(/configure it here/),
       'auth/userpass/': 'this tuning is not copied: listing_visibility',
       'auth/approle/': 'audit_non_hmac_request_keys omits these secret fields: secret_id',
@@ -221,6 +226,7 @@ test(
     });
     await expectEqualOnBoth('plain/a/b', (data) => data);
     for (let n = 0; n < policies; n++) await expectEqualOnBoth(`sys/policies/acl/team-${n}`, ({ policy }) => policy);
+    await expectEqualOnBoth('sys/policies/acl/team-0', (read) => read['allow_slashes_in_identity_templates']);
     for (let n = 0; n < roles; n++) {
       await expectEqualOnBoth(`auth/approle/role/app-${n}/role-id`, (data) => data);
       await expectEqualOnBoth(`auth/approle/role/app-${n}`, ({ token_policies, token_ttl, secret_id_ttl }) => [

@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { JsonObject } from '@lockstep/client/client';
 import { LockstepError } from '@lockstep/contract/errors';
 import { defaultPolicyText } from '@lockstep/policy/built-in';
-import { type CompiledPolicy, compilePolicy } from '@lockstep/policy/compile';
+import { type CompiledPolicy, compilePolicy, wildcardSyntax } from '@lockstep/policy/compile';
 import { type Mount, parseMounts, ensureTargetMount } from './mounts.ts';
 import { forEachConcurrently, type MigrationContext, listNames, reportUnenforcedRestriction } from './migration.ts';
 import { writeObjectToTarget } from './objects.ts';
@@ -16,6 +17,8 @@ const stockPaths = ['sys/renew', 'sys/control-group/request', 'identity/oidc/pro
 /** Matches templates that use entity, alias or group ids, which change on import. */
 const idTemplate =
   /\{\{\s*identity\.(?:groups\.ids\.|(?:entity|entity\.aliases\.[^.]+|groups\.names\.[^}]+)\.id\s*\}\})/;
+
+const compileOptions = { allowsIneffectiveDeny: true };
 
 /** Imports ACL policies and password policies. */
 export async function importPolicies(migration: MigrationContext): Promise<void> {
@@ -47,7 +50,7 @@ export async function importPolicies(migration: MigrationContext): Promise<void>
     if (path === `${acls}/default`) {
       // In a dry run, the target's namespace may not exist yet.
       const current = (await readPolicyText(migration.to, path)) || defaultPolicyText;
-      const edited = editedPaths(compiled, compilePolicy(current));
+      const edited = editedPaths(compiled, compilePolicy(current, compileOptions));
       if (edited.length === 0) return;
       if (!migration.overwrites)
         return migration.report.addFinding(
@@ -56,7 +59,7 @@ export async function importPolicies(migration: MigrationContext): Promise<void>
           `the rules for ${edited.join(', ')}; --overwrite takes the old policy`,
         );
     }
-    await writeObjectToTarget(migration, { path, wanted: { policy } });
+    await writeAclPolicy(migration, path, { ...stored, policy }, compiled);
   });
   await eachPolicy(migration, passwords, async (path) => {
     await importPolicy(migration, path);
@@ -65,11 +68,31 @@ export async function importPolicies(migration: MigrationContext): Promise<void>
 
 /** Copies a policy unchanged. Returns whether the source has it. */
 export async function importPolicy(migration: MigrationContext, path: string): Promise<boolean> {
-  const policy = (await migration.from.request('GET', path))?.['policy'];
+  const stored = await migration.from.request('GET', path);
+  const policy = stored?.['policy'];
   if (typeof policy !== 'string') return false;
-  if (!path.startsWith(`${acls}/`) || compile(migration, path, policy) !== undefined)
-    await writeObjectToTarget(migration, { path, wanted: { policy } });
+  if (path.startsWith(`${acls}/`)) {
+    const compiled = compile(migration, path, policy);
+    if (compiled !== undefined) await writeAclPolicy(migration, path, { ...stored }, compiled);
+  } else await writeObjectToTarget(migration, { path, wanted: { policy } });
   return true;
+}
+
+/** Writes an ACL policy, and reports the `deny` rules that have no effect on either server. */
+async function writeAclPolicy(
+  migration: MigrationContext,
+  path: string,
+  { policy, allow_slashes_in_identity_templates: allowsSlashes }: JsonObject,
+  { literalWildcardRules }: CompiledPolicy,
+): Promise<void> {
+  const denied = literalWildcardRules.filter(({ isDeny }) => isDeny).map((rule) => rule.path);
+  if (denied.length > 0)
+    migration.report.addFinding(path, 'incomplete', `the deny on ${denied.join(', ')} has no effect, here or in the source Vault: ${wildcardSyntax}`);
+  await writeObjectToTarget(migration, {
+    path,
+    wanted: { policy, ...(allowsSlashes === true ? { allow_slashes_in_identity_templates: true } : {}) },
+    given: denied.length > 0 ? { allow_ineffective_deny_rules: true } : undefined,
+  });
 }
 
 /**
@@ -154,7 +177,7 @@ function editedPaths(source: CompiledPolicy, target: CompiledPolicy): readonly s
 /** Compiles a policy, and adds any error to the import report, even in a dry run. */
 function compile({ report }: MigrationContext, path: string, policy: string): CompiledPolicy | undefined {
   try {
-    return compilePolicy(policy);
+    return compilePolicy(policy, compileOptions);
   } catch (error) {
     if (!(error instanceof LockstepError)) throw error;
     report.addFinding(path, 'failed', error.message);

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import { asString } from '../api/fields.ts';
+import { asString, type JsonObject } from '../api/fields.ts';
 import { useSession } from '../api/session.ts';
 import { useQuery } from '../api/use-query.ts';
 import { ActionForm, Dialog, TextField } from '../components/forms.tsx';
@@ -14,7 +14,7 @@ export function PolicyPage({ name }: { readonly name: string }): JSX.Element {
   const session = useSession();
   const path = `sys/policies/acl/${encodeURIComponent(name)}`;
   const [policy] = useQuery(path, async (signal) =>
-    name === '' ? policyTemplate : asString((await session.request(path, { signal })).data['policy']),
+    name === '' ? { policy: policyTemplate } : (await session.request(path, { signal })).data,
   );
   return (
     <>
@@ -25,14 +25,14 @@ export function PolicyPage({ name }: { readonly name: string }): JSX.Element {
       <h1 class={name === '' ? undefined : 'mono'}>{name === '' ? 'New policy' : name}</h1>
       {policy.kind === 'failed' ? <ApiErrorNotice error={policy.error} resource="this policy" /> : null}
       {policy.kind === 'loading' ? <LoadingIndicator resource="the policy" /> : null}
-      {policy.kind === 'loaded' ? <Editor name={name} initialText={policy.value} /> : null}
+      {policy.kind === 'loaded' ? <Editor name={name} stored={policy.value} /> : null}
     </>
   );
 }
 
-function Editor({ name, initialText }: { readonly name: string; readonly initialText: string }): JSX.Element {
+function Editor({ name, stored }: { readonly name: string; readonly stored: JsonObject }): JSX.Element {
   const session = useSession();
-  const [text, setText] = useState(initialText);
+  const [text, setText] = useState(asString(stored['policy']));
   const [isRemoving, setRemoving] = useState(false);
   if (name === 'root') return <p>The root policy grants all permissions. It has no rules and cannot be changed.</p>;
   return (
@@ -43,7 +43,7 @@ function Editor({ name, initialText }: { readonly name: string; readonly initial
           const policyName = name === '' ? field('name').trim() : name;
           await session.request(`sys/policies/acl/${encodeURIComponent(policyName)}`, {
             method: 'POST',
-            body: { policy: text },
+            body: { policy: text, allow_slashes_in_identity_templates: stored['allow_slashes_in_identity_templates'] },
           });
           navigate(buildLink('access'));
         }}

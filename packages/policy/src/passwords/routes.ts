@@ -9,7 +9,7 @@ import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { buildDeletion } from '@lockstep/contract/read-set';
 import type { PolicyFact } from '../facts.generated.ts';
 import { passwordPolicyStorageKey, passwordPolicyPrefix } from '../keys.ts';
-import { policiesPerNamespaceMax, policyBytesMax } from '../limits.ts';
+import { policiesPerNamespaceMax, passwordPolicyBytesMax } from '../limits.ts';
 import { parsePasswordPolicy } from './password-policy.ts';
 
 const route = createRouteFactory<PolicyFact>();
@@ -19,7 +19,7 @@ const name = caseInsensitiveField(textField({ description: 'Name of the password
 export const passwordRoutes: readonly Route<PolicyFact>[] = [
   route({ operation: 'list', path: 'policies/password', summary: 'List the password policies', fields: {}, handle: listPasswordPolicies }),
   route({ operation: 'read', path: 'policies/password/:name', summary: 'Read a password policy', fields: { name }, handle: (call, fields) => ({ reply: { data: { policy: requireText(call.state, fields.name) } } }) }),
-  route({ operation: 'write', path: 'policies/password/:name', summary: 'Create or replace a password policy', fields: { name, policy: textField({ description: 'The policy, in HCL or JSON', default: '', max: policyBytesMax }) }, handle: writePasswordPolicy }),
+  route({ operation: 'write', path: 'policies/password/:name', summary: 'Create or replace a password policy', fields: { name, policy: textField({ description: 'The policy, in HCL or JSON', default: '', max: passwordPolicyBytesMax }) }, handle: writePasswordPolicy }),
   route({ operation: 'delete', path: 'policies/password/:name', summary: 'Delete a password policy', fields: { name }, handle: deletePasswordPolicy }),
   route({ operation: 'read', path: 'policies/password/:name/generate', summary: 'Generate a password from a policy', fields: { name }, handle: (call, fields) => ({ isSecret: true, reply: { data: { password: generatePassword(call.random, loadPasswordPolicy(call.state, fields.name)) } } }) }),
 ];

@@ -43,10 +43,12 @@ export const genericResourceHandler: ResourceHandler = {
       (data['username'] ?? current['username']) === current['username'];
     // The transit engine ignores a write to an existing encryption key, so update the key's `/config` path instead.
     const isTransitKey = current?.['supports_encryption'] !== undefined;
+    // A cluster file has only the text of a policy, and a write without this option would turn it off.
+    const kept = current?.['allow_slashes_in_identity_templates'] === true ? { allow_slashes_in_identity_templates: true } : {};
     await api.call(
       'write',
       isTransitKey ? `${path}/config` : path,
-      resolveGeneratedValues(isSameAccount ? others : data, current ?? {}),
+      resolveGeneratedValues({ ...kept, ...(isSameAccount ? others : data) }, current ?? {}),
     );
   },
 };
