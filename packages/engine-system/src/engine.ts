@@ -100,7 +100,7 @@ function listVisibleMounts(call: Call, engineClass: EngineClass): Promise<readon
  * @param available - Engines that can be mounted.
  * @param waitForUnmount - Waits until a disabled mount is removed. The request that disables the mount responds only
  * then.
- * @param locate - Resolves the namespace of a path whose mount a client looks up.
+ * @param locate - Resolves the namespace of a path that a client looks up or sets a quota on.
  */
 export function createSystemEngine(
   available: readonly MountableEngine[],
@@ -118,7 +118,7 @@ export function createSystemEngine(
     routes: [
       ...allowInNamespaces([...createMountRoutes(available, waitForUnmount), ...createUiMountRoutes(locate)]),
       ...autopilotRoutes,
-      ...createQuotaRoutes(available),
+      ...createQuotaRoutes(available, locate),
       ...keyShareBackupRoutes,
       ...versionRoutes,
     ],

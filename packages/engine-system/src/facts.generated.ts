@@ -257,6 +257,10 @@ export interface Quota {
   readonly leasesMax: number;
   /** Login role to which the quota applies. Empty for all roles. */
   readonly role: string;
+  /** The namespace that `path` is in, such as `team/`. Empty for the root namespace. Since fact version 6. */
+  readonly namespacePath: string;
+  /** Whether a rate limit on a whole namespace also covers its descendants. Since fact version 6. */
+  readonly isInheritable: boolean;
 }
 export const quotaCodec: wire.MessageCodec<Quota> = wire.message({
   kind: wire.text(1),
@@ -267,6 +271,8 @@ export const quotaCodec: wire.MessageCodec<Quota> = wire.message({
   blockSeconds: wire.uint(6),
   leasesMax: wire.uint(7),
   role: wire.text(8),
+  namespacePath: wire.text(9),
+  isInheritable: wire.bool(10),
 });
 
 export interface QuotaRemoved {

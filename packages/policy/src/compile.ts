@@ -49,7 +49,10 @@ export const rootPolicy: CompiledPolicy = { isRoot: true, rules: [], templates: 
  * @throws {LockstepError} `invalid-input`, with the line and column, for anything that cannot be enforced: unknown keys
  * or capabilities, unknown template variables, and misplaced wildcards in a `deny` rule.
  */
-export function compilePolicy(text: string, { allowsSlashes = false, allowsIneffectiveDeny = false }: CompileOptions = {}): CompiledPolicy {
+export function compilePolicy(
+  text: string,
+  { allowsSlashes = false, allowsIneffectiveDeny = false }: CompileOptions = {},
+): CompiledPolicy {
   if (Buffer.byteLength(text) > policyBytesMax)
     throw new LockstepError('invalid-input', `policy must be at most ${policyBytesMax} bytes long`);
   const rules: Rule[] = [];
@@ -64,7 +67,8 @@ export function compilePolicy(text: string, { allowsSlashes = false, allowsIneff
     requirePath(sample, refuse);
     const permissions = parsePermissions(text, body);
     if (sample.slice(0, -1).includes('*') || literalPlus.test(sample)) {
-      if (permissions.isDeny && !allowsIneffectiveDeny) refuse(`would not deny the paths that it seems to: ${wildcardSyntax}`);
+      if (permissions.isDeny && !allowsIneffectiveDeny)
+        refuse(`would not deny the paths that it seems to: ${wildcardSyntax}`);
       literalWildcardRules.push({ path, isDeny: permissions.isDeny });
     }
     if (template === undefined) rules.push({ pattern: parsePathPattern(path), ...permissions });
@@ -81,7 +85,13 @@ export function compilePolicy(text: string, { allowsSlashes = false, allowsIneff
     ruleOverheadBytes * templates.length,
   );
   const constraints = [...rules, ...templates].reduce((sum, rule) => sum + estimateConstraintOverheadBytes(rule), 0);
-  return { isRoot: false, rules, templates, literalWildcardRules, size: Buffer.byteLength(text) + overhead + constraints };
+  return {
+    isRoot: false,
+    rules,
+    templates,
+    literalWildcardRules,
+    size: Buffer.byteLength(text) + overhead + constraints,
+  };
 }
 
 /** Explains why a rule is among `literalWildcardRules`. */

@@ -155,10 +155,10 @@ describe('readPolicy', () => {
 
 it('apply is deterministic and maintains the policy count', () => {
   const history: readonly PolicyFact[] = [
-    { type: 'policyWritten', name: 'a', text: readAll },
-    { type: 'policyWritten', name: 'a', text: `${readAll} ` },
+    { type: 'policyWritten', allowsSlashes: false, name: 'a', text: readAll },
+    { type: 'policyWritten', allowsSlashes: false, name: 'a', text: `${readAll} ` },
     { type: 'policyDeleted', name: 'b' },
-    { type: 'policyWritten', name: 'b', text: readAll },
+    { type: 'policyWritten', allowsSlashes: false, name: 'b', text: readAll },
     { type: 'policyDeleted', name: 'a' },
     { type: 'policyDeleted', name: 'a' },
   ];

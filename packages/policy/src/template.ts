@@ -17,7 +17,8 @@ export function expandPathTemplate(
   let path = '';
   for (const part of template) {
     const value = typeof part === 'string' ? part : part(source);
-    if (value === undefined || (typeof part !== 'string' && !isDeny && !isSafeValue(value, allowsSlashes))) return undefined;
+    if (value === undefined || (typeof part !== 'string' && !isDeny && !isSafeValue(value, allowsSlashes)))
+      return undefined;
     path += value;
   }
   return path.length > rulePathLengthMax ? undefined : path;

@@ -28,7 +28,8 @@ export function writePolicy(
     throw new LockstepError('invalid-input', "'policy' parameter not supplied or empty", { field: 'policy' });
   const { allowsSlashes } = request;
   const compiled = withFieldNameInErrors('policy', () => compilePolicy(text, request));
-  if (compiled.size > aclSizeMax) throw fieldError('policy', `has too many rules for a token's limit of ${aclSizeMax} bytes`);
+  if (compiled.size > aclSizeMax)
+    throw fieldError('policy', `has too many rules for a token's limit of ${aclSizeMax} bytes`);
   const feature = findVersion6Feature({ text, allowsSlashes }, compiled);
   if (feature !== undefined) requireFactVersion(call, 6, feature);
   const isNew = ignoreUpdates(call.state, 'the text is replaced as a whole').get(policyStorageKey(name)) === undefined;

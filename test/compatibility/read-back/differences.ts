@@ -80,11 +80,15 @@ export const differences: readonly Difference[] = [
     reason: 'the reference omits the empty value',
   },
   {
+    pattern: match('allow_slashes_in_identity_templates', empty, 'absent; OpenBao false$'),
+    reason: 'Vault lacks the option, so Lockstep returns it only while it is on',
+  },
+  {
     pattern: match(String.raw`database/config/\S+ (rotation_\w+|disable_automated_rotation)`, '.*'),
     reason: "OpenBao lacks Vault's scheduled root rotation, and returns the field as an unknown connection setting",
   },
   {
-    pattern: match('tune options, metadata_cas_required, inheritable', String.raw`set (?:true|\{.*)`),
+    pattern: match('tune options, metadata_cas_required', String.raw`set (?:true|\{.*)`),
     reason: 'Lockstep lacks these options',
   },
   {

@@ -11,7 +11,7 @@ import { type Pair, compareResource } from './compare.ts';
 import { differences } from './differences.ts';
 import { generateVariables, listResources } from './resources.ts';
 import { revertedReadBackFixes } from './reverted-fixes.ts';
-import { checkOwnFields, checkVaultFields } from './unshared-fields.ts';
+import { checkOwnFields, checkVaultFields, checkVaultPaths } from './unshared-fields.ts';
 
 const usage = `usage: npm run test:system -- read-back [options]
 
@@ -113,6 +113,7 @@ async function compareServers(
     };
     onResult('fields that only Lockstep has', await checkOwnFields(lockstep, [openBao.document, vault.document]));
     onResult('fields that only Vault has', await checkVaultFields(lockstep, vault.document));
+    onResult('paths that only Vault has', checkVaultPaths(vault.document, [ours.document, openBao.document]));
   }
   const compareFixture = async ([fixture, routes]: readonly [Fixture, readonly Route[]]): Promise<void> => {
     // A fixture needs its variables to remove its objects, so it keeps one client for each server.

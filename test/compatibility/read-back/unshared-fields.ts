@@ -1,7 +1,10 @@
-// Checks the fields that only one server has, which cannot be compared by reading them back.
+// Checks the fields and paths that only one server has, which cannot be compared by reading them back.
+import { readFileSync } from 'node:fs';
+import { matchesGlob } from '@lockstep/contract/glob';
 import { extractFieldSchemas, findRoute } from '../../integration/openapi/request-fields.fixture.ts';
 import type { Fields } from '../differential/scenario.ts';
 import type { ProbedServer } from '../route-probes/probed-server.ts';
+import { listRoutes } from '../route-probes/routes.ts';
 
 interface Lockstep {
   readonly client: ProbedServer;
@@ -67,6 +70,20 @@ export async function checkVaultFields(lockstep: Lockstep, vault: unknown): Prom
       .map(([name, schema]) => ({ route, name, value: schema['default'] === true ? false : 'other' }));
   });
   return await requireRefusals(lockstep, cases, harmlessFields, 'must be|is not supported');
+}
+
+/** Checks that compatibility.md lists exactly those paths of Vault that neither Lockstep nor OpenBao has. */
+export function checkVaultPaths(vault: unknown, others: readonly unknown[]): readonly string[] {
+  const page = readFileSync(new URL('../../../docs/reference/compatibility.md', import.meta.url), 'utf8');
+  const section = page.split('\n## ').find((part) => part.startsWith('Absent features of Vault')) ?? '';
+  const globs = [...section.matchAll(/^\| `(.+?)` \|/gm)].flatMap(([, cell = '']) => cell.split('`, `'));
+  const listPaths = (document: unknown): readonly string[] => listRoutes(document).map(({ template }) => template);
+  const known = others.flatMap(listPaths);
+  const absent = listPaths(vault).filter((path) => findRoute(known, path) === undefined);
+  return [
+    ...absent.filter((path) => !globs.some((glob) => matchesGlob(glob, path))).map((path) => `${path} is not listed`),
+    ...globs.filter((glob) => !absent.some((path) => matchesGlob(glob, path))).map((glob) => `${glob} is not absent`),
+  ];
 }
 
 /** Sends each value with the route's required fields, and expects a 400 that names the field and the rule. */

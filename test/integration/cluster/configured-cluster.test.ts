@@ -80,7 +80,7 @@ test("an attacker with a stopped node's disk cannot write", {
   await originalNodes[2]?.stop();
   const attacker = await NodeImpersonator.open(files.nodes[2]?.configFile ?? '');
   try {
-    const fact = policyFacts.encode({ type: 'policyWritten', name: 'default', text: policy });
+    const fact = policyFacts.encode({ type: 'policyWritten', allowsSlashes: false, name: 'default', text: policy });
     const written = { mount: rootNamespaceMounts.policy, factVersion: newestFactVersion, fact };
     const transaction = { expects: [], facts: [written], idempotency: undefined, restoredIndex: 0 };
     await until(async () => {

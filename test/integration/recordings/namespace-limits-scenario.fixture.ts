@@ -14,6 +14,7 @@ export async function runNamespaceLimitsScenario(send: (request: RecordedRequest
   for (const path of ['sys/quotas/namespace', 'sys/config/namespace-access'])
     await send({ operation: 'delete', path: `${path}/limited/dev` });
   await write('limited/dev/sys/mounts/kv', { type: 'kv' });
+  await write('sys/quotas/rate-limit/limited', { path: 'limited/', rate: 100_000, inheritable: true });
   await write('limited/dev/kv/counted', { value: 'recorded' });
   await write('limited/dev/auth/token/roles/web');
   await write('limited/dev/auth/token/create', { policies: ['default'] });
@@ -23,6 +24,7 @@ export async function runNamespaceLimitsScenario(send: (request: RecordedRequest
 }
 
 export const namespaceLimitsVerificationRequests: readonly RecordedRequest[] = [
+  'sys/quotas/rate-limit/limited',
   'sys/quotas/namespace/defaulted',
   'sys/quotas/namespace/limited',
   'sys/quotas/namespace/limited/dev',

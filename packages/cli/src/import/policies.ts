@@ -87,7 +87,11 @@ async function writeAclPolicy(
 ): Promise<void> {
   const denied = literalWildcardRules.filter(({ isDeny }) => isDeny).map((rule) => rule.path);
   if (denied.length > 0)
-    migration.report.addFinding(path, 'incomplete', `the deny on ${denied.join(', ')} has no effect, here or in the source Vault: ${wildcardSyntax}`);
+    migration.report.addFinding(
+      path,
+      'incomplete',
+      `the deny on ${denied.join(', ')} has no effect, here or in the source Vault: ${wildcardSyntax}`,
+    );
   await writeObjectToTarget(migration, {
     path,
     wanted: { policy, ...(allowsSlashes === true ? { allow_slashes_in_identity_templates: true } : {}) },

@@ -30,7 +30,10 @@ export function readRateLimitExemptPaths(state: Pick<ReadableState, 'get'>): rea
 
 /** The parts of a request that select its quota. The functions run only if needed. */
 export interface QuotaRequest {
+  /** The path from the root namespace. */
   readonly path: string;
+  /** The path of the request's namespace. Omitted or empty for the root namespace. */
+  readonly namespacePath?: string;
   /** Returns further paths whose quotas cover the request. */
   readonly otherPaths?: () => readonly string[];
   /** Returns the role of a login, or an empty string. */
@@ -43,13 +46,14 @@ export interface QuotaRequest {
  */
 export function findQuotasForRequest(
   state: Pick<ReadableState, 'get'>,
-  { kind, path, otherPaths, role }: Pick<Quota, 'kind'> & QuotaRequest,
+  { kind, path, namespacePath = '', otherPaths, role }: Pick<Quota, 'kind'> & QuotaRequest,
 ): readonly Quota[] {
   const quotas = readQuotas(state);
   if (quotas.length === 0) return [];
   const findMostSpecific = (candidates: readonly Quota[], covered: string): readonly Quota[] =>
     candidates
       .filter((quota) => quota.kind === kind && coversPath(quota.path, covered))
+      .filter((quota) => quota.namespacePath === namespacePath || quota.path === '' || quota.isInheritable)
       // Compare role names case-insensitively, as logins do.
       .filter((quota) => quota.role === '' || quota.role.toLowerCase() === role().toLowerCase())
       .sort((a, b) => getSpecificity(b) - getSpecificity(a))

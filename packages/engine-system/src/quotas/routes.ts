@@ -1,4 +1,5 @@
 import { type Call, type Route, createRouteFactory } from '@lockstep/contract/engine';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import {
   booleanField,
@@ -10,22 +11,23 @@ import {
 } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { buildDeletion } from '@lockstep/contract/read-set';
-import type { Quota, SystemFact } from '../facts.generated.ts';
+import type { ReadableState } from '@lockstep/contract/state';
+import type { MountRecord, Quota, SystemFact } from '../facts.generated.ts';
 import { mountPathLengthMax, quotasMax } from '../limits.ts';
-import { getMountClass, findMountRecordByPath, readMountTable } from '../mount-table.ts';
+import { getMountClass, findMountRecordByPath } from '../mount-table.ts';
 import { findMountableEngine, type MountableEngine } from '../mountable-engine.ts';
 import { quotaConfigRoutes } from './config-routes.ts';
 import { readQuotas } from './read-quotas.ts';
 
 const route = createRouteFactory<SystemFact>();
 const inheritable = booleanField({
-  description: 'Ignored: a global rate limit always covers all namespaces',
-  default: true,
-  creationDefault: { value: false },
+  description: 'If path is a namespace, also cover its descendants; a global rate limit always does',
+  default: false,
 });
 const name = textField({ description: 'Name of the quota', required: true, max: 128 });
 const path = textField({
-  description: 'Scope of the quota: empty for global, a mount (secret/), or a path prefix (secret/app/*)',
+  description:
+    'Scope of the quota: empty for global, a namespace (team/), a mount (secret/), or a path prefix (secret/app/*)',
   default: '',
   max: mountPathLengthMax,
 });
@@ -43,15 +45,18 @@ const rate: FieldSpec<number> = {
 };
 
 /** Creates the routes under `sys/quotas`. */
-export const createQuotaRoutes = (available: readonly MountableEngine[]): readonly Route<SystemFact>[] => [
+export const createQuotaRoutes = (
+  available: readonly MountableEngine[],
+  locate: NamespaceLocator,
+): readonly Route<SystemFact>[] => [
   ...quotaConfigRoutes,
   ...createKindRoutes('rate-limit'),
   ...createKindRoutes('lease-count'),
-  createRateLimitRoute(available),
-  leaseCountRoute,
+  createRateLimitRoute(available, locate),
+  createLeaseCountRoute(locate),
 ];
 
-const createRateLimitRoute = (available: readonly MountableEngine[]): Route<SystemFact> =>
+const createRateLimitRoute = (available: readonly MountableEngine[], locate: NamespaceLocator): Route<SystemFact> =>
   route({
     operation: 'write',
     path: 'quotas/rate-limit/:name',
@@ -72,13 +77,15 @@ const createRateLimitRoute = (available: readonly MountableEngine[]): Route<Syst
     },
     handle: (call, fields) => {
       if (fields.rate === 0) throw new LockstepError('invalid-input', "'rate' is invalid: it must be above 0");
-      requireMount(call, fields.path);
-      if (fields.role !== '') requireRoleSupport(call, fields.path, available);
+      const target = resolveQuotaPath(call, fields.path, locate);
+      if (fields.role !== '') requireRoleSupport(target, available);
       if (fields.interval === 0) throw fieldError('interval', 'must be at least 1s');
       return store(call, {
         kind: 'rate-limit',
         name: fields.name,
-        path: fields.path,
+        path: target.path,
+        namespacePath: target.namespacePath,
+        isInheritable: fields.inheritable && call.factVersion >= 6,
         milliRate: Math.max(1, Math.round(fields.rate * 1_000)),
         intervalSeconds: fields.interval,
         blockSeconds: fields.block_interval,
@@ -88,48 +95,61 @@ const createRateLimitRoute = (available: readonly MountableEngine[]): Route<Syst
     },
   });
 
-const leaseCountRoute: Route<SystemFact> = route({
-  operation: 'write',
-  path: 'quotas/lease-count/:name',
-  summary: 'Create or update a global or per-mount lease count quota',
-  fields: {
-    name,
-    path,
-    max_leases: integerField({ description: 'Maximum number of leases', required: true, min: 1 }),
-  },
-  handle: (call, fields) => {
-    if (fields.path !== '' && !readMountTable(call.state).byPath.has(fields.path))
-      throw fieldError('path', 'must be a mount, such as database/, or empty for a global quota');
-    return store(call, {
-      kind: 'lease-count',
-      name: fields.name,
-      path: fields.path,
-      milliRate: 0,
-      intervalSeconds: 0,
-      blockSeconds: 0,
-      leasesMax: fields.max_leases,
-      role: '',
-    });
-  },
-});
+const createLeaseCountRoute = (locate: NamespaceLocator): Route<SystemFact> =>
+  route({
+    operation: 'write',
+    path: 'quotas/lease-count/:name',
+    summary: 'Create or update a lease count quota for a namespace or a mount',
+    fields: {
+      name,
+      path,
+      max_leases: integerField({ description: 'Maximum number of leases', required: true, min: 1 }),
+    },
+    handle: (call, fields) => {
+      const target = resolveQuotaPath(call, fields.path, locate);
+      if (target.path !== target.namespacePath + (target.mount?.path ?? ''))
+        throw fieldError('path', 'must be a mount, such as database/, a namespace, or empty for a global quota');
+      return store(call, {
+        kind: 'lease-count',
+        name: fields.name,
+        path: target.path,
+        namespacePath: target.namespacePath,
+        isInheritable: false,
+        milliRate: 0,
+        intervalSeconds: 0,
+        blockSeconds: 0,
+        leasesMax: fields.max_leases,
+        role: '',
+      });
+    },
+  });
 
 /** Paths of the built-in mounts, which are not in the mount table. */
 const builtInPaths = ['sys/', 'identity/', 'cubbyhole/', 'auth/token/'];
 
-function requireMount({ state, cluster }: Call, given: string): void {
-  const [first = ''] = given.split('/', 1);
-  if (cluster.hasChildNamespace(first))
-    throw fieldError(
-      'path',
-      `must not be in a namespace; set max_requests_per_second at sys/quotas/namespace/${first}`,
-    );
-  const isKnown = given === '' || builtInPaths.some((fixed) => given.startsWith(fixed));
-  if (!isKnown && findMountRecordByPath(state, given) === undefined)
-    throw new LockstepError('invalid-input', `invalid mount path "${given}"`);
+/** Returns the path and system state of the descendant namespace in which `path` is, if any. */
+type NamespaceLocator = (
+  call: Call,
+  path: string,
+) => { readonly prefix: string; readonly state: Pick<ReadableState, 'get'> } | undefined;
+
+interface QuotaTarget extends Pick<Quota, 'path' | 'namespacePath'> {
+  /** Undefined for a whole namespace or a built-in mount. */
+  readonly mount: MountRecord | undefined;
 }
 
-function requireRoleSupport({ state }: Call, given: string, available: readonly MountableEngine[]): void {
-  const mount = findMountRecordByPath(state, given);
+/** Finds the namespace and mount of a quota's path. As in Vault, the path of either gets a final slash. */
+function resolveQuotaPath(call: Call, given: string, locate: NamespaceLocator): QuotaTarget {
+  const { prefix: namespacePath, state } = locate(call, given) ?? { prefix: '', state: call.state };
+  if (namespacePath !== '') requireFactVersion(call, 6, 'a quota in a namespace');
+  const rest = given.slice(namespacePath.length);
+  const mount = findMountRecordByPath(state, rest);
+  const mountPath = mount?.path ?? builtInPaths.find((fixed) => `${rest}/`.startsWith(fixed));
+  if (rest !== '' && mountPath === undefined) throw new LockstepError('invalid-input', `invalid mount path "${rest}"`);
+  return { path: namespacePath + (`${rest}/` === mountPath ? mountPath : rest), namespacePath, mount };
+}
+
+function requireRoleSupport({ path: given, mount }: QuotaTarget, available: readonly MountableEngine[]): void {
   if (mount === undefined || getMountClass(mount) !== 'auth')
     throw new LockstepError(
       'invalid-input',
@@ -203,6 +223,6 @@ function formatQuota(quota: Quota): JsonObject {
     interval: quota.intervalSeconds,
     block_interval: quota.blockSeconds,
     role: quota.role,
-    inheritable: false,
+    inheritable: quota.isInheritable,
   };
 }

@@ -19,7 +19,7 @@ import { findEngineForMountId } from './mount-engines.ts';
 // An old build must not treat an unknown fact as a conflict or an engine failure, or its state would diverge from newer
 // nodes.
 
-const policy = policyFacts.encode({ type: 'policyWritten', name: 'a', text: '' });
+const policy = policyFacts.encode({ type: 'policyWritten', allowsSlashes: false, name: 'a', text: '' });
 const newMount = MountId('new');
 const mounted = systemFacts.encode({
   type: 'mountEnabled',

@@ -32,8 +32,13 @@ export const genericResourceHandler: ResourceHandler = {
   },
   // Skip fields that the server does not return, such as passwords. Do not skip null fields: null stands for an empty
   // list or map.
-  comparableFields: ({ data }, current) =>
-    Object.fromEntries(Object.entries(data).filter(([field]) => current[field] !== undefined)),
+  comparableFields: ({ path, data }, current) => ({
+    ...Object.fromEntries(Object.entries(data).filter(([field]) => current[field] !== undefined)),
+    // The server adds a final slash to a quota's mount or namespace.
+    ...(path.startsWith('sys/quotas/') && typeof data['path'] === 'string' && current['path'] === `${data['path']}/`
+      ? { path: current['path'] }
+      : {}),
+  }),
   write: async (api, { path, data }, current) => {
     // Do not overwrite an existing account's password. The user or the `rotate-root` endpoint may have changed it.
     const { password: _, ...others } = data;
@@ -44,7 +49,8 @@ export const genericResourceHandler: ResourceHandler = {
     // The transit engine ignores a write to an existing encryption key, so update the key's `/config` path instead.
     const isTransitKey = current?.['supports_encryption'] !== undefined;
     // A cluster file has only the text of a policy, and a write without this option would turn it off.
-    const kept = current?.['allow_slashes_in_identity_templates'] === true ? { allow_slashes_in_identity_templates: true } : {};
+    const kept =
+      current?.['allow_slashes_in_identity_templates'] === true ? { allow_slashes_in_identity_templates: true } : {};
     await api.call(
       'write',
       isTransitKey ? `${path}/config` : path,

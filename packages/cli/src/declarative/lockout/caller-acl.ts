@@ -41,8 +41,10 @@ export async function predictAclAfterApply(
   ]);
   const policies = [];
   for (const name of names) {
-    const { policy: text, allow_slashes_in_identity_templates: slashes } = (await read(`sys/policies/acl/${name}`, applied)) ?? {};
-    if (typeof text === 'string') policies.push(compilePolicy(text, { allowsSlashes: slashes === true, allowsIneffectiveDeny: true }));
+    const { policy: text, allow_slashes_in_identity_templates: slashes } =
+      (await read(`sys/policies/acl/${name}`, applied)) ?? {};
+    if (typeof text === 'string')
+      policies.push(compilePolicy(text, { allowsSlashes: slashes === true, allowsIneffectiveDeny: true }));
   }
   return buildAcl(policies).forIdentity({
     entity: entity && { ...toTemplateValues(entity), aliases: [] },

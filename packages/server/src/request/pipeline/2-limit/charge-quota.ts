@@ -32,7 +32,13 @@ export function chargeRateLimitQuota(
     return [storedPath, ...equivalentPaths.map((other) => other.path)].map((other) => scope.path + other);
   };
   const role = (): string => (resolved === undefined ? '' : getLoginRole(host, resolved));
-  host.rateLimits.take(host.state(clusterMounts.system), { path, otherPaths, remoteAddress, role });
+  host.rateLimits.take(host.state(clusterMounts.system), {
+    path,
+    namespacePath: scope.path,
+    otherPaths,
+    remoteAddress,
+    role,
+  });
   chargeNamespaceRates(host, request, scope, { nowMs, isRevocation: resolved?.route.lockExemption === 'revocation' });
 }
 

@@ -11,6 +11,8 @@ const quota: Quota = {
   intervalSeconds: 60,
   blockSeconds: 0,
   leasesMax: 0,
+  namespacePath: '',
+  isInheritable: false,
   role: '',
 };
 

@@ -3,6 +3,7 @@ import {
   tokenUseCountStorageKey,
   dependentNamespacesPrefix,
 } from '@lockstep/auth/token/keys';
+import { readScope } from '../../scope.ts';
 import { isTokenAlive } from '@lockstep/auth/token/lookup';
 import { isBatchToken } from '@lockstep/auth/token/batch-token';
 import { readCounter } from '@lockstep/contract/counter';
@@ -152,16 +153,17 @@ function buildLease(
 }
 
 /**
- * Enforces the per-mount and global lease count quotas. Returns preconditions that stop concurrent requests from
+ * Enforces the lease count quotas of a mount and of its namespace. Returns preconditions that stop concurrent requests from
  * exceeding a quota.
  */
-function checkLeaseQuotas(host: StateReader, { id, path }: MountView): readonly TransactionExpectation[] {
+function checkLeaseQuotas(host: StateReader, { id, namespace, path }: MountView): readonly TransactionExpectation[] {
   const mounts = getSiblingMounts(id);
-  const quotas = readQuotas(host.state(mounts.system)).filter(
-    (quota) => quota.kind === 'lease-count' && (quota.path === '' || quota.path === path),
+  const { path: namespacePath } = readScope(host, namespace);
+  const quotas = readQuotas(host.state(clusterMounts.system)).filter(
+    (quota) => quota.kind === 'lease-count' && (quota.path === namespacePath || quota.path === namespacePath + path),
   );
   return quotas.map((quota) => {
-    const key = quota.path === '' ? totalLeaseCountKey : leaseCountKey(id);
+    const key = quota.path === namespacePath ? totalLeaseCountKey : leaseCountKey(id);
     if (readCounter(host.state(mounts.lease).get(key)) >= quota.leasesMax)
       throw new LockstepError('rate-limited', `lease count quota "${quota.name}" exceeded`);
     return { kind: 'below', mount: mounts.lease, key, limit: quota.leasesMax };
