@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { hclNestingDepthMax, errorExcerptLengthMax } from './limits.ts';
+import { hclNestingDepthMax, errorExcerptLengthMax, hclTokensMax } from './limits.ts';
 
 /** A value of HCL 1 or JSON, with the offset at which it begins. */
 export type HclValue =
@@ -80,6 +80,7 @@ const punctuation = '{}[]=,:';
 class Parser {
   readonly #text: string;
   #offset = 0;
+  #tokenCount = 0;
   #next: Token;
 
   constructor(text: string) {
@@ -175,6 +176,8 @@ class Parser {
     const at = this.#offset;
     const first = this.#text[at];
     if (first === undefined) return { kind: 'end', text: '', at };
+    if (++this.#tokenCount > hclTokensMax)
+      this.fail(at, `more than ${hclTokensMax} words, strings and punctuation marks; split the policy`);
     if (punctuation.includes(first)) {
       this.#offset += 1;
       return { kind: 'mark', text: first, at };

@@ -1,5 +1,10 @@
 /** Maximum size of an ACL policy. It fits thousands of generated rules, and half of `aclSizeMax`. */
 export const policyBytesMax: number = 512 * 1024;
+/**
+ * Maximum number of words, strings and punctuation marks in a policy. A typical rule has 12 to 20. This bounds the time
+ * of one compilation, which does not yield, to less than 100 ms.
+ */
+export const hclTokensMax = 65_536;
 /** Maximum size of a password policy, which is parsed for each password. */
 export const passwordPolicyBytesMax: number = 64 * 1024;
 /** The limits of an ACL policy before fact version 6. Older nodes cannot compile a policy that exceeds them. */

@@ -10,7 +10,8 @@ const path = 'policies/acl/a';
 const grant = (...paths: readonly string[]): string =>
   paths.map((one) => `path "${one}" {\n  capabilities = ["read"]\n}\n`).join('');
 const createMount = (factVersion = 6): EngineHarness => tryEngine(policyEngine, { random: randomBytes, factVersion });
-const readAcl = ({ state }: EngineHarness): Acl => buildAcl(readPolicies(state.readable, ['a']).map(({ policy }) => policy));
+const readAcl = ({ state }: EngineHarness): Acl =>
+  buildAcl(readPolicies(state.readable, ['a']).map(({ policy }) => policy));
 const generated = grant(
   ...Array.from({ length: 1500 }, (_, at) => `secret/data/+/teams/team-${at}/services/+/production/*`),
 );
@@ -38,11 +39,11 @@ test('accepts a deny rule with a misplaced wildcard only on request', async () =
   expect(readAcl(mount).capabilities('s/k/b')).toEqual(['read']);
 });
 
-test('accepts a generated policy of 1,500 rules, but none that is too large for a token', async () => {
+test('accepts a generated policy of 1,500 rules, but none that is slow to compile', async () => {
   const mount = createMount();
   await mount.request('write', path, { policy: generated });
   await expect(mount.request('write', path, { policy: 'path "a" {}'.repeat(30_000) })).rejects.toThrow(
-    'too many rules',
+    'split the policy',
   );
   expect(readAcl(mount).capabilities('secret/data/eu/teams/team-1499/services/web/production/key')).toEqual(['read']);
 });

@@ -2,14 +2,14 @@ import { readCounter } from '@lockstep/contract/counter';
 import { quoteTruncated } from './hcl.ts';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { Call, Decision, Reply } from '@lockstep/contract/engine';
-import { withFieldNameInErrors, LockstepError, fieldError } from '@lockstep/contract/errors';
+import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors';
 import { parsePolicyName } from '@lockstep/contract/policy-name';
 import { ignoreUpdates } from '@lockstep/contract/read-set';
 import { responseWrappingPolicyName, rootPolicyName } from './built-in.ts';
 import { compilePolicy, type CompiledPolicy, countWildcardPathSegments, wildcardSyntax } from './compile.ts';
 import type { PolicyFact } from './facts.generated.ts';
 import { policyCountStorageKey, policyStorageKey } from './keys.ts';
-import { policiesPerNamespaceMax, aclSizeMax, rulesPerWarningMax, version5PolicyLimits } from './limits.ts';
+import { policiesPerNamespaceMax, rulesPerWarningMax, version5PolicyLimits } from './limits.ts';
 import type { PolicySource } from './stored-policy.ts';
 
 /**
@@ -28,8 +28,6 @@ export function writePolicy(
     throw new LockstepError('invalid-input', "'policy' parameter not supplied or empty", { field: 'policy' });
   const { allowsSlashes } = request;
   const compiled = withFieldNameInErrors('policy', () => compilePolicy(text, request));
-  if (compiled.size > aclSizeMax)
-    throw fieldError('policy', `has too many rules for a token's limit of ${aclSizeMax} bytes`);
   const feature = findVersion6Feature({ text, allowsSlashes }, compiled);
   if (feature !== undefined) requireFactVersion(call, 6, feature);
   const isNew = ignoreUpdates(call.state, 'the text is replaced as a whole').get(policyStorageKey(name)) === undefined;
