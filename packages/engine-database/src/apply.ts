@@ -48,11 +48,11 @@ export function apply(state: WritableState, fact: DatabaseFact, at: FactApplyCon
     case 'staticRoleWritten':
       return putStaticRole(state, fact, at);
     case 'staticRoleDeleted':
-      return deleteRecord(state, staticRoleStorageKey(fact.name));
+      return deleteStaticRole(state, fact, at);
     case 'staticCredentialGenerated':
       return updateStaticRole(state, at, fact.role, (before) => ({ ...before, next: fact.credential }));
     case 'staticCredentialChanged':
-      return updateStaticRole(state, at, fact.role, (before) => applyCredentialChange(before, fact, at));
+      return finishStaticRotation(state, fact, at);
     case 'staticRotationPostponed':
       return updateStaticRole(state, at, fact.role, (before) => ({ ...before, rotateAtMs: fact.rotateAtMs }));
     case 'markerKeyGenerated':
@@ -134,9 +134,10 @@ function deleteRecord(state: WritableState, key: string): undefined {
 function putConnection(state: WritableState, changed: Connection, at: FactApplyContext): undefined {
   const key = connectionStorageKey(changed.name);
   state.put(key, connectionCodec.encode(changed));
-  const { nextPassword, isRotationDisabled, rotateAtMs } = changed;
+  const { nextPassword, isRotationDisabled, rotateAtMs, staticRole } = changed;
   scheduleRotation(state, key, {
-    isUnfinished: nextPassword !== undefined,
+    // A static role that rotates the root password has its own job.
+    isUnfinished: nextPassword !== undefined && staticRole === '',
     rotateAtMs: isRotationDisabled || changed.isRotatedBySource ? 0 : rotateAtMs,
     at,
   });
@@ -147,6 +148,31 @@ function putStaticRole(state: WritableState, changed: StaticRole, at: FactApplyC
   state.put(key, staticRoleCodec.encode(changed));
   const rotateAtMs = changed.isRotatedBySource ? 0 : changed.rotateAtMs;
   scheduleRotation(state, key, { isUnfinished: changed.next !== undefined, rotateAtMs, at });
+  if (changed.next !== undefined) updateRotatedConnection(state, at, changed, { nextPassword: changed.next.secret });
+}
+
+/** Deletes a static role. If it was rotating the root password, the connection's own job finishes that rotation. */
+function deleteStaticRole(
+  state: WritableState,
+  { name, isRejected }: DatabaseFact & { readonly type: 'staticRoleDeleted' },
+  at: FactApplyContext,
+): undefined {
+  const stored = state.get(staticRoleStorageKey(name));
+  const unlinked = { staticRole: '', ...(isRejected ? { nextPassword: undefined } : {}) };
+  if (stored !== undefined) updateRotatedConnection(state, at, staticRoleCodec.decode(stored), unlinked);
+  deleteRecord(state, staticRoleStorageKey(name));
+}
+
+/** Updates the role's connection, but only if the role rotates its root password. */
+function updateRotatedConnection(
+  state: WritableState,
+  at: FactApplyContext,
+  role: Pick<StaticRole, 'name' | 'connection'>,
+  changes: Partial<Connection>,
+): void {
+  const stored = state.get(connectionStorageKey(role.connection));
+  const connection = stored && connectionCodec.decode(stored);
+  if (connection?.staticRole === role.name) putConnection(state, { ...connection, ...changes }, at);
 }
 
 /**
@@ -205,12 +231,15 @@ function bytesEqual(one: Uint8Array, other: Uint8Array): boolean {
 /**
  * Makes the pending credential the current one. Ignores a duplicate, because two nodes may finish the same rotation.
  */
-function applyCredentialChange(
-  before: StaticRole,
+function finishStaticRotation(
+  state: WritableState,
   fact: DatabaseFact & { readonly type: 'staticCredentialChanged' },
   at: FactApplyContext,
-): StaticRole {
-  const { next } = before;
-  if (next === undefined || next.rotation !== fact.rotation) return before;
-  return { ...before, current: { ...next, sinceMs: at.timeMs }, next: undefined, rotateAtMs: fact.rotateAtMs };
+): undefined {
+  updateStaticRole(state, at, fact.role, (before) => {
+    const { next } = before;
+    if (next === undefined || next.rotation !== fact.rotation) return before;
+    updateRotatedConnection(state, at, before, { password: next.secret, nextPassword: undefined });
+    return { ...before, current: { ...next, sinceMs: at.timeMs }, next: undefined, rotateAtMs: fact.rotateAtMs };
+  });
 }

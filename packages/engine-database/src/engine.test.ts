@@ -290,13 +290,6 @@ test("resets session settings changed by a role's statements", async () => {
   await issue(engine);
 });
 
-test('rejects a static role for the administrator account', async () => {
-  const engine = await setUpEngine();
-  const { username } = server.admin;
-  const attempt = engine.request('write', 'static-roles/static', { db_name: 'pg', username, rotation_period: 3600 });
-  await expect(attempt).rejects.toThrow('"lockstep" is the administrator of "pg"');
-});
-
 test('keeps passwords out of server logs and errors', async () => {
   const engine = await setUpEngine();
   const login = await issue(engine);

@@ -26,6 +26,11 @@ export interface Connection {
   readonly rotateAtMs: number;
   /** True while the source Vault of an import may use or rotate the root password. This cluster must not rotate it. */
   readonly isRotatedBySource: boolean;
+  /**
+   * The static role that rotates the root password, if any. Apply copies that role's passwords to `password` and
+   * `next_password`. Since fact version 6.
+   */
+  readonly staticRole: string;
 }
 export const connectionCodec: wire.MessageCodec<Connection> = wire.message({
   name: wire.text(1),
@@ -44,6 +49,7 @@ export const connectionCodec: wire.MessageCodec<Connection> = wire.message({
   isRotationDisabled: wire.bool(14),
   rotateAtMs: wire.uint(15),
   isRotatedBySource: wire.bool(16),
+  staticRole: wire.text(17),
 });
 
 export interface ConnectionDeleted {
@@ -195,9 +201,15 @@ export const staticRoleCodec: wire.MessageCodec<StaticRole> = wire.message({
 
 export interface StaticRoleDeleted {
   readonly name: string;
+  /**
+   * True if the database rejected the role's first password, so that its connection must discard it too. Since fact
+   * version 6.
+   */
+  readonly isRejected: boolean;
 }
 export const staticRoleDeletedCodec: wire.MessageCodec<StaticRoleDeleted> = wire.message({
   name: wire.text(1),
+  isRejected: wire.bool(2),
 });
 
 /** Records a new static credential before it is set in the database. */

@@ -1,4 +1,4 @@
-import { type DatabaseFact, databaseFacts } from '@lockstep/engine-database/facts.generated';
+import { type DatabaseFact, databaseFacts, connectionCodec } from '@lockstep/engine-database/facts.generated';
 import type { RecordedRequest } from '../../support/recorded-node.fixture.ts';
 
 const credential = { rotation: 1, username: 'billing', secret: Buffer.from('static-password'), sinceMs: 1 };
@@ -15,12 +15,13 @@ const facts: readonly DatabaseFact[] = [
   { type: 'userRenamed', username: 'v-root-reader-1', actualUsername: 'V_ROOT_READER_1' },
   { type: 'sweepStarted', connection: 'shop' },
   { type: 'orphansFound', connection: 'shop', usernames: ['v-root-reader-3'] },
-  ...['billing', 'gone'].map(
+  { type: 'connectionWritten', ...connectionCodec.initial, name: 'own', details: '{}', staticRole: 'admin' },
+  ...['billing', 'gone', 'admin'].map(
     (name): DatabaseFact => ({
       type: 'staticRoleWritten',
       isRotatedBySource: false,
       name,
-      connection: 'shop',
+      connection: name === 'admin' ? 'own' : 'shop',
       username: name,
       secondUsername: '',
       rotationPeriodSeconds: 0,
@@ -36,8 +37,10 @@ const facts: readonly DatabaseFact[] = [
   ),
   { type: 'staticCredentialGenerated', role: 'billing', credential },
   { type: 'staticCredentialChanged', role: 'billing', rotation: 1, rotateAtMs: 4_102_444_800_000 },
+  { type: 'staticCredentialGenerated', role: 'admin', credential },
+  { type: 'staticCredentialChanged', role: 'admin', rotation: 1, rotateAtMs: 4_102_444_800_000 },
   { type: 'staticRotationPostponed', role: 'billing', rotateAtMs: 4_102_448_400_000 },
-  { type: 'staticRoleDeleted', name: 'gone' },
+  { type: 'staticRoleDeleted', name: 'gone', isRejected: true },
 ];
 
 export async function runDatabaseScenario(

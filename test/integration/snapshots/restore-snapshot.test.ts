@@ -318,7 +318,12 @@ describe('a restore', () => {
   test('rejects all transactions that were decided before it', async () => {
     const { node, save, restore, ask: sendRequest } = await open();
     const decide = (restoredIndex: number): Buffer => {
-      const fact = policyFacts.encode({ type: 'policyWritten', allowsSlashes: false, name: 'late', text: 'path "a" { policy = "read" }' });
+      const fact = policyFacts.encode({
+        type: 'policyWritten',
+        allowsSlashes: false,
+        name: 'late',
+        text: 'path "a" { policy = "read" }',
+      });
       const facts = [{ mount: rootNamespaceMounts.policy, factVersion: oldestFactVersion, fact }];
       return encodeTransaction({ facts, expects: [], idempotency: undefined, restoredIndex });
     };

@@ -24,6 +24,11 @@ export function rotateRootPassword(call: Call, { name }: { readonly name: string
   const connection = requireConnection(call.state, name);
   requireRotatedHere(connection);
   requireRotatableRootPassword(connection);
+  if (connection.staticRole !== '')
+    throw new LockstepError(
+      'failed-precondition',
+      `a static role rotates the root password; use rotate-role/${connection.staticRole}`,
+    );
   const start = (): Decision<DatabaseFact> => ({
     facts: [{ type: 'rootPasswordGenerated', connection: name, password: generateRootPassword(call, connection) }],
     reply: {},
@@ -43,7 +48,7 @@ export function rotateRootPassword(call: Call, { name }: { readonly name: string
 /** Starts a scheduled root rotation, or resumes an unfinished one. */
 export function rotateRootPasswordIfDue(call: Call, name: string): Decision<DatabaseFact> {
   const connection = findConnection(call.state, name);
-  if (connection === undefined || connection.isRotatedBySource) return { reply: {} };
+  if (connection === undefined || connection.isRotatedBySource || connection.staticRole !== '') return { reply: {} };
   const { rotateAtMs, nextPassword } = connection;
   if (nextPassword !== undefined) return { reply: {}, effect: (during) => finishRootRotation(during, name) };
   if (connection.isRotationDisabled || rotateAtMs === 0 || rotateAtMs > call.now) return { reply: {} };
@@ -73,7 +78,7 @@ function generateRootPassword(call: Call, connection: Connection): Uint8Array {
  * Returns whether the stored username and password are already percent-encoded. This is the case for a URI with
  * `disable_escaping`.
  */
-function hasEscapedLogin(connection: Connection): boolean {
+export function hasEscapedLogin(connection: Connection): boolean {
   const details = JSON.parse(connection.details);
   return (
     isConnectionUri(readStringSetting(details, 'connection_url')) && readBooleanSetting(details, 'disable_escaping')

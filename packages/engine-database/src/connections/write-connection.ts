@@ -14,7 +14,7 @@ import { readStringSetting } from './detail-fields.ts';
 import { findConnection, findDeletedConnection } from './find-connection.ts';
 import { findPasswordInUrl } from './password-in-url.ts';
 import { rejectUnsupportedSettings } from './unsupported-settings.ts';
-import { requireRotatableRootPassword } from './rotate-root.ts';
+import { requireRotatableRootPassword, hasEscapedLogin } from './rotate-root.ts';
 import {
   updateRotationPlan,
   hasAutomaticRotation,
@@ -54,8 +54,9 @@ export async function writeConnection(
     passwordPolicy: fields.password_policy ?? before?.passwordPolicy ?? '',
     resets: before?.resets ?? 0,
     isRotatedBySource: before?.isRotatedBySource ?? false,
-    // An explicit password supersedes any rotation in progress.
-    nextPassword: provided === '' ? before?.nextPassword : undefined,
+    staticRole: before?.staticRole ?? '',
+    // An explicit password supersedes a root rotation in progress, but not the rotation of a static role.
+    nextPassword: provided === '' || before?.staticRole ? before?.nextPassword : undefined,
     ...plan,
     isRotationDisabled: fields.disable_automated_rotation ?? before?.isRotationDisabled ?? false,
     // Rewriting the same schedule must not postpone the next rotation.
@@ -69,6 +70,7 @@ export async function writeConnection(
       'too-large',
       `connection settings must not exceed ${connectionDetailsLengthMax} characters`,
     );
+  if (before !== undefined) requireStaticRoleStillRotates(before, changed);
   if (hasAutomaticRotation(plan)) requireRotatableRootPassword(changed);
   checkUsernameTemplate(readStringSetting(details, 'username_template'));
   await validateConnection(call, changed, fields.verify_connection);
@@ -77,6 +79,20 @@ export async function writeConnection(
     facts: [...(hasMarkKey ? [] : [generateMarkKeyFact(call)]), { type: 'connectionWritten', ...changed }],
     reply: buildWarnings(call, details, before ?? findDeletedConnection(call.state, fields.name)),
   };
+}
+
+/** Rejects a change after which the connection's static role could no longer rotate the root password safely. */
+function requireStaticRoleStillRotates(before: Connection, changed: Connection): void {
+  if (before.staticRole === '') return;
+  const [previous, username] = [before, changed].map(({ details }) =>
+    readStringSetting(JSON.parse(details), 'username'),
+  );
+  if (username !== previous || hasAutomaticRotation(changed) || hasEscapedLogin(changed))
+    throw new LockstepError(
+      'invalid-input',
+      `the static role "${before.staticRole}" rotates the root password; delete it before changing username, disable_escaping or the rotation settings`,
+    );
+  requireRotatableRootPassword(changed);
 }
 
 function generateMarkKeyFact(call: Call): DatabaseFact {

@@ -1,5 +1,6 @@
 import pg from 'pg';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { rotationRetryDelayMs } from '../limits.ts';
 import { type AccountHarness, createAccountHarness, type Login } from '../test-servers/account-harness.fixture.ts';
 import { FaultInjectingProxy } from '../test-servers/fault-proxy.fixture.ts';
 import { type PostgresqlTestServer, startPostgresql } from '../test-servers/postgresql.fixture.ts';
@@ -169,4 +170,79 @@ test('reports a TTL of 0 until a scheduled rotation has changed the password', a
   expect(data).toMatchObject({ ttl: 0, password: before.password });
   await engine.runDue();
   expect(await expectWorkingPassword(engine)).not.toEqual(before);
+});
+
+describe("a static role for the connection's own account", () => {
+  async function setUpOwn(username: string, fields = {}): Promise<AccountHarness> {
+    await server.query(`CREATE ROLE ${username} LOGIN CREATEROLE PASSWORD 'old'`);
+    const login = { username, password: 'old' };
+    return await createAccountHarness({ ...plugin, connection_url: server.connectionUrl, ...login, ...fields });
+  }
+
+  /** Closes the open sessions, and creates an account through a new one. */
+  async function expectWorkingConnection(engine: AccountHarness): Promise<void> {
+    await engine.request('write', 'reset/db');
+    await engine.issue('CREATE ROLE "{{name}}"');
+  }
+
+  test("rotates the connection's password with the role's, and is the only one to do so", async () => {
+    const engine = await setUpOwn('own');
+    expect((await engine.writeStaticRole('own')).warnings?.join()).toContain('is the administrator of "db"');
+    const first = await expectWorkingPassword(engine);
+    await expectWorkingConnection(engine);
+    await engine.request('write', 'rotate-role/fixed');
+    expect(await expectWorkingPassword(engine)).not.toEqual(first);
+    await expectWorkingConnection(engine);
+    await expect(engine.request('write', 'rotate-root/db')).rejects.toThrow('use rotate-role/fixed');
+    for (const change of [{ username: 'other' }, { rotation_period: '1h' }])
+      await expect(engine.request('write', 'config/db', change)).rejects.toThrow('delete it before');
+    await expect(engine.writeStaticRole('own', { second_username: 'b' })).rejects.toThrow('second_username');
+    await engine.request('delete', 'static-roles/fixed');
+    await engine.request('write', 'rotate-root/db');
+    await expectWorkingConnection(engine);
+  });
+
+  test.for(['retried', 'deleted'])(
+    'keeps the connection working if a response is lost, and is then %s',
+    async (end) => {
+      const { proxy, url } = await openProxy();
+      const engine = await setUpOwn(end, { connection_url: url });
+      await engine.writeStaticRole(end);
+      proxy.arm({ at: 1, containing: 'ALTER ROLE', when: 'response', run: loseResponse });
+      await expect(engine.request('write', 'rotate-role/fixed')).rejects.toMatchObject({ code: 'unavailable' });
+      await expectWorkingConnection(engine);
+      const login = await expectWorkingPassword(engine);
+      if (end === 'deleted') await engine.request('delete', 'static-roles/fixed');
+      engine.advance(rotationRetryDelayMs);
+      expect(await engine.runDue()).toHaveLength(1);
+      await expectWorkingConnection(engine);
+      await server.logIn(login.user, login.password);
+    },
+  );
+
+  test('leaves the password alone if the first rotation is rejected', async () => {
+    const engine = await setUpOwn('rejected');
+    await expect(engine.writeStaticRole('rejected', { rotation_statements: 'NONSENSE' })).rejects.toThrow('syntax');
+    engine.advance(rotationRetryDelayMs);
+    expect(await engine.runDue()).toEqual([]);
+    await server.logIn('rejected', 'old');
+  });
+
+  test('is refused if the connection rotates the password itself', async () => {
+    const engine = await setUpOwn('periodic', { rotation_period: '24h' });
+    await expect(engine.writeStaticRole('periodic')).rejects.toThrow('its own rotation_period');
+  });
+
+  test('does not rotate for a recreated connection until the role is written again', async () => {
+    const engine = await setUpOwn('again');
+    await engine.writeStaticRole('again');
+    const { password } = await engine.readStaticLogin();
+    await engine.request('delete', 'config/db');
+    const connection = { ...plugin, connection_url: server.connectionUrl, allowed_roles: '*' };
+    await engine.request('write', 'config/db', { ...connection, username: 'again', password });
+    await expect(engine.request('write', 'rotate-role/fixed')).rejects.toThrow('write the role again');
+    await engine.writeStaticRole('again');
+    await engine.request('write', 'rotate-role/fixed');
+    await expectWorkingConnection(engine);
+  });
 });

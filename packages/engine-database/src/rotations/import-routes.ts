@@ -1,5 +1,6 @@
 // Imports connections and static roles with their passwords, without changing or connecting to the database.
 import { timingSafeEqual } from 'node:crypto';
+import { requireOrdinaryRole, usesAdministrator } from '../static-roles/administrator-role.ts';
 import type { Call, Route } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { type FieldValues, integerField, listField, parseFields, textField } from '@lockstep/contract/fields';
@@ -10,7 +11,7 @@ import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { isSecretSetting } from '@lockstep/database-plugin/secret-settings';
 import { connectionFields } from '../connections/connection-fields.ts';
-import { findConnection } from '../connections/find-connection.ts';
+import { findConnection, requireConnection } from '../connections/find-connection.ts';
 import { findPasswordInUrl } from '../connections/password-in-url.ts';
 import { writeConnection } from '../connections/write-connection.ts';
 import { buildCredentialFromSecret } from '../credentials/generate-credential.ts';
@@ -81,6 +82,7 @@ async function importConnection(
 ): Promise<ImportDecision<DatabaseFact>> {
   const { name } = request;
   const before = findConnection(call.state, name);
+  if (before?.staticRole) return { conflict: rotatedHereConflict };
   const { replace: _, dry_run: __, ...details } = request.details;
   const secrets = Object.entries(details).filter(
     ([setting, value]) =>
@@ -109,6 +111,12 @@ async function importStaticRole(
 ): Promise<ImportDecision<DatabaseFact>> {
   const before = findStaticRole(call.state, request.name);
   const imported = await validateStaticRole(call, request, undefined);
+  if (before !== undefined) requireOrdinaryRole(call, before);
+  if (usesAdministrator(imported, requireConnection(call.state, imported.connection)))
+    throw fieldError(
+      'username',
+      `is the administrator of "${imported.connection}"; create this role after the migration`,
+    );
   const secret = Buffer.from(request.password);
   // Rejects a malformed private key, which would make every read of the credential fail.
   buildCredentialFromSecret(imported.credentialType, new Secret(secret));

@@ -52,7 +52,7 @@ async function finishFirstRotation(call: Call, name: string): Promise<Decision<D
       throw prefixErrorMessage(error, 'the role was created, but its first rotation is incomplete and will be retried');
     const refusal = new LockstepError(error.code, `error setting credentials: ${error.message}`);
     return {
-      facts: [{ type: 'staticRoleDeleted', name }],
+      facts: [{ type: 'staticRoleDeleted', name, isRejected: call.factVersion >= 6 }],
       ignoresConflicts: 'the client is told that the role was not created',
       refusal,
       reply: {},

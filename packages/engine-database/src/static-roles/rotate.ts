@@ -1,4 +1,5 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
+import { usesAdministrator } from './administrator-role.ts';
 import { LockstepError } from '@lockstep/contract/errors';
 import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { isRejectedByDatabase } from '../connections/is-rejection.ts';
@@ -110,6 +111,12 @@ export async function finishStaticRoleRotation(call: Call, name: string): Promis
   const role = findStaticRole(call.state, name);
   const next = role?.next;
   if (role === undefined || next === undefined) return { reply: {} };
+  const connection = requireConnectionForRole(call, role);
+  if (usesAdministrator(role, connection) && connection.staticRole !== name)
+    throw new LockstepError(
+      'failed-precondition',
+      `"${name}" now manages the administrator of "${connection.name}", and a rotation would lock the connection out; write the role again to allow it`,
+    );
   const warnings = await setCredential(call, role, next);
   const rotateAtMs = getNextRotationMs(role, call.now);
   return {
@@ -132,12 +139,12 @@ export async function finishStaticRoleRotation(call: Call, name: string): Promis
  * no longer the newest, sets the newest one again.
  */
 async function restoreNewerCredential(call: Call, name: string, written: StaticCredential): Promise<void> {
-  let { rotation } = written;
+  let last = written;
   for (let attempt = 0; attempt < overwrittenPasswordRestoreAttemptsMax; attempt++) {
     const role = findStaticRole(call.state, name);
     const newest = [role?.next, role?.current].find((credential) => credential?.username === written.username);
-    if (role === undefined || newest === undefined || newest.rotation === rotation) return;
-    await setCredential(call, role, newest);
-    rotation = newest.rotation;
+    if (role === undefined || newest === undefined || newest.rotation === last.rotation) return;
+    await setCredential(call, role, newest, last);
+    last = newest;
   }
 }

@@ -8,7 +8,6 @@ import { mapYielding } from '@lockstep/contract/work-budget';
 import { buildDeletion, ignoreConflicts } from '@lockstep/contract/read-set';
 import { offerChoicesFrom } from '@lockstep/contract/form-hints';
 import { secretField } from '@lockstep/contract/secret-fields';
-import { readStringSetting } from '../connections/detail-fields.ts';
 import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { parseCredentialConfig, formatCredentialConfig } from '../credentials/credential-config.ts';
 import { buildCredentialFromSecret } from '../credentials/generate-credential.ts';
@@ -34,6 +33,7 @@ import {
 import { formatRotationOwner, requireRotatedHere } from '../rotations/rotation-owner.ts';
 import { credentialFields } from '../roles/role-routes.ts';
 import { createStatementsField } from '../statements/statement-fields.ts';
+import { linkAdministratorRole } from './administrator-role.ts';
 import { createStaticRoleForAccount } from './import-account.ts';
 import { finishStaticRoleRotation, rotateStaticRoleNow } from './rotate.ts';
 import { selectWorkingStaticCredential } from './select-credential.ts';
@@ -78,11 +78,30 @@ async function writeStaticRole(
   call: Call,
   fields: FieldValues<typeof staticRoleFields>,
 ): Promise<Decision<DatabaseFact>> {
-  const { name } = fields;
-  const found = findStaticRole(call.state, name);
+  const found = findStaticRole(call.state, fields.name);
   const role = await validateStaticRole(call, fields, found);
-  if (found === undefined)
-    return await createStaticRoleForAccount(call, { ...role, next: undefined, rotateAtMs: 0 }, fields);
+  const { facts, warnings } = linkAdministratorRole(call, role, found);
+  const decision =
+    found === undefined
+      ? await createStaticRoleForAccount(call, { ...role, next: undefined, rotateAtMs: 0 }, fields)
+      : updateStaticRole(call, { role, found }, fields);
+  return withWarnings({ ...decision, facts: [...facts, ...(decision.facts ?? [])] }, warnings);
+}
+
+/** Adds warnings to the reply that the client gets, which is that of the last effect. */
+function withWarnings(decision: Decision<DatabaseFact>, warnings: readonly string[]): Decision<DatabaseFact> {
+  const { effect, reply } = decision;
+  if (warnings.length === 0 || typeof reply === 'function') return decision;
+  if (effect !== undefined) return { ...decision, effect: async (call) => withWarnings(await effect(call), warnings) };
+  return { ...decision, reply: { ...reply, warnings: [...warnings, ...(reply.warnings ?? [])] } };
+}
+
+function updateStaticRole(
+  call: Call,
+  { role, found }: { readonly role: Omit<StaticRole, 'next' | 'rotateAtMs'>; readonly found: StaticRole },
+  fields: FieldValues<typeof staticRoleFields>,
+): Decision<DatabaseFact> {
+  const { name } = role;
   if (fields.password !== '') throw fieldError('password', 'can be set only when the role is created');
   const { current } = role;
   // If the role moves to another connection, set its current credential there too, because that may be a different
@@ -106,12 +125,7 @@ export async function validateStaticRole(
 ): Promise<Omit<StaticRole, 'next' | 'rotateAtMs'>> {
   requireUniqueRoleName(findRole(call.state, fields.name));
   const role = { ...parseStaticRoleFields(fields, before), current: before?.current };
-  const connection = requireConnectionForRole(call, role);
-  if ([role.username, role.secondUsername].includes(readStringSetting(JSON.parse(connection.details), 'username')))
-    throw new LockstepError(
-      'invalid-input',
-      `"${role.username}" is the administrator of "${connection.name}": use database/rotate-root to rotate its password`,
-    );
+  requireConnectionForRole(call, role);
   if (role.connection !== before?.connection || role.secondUsername !== before.secondUsername)
     await requireUnmanagedAccounts(call, role);
   return role;
@@ -205,7 +219,7 @@ function formatRotationStatus(role: StaticRole): JsonObject {
 
 function deleteStaticRole(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
   if (findStaticRole(call.state, name) === undefined) return { reply: {} };
-  return buildDeletion([{ type: 'staticRoleDeleted', name }]);
+  return buildDeletion([{ type: 'staticRoleDeleted', name, isRejected: false }]);
 }
 
 async function readCredential(call: Call, { name }: { readonly name: string }): Promise<Decision<DatabaseFact>> {
