@@ -7,9 +7,9 @@ export function parseWholeNumber(text: string): number {
   return Number(text);
 }
 
-/** Parses a comma-separated list such as `1,2,3`. */
-export function parseVersionList(text: string): readonly number[] {
-  return text.split(',').map(parseWholeNumber);
+/** Parses a comma-separated list such as `1,2,3`. The option can be repeated. */
+export function parseVersionList(text: string, before: readonly number[] | undefined): readonly number[] {
+  return [...(before ?? []), ...text.split(',').map(parseWholeNumber)];
 }
 
 /** Accumulates the values of a repeatable option. */

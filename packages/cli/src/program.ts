@@ -30,7 +30,7 @@ import { buildSnapshotCommand } from './commands/snapshot.ts';
 import { buildUpgradeCommand } from './commands/upgrade.ts';
 import { buildTokenCommand } from './commands/token.ts';
 import { buildUnwrapCommand } from './commands/unwrap.ts';
-import { localErrorExitCode, CliError } from './failure.ts';
+import { localErrorExitCode, CliError, createLocalError } from './failure.ts';
 import type { Terminal } from './terminal.ts';
 import { buildAuthExplainCommand } from './commands/auth-explain.ts';
 import { buildDebugCommand } from './commands/debug.ts';
@@ -78,7 +78,7 @@ function buildProgram(terminal: Terminal, exitWith: (code: number) => void): Com
     )
     .addOption(new Option('--client-key <file>', 'its private key (LOCKSTEP_CLIENT_KEY, VAULT_CLIENT_KEY)'))
     .addOption(new Option('--namespace <path>', 'the namespace (LOCKSTEP_NAMESPACE, BAO_NAMESPACE, VAULT_NAMESPACE)'))
-    .addOption(new Option('--ns <path>', 'short for --namespace'))
+    .addOption(new Option('--ns <path>', 'short for --namespace').conflicts('namespace'))
     .addOption(
       new Option('--tls-skip-verify', "don't check the node's certificate (LOCKSTEP_SKIP_VERIFY, VAULT_SKIP_VERIFY)"),
     )
@@ -174,7 +174,21 @@ function configureCommand(cmd: Command, terminal: Terminal): void {
     .configureOutput({ writeOut: terminal.print, writeErr: terminal.printError })
     .showHelpAfterError(`(see lockstep ${getCommandPath(cmd)}--help)`)
     .configureHelp({ showGlobalOptions: true });
+  for (const option of cmd.options) if (!isRepeatable(option)) rejectSecondValue(cmd, option);
   for (const inner of cmd.commands) configureCommand(inner, terminal);
+}
+
+/** An option collects its values if it is variadic, or if its parser takes the previous value. */
+function isRepeatable({ variadic, parseArg, argChoices }: Option): boolean {
+  return variadic || (argChoices === undefined && parseArg !== undefined && parseArg.length > 1);
+}
+
+/** Makes a second, different value of an option an error. Commander would silently discard the first one. */
+function rejectSecondValue(cmd: Command, option: Option): void {
+  const values = new Set<unknown>();
+  cmd.on(`option:${option.name()}`, (value: unknown) => {
+    if (values.add(value).size > 1) throw createLocalError(`--${option.name()} can be given only once`);
+  });
 }
 
 function getCommandPath(cmd: Command): string {

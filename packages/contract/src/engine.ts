@@ -551,11 +551,11 @@ export interface EngineSpec<Fact> extends SecretDeclarations {
    */
   readonly buildUnlockFact?: (username: string) => Fact;
   /**
-   * Paths whose list operation shows data that a cluster file cannot recreate, such as `keys`. `lockstep apply --prune`
-   * deletes nothing below them, and deletes the mount only if they are all empty. If a secrets engine omits this, nothing
-   * in its mounts is pruned. For an auth method, it defaults to none.
+   * Maps each path whose list operation shows data that a cluster file cannot recreate to a plural noun for that data, as
+   * in `{ keys: 'private keys' }`. `lockstep apply --prune` keeps the resources below these paths, and a mount that has
+   * any. It also keeps a mount whose configuration has a secret field. If an engine omits this, nothing in it is pruned.
    */
-  readonly irreplaceableLists?: readonly string[] | undefined;
+  readonly irreplaceableLists?: { readonly [path: string]: string } | undefined;
   /**
    * Applies one fact to the state. Must be deterministic, because every node runs it and must reach the same state. The
    * result is passed to the handler's `reply` function on the requesting node, and is stored for idempotent retries.
@@ -636,7 +636,7 @@ export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { rea
     ],
     vaultFields: spec.vaultFields ?? [],
     hasSecretBodies: spec.hasSecretBodies ?? false,
-    irreplaceableLists: spec.irreplaceableLists ?? (spec.class === 'auth' ? [] : undefined),
+    irreplaceableLists: spec.irreplaceableLists,
     facts: { encode: (fact) => Buffer.from(fact.buffer, fact.byteOffset, fact.length), decode: (bytes) => bytes },
     routes: spec.routes.map((definition) => ({
       ...definition,

@@ -57,6 +57,11 @@ interface FieldHints {
    * receive. `indirect` selects who receives policies, or which policies a caller may choose.
    */
   readonly grantsPolicies?: 'names' | 'indirect';
+  /**
+   * Marks a field that the handler does not change in an existing resource: `always`, or `once-true` for a boolean that
+   * cannot be turned off. `lockstep apply` refuses such a change before it writes anything.
+   */
+  readonly immutable?: 'always' | 'once-true';
   /** `multiline` gets a text area in forms. `hidden` is omitted from forms, because the field has no effect. */
   readonly display?: 'multiline' | 'hidden';
 }
@@ -118,6 +123,7 @@ function createField<T>(
     initial: given.default,
     ...(options.creationDefault === undefined ? {} : { creationDefault: options.creationDefault }),
     ...(options.grantsPolicies === undefined ? {} : { grantsPolicies: options.grantsPolicies }),
+    ...(options.immutable === undefined ? {} : { immutable: options.immutable }),
     ...(options.display === undefined ? {} : { display: options.display }),
     takesEmpty: type === 'duration' ? given.required !== true : type !== 'integer' && type !== 'boolean',
     emptyValue: emptyValues[type],

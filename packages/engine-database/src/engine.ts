@@ -76,7 +76,7 @@ function findConnectionName(job: ScheduledJob, state: ReadableState): string | u
 export const database: Engine = defineEngine<DatabaseFact>({
   kind: 'database',
   description: 'dynamic database credentials',
-  irreplaceableLists: [],
+  irreplaceableLists: { config: 'root passwords', 'static-roles': 'rotated passwords' },
   facts: databaseFacts,
   vaultFields: [
     rejectVaultFields('static-roles/*', 'password self_managed_password skip_import_rotation', notImplemented),

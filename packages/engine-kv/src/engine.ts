@@ -241,7 +241,7 @@ export const kv: Engine = defineEngine<KvFact>({
   description: 'versioned secrets',
   isWorkerSafe: true,
   // Mounts of both versions have the type `kv`. Version 1 lists its secrets at the root.
-  irreplaceableLists: ['', 'metadata'],
+  irreplaceableLists: { '': 'secrets', metadata: 'secrets' },
   facts: kvFacts,
   vaultFields: [ignoreVaultFields('data/.+', 'version'), ignoreVaultFields('metadata/.+', 'after limit')],
   routes: [...secretRoutes, ...versionRoutes, importRoute, ...metadataRoutes, ...configRoutes, ...pathHintRoutes],

@@ -51,7 +51,7 @@ export const unversionedKv: Engine = defineEngine<KvFact>({
   kind: 'kv-v1',
   description: 'secrets without versions',
   isWorkerSafe: true,
-  irreplaceableLists: [''],
+  irreplaceableLists: { '': 'secrets' },
   facts: kvFacts,
   hasSecretBodies: true,
   // Make writes conditional on unchanged mount options. Otherwise a write racing with an upgrade to KV v2 could

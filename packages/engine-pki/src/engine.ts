@@ -221,7 +221,7 @@ export const pki: Engine = defineEngine<PkiFact>({
   kind: 'pki',
   description: 'certificate authorities',
   isWorkerSafe: true,
-  irreplaceableLists: ['keys'],
+  irreplaceableLists: { keys: 'private keys', issuers: 'issuers', certs: 'certificates', eab: 'ACME account keys' },
   facts: pkiFacts,
   vaultFields,
   secretFields: ['key', 'pkcs12'],

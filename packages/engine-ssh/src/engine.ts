@@ -274,7 +274,7 @@ export const ssh: Engine = defineEngine<SshFact>({
   kind: 'ssh',
   description: 'certificates and one-time passwords for SSH',
   isWorkerSafe: true,
-  irreplaceableLists: ['issuers'],
+  irreplaceableLists: { issuers: 'private keys' },
   facts: sshFacts,
   vaultFields: [
     externalKeyRule,

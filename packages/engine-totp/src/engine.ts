@@ -20,7 +20,7 @@ export const totp: Engine = defineEngine<TotpFact>({
   kind: 'totp',
   description: 'time-based one-time passwords',
   isWorkerSafe: true,
-  irreplaceableLists: ['keys'],
+  irreplaceableLists: { keys: 'TOTP secrets' },
   facts: totpFacts,
   vaultFields: [ignoreVaultFields('code/*', 'expire_time generated period')],
   secretFields: ['barcode'],

@@ -128,10 +128,11 @@ it('describes the engine types, but no mount, to a client without a token', asyn
   const { body } = await node.call('GET', 'sys/internal/specs/openapi', { token: '' });
   expect(body['paths']).toEqual({});
   expect(body['x-lockstep-engines']).toMatchObject({
-    secret: { transit: { irreplaceableLists: ['keys'] }, database: { irreplaceableLists: [] } },
+    secret: { transit: { irreplaceableLists: { keys: 'key versions' } } },
     auth: {
       approle: { login: { path: 'login', required: ['role_id'], prompts: { secret_id: 'Secret ID' } } },
-      userpass: { irreplaceableLists: [], login: { path: 'login/{username}', fields: ['username', 'password'] } },
+      ldap: { secretConfigurations: ['config'], policyGrants: { collections: ['users', 'groups'] } },
+      userpass: { login: { path: 'login/{username}', fields: ['username', 'password'] } },
     },
   });
 });

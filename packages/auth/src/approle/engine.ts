@@ -136,6 +136,7 @@ export const approle: Engine = defineEngine<AppRoleFact>({
   class: 'auth',
   kind: 'approle',
   description: 'Application login with a role ID and secret ID',
+  irreplaceableLists: { role: 'role IDs and secret IDs' },
   facts: appRoleFacts,
   vaultFields: [ignoreVaultFields('secret-id', 'after limit'), aliasMetadataRule],
   routes: [...roles, ...roleSettingRoutes, ...secretIds, importSecretIdsRoute, login],

@@ -37,6 +37,7 @@ export const roleFields = {
   }),
   secret_id_ttl: durationField({ description: 'Lifetime of a secret ID; 0 means no expiry' }),
   local_secret_ids: booleanField({
+    immutable: 'always',
     description:
       'Keep secret IDs local to this cluster, which is always the case. Can be set only when the role is created',
   }),

@@ -59,6 +59,7 @@ export const aws: Engine = defineEngine<AwsFact>({
   class: 'auth',
   kind: 'aws',
   description: 'Login with AWS IAM credentials',
+  irreplaceableLists: {},
   facts: awsFacts,
   vaultFields,
   // Credentials of Vault's EC2 method. The audit log records them although the login does not use them.

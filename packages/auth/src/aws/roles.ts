@@ -34,6 +34,7 @@ export const roleFields = {
     elementMax: arnLengthMax,
   }),
   resolve_aws_unique_ids: booleanField({
+    immutable: 'once-true',
     description: 'Bind to the unique IDs of the principals, so that a recreated one is not admitted; defaults to true',
     creationDefault: { value: true },
   }),

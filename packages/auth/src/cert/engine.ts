@@ -19,6 +19,7 @@ export const cert: Engine = defineEngine<CertFact>({
   class: 'auth',
   kind: 'cert',
   description: 'Login with a TLS client certificate',
+  irreplaceableLists: { crls: 'revocation lists' },
   facts: certFacts,
   vaultFields: [aliasMetadataRule],
   routes: [

@@ -1,14 +1,15 @@
 import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, listField, mapField, textField } from '@lockstep/contract/fields';
-import { listPageFields } from '@lockstep/contract/list-page';
+import { listPage, listPageFields } from '@lockstep/contract/list-page';
+import { mapYielding } from '@lockstep/contract/work-budget';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { buildDeletion } from '@lockstep/contract/read-set';
 import { parseIdentityMetadata, parseIdentityPolicyNames } from './validate-fields.ts';
 import type { Entity, IdentityFact } from './facts.generated.ts';
 import { entityNameIndexKey, entityPrefix } from './keys.ts';
-import { nameLengthMax } from './limits.ts';
+import { listResultsMax, nameLengthMax } from './limits.ts';
 import { listRecords } from './list-records.ts';
 import { mergeEntities, entityMergeFields } from './merge-entities.ts';
 import { findEntityByName, readEntity } from './read-identity.ts';
@@ -69,6 +70,20 @@ function replyWithEntity(call: Call, found: Entity | undefined): Decision<Identi
 
 function remove(found: Entity | undefined): Decision<IdentityFact> {
   return buildDeletion(found === undefined ? [] : [{ type: 'entityRemoved', id: found.id }]);
+}
+
+/**
+ * Examines one page of entities, and returns those that have policies of their own. A client thus need not read each of
+ * the entities that logins have created. `next` is the cursor of the next page, or empty after the last one.
+ */
+async function findEntitiesWithPolicies(
+  call: Call,
+  { after }: { readonly after: string },
+): Promise<Decision<IdentityFact>> {
+  const ids = await listPage(call.state, entityPrefix, { after, limit: listResultsMax }, listResultsMax);
+  const entities = await mapYielding(ids, (entityId) => readEntity(call.state, entityId));
+  const names = entities.flatMap((entity) => (entity === undefined || entity.policies.length === 0 ? [] : entity.name));
+  return { reply: { data: { names, next: ids.length < listResultsMax ? '' : (ids.at(-1) ?? '') } } };
 }
 
 const listRoutes: readonly Route<IdentityFact>[] = (['id', 'name'] as const).map((by) =>
@@ -163,6 +178,14 @@ export const entityRoutes: readonly Route<IdentityFact>[] = [
     summary: 'Merge entities',
     fields: entityMergeFields,
     handle: mergeEntities,
+  }),
+  route({
+    operation: 'read',
+    path: 'entity/with-policies',
+    restrictedBy: ['entity/name/'],
+    summary: 'Find the entities that have policies of their own, one page at a time',
+    fields: { after: textField({ description: 'The value of next in the previous response', default: '' }) },
+    handle: findEntitiesWithPolicies,
   }),
   ...listRoutes,
 ];

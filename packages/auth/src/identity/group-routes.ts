@@ -22,6 +22,7 @@ const name = caseInsensitiveField(textField({ description: 'Name of the group', 
 const id = textField({ description: 'ID of the group', default: '', max: nameLengthMax });
 const settings = {
   type: textField({
+    immutable: 'always',
     description: 'Group type: internal, or external if an auth method determines membership',
     refusesEmpty: true,
     oneOf: ['internal', 'external'],

@@ -76,6 +76,7 @@ const routes: readonly Route<JwtFact>[] = [
 
 const common = {
   class: 'auth',
+  irreplaceableLists: {},
   facts: jwtFacts,
   vaultFields,
   secretFields: ['auth_url', 'device_code', 'user_code', 'nonce'],

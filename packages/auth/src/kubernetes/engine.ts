@@ -41,6 +41,7 @@ export const kubernetes: Engine = defineEngine<KubernetesFact>({
   class: 'auth',
   kind: 'kubernetes',
   description: 'Login with a Kubernetes service account token',
+  irreplaceableLists: {},
   facts: kubernetesFacts,
   vaultFields: [aliasMetadataRule],
   routes,

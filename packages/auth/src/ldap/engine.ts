@@ -18,6 +18,7 @@ export const ldap: Engine = defineEngine<LdapFact>({
   class: 'auth',
   kind: 'ldap',
   description: 'Login with LDAP credentials',
+  irreplaceableLists: {},
   facts: ldapFacts,
   vaultFields: [
     aliasMetadataRule,

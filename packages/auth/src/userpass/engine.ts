@@ -20,6 +20,7 @@ export const userpass: Engine = defineEngine<UserpassFact>({
   class: 'auth',
   kind: 'userpass',
   description: 'Login with a username and password',
+  irreplaceableLists: { users: 'passwords' },
   facts: userpassFacts,
   vaultFields: [aliasMetadataRule],
   buildUnlockFact: (name) => ({ type: 'failuresReset', name }),

@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import type { FirstStartCallbackArgs } from '@lockstep/server/main';
 import { type ApiClient, createApiClient } from '../api.ts';
-import { applyPlanStep, buildChangePlan, getFullPath } from '../declarative/plan.ts';
+import { applyPlanStep, buildPlan, getFullPath, requirePossibleSteps } from '../declarative/plan.ts';
 import { readClusterFile } from '../declarative/read-file.ts';
 import { CliError, createLocalError } from '../failure.ts';
 import { resolveClientSettings } from '../settings.ts';
@@ -63,7 +63,9 @@ async function applyAsLeader(
   // A cluster file without resources is allowed. It starts an empty cluster, into which a snapshot can be restored.
   if (declared.length > 0 && !declared.some((resource) => getFullPath(resource).startsWith('sys/auth/')))
     throw createLocalError(`${file}: auth must have a login method, because the root token is revoked after setup`);
-  for (const step of await buildChangePlan(api, declared, { prunes: false })) {
+  const { steps } = await buildPlan(api, declared);
+  requirePossibleSteps(steps);
+  for (const step of steps) {
     if (!(await isLeader())) return false;
     await applyPlanStep(api, step);
     log.info('declared', { path: getFullPath(step) });

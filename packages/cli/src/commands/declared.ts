@@ -1,20 +1,33 @@
 import type { Command } from 'commander';
 import { command, type SessionFactory, type CommandSession } from '../command.ts';
-import { formatFieldChange } from '../declarative/change-text.ts';
 import { exportClusterFile } from '../declarative/export.ts';
+import {
+  type ClusterFileOptions,
+  createFileOption,
+  createRecursiveOption,
+  listClusterFiles,
+} from '../declarative/file-options.ts';
 import { findCallerLockoutInPlan } from '../declarative/lockout/find-lockout.ts';
-import { applyPlanStep, buildChangePlan, getFullPath, type PlanStep } from '../declarative/plan.ts';
+import {
+  applyPlanStep,
+  buildPlan,
+  getFullPath,
+  type Plan,
+  type PlanStep,
+  requirePossibleSteps,
+} from '../declarative/plan.ts';
+import { printPlan } from '../declarative/print-plan.ts';
 import { readClusterFile, readClusterFileForPlan } from '../declarative/read-file.ts';
 import { buildClusterFileSchema } from '../declarative/schema.ts';
-import { findSensitiveFields } from '../declarative/sensitive.ts';
 import { readEngineTypes } from '../engine-types.ts';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
 import { requireCurrentNamespace } from '../namespaces.ts';
+import { collectRepeatedOption } from '../option-values.ts';
 import { formatJson } from '../output.ts';
 
-interface FileOptions {
-  readonly file: string;
+interface FileOptions extends ClusterFileOptions {
   readonly prune?: boolean;
+  readonly acceptLoss?: readonly string[];
 }
 
 interface ApplyOptions extends FileOptions {
@@ -23,31 +36,25 @@ interface ApplyOptions extends FileOptions {
 }
 
 const exitDrifted = 2;
+const keptAccessWarning =
+  'Warning: undeclared resources that can grant policies were kept. Declare them, or delete them.\n';
 
 /** Builds the cluster file commands: `plan`, `apply`, `drift`, `export` and `schema`. */
 export function buildClusterFileCommands(connect: SessionFactory): readonly Command[] {
-  const make = (name: string, summary: string): Command =>
-    command(name, summary, [`lockstep ${name} -f cluster.yaml`, `lockstep ${name} -f cluster.yaml --prune`])
-      .requiredOption('-f, --file <file>', 'the cluster file, in YAML')
-      .option(
-        '--prune',
-        'delete undeclared resources in the collections that the file manages; secrets and namespaces are never deleted',
-      );
   return [
-    make('plan', 'show what apply would change').action(async (options: FileOptions, self: Command) => {
+    createFileCommand('plan', 'show what apply would change').action(async (options: FileOptions, self: Command) => {
       const session = connect(self);
-      const steps = await planFile(session, options, readClusterFileForPlan);
-      await printPlan(session, steps);
+      const { steps } = await showPlan(session, options, readClusterFileForPlan);
       const lockout = await findCallerLockoutInPlan(session.api, steps);
       if (lockout !== undefined) session.terminal.printError(`Warning: ${lockout}\n`);
+      requirePossibleSteps(steps);
     }),
-    make('drift', 'like plan, but exits with 2 if anything differs').action(
+    createFileCommand('drift', 'like plan, but exits with 2 if anything differs').action(
       async (options: FileOptions, self: Command) => {
         const session = connect(self);
         try {
-          const steps = await planFile(session, options, readClusterFileForPlan);
-          await printPlan(session, steps);
-          if (steps.length > 0) session.exitWith(exitDrifted);
+          const { steps, kept } = await showPlan(session, options, readClusterFileForPlan);
+          if (steps.length + kept.length > 0) session.exitWith(exitDrifted);
         } catch (error) {
           // `lockstep drift` exits with 2 when the cluster differs from the file, so report server errors with exit
           // code 1 instead.
@@ -55,15 +62,16 @@ export function buildClusterFileCommands(connect: SessionFactory): readonly Comm
         }
       },
     ),
-    make('apply', 'apply a cluster file; nothing is deleted without --prune')
+    createFileCommand('apply', 'apply a cluster file; nothing is deleted without --prune')
       .option('-y, --yes', 'delete without asking for confirmation')
       .option('--force', 'apply the file even if it removes your own access')
       .action(async (options: ApplyOptions, self: Command) => {
         const session = connect(self);
-        const steps = await planFile(session, options);
-        await printPlan(session, steps);
+        const { steps, kept } = await showPlan(session, options);
+        requirePossibleSteps(steps);
         await approvePlan(session, steps, options);
         await applyPlanSteps(session, steps);
+        if (kept.some(({ grantsPolicies }) => grantsPolicies)) session.terminal.printError(keptAccessWarning);
         await verifyChanges(session, steps);
       }),
     command('export', 'print the current configuration as a cluster file, without secrets', [
@@ -84,15 +92,39 @@ export function buildClusterFileCommands(connect: SessionFactory): readonly Comm
   ];
 }
 
-async function planFile(
-  { api, terminal }: CommandSession,
-  { file, prune }: FileOptions,
+function createFileCommand(name: string, summary: string): Command {
+  return command(name, summary, [
+    `lockstep ${name} -f cluster.yaml`,
+    `lockstep ${name} -f cluster.yaml -f teams/ --prune`,
+  ])
+    .addOption(createFileOption().makeOptionMandatory())
+    .addOption(createRecursiveOption())
+    .option(
+      '--prune',
+      'delete undeclared resources in the collections that the file uses, and report those that can grant policies; ' +
+        'keep whatever a file cannot recreate',
+    )
+    .option(
+      '--accept-loss <path>',
+      'with --prune: delete this irreplaceable resource, or those in this collection; can be repeated',
+      collectRepeatedOption,
+    );
+}
+
+/** Builds and prints the plan for the files. */
+async function showPlan(
+  session: CommandSession,
+  { prune, acceptLoss: acceptedLosses = [], ...files }: FileOptions,
   read = readClusterFile,
-): Promise<readonly PlanStep[]> {
-  const declared = read(file, terminal.environment);
+): Promise<Plan> {
+  const { api, terminal } = session;
+  if (acceptedLosses.length > 0 && prune !== true) throw createLocalError('--accept-loss requires --prune');
+  const declared = read(listClusterFiles(files), terminal.environment);
   await requireCurrentNamespace(api);
-  await warnAboutOlderServer({ api, terminal });
-  return await buildChangePlan(api, declared, { prunes: prune === true });
+  await warnAboutOlderServer(session);
+  const plan = await buildPlan(api, declared, prune === true ? { acceptedLosses } : undefined);
+  await printPlan(session, plan);
+  return plan;
 }
 
 async function warnAboutOlderServer({ api, terminal }: Pick<CommandSession, 'api' | 'terminal'>): Promise<void> {
@@ -105,7 +137,8 @@ async function warnAboutOlderServer({ api, terminal }: Pick<CommandSession, 'api
   }
   terminal.printError(
     'WARNING! The server is older than this CLI. Omitted fields of objects are not compared, empty values are not ' +
-      'exported, and neither mounts nor their objects are pruned. Use the CLI of the same version.\n',
+      'exported, neither mounts nor their objects are pruned, and undeclared grants are not reported. ' +
+      'Use the CLI of the same version.\n',
   );
 }
 
@@ -156,35 +189,11 @@ async function verifyChanges({ api }: CommandSession, steps: readonly PlanStep[]
   const changed = steps.flatMap(({ kind, declared }) =>
     kind === 'change' && declared !== undefined ? [declared] : [],
   );
-  const lines = (await buildChangePlan(api, changed, { prunes: false })).map(
+  const lines = (await buildPlan(api, changed)).steps.map(
     (step) =>
       `${step.declared?.place}: ${getFullPath(step)} still differs in ${step.differences.map(({ field }) => field).join(', ')}`,
   );
   if (lines.length === 0) return;
   const hint = 'Everything else was applied. These fields are fixed, or stored in another form: see lockstep plan.';
   throw new CliError(remoteErrorExitCode, lines.join('\n'), hint);
-}
-
-const signs = { create: '+', change: '~', delete: '-' } as const;
-
-/** Prints the plan. Sensitive fields are listed without their values. */
-async function printPlan({ api, terminal, format }: CommandSession, steps: readonly PlanStep[]): Promise<void> {
-  const rows = [...(await findSensitiveFields(api, steps))].map(([step, sensitive]) => ({
-    path: getFullPath(step),
-    change: step.kind,
-    fields: step.differences.map(({ field, now, wanted }) =>
-      sensitive.includes(field) ? { field } : { field, now: now ?? null, wanted },
-    ),
-  }));
-  if (format === 'json') return terminal.print(formatJson(rows));
-  if (rows.length === 0) return terminal.print('Nothing differs.\n');
-  for (const { path, change, fields } of rows) {
-    terminal.print(`${signs[change]} ${path}\n`);
-    for (const item of fields)
-      terminal.print(
-        'wanted' in item
-          ? formatFieldChange(item.field, { now: item.now ?? null, wanted: item.wanted ?? null })
-          : `    ${item.field}\n`,
-      );
-  }
 }

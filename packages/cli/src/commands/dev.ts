@@ -1,7 +1,13 @@
 import type { Command } from 'commander';
 import { createApiClient } from '../api.ts';
 import { command } from '../command.ts';
-import { buildChangePlan } from '../declarative/plan.ts';
+import {
+  type ClusterFileOptions,
+  createFileOption,
+  createRecursiveOption,
+  listClusterFiles,
+} from '../declarative/file-options.ts';
+import { buildPlan, requirePossibleSteps } from '../declarative/plan.ts';
 import { readClusterFile } from '../declarative/read-file.ts';
 import { CliError, createLocalError } from '../failure.ts';
 import { parseWholeNumber } from '../option-values.ts';
@@ -9,14 +15,13 @@ import { resolveClientSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { applyPlanSteps } from './declared.ts';
 
-interface DevOptions {
+interface DevOptions extends ClusterFileOptions {
   readonly nodes: number;
   readonly dir?: string;
   readonly basePort: number;
   readonly plainHttp?: boolean;
   readonly postgresql: boolean;
   readonly json?: string;
-  readonly file?: string;
 }
 
 const nodesMax = 9;
@@ -34,13 +39,14 @@ export function buildDevCommand(terminal: Terminal): Command {
     .option('--base-port <port>', 'the first port; other ports are chosen if it is in use', parseWholeNumber, 8200)
     .option('--plain-http', 'without TLS, on loopback only')
     .option('--no-postgresql', 'do not start PostgreSQL for the database/ mount')
-    .option('-f, --file <file>', 'apply this cluster file')
+    .addOption(createFileOption())
+    .addOption(createRecursiveOption())
     .option('--json <file>', 'write the addresses and root token to a file, for scripts')
     .action(async (options: DevOptions) => {
       if (options.nodes < 1 || options.nodes > nodesMax) throw createLocalError(`nodes must be from 1 to ${nodesMax}`);
       if (options.basePort < 1 || options.basePort > 65_000)
         throw createLocalError('base-port must be from 1 to 65000');
-      const declared = options.file === undefined ? [] : readClusterFile(options.file, terminal.environment);
+      const declared = readClusterFile(listClusterFiles(options), terminal.environment);
       const { runDev } = await import('@lockstep/dev-cluster/dev');
       const { describeStartFailure } = await import('@lockstep/server/node/start-failure');
       const running = runDev({
@@ -54,7 +60,9 @@ export function buildDevCommand(terminal: Terminal): Command {
           const api = createApiClient(
             resolveClientSettings({ address, caCert: caFile }, { ...terminal, environment: { VAULT_TOKEN: token } }),
           );
-          await applyPlanSteps({ api, terminal }, await buildChangePlan(api, declared, { prunes: false }));
+          const { steps } = await buildPlan(api, declared);
+          requirePossibleSteps(steps);
+          await applyPlanSteps({ api, terminal }, steps);
         },
       });
       await running.catch((error: unknown) => {

@@ -177,9 +177,11 @@ namespaces: { trial: { quotas: { max_mounts: 1 }, mounts: { apps: { type: kv } }
   test('prunes no namespace, and prunes inside one only if its entry allows it', async () => {
     await succeed('namespace create other');
     for (const text of [file, 'namespaces: { other: {} }', 'objects: { sys/namespaces/other: {} }'])
-      await succeed('drift --prune', { file: text });
+      expect(await succeed('plan --prune', { file: text })).not.toMatch(/^- /m);
     const pruning = file.replace('  shop:\n', '  shop:\n    prune: true\n');
-    expect(await succeed('plan --prune', { file: pruning })).toBe('- shop/sys/policies/acl/own\n');
+    expect((await succeed('plan --prune', { file: pruning })).match(/^- .*/gm)).toEqual([
+      '- shop/sys/policies/acl/own',
+    ]);
   });
 
   test.each([

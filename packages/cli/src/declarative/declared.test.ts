@@ -103,10 +103,11 @@ test('--prune deletes undeclared resources, except secrets and built-ins', async
   await node.call('POST', 'apps/data/web/other', { body: { data: { a: 'b' } } });
   expect((await lockstep('plan', example)).out).toBe('Nothing differs.\n');
   const pruned = ['auth/userpass/users/mallory', 'sys/policies/acl/forgotten', 'sys/mounts/old'];
-  const planned = await lockstep('plan', example, ['--prune']);
+  const flags = ['--prune', '--accept-loss', 'auth/userpass/users'];
+  const planned = await lockstep('plan', example, flags);
   for (const path of pruned) expect(planned.out).toContain(`- ${path}\n`);
   expect(planned.out).not.toMatch(/apps|policies\/acl\/(root|default)|cubbyhole|auth\/token/);
-  expect(await lockstep('apply', example, ['--prune', '--yes'])).toMatchObject({ code: 0 });
+  expect(await lockstep('apply', example, [...flags, '--yes'])).toMatchObject({ code: 0 });
   expect((await lockstep('plan', example, ['--prune'])).out).toBe('Nothing differs.\n');
   expect((await node.call('GET', 'apps/data/web/other')).status).toBe(200);
 });
@@ -116,7 +117,9 @@ test('drift reports manual changes without secret values, and exits with 2', asy
   await node.call('POST', 'apps/data/web/db', { body: { data: { user: 'mallory', password: 'p', more: 'kept' } } });
   const drifted = await lockstep('drift', example);
   expect(drifted.code).toBe(2);
-  expect(drifted.out).toBe('~ auth/userpass/users/mia\n    token_ttl: 7200 → 1h\n~ apps/web/db\n    user\n');
+  expect(drifted.out).toBe(
+    '~ auth/userpass/users/mia\n    token_ttl: 7200 → 1h\n~ apps/web/db\n    user\n\nPlan: 0 to create, 2 to change, 0 to delete.\n',
+  );
   expect((await lockstep('apply', example)).code).toBe(0);
   const { body } = await node.call('GET', 'apps/data/web/db');
   expect(body['data']).toMatchObject({ data: { user: 'web', password: 'p', more: 'kept' } });
@@ -138,7 +141,7 @@ test.each([
   ],
   ['identity:\n  ops: {}', 'cluster.yaml:2: ops must be entities/NAME or groups/NAME'],
   ['objects:\n  apps/config: { max_versions: many }', 'cluster.yaml:2: apps/config: PUT'],
-  ['mounts:\n  apps: { type: transit }', "apps has another type, which can't be changed"],
+  ['mounts:\n  apps: { type: transit }', 'cluster.yaml:2: sys/mounts/apps: type cannot be changed'],
 ])('rejects %j before making changes', async (text, message) => {
   const { code, err } = await lockstep('apply', text);
   expect(err).toContain(message);
@@ -188,7 +191,7 @@ test.each([
 test('secrets are compared exactly', async () => {
   await lockstep('apply', 'secrets:\n  apps/exact: { a: "60", b: "x ", c: [1, 2] }');
   const { out } = await lockstep('plan', 'secrets:\n  apps/exact: { a: 1m, b: x, c: [2, 1] }');
-  expect(out).toBe('~ apps/exact\n    a\n    b\n    c\n');
+  expect(out).toContain('~ apps/exact\n    a\n    b\n    c\n');
 });
 
 test('changing another field does not reset the password', async () => {
@@ -226,12 +229,10 @@ test.each([
   expect((await lockstep('drift', changed)).code).toBe(0);
 });
 
-test('apply fails if the cluster ignores a change, and still applies the rest', async () => {
-  await lockstep('apply', 'mounts: { unversioned: { type: kv } }');
-  const { code, err } = await lockstep('apply', 'mounts: { unversioned: { type: kv-v2 }, later: { type: kv } }');
-  expect(err).toMatch(
-    /created sys\/mounts\/later\n.*cluster\.yaml:1: sys\/mounts\/unversioned still differs in options/,
-  );
+test('apply fails if the cluster stores another value, and still applies the rest', async () => {
+  const text = 'objects: { auth/older/role/a: { token_policies: [Web] } }\nsecrets: { apps/later: { a: b } }';
+  const { code, err } = await lockstep('apply', text);
+  expect(err).toMatch(/created apps\/later\n.*cluster\.yaml:1: auth\/older\/role\/a still differs in token_policies/);
   expect(code).toBe(2);
 });
 

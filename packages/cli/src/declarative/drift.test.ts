@@ -151,6 +151,53 @@ test('finds a transit key that was made deletable or exportable', async () => {
   expect((await lockstep('drift', file)).out).toContain('exportable: true → false');
 });
 
+test.each<readonly [string, string, JsonObject, JsonObject]>([
+  ['exportable cannot be turned off', 'transit/keys/b', { exportable: true }, {}],
+  ['allow_plaintext_backup cannot be turned off', 'transit/keys/c', { allow_plaintext_backup: true }, {}],
+  ['type cannot be changed', 'transit/keys/d', {}, { type: 'ed25519' }],
+  ['derived cannot be changed', 'transit/keys/e', {}, { derived: true }],
+  [
+    'convergent_encryption cannot be',
+    'transit/keys/f',
+    { derived: true },
+    { derived: true, convergent_encryption: true },
+  ],
+  ['local_secret_ids cannot be changed', 'auth/approle/role/local', { local_secret_ids: true }, {}],
+  [
+    'resolve_aws_unique_ids cannot be',
+    'auth/aws/role/a',
+    objects['auth/aws/role/a'] ?? {},
+    { resolve_aws_unique_ids: false },
+  ],
+  ['issuer cannot be changed', 'totp/keys/b', { generate: true, issuer: 'a', account_name: 'a' }, { issuer: 'b' }],
+  ['type cannot be changed', 'identity/group/name/remote', { type: 'external' }, { type: 'internal' }],
+])('plan says that %s in %s, and apply changes nothing', async (message, path, created, declared) => {
+  await write(path, created);
+  await expectImpossible({ objects: { [path]: declared } }, message);
+});
+
+test('refuses to change the account of a static role, or the version of a KV mount', async () => {
+  const role = { db_name: 'a', username: 'app', rotation_period: '24h' };
+  await write('database/config/a', { allowed_roles: 'static', verify_connection: false });
+  await write('database/import/static-roles/static', { ...role, password: 'a', last_rotation_ms: Date.now() });
+  for (const [field, value] of Object.entries({ username: 'other', credential_type: 'rsa_private_key' }))
+    await expectImpossible({ objects: { 'database/static-roles/static': { ...role, [field]: value } } }, field);
+  await expectImpossible({ mounts: { 'kv-v1': { type: 'kv-v2' } } }, 'options cannot be changed');
+});
+
+async function expectImpossible(resources: object, message: string): Promise<void> {
+  const file = { policies: { early: 'path "a" { capabilities = ["read"] }' }, ...resources };
+  const planned = await lockstep('plan', file);
+  expect(planned).toMatchObject({ code: 1, out: expect.stringContaining(`    IMPOSSIBLE: ${message}`) });
+  expect(planned.out).toContain('Plan: 1 to create, 1 to change, 0 to delete, 1 impossible.\n');
+  expect(await lockstep('apply', file)).toMatchObject({ code: 1, err: expect.stringContaining('Nothing was changed') });
+  expect((await node.call('GET', 'sys/policies/acl/early')).status).toBe(404);
+}
+
+test('makes an existing key exportable', async () => {
+  await expectRepairedDrift({ objects: { 'transit/keys/d': { exportable: true } } }, 'exportable');
+});
+
 test.each([
   { max_lease_ttl: '9000h' },
   { token_type: 'batch' },

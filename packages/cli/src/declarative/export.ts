@@ -13,7 +13,12 @@ import { exportMfa } from './kinds/mfa.ts';
 import { toTuneRequestConfig } from './kinds/mounts.ts';
 import { readIfExists } from './kinds/resource-handler.ts';
 import { genericResourceHandler } from './kinds/objects.ts';
-import { builtInPolicies, listResourceNames, listNonBuiltInMounts } from './list-resources.ts';
+import {
+  builtInPolicies,
+  listEntitiesWithPolicies,
+  listResourceNames,
+  listNonBuiltInMounts,
+} from './list-resources.ts';
 import { isDeclaredSecret, looksLikeCredential } from './sensitive.ts';
 import { type WritablePath, listWritablePaths } from './writable-paths.ts';
 
@@ -212,7 +217,8 @@ async function exportObjects(api: ApiClient): Promise<JsonObject> {
       );
       const emptied = Object.keys(pickChangedFields(current, defaults)).map((field) => [field, current[field]]);
       const fields = withoutSecrets({ ...data, ...Object.fromEntries(emptied) }, path);
-      if (Object.keys(fields).length > 0) all.push([name, fields]);
+      // A role or user without settings still allows logins.
+      if (Object.keys(fields).length > 0 || (isFolder && /^(auth|identity)\//.test(folder))) all.push([name, fields]);
     }
   }
   return Object.fromEntries(all);
@@ -243,8 +249,8 @@ function getWritableFields(current: JsonObject, { fields }: WritablePath): JsonO
 }
 
 /**
- * Exports groups, their member entities, and the `referenced` entities. Other entities are omitted, because logging in
- * recreates them.
+ * Exports groups, their member entities, entities with policies, and the `referenced` entities. Other entities are
+ * omitted, because logging in recreates them.
  */
 async function exportIdentities(api: ApiClient, referenced: readonly Json[]): Promise<JsonObject> {
   const all: { [name: string]: JsonObject } = {};
@@ -277,5 +283,12 @@ async function exportIdentities(api: ApiClient, referenced: readonly Json[]): Pr
     await addEntities(Array.isArray(members) ? members : []);
   }
   await addEntities(referenced);
+  await addEntities(
+    await listEntitiesWithPolicies(api).catch((error: unknown) => {
+      // An older server lacks the route, and the command has warned about that.
+      if (error instanceof CliError && error.status === 404) return [];
+      throw error;
+    }),
+  );
   return all;
 }

@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { type ApiClient, isObject } from '../api.ts';
+import { type ApiClient, getStringArrayField, isObject } from '../api.ts';
 import { CliError } from '../failure.ts';
 import { formatValue } from '../output.ts';
 
@@ -31,13 +31,44 @@ export async function listResourceNames(api: ApiClient, folder: string): Promise
   return (await listFolderEntries(api, folder)).filter((name) => !name.endsWith('/'));
 }
 
+/** Names per list request. It is below the limit of every list route. */
+const pageSize = 1_000;
+
 /** Lists the names and subfolders under a path. Returns an empty list if the path is missing or cannot be listed. */
-export async function listFolderEntries(api: ApiClient, folder: string): Promise<readonly string[]> {
+async function listFolderEntries(api: ApiClient, folder: string): Promise<readonly string[]> {
+  const names = new Set<string>();
+  for (let after = ''; ; ) {
+    const page = await listPage(api, folder, { after, limit: pageSize });
+    const sizeBefore = names.size;
+    for (const name of page) names.add(name);
+    // A route without pagination returns all its names each time.
+    if (page.length !== pageSize || names.size === sizeBefore) return [...names];
+    after = page.at(-1) ?? '';
+  }
+}
+
+/** Returns whether a path lists any name or subfolder. */
+export async function hasEntries(api: ApiClient, folder: string): Promise<boolean> {
+  return (await listPage(api, folder, { limit: 1 })).length > 0;
+}
+
+async function listPage(api: ApiClient, folder: string, page: JsonObject): Promise<readonly string[]> {
   try {
-    const keys = (await api.call('list', folder)).data?.['keys'];
-    return Array.isArray(keys) ? keys.map(formatValue) : [];
+    return getStringArrayField((await api.call('list', folder, page)).data ?? {}, 'keys');
   } catch (error) {
     if (error instanceof CliError && (error.status === 404 || error.status === 405)) return [];
     throw error;
   }
+}
+
+/** Lists the names of the entities that have policies of their own. The server examines 10,000 entities per request. */
+export async function listEntitiesWithPolicies(api: ApiClient): Promise<readonly string[]> {
+  const names: string[] = [];
+  let after = '';
+  do {
+    const { data = {} } = await api.call('read', 'identity/entity/with-policies', { after });
+    names.push(...getStringArrayField(data, 'names'));
+    after = formatValue(data['next'] ?? '');
+  } while (after !== '');
+  return names.toSorted();
 }

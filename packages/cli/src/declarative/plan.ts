@@ -1,6 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { ApiClient } from '../api.ts';
-import { CliError } from '../failure.ts';
+import { CliError, createLocalError } from '../failure.ts';
 import {
   type FieldDifference,
   diffFields,
@@ -15,7 +15,9 @@ import { auditDeviceHandler, mountResourceHandler } from './kinds/mounts.ts';
 import { namespaceAccessHandler, namespaceHandler, namespaceQuotaHandler } from './kinds/namespaces.ts';
 import { genericResourceHandler, kvSecretResourceHandler } from './kinds/objects.ts';
 import type { DeclaredResource } from './read-file.ts';
-import { addDefaultPolicy, findUndeclaredPaths } from './undeclared.ts';
+import { listImpossibleChanges } from './impossible-changes.ts';
+import { type KeptResource, planPruning, type PruneOptions } from './prune/plan-pruning.ts';
+import { addDefaultPolicy } from './prune/undeclared.ts';
 
 /** A planned change to one resource. */
 export interface PlanStep {
@@ -25,6 +27,16 @@ export interface PlanStep {
   readonly kind: 'create' | 'change' | 'delete';
   readonly differences: readonly FieldDifference[];
   readonly declared?: DeclaredResource;
+  /** What a deletion removes besides the resource's settings. */
+  readonly loses?: string | undefined;
+  /** The reasons why the cluster cannot make this change. */
+  readonly obstacles?: readonly string[];
+}
+
+export interface Plan {
+  /** The changes in their order, with deletions last. */
+  readonly steps: readonly PlanStep[];
+  readonly kept: readonly KeptResource[];
 }
 
 const handlers: { readonly [K in DeclaredResource['kind']]: ResourceHandler } = {
@@ -43,31 +55,48 @@ const handlers: { readonly [K in DeclaredResource['kind']]: ResourceHandler } = 
 };
 
 /**
- * Returns the changes needed to make the cluster match the declared resources. If `prunes` is true, the plan also
- * deletes undeclared resources: in the client's namespace, and in each declared namespace that allows it.
+ * Returns the changes needed to make the cluster match the declared resources. With `pruning`, the plan also deletes or
+ * reports undeclared resources: in the client's namespace, and in each declared namespace that allows it.
  */
-export async function buildChangePlan(
+export async function buildPlan(
   api: ApiClient,
   declared: readonly DeclaredResource[],
-  options: { readonly prunes: boolean },
-): Promise<readonly PlanStep[]> {
+  pruning?: PruneOptions,
+): Promise<Plan> {
   const changes: PlanStep[] = [];
-  const deletions: PlanStep[] = [];
   const newNamespaces = new Set<string>();
-  const allowsPruning = new Set(['', ...declared.filter(({ prunes }) => prunes).map(getChildNamespace)]);
+  const children = declared.filter(({ kind }) => kind === 'namespace');
+  const pruneSettings = new Map([
+    ['', true],
+    ...children.map((item) => [getChildNamespace(item), item.prunes] as const),
+  ]);
   // Each namespace follows its parent, because the parent declares it.
   for (const [namespace, resources] of Map.groupBy(declared, (resource) => resource.namespace ?? '')) {
-    const scoped = api.inNamespace(namespace);
     const isNew = newNamespaces.has(namespace);
-    const prunes = options.prunes && allowsPruning.has(namespace) && !isNew;
-    const steps = await planNamespace(scoped, prunes ? addDefaultPolicy(resources, namespace) : resources, isNew);
+    const prunes = pruning !== undefined && pruneSettings.get(namespace) === true && !isNew;
+    const desired = prunes ? addDefaultPolicy(resources, namespace) : resources;
+    const steps = await planNamespace(api.inNamespace(namespace), desired, isNew);
     changes.push(...steps);
     for (const { kind, declared: resource } of steps)
       if (kind === 'create' && resource?.kind === 'namespace') newNamespaces.add(getChildNamespace(resource));
-    for (const path of prunes ? await findUndeclaredPaths(scoped, resources) : [])
-      deletions.push({ namespace, path, kind: 'delete', differences: [] });
   }
-  return [...changes, ...deletions];
+  if (pruning === undefined) return { steps: changes, kept: [] };
+  for (const namespace of newNamespaces) pruneSettings.delete(namespace);
+  const { deletions, kept } = await planPruning(api, declared, { ...pruning, pruneSettings });
+  const steps = deletions.map((deletion): PlanStep => ({ ...deletion, kind: 'delete', differences: [] }));
+  return { steps: [...changes, ...steps], kept };
+}
+
+/** Throws if the cluster cannot make one of the changes. Call it before applying the first step. */
+export function requirePossibleSteps(steps: readonly PlanStep[]): void {
+  const lines = steps.flatMap((step) =>
+    (step.obstacles ?? []).map((obstacle) => `${step.declared?.place}: ${getFullPath(step)}: ${obstacle}`),
+  );
+  if (lines.length > 0)
+    throw createLocalError(
+      lines.join('\n'),
+      'Nothing was changed. Declare the current value, list the field in ignore_changes, or replace the resource by hand.',
+    );
 }
 
 /** Returns the relative path of the namespace that a `namespace` resource declares. */
@@ -113,7 +142,9 @@ async function planResource(api: ApiClient, declared: DeclaredResource, isNew: b
   for (const [field, error] of declared.unresolved ?? [])
     if (field in fields && declared.ignored?.includes(field) !== true) throw error;
   const differences = getComparator(declared)(current, fields);
-  return differences.length === 0 ? undefined : { path, kind: 'change', differences, declared };
+  if (differences.length === 0) return undefined;
+  const obstacles = await listImpossibleChanges(api, declared, differences);
+  return { path, kind: 'change', differences, declared, obstacles };
 }
 
 function getComparator({ kind }: DeclaredResource): typeof diffFields {

@@ -1,12 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
-import { isAlias, isMap, isScalar, type Node, type Pair } from 'yaml';
+import { isAlias, isMap, isNode, isScalar } from 'yaml';
 import { isObject } from '../api.ts';
 import { type CliError, createLocalError } from '../failure.ts';
 import { defaultQuotasPath, namespaceAccessFields, namespaceQuotaFields, unlimitedQuotas } from '../namespaces.ts';
 import { formatValue } from '../output.ts';
 import { mfaEnforcementDefaults, mfaEnforcementFolder, mfaMethodDefaults, mfaMethodFolder } from './kinds/mfa.ts';
+import { requireUniqueResources } from './unique-resources.ts';
 import { type ParsedYamlFile, parseStrictYaml } from './strict-yaml.ts';
 import { type EnvAndFileReferenceSources, resolveFieldValues } from './values.ts';
 
@@ -30,8 +31,8 @@ export interface DeclaredResource {
     | 'namespace'
     | 'quotas'
     | 'access';
-  /** Whether `--prune` applies inside this resource, which is a namespace. */
-  readonly prunes?: boolean;
+  /** The `prune` setting of this resource, which is a namespace. */
+  readonly prunes?: boolean | undefined;
   /** Fields whose values are generated or come from a file or environment variable. Their values are never printed. */
   readonly hidden: ReadonlySet<string>;
   /** Errors by field, for references to a missing environment variable or file. */
@@ -40,6 +41,8 @@ export interface DeclaredResource {
   readonly ignored?: readonly string[];
   /** Source location for error messages, such as `cluster.yaml:12`. */
   readonly place: string;
+  /** Source locations of the fields that are written in the resource's own map. */
+  readonly fieldPlaces?: ReadonlyMap<string, string>;
 }
 
 /** The sections of a cluster file, each with a description for error messages. */
@@ -68,12 +71,23 @@ interface ClusterFile extends ParsedYamlFile {
   readonly references: EnvAndFileReferenceSources;
 }
 
-/** Parses a cluster file into resources in dependency order. Throws with the line number if the content is invalid. */
+/** A key and its value in one of the files. */
+interface Entry {
+  readonly file: ClusterFile;
+  readonly name: string;
+  readonly place: string;
+  readonly value: unknown;
+}
+
+/**
+ * Parses and merges cluster files into resources in dependency order. Throws with the line number if the content is
+ * invalid, or if a resource is declared twice.
+ */
 export function readClusterFile(
-  file: string,
+  files: string | readonly string[],
   environment: EnvAndFileReferenceSources['environment'],
 ): readonly DeclaredResource[] {
-  const resources = readClusterFileForPlan(file, environment);
+  const resources = readClusterFileForPlan(files, environment);
   const [error] = resources.flatMap(({ unresolved }) => [...(unresolved?.values() ?? [])]);
   if (error !== undefined) throw error;
   return resources;
@@ -81,16 +95,31 @@ export function readClusterFile(
 
 /** Like {@link readClusterFile}, but tolerates references to missing variables and files. Do not apply the result. */
 export function readClusterFileForPlan(
-  file: string,
+  files: string | readonly string[],
   environment: EnvAndFileReferenceSources['environment'],
 ): readonly DeclaredResource[] {
-  const yaml = parseStrictYaml(file, readTextFile(file));
-  const { contents } = yaml.document;
-  if (!isMap(contents)) throw createLocalError(`${file} must have sections: ${sectionNames.join(', ')}`);
-  const references = { environment, readText: (path: string) => readTextFile(resolve(dirname(file), path)) };
-  // The `cluster` section lists nodes rather than resources. Only `lockstep server -f` reads it.
-  const sections = contents.items.filter(({ key }) => String(key) !== 'cluster');
-  return fillOmittedQuotas(parseSections({ ...yaml, references }, sections, sectionNames));
+  const entries = [files].flat().flatMap((name) => {
+    const yaml = parseStrictYaml(name, readTextFile(name));
+    const references = { environment, readText: (path: string) => readTextFile(resolve(dirname(name), path)) };
+    const sections = listEntries({ ...yaml, references }, yaml.document.contents);
+    if (sections === undefined) throw createLocalError(`${name} must have sections: ${sectionNames.join(', ')}`);
+    return sections;
+  });
+  // The `cluster` section lists nodes rather than resources.
+  findSingleEntry(entries, 'cluster');
+  const resources = parseSections(
+    entries.filter(({ name }) => name !== 'cluster'),
+    sectionNames,
+  );
+  requireUniqueResources(resources);
+  return fillOmittedQuotas(resources);
+}
+
+/** Returns the entry with this name, if any. Throws if several files have one. */
+function findSingleEntry(entries: readonly Entry[], name: string): Entry | undefined {
+  const [first, second] = entries.filter((entry) => entry.name === name);
+  if (second !== undefined) throw createLocalError(`${second.place}: ${name} is already declared at ${first?.place}`);
+  return first;
 }
 
 /** Completes the file's default quotas, and uses them for the quotas that its top-level namespaces omit. */
@@ -105,77 +134,81 @@ function fillOmittedQuotas(resources: readonly DeclaredResource[]): readonly Dec
 }
 
 /** Parses the sections of one namespace. Its own resources precede its children, which may refer to them. */
-function parseSections(
-  file: ClusterFile,
-  sections: readonly Pair[],
-  allowedKeys: readonly string[],
-): readonly DeclaredResource[] {
-  const { document, placeOf, references } = file;
+function parseSections(sections: readonly Entry[], allowedKeys: readonly string[]): readonly DeclaredResource[] {
   const bySection: { [S in ResourceSection]?: readonly DeclaredResource[] } = {};
-  let children: readonly DeclaredResource[] = [];
-  for (const { key, value } of sections) {
-    const section = normalizeName(key, placeOf(key));
+  let children: readonly Entry[] = [];
+  for (const { file, name: section, place, value } of sections) {
     if (!isSection(section) || !allowedKeys.includes(section))
-      throw createLocalError(`${placeOf(key)}: there is no section "${section}"; there are ${allowedKeys.join(', ')}`);
-    const entries = listPairs(file, value);
-    if (entries === undefined)
-      throw createLocalError(`${placeOf(key)}: ${section} must have ${clusterFileSections[section]}`);
-    if (section === 'namespaces') children = entries.flatMap((entry) => parseNamespace(file, entry));
-    else
-      bySection[section] = entries.map((item) =>
-        parseResource(section, {
-          name: normalizeName(item.key, placeOf(item.key)),
-          given: (item.value as Node | null)?.toJS(document),
-          place: placeOf(item.key),
-          references,
-        }),
-      );
+      throw createLocalError(`${place}: there is no section "${section}"; there are ${allowedKeys.join(', ')}`);
+    const entries = listEntries(file, value);
+    if (entries === undefined) throw createLocalError(`${place}: ${section} must have ${clusterFileSections[section]}`);
+    if (section === 'namespaces') children = [...children, ...entries];
+    else bySection[section] = [...(bySection[section] ?? []), ...entries.map((entry) => parseEntry(section, entry))];
   }
-  return [...sortByDependency(bySection), ...children];
+  const namespaces = [...Map.groupBy(children, ({ name }) => name)];
+  return [...sortByDependency(bySection), ...namespaces.flatMap(([name, entries]) => parseNamespace(name, entries))];
+}
+
+function parseEntry(section: ResourceSection, entry: Entry): DeclaredResource {
+  const { file, name, place, value } = entry;
+  const fields = isMap(value) ? value.items : [];
+  return {
+    ...parseResource(section, { name, given: getValue(entry), place, references: file.references }),
+    fieldPlaces: new Map(fields.map(({ key }) => [String(key), file.placeOf(key)])),
+  };
+}
+
+function getValue({ file, value }: Entry): unknown {
+  return isNode(value) ? value.toJS(file.document) : undefined;
 }
 
 /** Returns the entries of a YAML map or of an alias of one, or undefined for any other value. */
-function listPairs({ document }: ClusterFile, value: unknown): readonly Pair[] | undefined {
-  const node = isAlias(value) ? value.resolve(document) : value;
-  return isMap(node) ? node.items : undefined;
+function listEntries(file: ClusterFile, map: unknown): readonly Entry[] | undefined {
+  const node = isAlias(map) ? map.resolve(file.document) : map;
+  if (!isMap(node)) return undefined;
+  return node.items.map(({ key, value }) => {
+    const place = file.placeOf(key);
+    return { file, name: normalizeName(key, place), place, value };
+  });
 }
 
-/** Parses an entry of `namespaces` into the namespace, its limits and its contents. */
-function parseNamespace(file: ClusterFile, { key, value }: Pair): readonly DeclaredResource[] {
-  const place = file.placeOf(key);
-  const name = normalizeName(key, place);
+/** Parses a namespace, its limits and its contents. Several files may add to it, but only one may have each setting. */
+function parseNamespace(name: string, entries: readonly Entry[]): readonly DeclaredResource[] {
+  const place = entries[0]?.place ?? '';
   if (!/^[^/]+$/.test(name) || name === '.' || name === '..')
     throw createLocalError(`${place}: "${name}" must be one name; declare a child under its parent's namespaces`);
-  const pairs = listPairs(file, value);
-  if (pairs === undefined)
-    throw createLocalError(`${place}: namespace ${name} must be a map; {} declares an empty one`);
-  const given: JsonObject = (value as Node).toJS(file.document);
-  const { custom_metadata: metadata = {}, quotas, access, prune = false } = given;
-  if (typeof prune !== 'boolean') throw createLocalError(`${place}: prune must be true or false`);
+  const keys = entries.flatMap((entry) => {
+    const found = listEntries(entry.file, entry.value);
+    if (found === undefined)
+      throw createLocalError(`${entry.place}: namespace ${name} must be a map; {} declares an empty one`);
+    return found;
+  });
+  const readSetting = (key: string): { readonly value: unknown; readonly at: string } => {
+    const entry = findSingleEntry(keys, key);
+    return { value: entry && getValue(entry), at: entry?.place ?? place };
+  };
+  const { value: prunes, at: prunePlace } = readSetting('prune');
+  const { value: metadata = {}, at: metadataPlace } = readSetting('custom_metadata');
+  if (prunes !== undefined && typeof prunes !== 'boolean')
+    throw createLocalError(`${prunePlace}: prune must be true or false`);
   if (!isObject(metadata) || Object.values(metadata).some((item) => typeof item !== 'string'))
-    throw createLocalError(`${place}: custom_metadata must map keys to text; quote numbers`);
-  const common = { hidden: new Set<string>(), place };
-  const parseLimits = (kind: 'quotas' | 'access', folder: string, fields: readonly string[]): DeclaredResource => {
-    const data = given[kind];
+    throw createLocalError(`${metadataPlace}: custom_metadata must map keys to text; quote numbers`);
+  const hidden = new Set<string>();
+  const parseLimits = (kind: 'quotas' | 'access', folder: string, fields: readonly string[]): DeclaredResource[] => {
+    const { value: data, at } = readSetting(kind);
+    if (data === undefined) return [];
     if (!isObject(data) || Object.keys(data).some((field) => !fields.includes(field)))
-      throw createLocalError(`${place}: ${kind} must be a map with the fields ${fields.join(', ')}`);
-    return { kind, path: `${folder}/${name}`, data, ...common };
+      throw createLocalError(`${at}: ${kind} must be a map with the fields ${fields.join(', ')}`);
+    return [{ kind, path: `${folder}/${name}`, data, hidden, place: at }];
   };
   const contents = parseSections(
-    file,
-    pairs.filter((pair) => !namespaceSettings.includes(String(pair.key))),
+    keys.filter((entry) => !namespaceSettings.includes(entry.name)),
     [...namespaceSettings, ...sectionNames.filter((section) => section !== 'audit')],
   );
   return [
-    {
-      kind: 'namespace',
-      path: `sys/namespaces/${name}`,
-      data: { custom_metadata: metadata },
-      prunes: prune,
-      ...common,
-    },
-    ...(quotas === undefined ? [] : [parseLimits('quotas', 'sys/quotas/namespace', namespaceQuotaFields)]),
-    ...(access === undefined ? [] : [parseLimits('access', 'sys/config/namespace-access', namespaceAccessFields)]),
+    { kind: 'namespace', path: `sys/namespaces/${name}`, data: { custom_metadata: metadata }, prunes, hidden, place },
+    ...parseLimits('quotas', 'sys/quotas/namespace', namespaceQuotaFields),
+    ...parseLimits('access', 'sys/config/namespace-access', namespaceAccessFields),
     ...contents.map((resource) => ({ ...resource, namespace: `${name}/${resource.namespace ?? ''}` })),
   ];
 }

@@ -21,7 +21,8 @@ const excludedPaths = [
   /^identity\/(?!oidc\/)/,
   /^auth\/token\/(?!roles\/)/,
   /^cubbyhole\//,
-  /\/(data|metadata|issuer|key|crls)\/\{\w+\}$/,
+  // KV secrets, the issuers and keys of a CA, and the CRLs of certificate login.
+  /\/((meta)?data\/\{path|issuer\/\{issuer_ref|key\/\{key_ref)\}$|^auth\/.+\/crls\/\{name\}$/,
   /\/config\/(issuers|keys|ca|zeroaddress)$/,
 ];
 /** Matches singleton configurations, such as `auth/kubernetes/config` or `pki/config/urls`. */
@@ -51,6 +52,8 @@ export interface RouteSchema {
   readonly acceptsOtherFields: boolean;
   /** Regular expressions for the names of the other fields that hold secrets. */
   readonly secretNames: readonly string[];
+  /** False if a write would replace the resource instead of editing it. A TOTP key, for example, would get a new secret. */
+  readonly isEditable: boolean;
   readonly canResetFields: boolean;
 }
 
@@ -66,22 +69,23 @@ export async function readRouteSchema(api: ApiClient, path: string): Promise<Rou
     fields: getNestedObject(schema, 'properties'),
     acceptsOtherFields: schema['properties'] === undefined || schema['additionalProperties'] === true,
     secretNames: getStringArrayField(schema, 'x-lockstep-secret-names'),
+    isEditable: isEditable(document, template),
     canResetFields: canResetFields(document, template),
   };
 }
 
-/**
- * Returns false if the document does not publish defaults, or if the resource cannot be edited. Writing a TOTP key again,
- * for example, would replace its secret.
- */
+/** Returns false if the document does not publish defaults, or if the resource cannot be edited. */
 function canResetFields(document: JsonObject, template: string): boolean {
-  const { update } = getNestedObject(document, 'paths', template, 'post', 'x-lockstep-form');
-  return document['x-lockstep-has-defaults'] === true && update !== 'none';
+  return document['x-lockstep-has-defaults'] === true && isEditable(document, template);
+}
+
+function isEditable(document: JsonObject, template: string): boolean {
+  return getNestedObject(document, 'paths', template, 'post', 'x-lockstep-form')['update'] !== 'none';
 }
 
 /** Returns whether a path template names a role or configuration, as opposed to a secret, an issuer or a node setting. */
 export function isConfigurationPath(template: string): boolean {
-  if (['identity/oidc/key/{name}', 'sys/events/webhooks/{name}'].includes(template)) return true;
+  if (template === 'sys/events/webhooks/{name}') return true;
   if (excludedPaths.some((pattern) => pattern.test(template))) return false;
   return collectionItem.test(template) || configuration.test(template);
 }

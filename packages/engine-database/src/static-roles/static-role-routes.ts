@@ -44,7 +44,10 @@ const named = { name: nameField };
 export const staticRoleFields = {
   name: nameField,
   db_name: textField({ description: 'Name of the database connection', max: connectionOrRoleNameLengthMax }),
-  username: textField({ description: 'Name of an existing database account; cannot be changed later' }),
+  username: textField({
+    immutable: 'always',
+    description: 'Name of an existing database account; cannot be changed later',
+  }),
   second_username: refuseNull(
     textField({
       description: 'Second account; rotations alternate between the two, so each password survives one rotation',
@@ -62,6 +65,7 @@ export const staticRoleFields = {
     textField({ display: 'hidden', description: 'Not supported; must be empty', default: '' }),
   ),
   ...credentialFields,
+  credential_type: { ...credentialFields.credential_type, immutable: 'always' as const },
 };
 
 // biome-ignore format: a table, one row for each route

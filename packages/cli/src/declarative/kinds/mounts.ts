@@ -5,7 +5,6 @@ import { CliError } from '../../failure.ts';
 import { formatValue } from '../../output.ts';
 import { pickChangedFields } from '../compare.ts';
 import { getZeroValue } from '../defaults.ts';
-import type { DeclaredResource } from '../read-file.ts';
 import { getNestedObject } from '../writable-paths.ts';
 import { readIfExists, type ResourceHandler } from './resource-handler.ts';
 
@@ -51,10 +50,8 @@ export const mountResourceHandler: ResourceHandler = {
       ...(description === undefined ? {} : { description }),
     };
   },
-  write: async (api, declared, current) => {
-    const { path, data } = declared;
+  write: async (api, { path, data }, current) => {
     if (current === undefined) return void (await api.call('write', path, data));
-    requireSameType(declared, current);
     const { config, description } = data;
     await api.call('write', `${path}/tune`, {
       ...(isObject(config) ? config : {}),
@@ -95,10 +92,4 @@ export function toTuneRequestConfig(config: JsonObject): JsonObject {
 function resolveTypeAlias(type: Json | undefined): JsonObject {
   const [, version] = /^kv-v([12])$/.exec(formatValue(type ?? '')) ?? [];
   return version === undefined ? { type } : { type: 'kv', options: { version } };
-}
-
-function requireSameType({ path, data }: DeclaredResource, current: JsonObject): void {
-  const desired = resolveTypeAlias(data['type'])['type'];
-  if (formatValue(current['type']) !== formatValue(desired))
-    throw new CliError(2, `${path} has another type, which can't be changed: unmount it first`);
 }

@@ -60,6 +60,7 @@ async function lockstep(caller: string, args: readonly string[], content: object
   return { code, err };
 }
 
+const losses = ['sys/auth', 'auth/people/users', 'auth/approle/role'];
 const deny = 'path "sys/*" { capabilities = ["deny"] }';
 const group = (policies: string[], members: string[]) => ({ policies, members });
 
@@ -96,7 +97,11 @@ test.each([
   ['ann', 'next login would lack', { objects: { [ann]: {} } }],
   ['bob', 'creating identity/entity/name/rob', { identity: { 'entities/rob': { aliases: { people: 'bob' } } } }],
 ])('refuses to lock out %s: %s', async (caller, reason, content) => {
-  const result = await lockstep(caller, ['apply', '--prune', '--yes'], content);
+  const result = await lockstep(
+    caller,
+    ['apply', '--prune', '--yes', ...losses.map((path) => `--accept-loss=${path}`)],
+    content,
+  );
   expect(result).toEqual({ code: 1, err: expect.stringContaining(reason) });
   expect((await lockstep(caller, ['drift'], base)).code).toBe(0);
 });
@@ -122,8 +127,10 @@ test('--prune finds and reverts a grant in the default policy, unless the file d
   await node.call('PUT', 'sys/policies/acl/default', { body: { policy } });
   const { policies } = base;
   expect((await lockstep('root', ['apply'], { policies })).code).toBe(0);
-  expect((await lockstep('root', ['drift', '--prune'], { policies: { ...policies, default: policy } })).code).toBe(0);
-  expect((await lockstep('root', ['drift', '--prune'], { policies })).code).toBe(2);
+  expect(
+    (await lockstep('root', ['drift', '--prune'], { ...base, policies: { ...policies, default: policy } })).code,
+  ).toBe(0);
+  expect((await lockstep('root', ['drift', '--prune'], base)).code).toBe(2);
   expect((await lockstep('root', ['apply', '--prune'], { policies })).code).toBe(0);
   expect((await node.call('GET', 'sys/policies/acl/default')).body['data']).toMatchObject({
     policy: defaultPolicyText,

@@ -201,6 +201,7 @@ function buildRequestBody(
         ...describeDefault(field),
         ...(field.creationDefault === undefined ? {} : { 'x-lockstep-default': field.creationDefault }),
         ...(field.grantsPolicies === undefined ? {} : { 'x-lockstep-grants-policies': field.grantsPolicies }),
+        ...(field.immutable === undefined ? {} : { 'x-lockstep-immutable': field.immutable }),
         ...(field.oneOf === undefined ? {} : { enum: field.oneOf }),
         ...describeFieldDisplay(engine, name, field),
         ...(field.aliasOf === undefined ? {} : { 'x-alias-of': field.aliasOf }),

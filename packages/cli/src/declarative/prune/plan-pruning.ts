@@ -1,0 +1,102 @@
+import type { JsonObject } from '@lockstep/client/client';
+import type { ApiClient } from '../../api.ts';
+import { readEngineTypes } from '../../engine-types.ts';
+import type { DeclaredResource } from '../read-file.ts';
+import { findUndeclaredGrants } from './policy-grants.ts';
+import { findUndeclaredResources, getFolder, type UndeclaredResource } from './undeclared.ts';
+
+export interface PruneOptions {
+  /** Full paths of irreplaceable resources, or of their collections, that may be deleted. */
+  readonly acceptedLosses: readonly string[];
+}
+
+/** An undeclared resource that `--prune` reports but does not delete. */
+export interface KeptResource {
+  readonly namespace: string;
+  readonly path: string;
+  /** Completes the sentence "It is kept because …". */
+  readonly reason: string;
+  readonly grantsPolicies: boolean;
+}
+
+interface Pruning {
+  readonly deletions: readonly (Pick<UndeclaredResource, 'path' | 'loses'> & { readonly namespace: string })[];
+  readonly kept: readonly KeptResource[];
+}
+
+/**
+ * Decides which undeclared resources to delete, and which to report.
+ *
+ * @param options.pruneSettings - The `prune` setting of each existing namespace. If a namespace has none and the file
+ * declares contents for it, its grants are reported but nothing is deleted.
+ */
+export async function planPruning(
+  api: ApiClient,
+  declared: readonly DeclaredResource[],
+  options: PruneOptions & { readonly pruneSettings: ReadonlyMap<string, boolean | undefined> },
+): Promise<Pruning> {
+  const types = await readEngineTypes(api);
+  const byNamespace = Map.groupBy(declared, ({ namespace = '' }) => namespace);
+  const members = listNamedMembers(declared);
+  const accepted = new Set(options.acceptedLosses.map((path) => path.replaceAll(/^\/+|\/+$/g, '')));
+  const results: Pruning[] = [];
+  for (const [namespace, prunes] of options.pruneSettings) {
+    const resources = byNamespace.get(namespace) ?? [];
+    if (!(prunes ?? resources.length > 0)) continue;
+    const scope = { namespace, prunes: prunes === true, types, accepted, members: members.get(namespace) ?? [] };
+    results.push(await planNamespace(api.inNamespace(namespace), resources, scope));
+  }
+  return { deletions: results.flatMap(({ deletions }) => deletions), kept: results.flatMap(({ kept }) => kept) };
+}
+
+interface Scope {
+  readonly namespace: string;
+  readonly prunes: boolean;
+  /** Undefined for an older server. */
+  readonly types: JsonObject | undefined;
+  readonly accepted: ReadonlySet<string>;
+  /** The names and IDs of this namespace's entities that the file lists as group members. */
+  readonly members: readonly string[];
+}
+
+async function planNamespace(api: ApiClient, declared: readonly DeclaredResource[], scope: Scope): Promise<Pruning> {
+  const { namespace, prunes, types, accepted, members } = scope;
+  const grants = types === undefined ? [] : await findUndeclaredGrants(api, declared, { types, members });
+  const entities = grants.flatMap(({ path, loses }) =>
+    loses === undefined ? [] : { path, loses, isIrreplaceable: true },
+  );
+  const undeclared = prunes ? [...entities, ...(await findUndeclaredResources(api, declared, types))] : [];
+  const isDeleted = ({ path, isIrreplaceable }: UndeclaredResource): boolean =>
+    !isIrreplaceable || accepted.has(namespace + path) || accepted.has(namespace + getFolder(path));
+  const deletions = undeclared.filter(isDeleted).map(({ path, loses }) => ({ namespace, path, loses }));
+  const deleted = new Set(deletions.map(({ path }) => path));
+  const kept = new Map<string, KeptResource>();
+  for (const { path, loses } of undeclared.filter((resource) => !isDeleted(resource)))
+    kept.set(path, { namespace, path, reason: `deleting it loses ${loses}`, grantsPolicies: false });
+  for (const { path, mount, reason } of grants) {
+    if (deleted.has(path) || deleted.has(`sys/${mount}`)) continue;
+    const fallback = prunes ? `the file does not manage ${getFolder(path)}` : 'its namespace has no prune: true';
+    kept.set(path, { namespace, path, reason: reason ?? kept.get(path)?.reason ?? fallback, grantsPolicies: true });
+  }
+  return { deletions, kept: [...kept.values()] };
+}
+
+/** Returns the entities that declared groups list as members, by the namespace that each leading `../` selects. */
+function listNamedMembers(declared: readonly DeclaredResource[]): ReadonlyMap<string, readonly string[]> {
+  const members = declared
+    .filter(({ kind }) => kind === 'identity')
+    .flatMap(({ namespace = '', data }) =>
+      [data['members'], data['member_entity_ids']]
+        .flat()
+        .filter((reference) => typeof reference === 'string')
+        .flatMap((reference) => resolveMember(namespace, reference)),
+    );
+  const groups = Map.groupBy(members, ({ namespace }) => namespace);
+  return new Map([...groups].map(([namespace, items]) => [namespace, [...new Set(items.map(({ name }) => name))]]));
+}
+
+/** Returns nothing for an entity above the namespace in which the file is applied. */
+function resolveMember(namespace: string, name: string): readonly { namespace: string; name: string }[] {
+  if (!name.startsWith('../')) return [{ namespace, name }];
+  return namespace === '' ? [] : resolveMember(namespace.replace(/[^/]+\/$/, ''), name.slice('../'.length));
+}

@@ -1,0 +1,212 @@
+import { rootCertificates } from 'node:tls';
+import type { Json, JsonObject } from '@lockstep/client/client';
+import { listMountTypes } from '@lockstep/test/support/mount-types.fixture';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { parse } from 'yaml';
+import { formatValue } from '../../output.ts';
+import { type ClusterFileHarness, openClusterFileHarness } from '../cluster-file.fixture.ts';
+import { getNestedObject } from '../writable-paths.ts';
+
+let cluster: ClusterFileHarness;
+beforeAll(async () => {
+  cluster = await openClusterFileHarness();
+});
+afterAll(() => cluster.close());
+
+/** The fields without which a write fails, by the start of its path. */
+const requiredFields: { readonly [prefix: string]: JsonObject } = {
+  'auth/aws/role': { bound_iam_principal_arn: 'arn:aws:iam::111122223333:role/*' },
+  'auth/cert/certs': { certificate: rootCertificates[0] ?? '' },
+  'auth/jwt/role': { user_claim: 'sub', role_type: 'jwt', bound_subject: 'a' },
+  'auth/kubernetes/role': { bound_service_account_names: 'a', bound_service_account_namespaces: 'a' },
+  'auth/ldap/config': { url: 'ldaps://127.0.0.1:1', userdn: 'dc=test' },
+  'auth/oidc/role': { user_claim: 'sub', role_type: 'jwt', bound_subject: 'a' },
+  'auth/userpass/users': { password: 'a' },
+};
+const getRequiredFields = (path: string): JsonObject =>
+  Object.entries(requiredFields).find(([prefix]) => path.startsWith(prefix))?.[1] ?? {};
+
+/** Returns the fields with `grantsPolicies` of every write route that the server publishes. */
+async function listGrantingRoutes(): Promise<readonly (readonly [string, readonly string[]])[]> {
+  const paths = getNestedObject(Object((await cluster.node.call('GET', 'sys/internal/specs/openapi')).body), 'paths');
+  // A token is a credential with a lifetime, and not configuration.
+  return Object.keys(paths)
+    .filter((template) => !template.startsWith('/auth/token/create'))
+    .flatMap((template) =>
+      ['post', 'patch'].flatMap((method) => {
+        const fields = getNestedObject(
+          paths,
+          template,
+          method,
+          'requestBody',
+          'content',
+          'application/json',
+          'schema',
+          'properties',
+        );
+        const names = Object.keys(fields).filter(
+          (name) => 'x-lockstep-grants-policies' in getNestedObject(fields, name),
+        );
+        return names.length === 0 ? [] : [[template.slice(1), names] as const];
+      }),
+    );
+}
+
+/** Gives each route a resource of its own. `path` may be below it, as in `role/n1/policies`. */
+function selectPaths(template: string, index: number): { readonly path: string; readonly resource: string } {
+  const path = template.replace(/\{\w+\}/, `n${index}`);
+  return { path, resource: path.replace(/(n\d+)\/.*/, '$1') };
+}
+
+const auth = Object.fromEntries(listMountTypes('auth').map((type) => [type, { type }]));
+const read = async (path: string): Promise<JsonObject> => Object((await cluster.node.call('GET', path)).body['data']);
+const drift = async (file: object): Promise<readonly string[]> => {
+  const { code, out, err } = await cluster.lockstep('drift --prune --format json', file);
+  expect(err).toBe('');
+  const paths = JSON.parse(out).map(({ path }: { path: string }) => path);
+  expect(code).toBe(paths.length === 0 ? 0 : 2);
+  return paths;
+};
+
+/** One use of a route: its request, and the resource that `drift` must then report. */
+type Use = readonly [path: string, body: JsonObject, reported: string];
+
+/** Creates the identities that a use needs, which grant nothing so far. Returns the uses of the identity routes. */
+async function prepareIdentityUses(namespace: string): Promise<{ readonly [template: string]: Use }> {
+  const create = async (path: string, body: JsonObject = {}) => (await cluster.write(namespace + path, body))['id'];
+  const mount_accessor = (await read(`${namespace}sys/auth/userpass`))['accessor'];
+  const addAlias = (kind: string, name: string, owner: Json = '') =>
+    create(`identity/${kind}-alias`, { name, mount_accessor, canonical_id: owner });
+  const getId = async (kind: string, name: string) => (await read(`${namespace}identity/${kind}/name/${name}`))['id'];
+  const policies = ['admin'];
+  const uses: { [template: string]: Use } = {};
+  for (const kind of ['entity', 'group']) {
+    const named = `identity/${kind}/name`;
+    const id = kind === 'entity' ? await create(`${named}/by-id`) : await getId(kind, 'by-id');
+    uses[`identity/${kind}`] = [`identity/${kind}`, { name: 'new', policies }, `${named}/new`];
+    uses[`${named}/{name}`] = [`${named}/by-name`, { policies }, `${named}/by-name`];
+    uses[`identity/${kind}/id/{id}`] = [`identity/${kind}/id/${formatValue(id)}`, { policies }, `${named}/by-id`];
+  }
+  for (const folder of aliasFolders) {
+    const kind = folder === 'group-alias' ? 'group' : 'entity';
+    const [path, owner] = [`identity/${folder}`, `identity/${kind}/name/${folder}`];
+    uses[path] = [path, { name: `${folder}-new`, mount_accessor, canonical_id: await getId(kind, folder) }, owner];
+    const id =
+      kind === 'entity'
+        ? await addAlias(kind, `${folder}-old`)
+        : Object((await read(`${namespace}${owner}-2`))['alias']).id;
+    const moved = { name: `${folder}-moved`, canonical_id: await getId(kind, `${folder}-2`) };
+    uses[`${path}/id/{id}`] = [`${path}/id/${formatValue(id)}`, moved, `${owner}-2`];
+  }
+  const source = await create('identity/entity/name/source');
+  await addAlias('entity', 'source', source);
+  const merge = { from_entity_ids: source, to_entity_id: await getId('entity', 'target') };
+  return { ...uses, 'identity/entity/merge': ['identity/entity/merge', merge, 'identity/entity/name/target'] };
+}
+
+const aliasFolders = ['alias', 'entity-alias', 'group-alias'];
+const admin = { policies: ['admin'] };
+const identity = {
+  ...Object.fromEntries(
+    ['alias', 'alias-2', 'entity-alias', 'entity-alias-2', 'target'].map((name) => [`entities/${name}`, admin]),
+  ),
+  'groups/by-id': {},
+  'groups/group-alias': { ...admin, type: 'external' },
+  'groups/group-alias-2': { ...admin, type: 'external', aliases: { userpass: 'admins' } },
+};
+
+describe.each(['', 'team/'])('in the namespace "%s"', (namespace) => {
+  const toFile = (sections: object): object => (namespace === '' ? sections : { namespaces: { team: sections } });
+
+  test('drift reports the use of every route that can grant a policy', async () => {
+    const file = toFile({ auth, identity });
+    expect((await cluster.lockstep('apply', file)).code).toBe(0);
+    const identityUses = await prepareIdentityUses(namespace);
+    const before = await drift(file);
+    expect(before.filter((path) => path.startsWith(namespace))).toEqual([]);
+    const routes = await listGrantingRoutes();
+    expect(routes.length).toBeGreaterThan(20);
+    const expected: string[] = [];
+    for (const [index, [template, fields]] of routes.entries()) {
+      const { path, resource } = selectPaths(template, index);
+      const generic: Use = [
+        path,
+        { ...(path === resource && getRequiredFields(path)), [fields[0] ?? '']: ['admin'] },
+        resource,
+      ];
+      const [target, body, reported] = identityUses[template] ?? generic;
+      if (resource !== path && !(template in identityUses))
+        await cluster.write(namespace + resource, getRequiredFields(path));
+      await cluster.write(namespace + target, body);
+      expected.push(namespace + reported);
+    }
+    expect(new Set(expected).size).toBe(routes.length);
+    expect((await drift(file)).toSorted()).toEqual([...before, ...expected].toSorted());
+  });
+});
+
+test('an export declares every grant, and a change of each granting field is found and reverted', async () => {
+  const file = parse((await cluster.lockstep('export')).out);
+  expect(await drift(file)).toEqual([]);
+  const routes = [...(await listGrantingRoutes()).entries()].filter(([, [template]]) => template.startsWith('auth/'));
+  for (let position = 0; routes.some(([, [, fields]]) => position < fields.length); position++) {
+    const objects: { [path: string]: object } = {};
+    for (const [index, [template, { [position]: field }]] of routes) {
+      if (field === undefined) continue;
+      const { path, resource } = selectPaths(template, index);
+      const value = field.endsWith('template_claims') ? true : [`other-${field}`];
+      await cluster.write(path, { ...(path === resource && getRequiredFields(path)), [field]: value });
+      objects[resource] = file.objects[resource];
+    }
+    const { code, err } = await cluster.lockstep('apply', { objects });
+    expect([code, err.match(/(?<=^changed ).*/gm)?.toSorted()]).toEqual([0, Object.keys(objects).toSorted()]);
+  }
+});
+
+describe('in a namespace of its own', () => {
+  const run = async (line: string, file: object, token?: string) =>
+    await cluster.lockstep(`${line} --ns own`, file, token);
+  const file = { auth: { people: { type: 'userpass' } }, objects: { 'auth/people/users/ann': { password: 'a' } } };
+
+  test("reports a login's entity only once it has a policy, and apply keeps it", async () => {
+    await cluster.write('sys/namespaces/own');
+    await run('apply', file);
+    const { entity_id: id } = await cluster.write('own/auth/people/login/ann', { password: 'a' });
+    expect(await run('drift --prune', file)).toEqual({ code: 0, out: 'Nothing differs.\n', err: '' });
+    await cluster.write(`own/identity/entity/id/${formatValue(id)}`, { name: 'ann', ...admin });
+    const applied = await run('apply --prune --yes', file);
+    expect(applied).toMatchObject({ code: 0, err: expect.stringContaining('can grant policies were kept') });
+    expect(await run('drift --prune', file)).toMatchObject({
+      code: 2,
+      out: expect.stringContaining('? identity/entity/name/ann'),
+    });
+    await run('apply --prune --yes --accept-loss identity/entity/name', file);
+    expect((await run('drift --prune', file)).code).toBe(0);
+  });
+
+  test('reports an undeclared member of a declared group, because its aliases are not compared', async () => {
+    await cluster.write('own/identity/entity/name/Bob');
+    const groups = { 'groups/ops': { ...admin, members: ['Bob'] } };
+    await run('apply', { identity: groups });
+    const { out } = await run('plan --prune --accept-loss identity/entity/name', { ...file, identity: groups });
+    expect(out.match(/^[-?] .*/gm)).toEqual(['? identity/entity/name/Bob']);
+    expect((await run('drift --prune', { ...file, identity: { ...groups, 'entities/bob': {} } })).code).toBe(0);
+  });
+
+  test('reports a collection that the token may not list', async () => {
+    const policy =
+      'path "*" { capabilities = ["read", "list", "sudo"] }\npath "auth/token/roles/*" { capabilities = ["deny"] }';
+    await cluster.write('own/sys/policies/acl/ci', { policy });
+    const { client_token: token } = await cluster.write('own/auth/token/create', { policies: ['ci'] });
+    expect((await run('drift --prune', file, formatValue(token))).out).toMatch(
+      /^\? auth\/token\/roles\n.*may not examine/m,
+    );
+  });
+
+  test('reports nothing in a namespace without contents, or with prune: false', async () => {
+    const listOwn = async (own: object) =>
+      (await drift({ namespaces: { own } })).filter((path) => path.startsWith('own/'));
+    expect(await listOwn(file)).toEqual(['own/identity/group/name/ops']);
+    expect([await listOwn({}), await listOwn({ ...file, prune: false })]).toEqual([[], []]);
+  });
+});

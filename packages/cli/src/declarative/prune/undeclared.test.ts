@@ -1,0 +1,172 @@
+import { generateKeyPairSync } from 'node:crypto';
+import { rootCertificates } from 'node:tls';
+import type { JsonObject } from '@lockstep/client/client';
+import { listMountTypes } from '@lockstep/test/support/mount-types.fixture';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { createApiClient } from '../../api.ts';
+import { resolveClientSettings } from '../../settings.ts';
+import { type ClusterFileHarness, openClusterFileHarness } from '../cluster-file.fixture.ts';
+import { findUndeclaredResources } from './undeclared.ts';
+
+let cluster: ClusterFileHarness;
+beforeAll(async () => {
+  cluster = await openClusterFileHarness();
+});
+afterAll(() => cluster.close());
+
+/** Writes, by path, that store one kind of data that `export` and `apply` could not restore. */
+type Filling = { readonly [path: string]: JsonObject };
+
+const certificate = rootCertificates[0] ?? '';
+const publicKey = String(generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' }));
+const connection = {
+  plugin_name: 'postgresql-database-plugin',
+  connection_url: 'postgresql://{{username}}:{{password}}@127.0.0.1:1/a',
+  username: 'root',
+  password: 'rotated',
+  allowed_roles: ['*'],
+  verify_connection: false,
+};
+const staticRole = { db_name: 'a', rotation_period: '24h' };
+const importedAccount = { ...staticRole, password: 'rotated', last_rotation_ms: Date.now() };
+const totpKey = { generate: true, issuer: 'a', account_name: 'a' };
+const jwtFillings = [{ config: { jwt_validation_pubkeys: [publicKey], provider_config: { provider: 'azure' } } }];
+
+/** Each engine's kinds of irreplaceable data, by mount table and type. A new engine needs an entry. */
+const fillings: { readonly [mount: string]: readonly Filling[] } = {
+  'auth/approle': [{ 'role/a': {}, 'role/a/secret-id': {} }],
+  'auth/aws': [{ 'config/client': { access_key: 'a', secret_key: 'a', sts_endpoint: 'http://127.0.0.1:1' } }],
+  'auth/cert': [{ 'import/crls/a': { serials: ['1'] } }],
+  'auth/jwt': jwtFillings,
+  'auth/kubernetes': [
+    {
+      config: { kubernetes_host: 'https://127.0.0.1:1', kubernetes_ca_cert: certificate, token_reviewer_jwt: 'a.b.c' },
+    },
+  ],
+  'auth/ldap': [{ config: { url: 'ldaps://127.0.0.1:1', binddn: 'cn=a', bindpass: 'a', userdn: 'dc=test' } }],
+  'auth/oidc': jwtFillings,
+  'auth/userpass': [{ 'users/a': { password: 'a' } }],
+  'mounts/database': [{ 'config/a': connection }],
+  'mounts/kv-v1': [{ 'folder/a': { a: 'b' } }],
+  'mounts/kv-v2': [
+    { 'data/folder/a': { data: { a: 'b' } } },
+    { 'data/a': { data: { a: 'b' } }, 'delete/a': { versions: [1] } },
+  ],
+  'mounts/pki': [
+    { 'keys/generate/internal': { key_type: 'ec' } },
+    { 'issuers/import/cert': { pem_bundle: certificate } },
+  ],
+  'mounts/ssh': [{ 'config/ca': { key_type: 'ed25519' } }],
+  'mounts/totp': [{ 'keys/a': totpKey }],
+  'mounts/transit': [{ 'keys/a': {} }],
+};
+const engines = [
+  ...listMountTypes('auth').map((type) => ({ table: 'auth', type })),
+  ...listMountTypes('secret').map((type) => ({ table: 'mounts', type })),
+];
+const exists = async (path: string): Promise<boolean> => (await cluster.node.call('GET', path)).status === 200;
+
+test.each(engines)('--prune keeps a filled mount of $type, and deletes an empty one', async ({ table, type }) => {
+  const cases = fillings[`${table}/${type}`] ?? [];
+  expect(cases, 'add this engine to the fillings').not.toEqual([]);
+  // LDAP returns a configuration even if none was written, so its mounts are always kept.
+  const empty = type === 'ldap' ? [] : [`sys/${table}/empty-${type}`];
+  for (const path of empty) await cluster.write(path, { type });
+  for (const [index, writes] of cases.entries()) {
+    await cluster.write(`sys/${table}/${type}-${index}`, { type });
+    for (const [path, body] of Object.entries(writes))
+      await cluster.write(`${table === 'auth' ? 'auth/' : ''}${type}-${index}/${path}`, body);
+  }
+  const file = { [table]: { declared: { type: table === 'auth' ? 'userpass' : 'kv' } } };
+  const { code, out } = await cluster.lockstep('apply --prune --yes', file);
+  expect([code, out.match(/(?<=^- ).*/gm) ?? []]).toEqual([0, empty]);
+  for (const index of cases.keys()) {
+    expect(out).toContain(`? sys/${table}/${type}-${index}\n`);
+    expect(await exists(`sys/${table}/${type}-${index}`)).toBe(true);
+  }
+});
+
+test.each<readonly [string, JsonObject]>([
+  ['auth/approle-0/role', {}],
+  ['auth/userpass-0/users', { password: 'a' }],
+  ['database-0/config', connection],
+  ['identity/oidc/key', {}],
+  ['sys/events/webhooks', { url: 'https://127.0.0.1:1/', path: 'none', secret: `whsec_${'a'.repeat(32)}` }],
+  ['totp-0/keys', totpKey],
+])('--prune keeps the undeclared resources in %s, unless their loss is accepted', async (folder, body) => {
+  const file = { objects: { [`${folder}/a`]: body } };
+  await cluster.write(`${folder}/b`, body);
+  const kept = await cluster.lockstep('apply --prune --yes', file);
+  expect(kept).toMatchObject({ code: 0, out: expect.stringContaining(`? ${folder}/b\n`) });
+  expect(await exists(`${folder}/b`)).toBe(true);
+  expect((await cluster.lockstep(`apply --prune --yes --accept-loss ${folder}/b`, file)).code).toBe(0);
+  expect([await exists(`${folder}/a`), await exists(`${folder}/b`)]).toEqual([true, false]);
+});
+
+test('--prune keeps static roles, deletable transit keys, CRLs and KV secrets', async () => {
+  for (const name of ['a', 'b']) {
+    await cluster.write(`database-0/import/static-roles/${name}`, { ...importedAccount, username: name });
+    await cluster.write(`kv-v1-0/folder/${name}`, { a: 'b' });
+  }
+  await cluster.write('transit-0/keys/a/config', { deletion_allowed: true });
+  const objects = {
+    'database-0/static-roles/a': { ...staticRole, username: 'a' },
+    'kv-v1-0/folder/a': { a: 'b' },
+    'kv-v2-0/metadata/folder/b': {},
+    'transit-0/keys/b': {},
+    'auth/cert-0/crls/a': {},
+  };
+  await cluster.write('auth/cert-0/import/crls/b', { serials: ['2'] });
+  const { code, out } = await cluster.lockstep('apply --prune --yes', { objects });
+  expect([code, out]).toEqual([0, expect.not.stringMatching(/^- /m)]);
+  for (const path of ['database-0/static-roles/b', 'transit-0/keys/a', 'auth/cert-0/crls/b'])
+    expect(out).toContain(`? ${path}\n`);
+});
+
+test('keeps the mounts and resources of an engine that declares nothing', async () => {
+  const { files, rootToken: token } = cluster.node;
+  const ignore = (): void => undefined;
+  const terminal = {
+    print: ignore,
+    printError: ignore,
+    readStdin: async () => '',
+    promptHidden: undefined,
+    homeDirectory: '',
+  };
+  const api = createApiClient(
+    resolveClientSettings({ address: files.http }, { ...terminal, environment: { VAULT_TOKEN: token } }),
+  );
+  const common = { data: {}, hidden: new Set<string>(), place: '' };
+  const declared = [
+    { ...common, kind: 'mount', path: 'sys/auth/other' },
+    { ...common, kind: 'object', path: 'auth/userpass-0/users/other' },
+  ] as const;
+  const found = await findUndeclaredResources(api, declared, { auth: { userpass: {} } });
+  expect(found).toContainEqual(expect.objectContaining({ path: 'sys/auth/declared' }));
+  expect(found.filter(({ path, isIrreplaceable }) => !isIrreplaceable || !path.startsWith('sys/auth/'))).toEqual([]);
+});
+
+test('a plan has deletions last with what they lose, and totals', async () => {
+  await cluster.write('sys/namespaces/team');
+  await cluster.write('team/sys/auth/people', { type: 'userpass' });
+  for (const name of ['gone', 'kept']) await cluster.write(`team/auth/people/users/${name}`, { password: 'a' });
+  await cluster.write('team/sys/policies/acl/old', { policy: 'path "a" { capabilities = ["read"] }' });
+  const file = { policies: { new: 'path "a" { capabilities = ["read"] }' }, objects: { 'auth/people/users/new': {} } };
+  const line = '--ns team --prune --accept-loss auth/people/users/gone';
+  expect((await cluster.lockstep(`plan ${line}`, file)).out).toBe(`+ sys/policies/acl/new
+    policy: n/a → path "a" { capabilities = ["read"] }
++ auth/people/users/new
+? auth/people/users/kept
+    undeclared, and can grant policies; kept because deleting it loses passwords
+- auth/people/users/gone
+    loses passwords
+- sys/policies/acl/old
+    loses the access that it gives to existing tokens
+
+Plan: 2 to create, 0 to change, 2 to delete, 1 undeclared but kept.
+`);
+  expect(JSON.parse((await cluster.lockstep(`plan --format json ${line}`, file)).out).slice(2, 4)).toMatchObject([
+    { path: 'auth/people/users/kept', change: 'keep', grants_policies: true },
+    { path: 'auth/people/users/gone', change: 'delete', loses: 'passwords' },
+  ]);
+});
