@@ -48,8 +48,8 @@ audit:
   - { type: file, path: /var/log/lockstep/audit.log }
 \`\`\`
 
-\`lockstep config validate FILE\` checks the settings, certificates and join secret, and exits with 1 if one is invalid. It does not open the
-data directory, a port or a seal, so it is safe next to a running node. \`lockstep config schema\` prints a JSON Schema for editors.
+\`lockstep config validate FILE\` checks the settings, ports, certificates, join secret and static key, and exits with 1 if one is invalid. It does
+not open the data directory or a port, or contact a key service, so it is safe next to a running node. \`lockstep config schema\` prints a JSON Schema for editors.
 `;
 
 function renderTable(rows: readonly string[]): string {

@@ -12,34 +12,61 @@ export function parseConfig<T>(schema: z.ZodType<T>, content: unknown, file: str
   // Disable zod's schema compilation. Each schema is used once per process, so compiling it would only delay startup.
   const result = schema.safeParse(content, { jitless: true });
   if (result.success) return result.data;
-  throw new LockstepError('invalid-input', `${resolve(file)}: ${formatIssues(result.error.issues, [])}`);
+  throw new LockstepError('invalid-input', `${resolve(file)}: ${formatIssues(result.error.issues)}`);
 }
 
-function formatIssues(issues: readonly z.core.$ZodIssue[], parent: readonly PropertyKey[]): string {
+function formatIssues(issues: readonly z.core.$ZodIssue[]): string {
+  const problems = toProblems(issues, []);
   // Prefer the "unrecognized key" error. A typo also causes a "missing key" error, which is less helpful.
-  const issue = issues.find(({ code }) => code === 'unrecognized_keys') ?? issues[0];
-  const path = [...parent, ...(issue?.path ?? [])];
-  const alternatives = issue?.code === 'invalid_union' ? issue.errors : [];
-  const ofSameType = alternatives.find(([first]) => first?.code !== 'invalid_type' || first.path.length > 0);
-  if (ofSameType !== undefined) return formatIssues(ofSameType, path);
-  return `${z.core.toDotPath(path) || 'the configuration'} ${issue?.message}`;
+  return (problems.find(({ kind }) => kind === 'unknown-key') ?? problems[0])?.message ?? '';
+}
+
+/** An invalid setting. */
+export interface ConfigProblem {
+  /** The keys that lead to the setting. */
+  readonly path: readonly PropertyKey[];
+  /** Names the setting and the rule. */
+  readonly message: string;
+  /** `missing-input` is a file or environment variable that another machine may have. */
+  readonly kind: 'invalid' | 'unknown-key' | 'missing-input';
+}
+
+/** Like {@link parseConfig}, but returns every problem. A rule that spans several settings needs them all to be valid. */
+export function listSchemaProblems(schema: z.ZodType, content: unknown): readonly ConfigProblem[] {
+  return toProblems(schema.safeParse(content, { jitless: true }).error?.issues ?? [], []);
+}
+
+function toProblems(issues: readonly z.core.$ZodIssue[], parent: readonly PropertyKey[]): readonly ConfigProblem[] {
+  return issues.flatMap((issue): readonly ConfigProblem[] => {
+    const path = [...parent, ...issue.path];
+    const alternatives = issue.code === 'invalid_union' ? issue.errors : [];
+    const ofSameType = alternatives.find(([first]) => first?.code !== 'invalid_type' || first.path.length > 0);
+    if (ofSameType !== undefined) return toProblems(ofSameType, path);
+    const message = `${z.core.toDotPath(path) || 'the configuration'} ${issue.message}`;
+    if (issue.code === 'unrecognized_keys')
+      return [{ path: [...path, ...issue.keys.slice(0, 1)], message, kind: 'unknown-key' }];
+    const isMissingInput = issue.code === 'custom' && issue.params?.['isMissingInput'] === true;
+    return [{ path, message, kind: isMissingInput ? 'missing-input' : 'invalid' }];
+  });
 }
 
 class RuleViolation extends Error {
   readonly path: PropertyKey[];
+  readonly isMissingInput: boolean;
 
-  constructor(path: PropertyKey[], rule: string) {
+  constructor(path: PropertyKey[], rule: string, isMissingInput: boolean) {
     super(rule);
     this.path = path;
+    this.isMissingInput = isMissingInput;
   }
 }
 
 /**
  * Reports an invalid configuration value from inside {@link withConfigErrorsAsZodIssues}. `path` is relative to the value being
- * transformed.
+ * transformed. Set `isMissingInput` if this machine lacks a file or environment variable.
  */
-export function rejectConfigValue(path: PropertyKey[], rule: string): never {
-  throw new RuleViolation(path, rule);
+export function rejectConfigValue(path: PropertyKey[], rule: string, { isMissingInput = false } = {}): never {
+  throw new RuleViolation(path, rule, isMissingInput);
 }
 
 /** Wraps a zod transform so that calls to {@link rejectConfigValue} inside it become validation issues. */
@@ -51,7 +78,8 @@ export function withConfigErrorsAsZodIssues<In, Out>(
       return transform(value);
     } catch (error) {
       if (!(error instanceof RuleViolation)) throw error;
-      context.addIssue({ code: 'custom', path: error.path, message: error.message });
+      const { path, message, isMissingInput } = error;
+      context.addIssue({ code: 'custom', path, message, params: { isMissingInput } });
       return z.NEVER;
     }
   };
@@ -112,6 +140,11 @@ export function readReferencedFile(configFile: string, relativePath: string, key
     return rejectConfigValue(
       key,
       `names ${path}, which can't be read: ${cause instanceof Error ? cause.message : String(cause)}`,
+      { isMissingInput: isMissingFileError(cause) },
     );
   }
+}
+
+export function isMissingFileError(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && error.code === 'ENOENT';
 }

@@ -21,7 +21,8 @@ import { toSortedNames } from '../roles/sorted-names.ts';
 const route = createRouteFactory<TokenFact>();
 const name = textField({ description: 'Name of the role', required: true, max: roleNameLengthMax });
 const { token_ttl: _ttl, token_max_ttl: _max, token_policies: _policies, ...tokenSettings } = tokenSettingFields;
-const fields = {
+/** The fields of a request that writes a token role. */
+export const tokenRoleFields = {
   role_name: name,
   allowed_policies: listField({ grantsPolicies: 'indirect', description: 'Policies that tokens may have' }),
   disallowed_policies: listField({ grantsPolicies: 'indirect', description: 'Policies that tokens must not have' }),
@@ -68,7 +69,7 @@ function withLowerCasePolicies(role: TokenRole): TokenRole {
   };
 }
 
-function writeRole(call: Call, input: FieldValues<typeof fields>): Decision<TokenFact> {
+function writeRole(call: Call, input: FieldValues<typeof tokenRoleFields>): Decision<TokenFact> {
   if (!/^[\w.-]+$/.test(input.role_name))
     throw fieldError('role_name', 'may hold letters, digits, "_", "-" and "." only');
   const before = readRole(call, input.role_name);
@@ -146,7 +147,7 @@ export function roleRoutes(host: TokenEngineHost): readonly Route<TokenFact>[] {
       operation: 'write',
       path: 'roles/:role_name',
       summary: 'Create or update a token role',
-      fields,
+      fields: tokenRoleFields,
       exists: (call, input) => readRole(call, input.role_name) !== undefined,
       form: { update: 'merge', common: ['allowed_policies', 'orphan', 'renewable', 'token_period'] },
       handle: writeRole,

@@ -1,13 +1,12 @@
 import { hostname } from 'node:os';
 import type { JsonObject } from '@lockstep/client/client';
-import { LockstepError } from '@lockstep/contract/errors';
 import { type Command, Option } from 'commander';
 import { command } from '../command.ts';
 import { CliError, createLocalError } from '../failure.ts';
 import { applyClusterFileOnFirstStart } from '../bootstrap/first-start.ts';
 import { readNodeConfigFromClusterFile } from '../bootstrap/node-from-file.ts';
+import { buildValidateCommand } from '../bootstrap/validate-command.ts';
 import { formatJson } from '../output.ts';
-import { resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import type { ConfigSource } from '@lockstep/server/node/config';
 
@@ -62,29 +61,15 @@ export function buildServerCommand(terminal: Terminal): Command {
 
 /** Builds the `lockstep config` commands, which need no running node. */
 export function buildConfigCommand(terminal: Terminal): Command {
-  const validate = command('validate', 'check a node configuration without starting the node', [
-    'lockstep config validate /etc/lockstep/node.yaml',
-    'lockstep config validate /etc/lockstep/cluster.yaml --node node-1',
-  ])
-    .argument('<file>', 'a node configuration in YAML or JSON')
-    .option('--node <name>', "read a cluster file, and check this node's configuration in it")
-    .action(async (file: string, { node }: Pick<ServerOptions, 'node'>, self: Command) => {
-      const { readStartConfig } = await import('@lockstep/server/node/config');
-      try {
-        readStartConfig(node === undefined ? file : loadConfigSource({ file, node }));
-      } catch (error) {
-        throw error instanceof LockstepError ? createLocalError(error.message) : error;
-      }
-      const isJson = resolveOutputFormat(self.optsWithGlobals(), terminal) === 'json';
-      terminal.print(isJson ? formatJson({ file, valid: true }) : `The node configuration in ${file} is valid.\n`);
-    });
   const schema = command('schema', 'print a JSON Schema for node configurations, for editors', [
     'lockstep config schema > node.schema.json',
   ]).action(async () => {
     const { buildConfigJsonSchema } = await import('@lockstep/server/node/config-schema');
     terminal.print(`${JSON.stringify(buildConfigJsonSchema(), undefined, 2)}\n`);
   });
-  return command('config', 'check node configurations', []).addCommand(validate).addCommand(schema);
+  return command('config', 'check node configurations and cluster files', [])
+    .addCommand(buildValidateCommand(terminal))
+    .addCommand(schema);
 }
 
 /** Returns the selected node's configuration from the cluster file. */

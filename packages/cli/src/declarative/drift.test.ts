@@ -18,7 +18,7 @@ async function lockstep(verb: string, content?: object | string) {
   const file = join(home, 'cluster.yaml');
   writeFileSync(file, typeof content === 'string' ? content : stringify(content ?? {}));
   const result = { out: '', err: '' };
-  const code = await run([verb, ...(content === undefined ? [] : ['-f', file])], {
+  const code = await run([...verb.split(' '), ...(content === undefined ? [] : ['-f', file])], {
     print: (line) => (result.out += line),
     printError: (line) => (result.err += line),
     readStdin: async () => '',
@@ -109,6 +109,11 @@ afterAll(async () => {
 test('new resources match the defaults that drift assumes', async () => {
   expect(await lockstep('drift', cluster)).toEqual(noDrift);
   expect(await lockstep('drift', (await lockstep('export')).out)).toEqual(noDrift);
+});
+
+test('config validate accepts a file that apply accepts, and its export', async () => {
+  for (const content of [cluster, (await lockstep('export')).out])
+    expect(await lockstep('config validate', content)).toMatchObject({ code: 0, err: '' });
 });
 
 test.each([

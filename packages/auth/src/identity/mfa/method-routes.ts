@@ -13,7 +13,8 @@ import { totpAlgorithms, validateTotpParameters } from './totp-parameters.ts';
 
 const route = createRouteFactory<IdentityFact>();
 const idField = { method_id: textField({ description: 'ID of the method', default: '', max: mfaNameLengthMax }) };
-const settingFields = {
+/** The settings of a TOTP method. */
+export const totpMethodFields = {
   method_name: textField({
     description: 'Unique name, which clients can use instead of the ID',
     default: '',
@@ -38,7 +39,7 @@ const settingFields = {
     default: 0,
   }),
 };
-const methodFields = { ...idField, ...settingFields };
+const methodFields = { ...idField, ...totpMethodFields };
 type MethodInput = FieldValues<typeof methodFields>;
 
 export function createMethodRoutes(host: MfaEngineHost): readonly Route<IdentityFact>[] {
@@ -48,7 +49,7 @@ export function createMethodRoutes(host: MfaEngineHost): readonly Route<Identity
       operation: 'write',
       path: 'mfa/method/totp',
       summary: 'Create a TOTP method, or update the one with this name',
-      fields: settingFields,
+      fields: totpMethodFields,
       handle: (call, input) => writeMethod(call, host.readConfigs(call), { ...input, method_id: '' }),
     }),
     route({

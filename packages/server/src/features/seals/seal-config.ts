@@ -89,7 +89,8 @@ function buildSealEntry(
     env,
     setting,
     required: (key, variable) =>
-      setting(key, variable) ?? refuse(key, `must be set here or in the environment variable ${variable}`),
+      setting(key, variable) ??
+      rejectConfigValue([key], `must be set here or in the environment variable ${variable}`, { isMissingInput: true }),
     file: (key, variable) => {
       const path = setting(key, ...(variable === undefined ? [] : [variable]));
       return path === undefined ? undefined : readReferencedFile(file, path, [key]);

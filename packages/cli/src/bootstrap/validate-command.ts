@@ -1,0 +1,71 @@
+import { statSync } from 'node:fs';
+import type { Command } from 'commander';
+import { isSeq, parseDocument } from 'yaml';
+import { command } from '../command.ts';
+import {
+  type ClusterFileOptions,
+  createFileOption,
+  createRecursiveOption,
+  listClusterFiles,
+} from '../declarative/file-options.ts';
+import { clusterFileSections, readClusterFileForPlan, readTextFile } from '../declarative/read-file.ts';
+import { createLocalError } from '../failure.ts';
+import { formatJson } from '../output.ts';
+import { resolveOutputFormat } from '../settings.ts';
+import type { Terminal } from '../terminal.ts';
+import type { Findings } from './validate-resources.ts';
+
+interface ValidateOptions extends ClusterFileOptions {
+  readonly node?: string;
+}
+
+/** Builds `lockstep config validate`. It loads the server's code only when it runs, so that other commands start quickly. */
+export function buildValidateCommand(terminal: Terminal): Command {
+  return command('validate', 'check cluster files or a node configuration, without a running node', [
+    'lockstep config validate -f cluster.yaml -f teams/',
+    'lockstep config validate /etc/lockstep/cluster.yaml --node node-1',
+    'lockstep config validate /etc/lockstep/node.yaml',
+  ])
+    .argument('[file]', 'a node configuration or a cluster file')
+    .addOption(createFileOption())
+    .addOption(createRecursiveOption())
+    .option('--node <name>', 'check only this node of the cluster file, and require its files to exist')
+    .action(async (file: string | undefined, options: ValidateOptions, self: Command) => {
+      const paths = [...(file === undefined ? [] : [file]), ...(options.file ?? [])];
+      if (paths.length === 0) throw createLocalError('specify a node configuration, or cluster files with -f');
+      const isNodeConfig =
+        file !== undefined && paths.length === 1 && options.node === undefined && !isClusterFile(file);
+      const { problems, unchecked } = isNodeConfig
+        ? (await import('./validate-nodes.ts')).validateNodeConfigFile(file, terminal.environment)
+        : await validateClusterFiles({ ...options, file: paths }, terminal);
+      const isJson = resolveOutputFormat(self.optsWithGlobals(), terminal) === 'json';
+      if (isJson) terminal.print(formatJson({ file, valid: problems.length === 0, problems, unchecked }));
+      else for (const message of unchecked) terminal.printError(`Not checked: ${message}\n`);
+      if (problems.length > 0) throw createLocalError(problems.join('\n'));
+      if (!isJson) terminal.print(`The ${isNodeConfig ? 'node ' : ''}configuration in ${paths.join(', ')} is valid.\n`);
+    });
+}
+
+async function validateClusterFiles(options: ValidateOptions, { environment }: Terminal): Promise<Findings> {
+  const files = listClusterFiles(options);
+  const declared = readClusterFileForPlan(files, environment);
+  const { validateResources } = await import('./validate-resources.ts');
+  const { hasClusterSection, validateClusterSection } = await import('./validate-nodes.ts');
+  const file = files.find(hasClusterSection) ?? (options.node === undefined ? undefined : files[0]);
+  const findings = [
+    ...(file === undefined ? [] : [validateClusterSection(file, options.node, environment)]),
+    await validateResources(declared),
+  ];
+  return {
+    problems: findings.flatMap(({ problems }) => problems),
+    unchecked: findings.flatMap(({ unchecked }) => unchecked),
+  };
+}
+
+/** Tells a cluster file from a node configuration by its sections. Both can have `audit`, but a node's is a list. */
+function isClusterFile(path: string): boolean {
+  if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true) return true;
+  const document = parseDocument(readTextFile(path));
+  const hasSection = (name: string): boolean => document.has(name) && !isSeq(document.get(name));
+  return !document.has('data_dir') && ['cluster', ...Object.keys(clusterFileSections)].some(hasSection);
+}

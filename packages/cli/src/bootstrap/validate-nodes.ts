@@ -1,0 +1,88 @@
+import type { JsonObject } from '@lockstep/client/client';
+import { listConfigProblems } from '@lockstep/server/node/config-problems';
+import { isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from 'yaml';
+import { getObjectField } from '../api.ts';
+import { readTextFile } from '../declarative/read-file.ts';
+import { parseStrictYaml } from '../declarative/strict-yaml.ts';
+import { getNestedObject } from '../declarative/writable-paths.ts';
+import type { Terminal } from '../terminal.ts';
+import { readNodeConfigFile } from './node-config-file.ts';
+import { readNodeConfigFromClusterFile } from './node-from-file.ts';
+import type { Findings } from './validate-resources.ts';
+
+type Environment = Terminal['environment'];
+type KeyPath = readonly PropertyKey[];
+
+/** Checks the configuration of a node that runs on this machine. */
+export function validateNodeConfigFile(file: string, environment: Environment): Findings {
+  const problems = listConfigProblems(file, readNodeConfigFile(file), environment);
+  const locate = createLocator(file);
+  return { problems: problems.map(({ path, message }) => `${locate(path).place}: ${message}`), unchecked: [] };
+}
+
+/** Reports whether a cluster file has the section `cluster`. */
+export function hasClusterSection(file: string): boolean {
+  return parseStrictYaml(file, readTextFile(file)).document.has('cluster');
+}
+
+/**
+ * Checks the `cluster` section of a file.
+ *
+ * @param localNode - The only node to check, whose files must exist. If undefined, all nodes are checked, and a missing
+ * file or environment variable is not a problem.
+ */
+export function validateClusterSection(
+  file: string,
+  localNode: string | undefined,
+  environment: Environment,
+): Findings {
+  const content: JsonObject = parseStrictYaml(file, readTextFile(file)).document.toJS();
+  const names = Object.keys(getNestedObject(content, 'cluster', 'nodes'));
+  // Without any node, reading an arbitrary one gives the error.
+  const selected = localNode === undefined ? (names.length === 0 ? ['nodes'] : names) : [localNode];
+  const read = (name: string): JsonObject => readNodeConfigFromClusterFile(file, name, '');
+  const locate = createLocator(file);
+  const locateSetting = (name: string, path: KeyPath): string => {
+    const own = locate(['cluster', 'nodes', name, ...path]);
+    const shared = locate(['cluster', ...(path[1] === 'secret_file' ? ['secret_file'] : path)]);
+    return own.missingKeys <= shared.missingKeys ? own.place : shared.place;
+  };
+  const problems = new Set<string>();
+  const unchecked = new Set<string>();
+  for (const name of selected)
+    for (const { path, message, kind } of listConfigProblems(file, read(name), environment))
+      (kind === 'missing-input' && localNode === undefined ? unchecked : problems).add(
+        `${locateSetting(name, path)}: ${message}`,
+      );
+  const owners = new Map<unknown, string>();
+  for (const [name, config] of names.map((node) => [node, read(node)] as const))
+    for (const listener of ['http', 'peer', 'grpc']) {
+      const { address, advertise = address } = getObjectField(config, listener) ?? {};
+      const owner = owners.get(advertise);
+      if (owner !== undefined)
+        problems.add(
+          `${locateSetting(name, [listener, 'advertise'])}: ${listener} of ${name} has the same address as ${owner}`,
+        );
+      if (advertise !== undefined) owners.set(advertise, `${listener} of ${name}`);
+    }
+  return { problems: [...problems], unchecked: [...unchecked] };
+}
+
+/** Returns a function that finds the line of a setting, or of its closest ancestor in the file. */
+function createLocator(file: string): (path: KeyPath) => { readonly place: string; readonly missingKeys: number } {
+  const lineCounter = new LineCounter();
+  const { contents } = parseDocument(readTextFile(file), { lineCounter });
+  return (path) => {
+    let [node, offset, depth]: [unknown, number, number] = [contents, 0, 0];
+    for (const key of path) {
+      const pair = isMap(node)
+        ? node.items.find((item) => isScalar(item.key) && String(item.key.value) === key)
+        : undefined;
+      const element: unknown = isSeq(node) && typeof key === 'number' ? node.items[key] : undefined;
+      const start = pair?.key ?? element;
+      if (!isNode(start)) break;
+      [node, offset, depth] = [pair?.value ?? element, start.range?.[0] ?? offset, depth + 1];
+    }
+    return { place: `${file}:${lineCounter.linePos(offset).line}`, missingKeys: path.length - depth };
+  };
+}

@@ -1,0 +1,77 @@
+import * as deviceTypes from '@lockstep/audit/device-types';
+import { type WriteProblem, WriteValidator } from '@lockstep/server/node/write-validator';
+import { isObject } from '../api.ts';
+import { getFullPath } from '../declarative/plan.ts';
+import type { DeclaredResource } from '../declarative/read-file.ts';
+import { defaultQuotasPath } from '../namespaces.ts';
+
+/** Messages that start with a file and line. */
+export interface Findings {
+  readonly problems: readonly string[];
+  /** What could not be checked on this machine, or without a cluster. */
+  readonly unchecked: readonly string[];
+}
+
+/** Checks declared resources against the engines of this build, without a cluster. */
+export async function validateResources(declared: readonly DeclaredResource[]): Promise<Findings> {
+  const problems: string[] = [];
+  const unchecked: string[] = [];
+  for (const resources of Map.groupBy(declared, ({ namespace = '' }) => namespace).values()) {
+    const validator = new WriteValidator();
+    for (const resource of resources) {
+      const { place, fieldPlaces, unresolved } = resource;
+      const path = getFullPath(resource);
+      const found = await validateResource(validator, resource);
+      if (found === undefined)
+        unchecked.push(`${place}: ${path}: the files do not declare its mount, or it needs a node`);
+      for (const { field = '', message } of found ?? [])
+        problems.push(`${fieldPlaces?.get(field) ?? place}: ${path}: ${message}`);
+      for (const { message } of unresolved?.values() ?? [])
+        unchecked.push(message.startsWith(place) ? message : `${place}: ${message}`);
+    }
+  }
+  return { problems, unchecked };
+}
+
+async function validateResource(
+  validator: WriteValidator,
+  { kind, path, data, hidden }: DeclaredResource,
+): Promise<readonly WriteProblem[] | undefined> {
+  if (kind === 'quotas' || path === defaultQuotasPath)
+    return Object.keys(data)
+      .filter((field) => !hidden.has(field) && !/^("?)\d+\1$/.test(JSON.stringify(data[field])))
+      .map((field) => ({ field, message: `${field} must be a whole number` }));
+  switch (kind) {
+    case 'mount':
+    case 'policy':
+    case 'object':
+    case 'mfa-method':
+      return await validator.validate(path, data, hidden);
+    case 'authority': {
+      const { issuer: _, ...fields } = data;
+      return await validator.validate(`${path}/root/generate/internal`, fields, hidden);
+    }
+    case 'identity': {
+      const { aliases = {}, ...fields } = data;
+      if (!isObject(aliases)) return [{ field: 'aliases', message: 'aliases must map auth methods to names' }];
+      const { members: _, member_groups: __, ...groupFields } = fields;
+      return await validator.validate(path, path.startsWith('identity/group/') ? groupFields : fields, hidden);
+    }
+    case 'secret': {
+      const [mount, engine] = validator.findMount(path) ?? [];
+      return engine && (engine.kind.startsWith('kv') ? [] : [{ message: `${mount} is not a KV mount` }]);
+    }
+    case 'audit': {
+      const types = Object.values(deviceTypes).map((type) => type.kind);
+      const isKnown = types.some((type) => type === data['type']);
+      return isKnown ? [] : [{ field: 'type', message: `type must be one of ${types.join(', ')}` }];
+    }
+    // The parser has checked the names of their fields.
+    case 'mfa-enforcement':
+    case 'namespace':
+    case 'access':
+      return [];
+    default:
+      return kind satisfies never;
+  }
+}
