@@ -120,7 +120,7 @@ describe('usage errors exit with 1 and send no request', () => {
     ['server -f a.yaml --file b.yaml', '--file can be given only once'],
     ['read -ns=a -namespace=b c', 'cannot be used with'],
     ['config validate /nowhere', 'cannot read /nowhere: ENOENT'],
-    ['config validate /dev/null', 'the configuration must be an object'],
+    ['config validate /dev/null', 'it must be an object'],
     ['dev --dir /dev/null/x', 'the cluster did not start: ENOTDIR'],
   ])(
     '%s: %s',

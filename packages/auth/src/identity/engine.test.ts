@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { describe, expect, it } from 'vitest';
 import { identity } from './engine.ts';
+import { identityFacts } from './facts.generated.ts';
 import { listResultsMax } from './limits.ts';
 
 describe('writing a group by name', () => {
@@ -16,6 +17,21 @@ describe('writing a group by name', () => {
     const { data: mine = {} } = await tried.request('read', 'group/name/mine');
     expect(mine).toMatchObject({ member_entity_ids: [me['id']] });
   });
+});
+
+it('finds the entities with policies, and examines a bounded number in each request', async () => {
+  const tried = tryEngine(identity, { random: randomBytes, mountPath: 'identity/' });
+  await tried.request('write', 'entity/name/plain');
+  const common = { metadata: [], mergedIds: [], aliasIds: [], isDisabled: false, createdMs: 1, updatedMs: 1 };
+  const facts = Array.from({ length: listResultsMax }, (_, index) =>
+    identityFacts.encode({ type: 'entityStored', id: `${index}`, name: `${index}`, policies: ['a'], ...common }),
+  );
+  tried.record({ facts, reply: {} });
+  const { data: first = {} } = await tried.request('read', 'entity/with-policies');
+  const { data: last = {} } = await tried.request('read', 'entity/with-policies', { after: first['next'] });
+  expect([first['next'], last['next']]).toEqual([expect.stringMatching(/./), '']);
+  const names = [first['names'], last['names']].flat();
+  expect([names.length, new Set(names).size, names.includes('plain')]).toEqual([listResultsMax, listResultsMax, false]);
 });
 
 describe('merging entities', () => {

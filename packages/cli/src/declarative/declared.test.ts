@@ -230,9 +230,9 @@ test.each([
 });
 
 test('apply fails if the cluster stores another value, and still applies the rest', async () => {
-  const text = 'objects: { auth/older/role/a: { token_policies: [Web] } }\nsecrets: { apps/later: { a: b } }';
+  const text = 'objects: { identity/entity/name/mia: { policies: [Web] } }\nsecrets: { apps/later: { a: b } }';
   const { code, err } = await lockstep('apply', text);
-  expect(err).toMatch(/created apps\/later\n.*cluster\.yaml:1: auth\/older\/role\/a still differs in token_policies/);
+  expect(err).toMatch(/created apps\/later\n.*cluster\.yaml:1: identity\S+ still differs in policies/);
   expect(code).toBe(2);
 });
 
