@@ -86,6 +86,7 @@ describe('integerField', () => {
 
   it('accepts a numeric string', () => {
     expect(parse(spec, ' 3 ')).toBe(3);
+    expect(parse(spec, '+3')).toBe(3);
   });
 
   it.each([1.5, Number.NaN, Number.POSITIVE_INFINITY, '1.5', '0x3', '3e0', 'three', true, [3], {}, '9'.repeat(17)])(
@@ -128,13 +129,13 @@ describe('listField', () => {
     expect(parse(spec, [])).toEqual([]);
   });
 
-  it.each([true, {}])('rejects %j', (raw) => {
-    expect(getParseError(spec, raw)).toBe('field must be a list of strings, or one string with commas');
+  it('accepts a boolean, an empty object and null elements, as Vault does', () => {
+    expect([true, {}, [null, 'a']].map((raw) => parse(spec, raw))).toEqual([['true'], [], ['a']]);
+    expect(getParseError(spec, { a: 'b' })).toBe('field must be a list of strings, or one string with commas');
   });
 
   it('rejects non-string and oversized elements', () => {
     expect(getParseError(spec, [['a']])).toBe('field must be a string');
-    expect(getParseError(spec, [null])).toBe('field must be a string');
     expect(getParseError(spec, ['a'.repeat(textLengthMax + 1)])).toContain('must be at most');
   });
 
@@ -165,6 +166,10 @@ describe('mapField', () => {
     expect(getParseError(spec, ['a'])).toBe('field must hold elements of the form key=value');
     expect(getParseError(spec, ['=a'])).toBe('field must hold elements of the form key=value');
     expect(getParseError(spec, { a: { b: 'c' } })).toBe('field.a must be a string');
+  });
+
+  it('reads a null value as an empty string, as Vault does', () => {
+    expect(parse(spec, { a: null })).toEqual({ a: '' });
   });
 
   it('limits the number of keys', () => {
@@ -252,5 +257,13 @@ describe('parseFields', () => {
     );
     expect(values).toEqual({ path: 'a/b', all: { path: 'in the body', x: 1 } });
     expect(unknown).toEqual([]);
+  });
+});
+
+describe.each([mapField(baseOptions), objectField(baseOptions)])('a field of type $type', (spec) => {
+  it('merges a list of objects, as Vault does', () => {
+    expect(parse<unknown>(spec, [{ 'permit-pty': '' }])).toEqual({ 'permit-pty': '' });
+    expect(parse<unknown>(spec, [{ a: 'b' }, { a: 'c', d: 'e' }])).toEqual({ a: 'c', d: 'e' });
+    expect(getParseError(spec, ['a=b', { c: 'd' }])).toContain('field must be');
   });
 });

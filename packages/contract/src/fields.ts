@@ -38,6 +38,8 @@ export interface FieldSpec<T> extends FieldHints {
   readonly isCommaSeparated?: boolean;
   /** Marks this field as a batch of requests with these fields. The ACL checks each item as it would check a request. */
   readonly itemFields?: Fields;
+  /** True for a list whose elements are objects instead of strings. */
+  readonly hasObjectItems?: boolean;
   /** The members of an object field. A policy's constraint on a member's name applies to the member. */
   readonly memberFields?: Fields;
   /** If true, the handler receives JSON numbers exactly as the client wrote them. See {@link withExactNumbers}. */
@@ -180,7 +182,7 @@ function parseInteger(options: IntegerOptions): (name: string, raw: unknown) => 
     const value =
       typeof raw === 'number'
         ? raw
-        : typeof raw === 'string' && /^-?\d{1,16}$/.test(raw.trim())
+        : typeof raw === 'string' && /^[+-]?\d{1,16}$/.test(raw.trim())
           ? Number(raw)
           : Number.NaN;
     if (!Number.isSafeInteger(value)) return throwFieldError(name, 'must be a whole number');
@@ -245,16 +247,17 @@ function parseList(options: ListOptions): (name: string, raw: unknown) => readon
   const max = options.max ?? listLengthMax;
   const element = parseText(options.elementMax === undefined ? {} : { max: options.elementMax });
   return (name, raw) => {
-    const parts = Array.isArray(raw)
-      ? raw
-      : typeof raw === 'string' || typeof raw === 'number'
-        ? raw === ''
-          ? []
-          : String(raw).split(',')
-        : throwFieldError(name, 'must be a list of strings, or one string with commas');
+    const parts = splitList(name, raw);
     if (parts.length > max) return throwFieldError(name, `must have at most ${max} elements`);
-    return parts.map((part: unknown) => element(name, part).trim()).filter((part) => part !== '');
+    return parts.map((part: unknown) => element(name, part ?? '').trim()).filter((part) => part !== '');
   };
+}
+function splitList(name: string, raw: unknown): readonly unknown[] {
+  if (Array.isArray(raw)) return raw;
+  // Lua encodes an empty list as `{}`.
+  if (raw === '' || (isObject(raw) && Object.keys(raw).length === 0)) return [];
+  if (typeof raw === 'string' || typeof raw === 'number' || typeof raw === 'boolean') return String(raw).split(',');
+  return throwFieldError(name, 'must be a list of strings, or one string with commas');
 }
 /**
  * Declares a list of strings. Accepts a JSON array or a comma-separated string, trims the elements and drops empty
@@ -276,18 +279,23 @@ export function isObject(raw: unknown): raw is { readonly [key: string]: unknown
   return typeof raw === 'object' && raw !== null && !Array.isArray(raw) && !isRawNumber(raw);
 }
 
+/**
+ * Merges a list of objects into one, as Vault does, and returns any other value unchanged. Later keys win. An HCL block
+ * becomes such a list in JSON, and PHP and Lua encode an empty map as `[]`.
+ */
+export function mergeObjectList(raw: unknown): unknown {
+  return Array.isArray(raw) && raw.every(isObject) ? Object.fromEntries(raw.flatMap(Object.entries)) : raw;
+}
+
 function parseObject(name: string, raw: unknown): JsonObject {
   if (!isObject(raw)) return throwFieldError(name, 'must be an object');
   return raw as JsonObject;
 }
-/** Declares a field that accepts any JSON object and passes it on unchanged. */
+/** Declares a field that accepts any JSON object, or a list of them (see {@link mergeObjectList}). */
 export function objectField(options: WithDefault<JsonObject> | (RequiredOptions & BaseOptions)): FieldSpec<JsonObject>;
 export function objectField(options: BaseOptions): FieldSpec<JsonObject | undefined>;
 export function objectField(options: BaseOptions): FieldSpec<JsonObject | undefined> {
-  // PHP and Lua encode an empty map as `[]`.
-  return createField('object', options, (name, raw) =>
-    Array.isArray(raw) && raw.length === 0 ? {} : parseObject(name, raw),
-  );
+  return createField('object', options, (name, raw) => parseObject(name, mergeObjectList(raw)));
 }
 
 /**
@@ -300,8 +308,8 @@ export function patchObjectField(options: BaseOptions): FieldSpec<JsonObject | n
 }
 
 /**
- * Declares a list of at most `max` objects, each with the fields `item`. An error names the object's index. If one of
- * the fields is secret, the whole list is secret.
+ * Declares a list of at most `max` objects, each with the fields `item`. A single object counts as a list. An error
+ * names the object's index. If one of the fields is secret, the whole list is secret.
  *
  * @example
  * const users = objectListField({ description: 'Users', max: 100, item: { name: nameField } });
@@ -309,7 +317,8 @@ export function patchObjectField(options: BaseOptions): FieldSpec<JsonObject | n
 export function objectListField<S extends Fields>(
   options: BaseOptions & { readonly max: number; readonly item: S },
 ): FieldSpec<readonly FieldValues<S>[]> {
-  const parse = (name: string, raw: unknown): readonly FieldValues<S>[] => {
+  const parse = (name: string, given: unknown): readonly FieldValues<S>[] => {
+    const raw = isObject(given) ? [given].filter((item) => Object.keys(item).length > 0) : given;
     if (!Array.isArray(raw) || raw.length > options.max)
       return throwFieldError(name, `must be a list of at most ${options.max} objects`);
     return raw.map((item: unknown, index) => {
@@ -328,6 +337,7 @@ export function objectListField<S extends Fields>(
     isRequired: false,
     initial: [],
     emptyValue: [],
+    hasObjectItems: true,
     isSecret,
     parse,
   };
@@ -350,7 +360,7 @@ interface MapOptions extends BaseOptions {
   /** The maximum length of one value, in characters. */
   readonly valueMax?: number;
 }
-/** Declares a map of strings. Accepts an object, one "key=value" string, or a list of them. */
+/** Declares a map of strings. Accepts an object, a "key=value" string, or a list of either. A null value becomes "". */
 export function mapField(
   options: MapOptions & WithDefault<{ readonly [key: string]: string }>,
 ): FieldSpec<{ readonly [key: string]: string }>;
@@ -358,7 +368,8 @@ export function mapField(options: MapOptions): FieldSpec<{ readonly [key: string
 export function mapField(options: MapOptions): FieldSpec<{ readonly [key: string]: string } | undefined> {
   const element = parseText({});
   const parseValue = parseText({ max: options.valueMax ?? textLengthMax });
-  return createField('map', options, (name, raw) => {
+  return createField('map', options, (name, given) => {
+    const raw = mergeObjectList(given);
     const pairs: readonly (readonly [string, unknown])[] = isObject(raw)
       ? Object.entries(raw)
       : (Array.isArray(raw)
@@ -374,7 +385,9 @@ export function mapField(options: MapOptions): FieldSpec<{ readonly [key: string
             : [source.slice(0, at), source.slice(at + 1)];
         });
     if (pairs.length > listLengthMax) return throwFieldError(name, `must have at most ${listLengthMax} keys`);
-    return Object.fromEntries(pairs.map(([key, value]) => [element(name, key), parseValue(`${name}.${key}`, value)]));
+    return Object.fromEntries(
+      pairs.map(([key, value]) => [element(name, key), parseValue(`${name}.${key}`, value ?? '')]),
+    );
   });
 }
 

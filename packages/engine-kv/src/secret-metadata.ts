@@ -90,10 +90,11 @@ function parseCustomMetadata(given: JsonObject): readonly MetadataPair[] {
     throw new LockstepError('invalid-input', `custom_metadata ${rule}`);
   };
   return Object.entries(given).map(([key, member]): MetadataPair => {
-    const value = typeof member === 'number' ? String(member) : member;
+    // Vault stores a boolean as "1" or "0".
+    const value = typeof member === 'number' || typeof member === 'boolean' ? String(Number(member)) : member;
     if (key === '' || Buffer.byteLength(key) > customMetadataKeyBytesMax)
       refuse(`must have keys of 1 to ${customMetadataKeyBytesMax} bytes`);
-    if (typeof value !== 'string') return refuse('must contain only strings');
+    if (typeof value !== 'string') return refuse('must contain only strings, numbers and booleans');
     if (Buffer.byteLength(value) > customMetadataValueBytesMax)
       refuse(`must have values of at most ${customMetadataValueBytesMax} bytes`);
     return { key, value };

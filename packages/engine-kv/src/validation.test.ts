@@ -71,7 +71,7 @@ describe('rejected requests leave the state unchanged', () => {
       'metadata/web',
       { custom_metadata: { a: {} } },
       'invalid-input',
-      'custom_metadata must contain only strings',
+      'custom_metadata must contain only strings, numbers and booleans',
     ],
     [
       'write',
@@ -258,4 +258,16 @@ it('write routes require update for an existing secret and create for a new one'
   const call = { state: tried.state.readable } as never;
   const exists = (path: string): readonly unknown[] => rows.map((row) => row.exists?.(call, { path } as never));
   expect([exists('web'), exists('new')]).toEqual([paths.map(() => true), paths.map(() => false)]);
+});
+
+it('stores numbers and booleans in custom_metadata as the text that Vault stores', async () => {
+  const tried = engine();
+  await tried.request('write', 'metadata/app/db', {
+    custom_metadata: [
+      { n: 123, ok: true },
+      { no: false, f: 1.5 },
+    ],
+  });
+  const { data } = await tried.request('read', 'metadata/app/db');
+  expect(data?.['custom_metadata']).toEqual({ n: '123', ok: '1', no: '0', f: '1.5' });
 });

@@ -39,7 +39,8 @@ async function mount(ca: { readonly [name: string]: unknown }): Promise<EngineHa
     allowed_users: '*',
     allowed_domains: 'example.com',
     allow_subdomains: true,
-    default_extensions: { 'permit-pty': '' },
+    // An HCL block becomes a list of one object.
+    default_extensions: [{ 'permit-pty': '' }],
     ttl: '5m',
   });
   return engine;

@@ -7,6 +7,7 @@ import {
   type Fields,
   type FieldSpec,
   isObject,
+  mergeObjectList,
   resolveEmptyValue,
 } from '@lockstep/contract/fields';
 import type { Json } from '@lockstep/contract/json';
@@ -81,7 +82,8 @@ function listParameterSets(parameters: Parameters, fields: Fields): readonly Par
     if (spec.memberFields === undefined)
       return listBatchItems(raw, spec).map((values) => ({ specs: spec.itemFields ?? {}, values }));
     // Go clients send every member, with a zero value for those that the user did not set.
-    const members = Object.entries(isObject(raw) ? raw : {}).filter(([, value]) => !isEmptyValue(value));
+    const object = mergeObjectList(raw);
+    const members = Object.entries(isObject(object) ? object : {}).filter(([, value]) => !isEmptyValue(value));
     return [{ specs: spec.memberFields, values: Object.fromEntries(members) }];
   });
   return [...nested, { specs: fields, values: parameters }];

@@ -72,6 +72,8 @@ describe('mounts', () => {
     [{ denied_parameters: { max_lease_ttl: [] } }, { config: { max_lease_ttl: '1h' } }, { config: { max_lease_ttl: '0s' } }],
     [{ denied_parameters: { max_lease_ttl: ['1h'] } }, { config: { max_lease_ttl: '60m' } }, { config: { max_lease_ttl: '2h' } }],
     [{ allowed_parameters: { max_lease_ttl: ['1h'], '*': [] } }, { config: { max_lease_ttl: '2h' } }, { config: { max_lease_ttl: '1h' } }],
+    [{ denied_parameters: { max_lease_ttl: ['1h'] } }, { config: [{}, { max_lease_ttl: '1h' }] }, { config: [{ max_lease_ttl: '2h' }] }],
+    [{ denied_parameters: { options: [{ version: '2' }] } }, { options: [{ version: 2 }] }, { options: [{ version: 1 }] }],
     [{ denied_parameters: { type: ['pki'] } }, { type: 'plugin', plugin_name: 'pki' }, { plugin_name: '' }],
     [{ denied_parameters: { type: ['kv'] } }, { type: 'generic' }, { type: 'kv-v2' }],
   ])('enabling with %j rejects %j and accepts %j', async (constraint, rejected, accepted) => {

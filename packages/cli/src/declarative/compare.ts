@@ -81,8 +81,15 @@ function isEquivalent(current: Json | undefined, desired: Json): boolean {
 
 function normalizeList(value: Json | undefined): readonly string[] {
   if (value === undefined || value === null || value === '') return [];
-  const parts = Array.isArray(value) ? value.map(normalizeText) : normalizeText(value).split(',');
+  const parts = Array.isArray(value) ? value.map(normalizeElement) : normalizeText(value).split(',');
   return parts.map((part) => part.trim()).sort();
+}
+
+/** Normalizes a list's element. The order of an object's keys does not matter. */
+function normalizeElement(value: Json): string {
+  return isObject(value)
+    ? JSON.stringify(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
+    : normalizeText(value);
 }
 
 function normalizeText(value: Json | undefined): string {

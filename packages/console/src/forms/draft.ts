@@ -13,6 +13,7 @@ export function toInput(field: Field, value: unknown): Input {
   if (field.type === 'list') return toListInput(field, value);
   if (field.isSensitive || value === undefined || value === null) return '';
   if (field.type === 'duration' && typeof value === 'number') return value === 0 ? '' : formatSeconds(value);
+  if (field.type === 'object' && Array.isArray(value) && value.length > 0) return JSON.stringify(value, undefined, 2);
   if (!isJsonObject(value)) return Array.isArray(value) ? value.join(',') : asString(value);
   const entries = Object.entries(value);
   const fitsLines = entries.every(([key, item]) => /^[^\s={]+$/.test(key) && /^(\S(.*\S)?)?$/.test(asString(item)));
@@ -78,10 +79,10 @@ function parseLines({ name }: Field, text: string): JsonObject {
   );
 }
 
-function parseObject({ name }: Field, text: string): JsonObject {
+function parseObject({ name }: Field, text: string): unknown {
   try {
     const value = parseExactJson(text);
-    if (isJsonObject(value)) return value;
+    if (isJsonObject(value) || (Array.isArray(value) && value.length > 0 && value.every(isJsonObject))) return value;
   } catch {
     // The parser's message is dropped, because it quotes the input.
   }

@@ -197,7 +197,8 @@ function parseField(
 function parseFieldType(schema: JsonObject): FieldType {
   const { type, format } = schema;
   if (format === 'duration') return 'duration';
-  if (type === 'array') return 'list';
+  // A list of objects is edited as JSON.
+  if (type === 'array') return asObject(schema['items'])['type'] === 'object' ? 'object' : 'list';
   if (type === 'object') return 'additionalProperties' in schema ? 'map' : 'object';
   return type === 'integer' || type === 'boolean' ? type : 'string';
 }

@@ -197,6 +197,7 @@ function buildRequestBody(
       name,
       {
         ...schemas[field.type],
+        ...(field.hasObjectItems === true ? { items: schemas.object } : {}),
         description: field.description,
         ...describeDefault(field),
         ...(field.creationDefault === undefined ? {} : { 'x-lockstep-default': field.creationDefault }),
