@@ -1,7 +1,9 @@
 // Encodes and decodes the key backup format of Vault and OpenBao: base64-encoded JSON with arbitrary-precision
 // integers.
 import type { KeyObject } from 'node:crypto';
+import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { isObject } from '@lockstep/contract/fields';
 import { extractPublicKey } from '@lockstep/x509/stored-key';
 import { parseUntrustedPrivateKey } from '@lockstep/x509/untrusted-key';
@@ -95,7 +97,7 @@ function encodeVersion(type: KeyType, version: KeyVersion): object {
   return {
     ...emptyVersion,
     ...(key === undefined ? { key: base64(version.secret) } : {}),
-    hmac_key: base64(version.hmacKey),
+    hmac_key: version.hmacKey.length === 0 ? null : base64(version.hmacKey),
     time: iso(version.createdMs),
     ...(key === undefined ? {} : encodeKeyComponents(key)),
     public_key: version.publicKey.length > 0 && type.family !== 'rsa' ? formatPublicKey(type, version.publicKey) : '',
@@ -122,7 +124,7 @@ const iso = (ms: number): string => new Date(ms).toISOString();
  * Parses a key backup, checking numeric bounds before use. Throws `invalid-input` if it is malformed or the key is
  * unsupported.
  */
-export async function decodeBackup(signal: AbortSignal, text: string): Promise<KeyBackup> {
+export async function decodeBackup(call: Pick<Call, 'signal' | 'factVersion'>, text: string): Promise<KeyBackup> {
   const { policy, archived_keys: archive } = requireObject(parseBackupJson(text), 'must hold a JSON object');
   const key = requireObject(policy, 'has no policy');
   const type = parseKeyType(key);
@@ -137,10 +139,12 @@ export async function decodeBackup(signal: AbortSignal, text: string): Promise<K
   const archived = isObject(archive) && Array.isArray(archive['keys']) ? archive['keys'] : [];
   const current = requireObject(key['keys'], 'has no keys');
   const numbers = Array.from({ length: latestVersion + 1 - first }, (_, at) => first + at);
-  const versions = await mapWithDeadline(signal, numbers, (number) => {
+  const versions = await mapWithDeadline(call.signal, numbers, (number) => {
     const found: unknown = current[String(number)] ?? archived[number - settings.minAvailableVersion];
     return { number, ...parseVersion(type, requireObject(found, `lacks version ${number}`)) };
   });
+  // Older nodes would compute HMACs with the empty key.
+  if (versions.some(({ hmacKey }) => hmacKey.length === 0)) requireFactVersion(call, 6, 'a backup without hmac_key');
   return { name: typeof key['name'] === 'string' ? key['name'] : '', settings, versions };
 }
 
@@ -174,7 +178,8 @@ function parseSettings(key: UnknownObject, type: KeyType): KeySettings {
   if (isDerived && (parseNumber(key['kdf']) !== 1 || !type.canDerive))
     refuse('uses an unsupported key derivation mode');
   if (isConvergent && (!isDerived || !type.canEncrypt)) refuse('has a convergent key without derivation');
-  if ((key['version_template'] ?? '') !== '') refuse('has a version_template, which is not supported');
+  const template = key['version_template'] ?? '';
+  if (template !== '' && template !== 'vault:v{{version}}:') refuse('has a version_template, which is not supported');
   return {
     keyType: type.name,
     isDerived,
@@ -223,14 +228,14 @@ function parseTime(value: unknown): number {
 }
 
 function parseVersion(type: KeyType, json: UnknownObject): KeyVersion {
+  const material = parseKeyMaterial(type, json);
   const hmacKey = parseBytes(json['hmac_key']);
-  if (hmacKey.length === 0) refuse('has a version without its HMAC key');
   const convergent = parseNumber(json['convergent_version']);
   const chain = json['certificate_chain'];
   return {
-    ...parseKeyMaterial(type, json),
+    ...material,
     createdMs: parseTime(json['time']),
-    hmacKey,
+    hmacKey: hmacKey.length === 0 && type.family === 'hmac' ? material.secret : hmacKey,
     convergentVersion: convergent,
     certificateChain: Array.isArray(chain) ? chain.map(parseBytes) : [],
   };
@@ -274,26 +279,43 @@ function parseKeyMaterial(type: KeyType, json: UnknownObject): KeyMaterial {
       const part = (name: string): string => encodeJwkInteger(json[name], size);
       return importJwk(type, { kty: 'EC', crv: type.label, x: part('ec_x'), y: part('ec_y'), d: part('ec_d') });
     }
-    case 'rsa': {
-      const { N, E, D, Primes, Precomputed } = requireObject(json['rsa_key'], 'has a version without its RSA key');
-      const [p, q] =
-        Array.isArray(Primes) && Primes.length === 2 ? Primes : refuse('has an RSA key without two primes');
-      const { Dp, Dq, Qinv } = requireObject(Precomputed, 'has an RSA key without its precomputed numbers');
-      const [n, e, d, dp, dq, qi] = [N, E, D, Dp, Dq, Qinv].map((number) => encodeJwkInteger(number, 0));
-      return importJwk(type, { kty: 'RSA', n, e, d, p: encodeJwkInteger(p, 0), q: encodeJwkInteger(q, 0), dp, dq, qi });
-    }
+    case 'rsa':
+      return importJwk(type, buildRsaJwk(requireObject(json['rsa_key'], 'has a version without its RSA key')));
     default:
       return type satisfies never;
   }
 }
 
+/** Converts Go's `rsa.PrivateKey` to a JWK. As in Go, the precomputed numbers are optional. */
+function buildRsaJwk({ N, E, D, Primes, Precomputed }: UnknownObject): { readonly [name: string]: string } {
+  const primes = Array.isArray(Primes) && Primes.length === 2 ? Primes : refuse('has an RSA key without two primes');
+  const [d, p, q] = [parseKeyInteger(D), parseKeyInteger(primes[0]), parseKeyInteger(primes[1])];
+  if (p < 2n || q < 2n) refuse('has a key that is not valid');
+  const { Dp, Dq, Qinv } = isObject(Precomputed) ? Precomputed : {};
+  const numbers = { n: N, e: E, d, p, q, dp: Dp ?? d % (p - 1n), dq: Dq ?? d % (q - 1n), qi: Qinv ?? invert(q, p) };
+  const members = Object.entries(numbers).map(([name, value]) => [name, encodeJwkInteger(value, 0)]);
+  return { kty: 'RSA', ...Object.fromEntries(members) };
+}
+
+/** Returns the modular inverse, by the extended Euclidean algorithm. The result is meaningless if there is none. */
+function invert(value: bigint, modulus: bigint): bigint {
+  let [remainder, nextRemainder, factor, nextFactor] = [modulus, value % modulus, 0n, 1n];
+  while (nextRemainder !== 0n) {
+    const quotient = remainder / nextRemainder;
+    [remainder, nextRemainder] = [nextRemainder, remainder - quotient * nextRemainder];
+    [factor, nextFactor] = [nextFactor, factor - quotient * nextFactor];
+  }
+  return (factor + modulus) % modulus;
+}
+
+function parseKeyInteger(value: unknown): bigint {
+  if (typeof value === 'bigint') return value;
+  return typeof value === 'number' ? BigInt(parseNumber(value)) : refuse('has a key with a missing numeric component');
+}
+
 /** Encodes an integer as big-endian base64url, zero-padded to at least `size` bytes. */
 function encodeJwkInteger(value: unknown, size: number): string {
-  const number =
-    typeof value === 'bigint' || typeof value === 'number'
-      ? value
-      : refuse('has a key with a missing numeric component');
-  const hex = number.toString(16);
+  const hex = parseKeyInteger(value).toString(16);
   const whole = hex.length % 2 === 0 ? hex : `0${hex}`;
   return Buffer.from(whole.padStart(size * 2, '0'), 'hex').toString('base64url');
 }

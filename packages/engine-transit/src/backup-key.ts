@@ -44,7 +44,7 @@ export const restoreFields = {
 export async function restoreKey(call: Call, request: RestoreRequest): Promise<Decision<TransitFact>> {
   if (request.backup === undefined || request.backup === '')
     throw new LockstepError('invalid-input', "'backup' must be supplied");
-  const { settings, versions, ...backup } = await decodeBackup(call.signal, request.backup);
+  const { settings, versions, ...backup } = await decodeBackup(call, request.backup);
   const name = requireKeyName(request.name === '' ? backup.name : request.name);
   const isTaken = readKeySettings(call.state, name) !== undefined;
   if (isTaken && !request.force) throw new LockstepError('invalid-input', `key "${name}" already exists`);

@@ -8,7 +8,7 @@ import { supportsKeyAgreement, type KeyType } from './key-types.ts';
 import { encodeMlDsaPkcs8 } from './ml-dsa.ts';
 import { formatKeyVersionMap, formatCertificateChain, readKeyVersions, formatPublicKey } from './read-key.ts';
 import { getOldestVersion, readKeySettings, readKeyVersion } from './records.ts';
-import { loadPrivateKey, requireKeyNotSoftDeleted, getKeyType } from './usable-key.ts';
+import { requireHmacKey, loadPrivateKey, requireKeyNotSoftDeleted, getKeyType } from './usable-key.ts';
 
 export type ExportRequest = FieldValues<typeof exportFields>;
 export const exportFields = {
@@ -77,7 +77,7 @@ function exportVersion(
     if (version.certificateChain.length > 0) return formatCertificateChain(version);
     throw new LockstepError('invalid-input', 'selected key version does not have a certificate chain imported');
   }
-  if (request.type === 'hmac-key') return exportSymmetricKey(version.hmacKey, request.format);
+  if (request.type === 'hmac-key') return exportSymmetricKey(requireHmacKey(version), request.format);
   if (request.type === 'public-key') return exportPublicKey(type, version, request.format);
   return type.family === 'aead'
     ? exportSymmetricKey(version.secret, request.format)

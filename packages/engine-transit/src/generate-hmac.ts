@@ -9,7 +9,7 @@ import { batchItemReferenceField, createBatchInputField, runBatch } from './batc
 import type { TransitFact } from './facts.generated.ts';
 import { requireHashAlgorithm } from './hashes.ts';
 import { createBase64InputField, keyVersionField, keyNameField } from './input-fields.ts';
-import { computeHmac, requireUsableKey, selectEncryptionVersion } from './usable-key.ts';
+import { requireHmacKey, computeHmac, requireUsableKey, selectEncryptionVersion } from './usable-key.ts';
 import { formatVersionPrefixedValue } from './versioned-text.ts';
 
 type MacItem = FieldValues<typeof itemFields>;
@@ -25,7 +25,7 @@ export const hmacRequestFields = {
   batch_input: createBatchInputField(itemFields),
 };
 
-/** Computes an HMAC. Works with any key type, because every key version has an HMAC key. */
+/** Computes an HMAC. Works with any key type, because a key version has a separate HMAC key. */
 export async function generateHmac(call: Call, request: HmacRequest): Promise<Decision<TransitFact>> {
   const key = requireUsableKey(call, request.name);
   const hash = withFieldNameInErrors('algorithm', () =>
@@ -35,7 +35,7 @@ export async function generateHmac(call: Call, request: HmacRequest): Promise<De
   const processItem = ({ input }: MacItem): JsonObject => {
     if (input === undefined) throw new LockstepError('invalid-input', 'missing input for HMAC');
     const bytes = requireBase64('input', input, 'unable to decode input as base64: ');
-    return { hmac: formatVersionPrefixedValue(number, computeHmac(hash, version.hmacKey, bytes)) };
+    return { hmac: formatVersionPrefixedValue(number, computeHmac(hash, requireHmacKey(version), bytes)) };
   };
   if (request.batch_input === undefined) return { reply: { data: processItem(request) } };
   const fields = { ...itemFields, reference: batchItemReferenceField };

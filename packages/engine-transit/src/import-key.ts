@@ -18,6 +18,7 @@ import { isSlhDsa, type KeyType } from './key-types.ts';
 import { validateAutoRotatePeriod } from './key-rules.ts';
 import { hmacKeyBytesMax, hmacKeyBytesMin } from './limits.ts';
 import { buildMlDsaMaterial, extractMlDsaSeed } from './ml-dsa.ts';
+import { normalizePrivateKey } from './normalize-private-key.ts';
 import { readKeySettings, readKeyVersion, readWrappingKey } from './records.ts';
 import { runCryptoOperation } from './run-work.ts';
 import { x509SignatureScheme } from './signature-job.ts';
@@ -240,7 +241,7 @@ export function parsePrivateKeyMaterial(type: KeyType, key: Buffer): KeyMaterial
       throw new LockstepError('invalid-input', `a key of type ${type.name} must not have ${key.length} bytes`);
     return { secret: key, publicKey: Buffer.alloc(0) };
   }
-  const privateKey = parseUntrustedPrivateKey(key, 'key');
+  const privateKey = parseUntrustedPrivateKey(normalizePrivateKey(key), 'key');
   requireMatchingKeyType(privateKey, type);
   if (type.family === 'mldsa') {
     const seed = extractMlDsaSeed(privateKey);

@@ -37,7 +37,7 @@ export const importStoredKeyRoute: Route<TransitFact> = createImportRoute({
 
 async function importStoredKey(call: Call, request: FieldValues<typeof fields>): Promise<ImportDecision<TransitFact>> {
   const name = requireKeyName(request.name);
-  const source = { ...(await decodeBackup(call.signal, request.backup)), name };
+  const source = { ...(await decodeBackup(call, request.backup)), name };
   const type = getKeyType(source.settings);
   // Vault and OpenBao store some key types under the same number.
   if (type.name !== request.type)

@@ -1,4 +1,4 @@
-// Tests the key types that OpenBao does not support.
+// Tests the key types that OpenBao does not support, and keys that other tools make.
 import {
   createPrivateKey,
   createPublicKey,
@@ -7,6 +7,7 @@ import {
   type KeyObject,
   publicEncrypt,
   randomBytes,
+  verify,
 } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import { tryEngine } from '@lockstep/contract/try-engine';
@@ -36,6 +37,7 @@ const read = async (path: string, body?: Body): Promise<Body> => (await engine.r
 const exportableOptions = { exportable: true, allow_plaintext_backup: true };
 const input = 'Aw==';
 const hex = (text: string): Buffer => Buffer.from(text, 'hex');
+const toPkcs8 = (key: KeyObject): Buffer => key.export({ format: 'der', type: 'pkcs8' });
 const toPem = (key: KeyObject): string => key.export({ format: 'pem', type: 'spki' }).toString();
 
 async function create(type: string): Promise<string> {
@@ -48,10 +50,10 @@ async function exportKey(path: string, format = ''): Promise<string> {
   return String(Object.values((await read(`export/${path}/latest`, { format }))['keys'] ?? {})[0]);
 }
 
-async function importKey(name: string, type: string, key: KeyObject): Promise<void> {
+async function importKey(name: string, type: string, key: KeyObject | Buffer): Promise<void> {
   const inner = randomBytes(32);
   const head = publicEncrypt({ key: String((await read('wrapping_key'))['public_key']), oaepHash: 'sha256' }, inner);
-  const ciphertext = Buffer.concat([head, wrapKey(key.export({ format: 'der', type: 'pkcs8' }), inner)]);
+  const ciphertext = Buffer.concat([head, wrapKey(Buffer.isBuffer(key) ? key : toPkcs8(key), inner)]);
   await write(`keys/${name}/import`, { type, ciphertext: ciphertext.toString('base64'), ...exportableOptions });
 }
 
@@ -196,4 +198,50 @@ test('an SLH-DSA key whose halves do not match is refused', async () => {
 test('a key of another curve with the same size is refused', async () => {
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
   await expect(importKey('other', 'ecdsa-secp256k1', privateKey)).rejects.toThrow('not of type');
+});
+
+/** The key of RFC 8032, section 7.1, test 1. */
+const seed = '9d61b19deffd5a60ba844af492ec2cc44449c5697b326919703bac031cae7f60';
+const point = 'd75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a';
+
+test.each([
+  ['with padding', `302e020100300506032b657004220420${seed}0000`],
+  ['with its public key (RFC 5958)', `3051020101300506032b657004220420${seed}812100${point}`],
+  ['as NSS exports it', `3042020100301406072a8648ce3d020106092b06010401da470f01042730250201010420${seed}`],
+  ['as an ECPrivateKey', `302c0201010420${seed}a00506032b6570`],
+])('imports an Ed25519 key %s', async (_form, der) => {
+  const name = randomBytes(8).toString('hex');
+  await importKey(name, 'ed25519', hex(der));
+  expect(await read(`keys/${name}`)).toMatchObject({ keys: { 1: { public_key: hex(point).toString('base64') } } });
+});
+
+test('imports an RSA-PSS key, which then signs', async () => {
+  const { privateKey, publicKey } = generateKeyPairSync('rsa-pss', { modulusLength: 2048, hashAlgorithm: 'sha256' });
+  await expect(importKey('pss', 'rsa-3072', privateKey)).rejects.toThrow('not of type rsa-3072');
+  await importKey('pss', 'rsa-2048', privateKey);
+  const signature = String((await write('sign/pss', { input, salt_length: 'hash' }))['signature']).split(':')[2];
+  expect(verify('sha256', Buffer.from(input, 'base64'), publicKey, Buffer.from(signature ?? '', 'base64'))).toBe(true);
+});
+
+test('restores a hand-written RSA backup, which signs but has no HMAC key until it is rotated', async () => {
+  const { privateKey, publicKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
+  const { n, e, d, p, q } = privateKey.export({ format: 'jwk' });
+  const [N, E, D, ...Primes] = [n, e, d, p, q].map((number = '') =>
+    JSON.rawJSON(BigInt(`0x${Buffer.from(number, 'base64url').toString('hex')}`).toString()),
+  );
+  const keys = { 1: { hmac_key: null, rsa_key: { N, E, D, Primes } } };
+  const policy = { name: 'written', type: 3, latest_version: 1, exportable: true, keys };
+  const backup = btoa(JSON.stringify({ policy, archived_keys: { keys: [] } }));
+  const older = tryEngine(transit, { random: randomBytes, factVersion: 5 });
+  await expect(older.request('write', 'restore', { backup })).rejects.toThrow('needs a finished upgrade');
+  await write('restore', { backup });
+  const signed = await write('sign/written', { input, signature_algorithm: 'pkcs1v15' });
+  const signature = Buffer.from(String(signed['signature']).split(':')[2] ?? '', 'base64');
+  expect(verify('sha256', Buffer.from(input, 'base64'), publicKey, signature)).toBe(true);
+  const missing = 'no HMAC key exists for that key version';
+  await expect(write('hmac/written', { input })).rejects.toThrow(missing);
+  await expect(write('verify/written', { input, hmac: 'vault:v1:AAAA' })).rejects.toThrow(missing);
+  await expect(read('export/hmac-key/written')).rejects.toThrow(missing);
+  await write('keys/written/rotate');
+  expect((await write('hmac/written', { input }))['hmac']).toMatch(/^vault:v2:/);
 });

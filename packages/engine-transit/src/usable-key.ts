@@ -128,3 +128,9 @@ export function loadEd25519Key(seed: Uint8Array): KeyObject {
 export function computeHmac(hash: string, key: Uint8Array, input: Buffer): Buffer {
   return createHmac(hash, key).update(input).digest();
 }
+
+/** Returns a version's HMAC key. Throws `invalid-input` if the version was restored from a backup without one. */
+export function requireHmacKey({ hmacKey }: KeyVersion): Uint8Array {
+  if (hmacKey.length > 0) return hmacKey;
+  throw new LockstepError('invalid-input', 'no HMAC key exists for that key version; rotate the key to get one');
+}

@@ -20,6 +20,7 @@ import {
   type SignatureSchemeRequest,
 } from './sign.ts';
 import {
+  requireHmacKey,
   deriveContextKey,
   loadEd25519Key,
   computeHmac,
@@ -131,7 +132,7 @@ function createHmacVerifier(key: UsableKey, request: SignatureSchemeRequest): Ve
         given: decodeVersionedPayload(parsed, 'HMAC to verify'),
       };
     });
-    const created = computeHmac(hash, version.hmacKey, input);
+    const created = computeHmac(hash, requireHmacKey(version), input);
     return given.length === created.length && timingSafeEqual(given, created);
   };
 }
