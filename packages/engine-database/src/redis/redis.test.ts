@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { createAccountHarness } from '../test-servers/account-harness.fixture.ts';
 import { checkCredentialLifecycle, configureEngine } from '../test-servers/credential-lifecycle.fixture.ts';
 import { type RedisTestServer, startRedis } from '../test-servers/redis.fixture.ts';
+import { findFreePort } from '../test-servers/server-process.fixture.ts';
 import { openSession } from './open-session.ts';
 import { redis } from './redis.ts';
 
@@ -95,4 +96,24 @@ test.each([
   [{ host: 'h', tls: 'maybe' }, /tls must be true or false/],
 ])('rejects %o', (fields, expectedError) => {
   expect(() => redis.open({ fields, password: undefined })).toThrow(expectedError);
+});
+
+test('refuses a node of a cluster, even without verification, and creates no account there', async (context) => {
+  const node = await startRedis(undefined, [
+    '--cluster-enabled',
+    'yes',
+    '--cluster-port',
+    String(await findFreePort()),
+  ]);
+  if (node === undefined) return context.skip('neither valkey-server nor redis-server is installed');
+  context.onTestFinished(node.stop);
+  await node.command('ACL', 'SETUSER', 'limited', 'on', '>admin-password', '+ping', '+acl');
+  const address = { host: '127.0.0.1', port: node.port };
+  const connection = { plugin_name: 'redis-database-plugin', ...address, ...node.admin, username: 'limited' };
+  const message = expect.stringContaining('Redis cluster');
+  await expect(configureEngine(connection, {})).rejects.toMatchObject({ code: 'failed-precondition', message });
+  const engine = await configureEngine({ ...connection, verify_connection: false }, {});
+  await expect(engine.request('read', 'creds/app')).rejects.toMatchObject({ message });
+  await expect(engine.request('write', 'rotate-root/db')).rejects.toMatchObject({ message });
+  expect(await node.command('ACL', 'USERS')).toEqual(['default', 'limited', 'lockstep', 'other_admin']);
 });

@@ -15,7 +15,7 @@ import { parsePoolLimits } from '../connections/detail-fields.ts';
 import { decodeStatements } from '../statements/decode-statements.ts';
 import { parseRedisSettings } from './server-address.ts';
 import { RedisSessionPool } from './sessions.ts';
-import { clearUnsent } from '../connections/unsent-error.ts';
+import { clearUnsent, markUnsent } from '../connections/unsent-error.ts';
 
 export const redis: DatabaseKind = {
   names: ['redis-database-plugin', 'valkey-database-plugin'],
@@ -47,16 +47,19 @@ class RedisDatabase implements Database {
 
   async verify(signal: AbortSignal): Promise<void> {
     await this.#sessions.command(['PING'], signal);
+    await this.#rejectCluster(signal);
   }
 
   /** Creates the account and its rules atomically, in one command. */
   async createUser({ username, credential, statements }: CreateUserParams, signal: AbortSignal): Promise<void> {
     const rules =
       statements.length === 0 ? defaultRules : statements.flatMap((statement) => parseAclRules(statement, username));
+    await this.#rejectCluster(signal);
     await this.#updateAcl(['SETUSER', username, 'reset', 'on', hashPassword(credential), ...rules], signal);
   }
 
   async changeUser({ username, credential, statements }: ChangeUserParams, signal: AbortSignal): Promise<void> {
+    await this.#rejectCluster(signal);
     // Check that the user exists, because SETUSER would create an account for a mistyped name.
     if ((await this.#sessions.command(['ACL', 'GETUSER', username], signal)) === null)
       throw new LockstepError('failed-precondition', `the account "${username}" does not exist`);
@@ -86,6 +89,17 @@ class RedisDatabase implements Database {
 
   async close(): Promise<void> {
     this.#sessions.close();
+  }
+
+  /**
+   * Throws if the server is a node of a Redis Cluster, which does not replicate accounts. A new account would work on
+   * one node only, and an old password would stay valid on the others.
+   */
+  async #rejectCluster(signal: AbortSignal): Promise<void> {
+    if (!(await this.#sessions.isCluster(signal))) return;
+    const message =
+      'the server is a node of a Redis cluster, which does not replicate accounts; use a standalone server, or a plugin that manages every node';
+    throw markUnsent(new LockstepError('failed-precondition', message));
   }
 
   /** Runs an ACL command, then saves the ACL file, if there is one, so that the change survives a restart. */

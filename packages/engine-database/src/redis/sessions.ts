@@ -56,6 +56,22 @@ export class RedisSessionPool {
     }
   }
 
+  /** Reports whether the server runs in cluster mode. It asks with `HELLO`, which no ACL rule can deny. */
+  async isCluster(signal: AbortSignal): Promise<boolean> {
+    try {
+      const reply = await this.#pool.use(signal, (session) =>
+        session.command(['HELLO', '2']).catch((error: unknown) => {
+          // Proxies and hosted services may not have the command.
+          if (error instanceof RedisReplyError) return [];
+          throw error;
+        }),
+      );
+      return Array.isArray(reply) && reply[reply.indexOf('mode') + 1] === 'cluster';
+    } catch (error) {
+      throw markUnsent(this.#toLockstepError(error, signal));
+    }
+  }
+
   /** Tests the given credentials on a temporary connection. */
   async canLogIn(login: RedisLogin, signal: AbortSignal): Promise<boolean> {
     try {

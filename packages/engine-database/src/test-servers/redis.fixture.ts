@@ -19,7 +19,7 @@ export interface RedisTestServer {
  * Starts the system's Valkey or Redis with an ACL file, or else Valkey in a container. Returns undefined if none is
  * available. With `tls`, clients need certificates.
  */
-export async function startRedis(tls?: ServerTls): Promise<RedisTestServer | undefined> {
+export async function startRedis(tls?: ServerTls, flags: readonly string[] = []): Promise<RedisTestServer | undefined> {
   const program = ['valkey-server', 'redis-server'].find(isInstalled);
   if (program === undefined && !hasDockerEngine()) return undefined;
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-redis-'));
@@ -50,6 +50,7 @@ export async function startRedis(tls?: ServerTls): Promise<RedisTestServer | und
       folder,
       '--aclfile',
       accounts,
+      ...flags,
     ],
     ready: 'eady to accept connections',
   });
