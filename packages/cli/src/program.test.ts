@@ -615,7 +615,7 @@ describe('login with an auth method', () => {
   });
 
   /** Logs in with a role that allows one redirect path, and a provider that returns the browser to `returnPath`. */
-  function loginWithOidc(options: string, allowedPath: string, returnPath = allowedPath) {
+  function loginWithOidc(options: string, allowedPath: string, returnPath = allowedPath, isPost = false) {
     let redirectUri = '';
     respond = ({ path, data }) => {
       if (!path.endsWith('auth_url')) return reply(undefined, { auth });
@@ -624,8 +624,11 @@ describe('login with an auth method', () => {
         ? reply({ auth_url: 'https://provider.example/' })
         : { status: 400, body: { errors: ['role "" could not be found, or does not allow that redirect_uri'] } };
     };
-    const openUrl = async (): Promise<void> =>
-      void (await (await fetch(new URL(`${returnPath}?state=s&code=c&iss=i`, redirectUri))).text());
+    const body = 'state=s&code=c&iss=i';
+    const openUrl = async (): Promise<void> => {
+      const url = new URL(returnPath, redirectUri);
+      await (await (isPost ? fetch(url, { method: 'POST', body }) : fetch(`${url.href}?${body}`))).text();
+    };
     return lockstep(`login -method=oidc ${options} port=0`, { environment, openUrl });
   }
 
@@ -637,6 +640,11 @@ describe('login with an auth method', () => {
   ])('oidc %s completes a login at %s', async (options, path) => {
     const data = { code: 'c', iss: 'i' };
     expect(await loginWithOidc(options, path)).toMatchObject({ code: 0, request: { data } });
+  });
+
+  test('oidc completes a login with the response mode form_post', async () => {
+    const result = await loginWithOidc('-path=people', '/oidc/callback', '/oidc/callback', true);
+    expect(result).toMatchObject({ code: 0, request: { data: { state: 's', code: 'c' } } });
   });
 
   test.each([

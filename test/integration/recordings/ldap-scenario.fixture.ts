@@ -20,6 +20,10 @@ export async function runLdapScenario(
     userdn: 'ou=people',
     groupdn: 'ou=groups',
     token_ttl: '1h',
+    use_token_groups: true,
+    deny_null_bind: false,
+    use_pre111_group_cn_behavior: true,
+    enable_samaccountname_login: true,
   });
   for (const name of ['ada', 'gone']) {
     await write(`auth/ldap/users/${name}`, { policies: 'reader', groups: 'web' });

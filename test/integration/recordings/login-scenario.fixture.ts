@@ -65,6 +65,7 @@ export async function runLoginScenario(
       user_claim: 'sub',
       bound_claims: { team: ['web'] },
       claim_mappings: { team: 'team' },
+      verbose_oidc_logging: true,
     };
     for (const name of ['web', 'gone']) await write(`auth/${mount}/role/${name}`, role);
     await send({ operation: 'delete', path: `auth/${mount}/role/gone` });
@@ -79,6 +80,13 @@ export async function runLoginScenario(
       facts.map((fact) => jwtFacts.encode(fact)),
     );
   }
+  await write('auth/oidc/config', {
+    jwks_pairs: [{ jwks_url: 'https://127.0.0.1:1/keys', jwks_ca_pem: '' }],
+    skip_jwks_validation: true,
+    oidc_response_mode: 'form_post',
+    oidc_response_types: ['code'],
+    provider_config: { provider: 'secureauth' },
+  });
 }
 
 /**

@@ -2,11 +2,12 @@ import { createHash } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { findConfig } from './config.ts';
-import { postForm } from './exchange-code.ts';
 import type { JwtConfig, JwtFact, JwtRole } from './facts.generated.ts';
 import { beginOidcFlow, type CallbackMode, getCallbackMode } from './flow-state.ts';
+import { toApiCallbackUri } from './form-post.ts';
 import { discoverProvider, type ProviderMetadata } from './issuer.ts';
 import { oidcFlowRandomBytes, defaultPollIntervalSeconds } from './limits.ts';
+import { postForm } from './post-form.ts';
 import { jwtRoles } from './write-role.ts';
 
 interface AuthUrlValues {
@@ -30,15 +31,17 @@ export async function buildOidcAuthUrl(call: Call, fields: AuthUrlValues): Promi
   const name = fields.role === '' ? config.defaultRole : fields.role;
   if (name === '') throw new LockstepError('invalid-input', 'missing role');
   const role = jwtRoles.find(call.state, name);
+  const isFormPost = config.responseMode === 'form_post';
+  const redirectUri = isFormPost ? toApiCallbackUri(fields.redirect_uri) : fields.redirect_uri;
   const mode = role === undefined ? 'client' : getCallbackMode(role);
   if (fields.redirect_uri === '' && mode !== 'device') throw new LockstepError('invalid-input', 'missing redirect_uri');
   // Return the same error for an unknown role and a disallowed redirect URI, so that an unauthenticated client cannot
   // discover role names.
-  if (role?.kind !== 'oidc' || (mode !== 'device' && !isRedirectAllowed(role, fields.redirect_uri)))
+  if (role?.kind !== 'oidc' || (mode !== 'device' && !isRedirectAllowed(role, redirectUri)))
     throw new LockstepError('invalid-input', `role "${name}" could not be found, or does not allow that redirect_uri`);
   const context = { config, provider: await discoverProvider(call, config), role };
   if (mode === 'device') return await beginDeviceFlow(call, context, fields);
-  const { state, flow } = begin(call, context, { ...fields, mode, deviceCode: '' });
+  const { state, flow } = begin(call, context, { ...fields, redirect_uri: redirectUri, mode, deviceCode: '' });
   const url = new URL(context.provider.authorizationUrl);
   const requested = {
     client_id: config.clientId,
@@ -47,6 +50,7 @@ export async function buildOidcAuthUrl(call: Call, fields: AuthUrlValues): Promi
     nonce: flow.nonce,
     redirect_uri: flow.redirectUri,
     response_type: 'code',
+    ...(isFormPost ? { response_mode: 'form_post' } : {}),
     scope: buildScope(role),
     state,
     ...(role.maxAgeSeconds === 0 ? {} : { max_age: String(role.maxAgeSeconds) }),

@@ -1,11 +1,17 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import { renderConfirmationPage, loginSuccessPage } from './confirmation-page.ts';
+import {
+  renderConfirmationPage,
+  renderRedirectPage,
+  responseReceivedPage,
+  loginSuccessPage,
+} from './confirmation-page.ts';
 import { requireOidcConfig } from './auth-url.ts';
 import { sanitizeErrorCode, exchangeAuthorizationCode } from './exchange-code.ts';
 import { type JwtConfig, type JwtFact, jwtLoginCodec, type JwtRole } from './facts.generated.ts';
 import { decodeOidcFlow, type OidcFlow, isEqualConstantTime } from './flow-state.ts';
+import { toConsoleCallbackUrl } from './form-post.ts';
 import { buildLoginGrant, buildLoginFromClaims } from './grant.ts';
 import { confirmedOidcLoginStorageKey } from './keys.ts';
 import { discoverProvider } from './issuer.ts';
@@ -40,10 +46,25 @@ export async function handleCallback(call: Call, fields: CallbackValues): Promis
   if (isDirect && !isEqualConstantTime(fields.confirmation, flow.confirmation))
     return renderConfirmationPage(flow, fields);
   const { role, claims, facts } = await fetchVerifiedClaims(call, config, { flow, code: fields.code });
-  const login = buildLoginFromClaims(role, claims);
+  const login = buildLoginFromClaims(config, role, claims);
   if (!isDirect) return { facts, reply: {}, login: buildLoginGrant(role, login) };
   const confirmed = { id: flow.id, login: jwtLoginCodec.encode(login), expiresMs: call.now + oidcLoginTimeoutMs };
   return { facts: [...facts, { type: 'loginConfirmed', ...confirmed }], reply: loginSuccessPage };
+}
+
+/**
+ * Handles a POST to the callback. With `form_post`, a client-mode login is completed by a later GET that has the code and
+ * the client nonce, as Vault's CLI sends it. The code is not stored: whoever started the login could collect it.
+ */
+export async function handlePostedCallback(call: Call, fields: CallbackValues): Promise<Decision<JwtFact>> {
+  const { config, flow } = requireOidcFlow(call, fields.state);
+  if (config.responseMode !== 'form_post' || flow.mode !== 'client') return await handleCallback(call, fields);
+  const url = toConsoleCallbackUrl(flow.redirectUri);
+  if (url === undefined) return { reply: responseReceivedPage };
+  if (fields.error === '') url.searchParams.set('code', fields.code);
+  else url.searchParams.set('error', sanitizeErrorCode(fields.error));
+  url.searchParams.set('state', fields.state);
+  return { reply: renderRedirectPage(url) };
 }
 
 /**

@@ -74,14 +74,23 @@ export function requireUserClaim(role: JwtRole, claims: JsonObject): string {
   return user;
 }
 
-export function requireGroupsClaim(role: JwtRole, claims: JsonObject): readonly string[] {
+/** The providers that join a user's groups into one string, with their separators. */
+export const groupSeparators: ReadonlyMap<string, string> = new Map([
+  ['ibmisam', ' '],
+  ['secureauth', ','],
+]);
+
+/** Returns the groups in the role's `groups_claim`. `provider` selects one of the {@link groupSeparators}. */
+export function requireGroupsClaim(role: JwtRole, claims: JsonObject, provider = ''): readonly string[] {
   const { groupsClaim } = role;
   if (groupsClaim === '') return [];
   const claimed = getClaim(claims, groupsClaim);
   if (claimed === undefined)
     throw new LockstepError('invalid-input', `failed to fetch groups: "${groupsClaim}" claim not found in token`);
-  const groups = toList(claimed).filter((group) => typeof group === 'string');
-  const isValid = groups.length === toList(claimed).length && groups.every((group) => group.length <= nameLengthMax);
+  const separator = groupSeparators.get(provider);
+  const listed = typeof claimed === 'string' && separator !== undefined ? claimed.split(separator) : toList(claimed);
+  const groups = listed.filter((group) => typeof group === 'string');
+  const isValid = groups.length === listed.length && groups.every((group) => group.length <= nameLengthMax);
   if (!isValid || groups.length > groupsPerJwtMax)
     throw new LockstepError(
       'invalid-input',

@@ -1,18 +1,27 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, type FieldValues, listField, mapField, textField } from '@lockstep/contract/fields';
+import {
+  booleanField,
+  type FieldValues,
+  listField,
+  mapField,
+  objectListField,
+  textField,
+} from '@lockstep/contract/fields';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
-import { unsupportedField } from '@lockstep/contract/unsupported-field';
+import { isEmptyValue, unsupportedField } from '@lockstep/contract/unsupported-field';
 import { caBundleLengthMax, checkTlsCertificates } from '@lockstep/x509/untrusted-key';
 import { trimmedField } from '@lockstep/contract/canonical';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { tokenLengthMax } from '../signed-token/limits.ts';
 import { supportedAlgorithms, parsePemKeys } from '../signed-token/verify-signature.ts';
+import { groupSeparators } from './claims.ts';
 import { type JwtConfig, jwtConfigCodec, type JwtFact } from './facts.generated.ts';
 import { requireIssuerReachable } from './issuer.ts';
 import { configStorageKey } from './keys.ts';
-import { urlLengthMax, oidcFlowRandomBytes, nameLengthMax } from './limits.ts';
+import { jwksPairsMax, urlLengthMax, oidcFlowRandomBytes, nameLengthMax } from './limits.ts';
 
 export const configFields = {
   oidc_discovery_url: textField({
@@ -37,6 +46,14 @@ export const configFields = {
     default: '',
     max: caBundleLengthMax,
   }),
+  jwks_pairs: objectListField({
+    description: 'Key sets of several issuers, as objects with jwks_url and an optional jwks_ca_pem',
+    max: jwksPairsMax,
+    item: {
+      jwks_url: textField({ description: 'URL of a JSON Web Key Set', required: true, max: urlLengthMax }),
+      jwks_ca_pem: textField({ description: 'CA certificate for the URL, in PEM', max: caBundleLengthMax }),
+    },
+  }),
   jwt_validation_pubkeys: listField({
     display: 'multiline',
     description: 'Public keys that verify tokens, in PEM; an alternative to the URLs',
@@ -56,11 +73,14 @@ export const configFields = {
     description: 'Accepted for compatibility; has no effect, because clients send the namespace with the callback',
     default: true,
   }),
-  oidc_response_mode: unsupportedField('the authorization code is always returned in the query string', 'query'),
-  oidc_response_types: unsupportedField('tokens never pass through the browser', ['code']),
+  oidc_response_mode: textField({
+    description: 'How the provider returns the authorization code; defaults to query',
+    oneOf: ['query', 'form_post'],
+  }),
+  oidc_response_types: listField({ description: 'OAuth response types; only code is supported', default: [] }),
   provider_config: secretField(
     mapField({
-      description: 'Set to {"provider": "azure"} to fetch groups that Entra ID omits from large tokens',
+      description: 'Handling of the groups of a provider, as in {"provider": "azure"}: azure, ibmisam or secureauth',
       default: {},
     }),
   ),
@@ -69,6 +89,7 @@ export const configFields = {
 
 /** Checks that the issuer is reachable, then replaces the whole configuration, as Vault does. */
 export async function writeConfig(call: Call, fields: FieldValues<typeof configFields>): Promise<Decision<JwtFact>> {
+  const provider = parseProvider(fields.provider_config);
   const config: JwtConfig = {
     publicKeys: fields.jwt_validation_pubkeys,
     jwksUrl: fields.jwks_url,
@@ -83,8 +104,18 @@ export async function writeConfig(call: Call, fields: FieldValues<typeof configF
     clientSecret: fields.oidc_client_secret,
     flowKey: call.random(oidcFlowRandomBytes),
     hasNamespaceInState: fields.namespace_in_state,
-    isAzure: isAzure(fields.provider_config),
+    isAzure: provider === 'azure',
+    groupsProvider: provider === 'azure' ? '' : provider,
+    jwksPairs: fields.jwks_pairs.map(({ jwks_url: url, jwks_ca_pem: ca }) => ({ url, ca })),
+    // Older nodes cannot store these two fields, and behave as their defaults say.
+    responseMode: call.factVersion >= 6 ? (fields.oidc_response_mode ?? '') : '',
+    responseTypes: call.factVersion >= 6 ? fields.oidc_response_types : [],
   };
+  if (fields.oidc_response_types.some((type) => type !== 'code'))
+    throw fieldError('oidc_response_types', 'must be ["code"]: tokens never pass through the browser');
+  if (fields.oidc_response_mode === 'form_post') requireFactVersion(call, 6, 'oidc_response_mode=form_post');
+  if (config.groupsProvider !== '') requireFactVersion(call, 6, `the provider ${provider}`);
+  if (config.jwksPairs.length > 0) requireFactVersion(call, 6, 'jwks_pairs');
   requireConsistent(config);
   try {
     await requireIssuerReachable(call, config);
@@ -96,22 +127,30 @@ export async function writeConfig(call: Call, fields: FieldValues<typeof configF
   return { facts: [{ type: 'configWritten', ...config }], reply: {} };
 }
 
-/** Returns whether `provider_config` selects Azure, the only provider that needs special handling. */
-function isAzure({ provider = '', ...more }: { readonly [key: string]: string }): boolean {
-  if ((provider !== '' && provider !== 'azure') || Object.keys(more).length > 0)
+/** Returns the provider that `provider_config` selects, or an empty string. */
+function parseProvider({ provider = '', ...options }: { readonly [key: string]: string }): string {
+  if (
+    (provider !== '' && provider !== 'azure' && !groupSeparators.has(provider)) ||
+    !Object.values(options).every(isEmptyValue)
+  )
     throw fieldError(
       'provider_config',
-      'must be {"provider": "azure"} or {}: other providers are supported through standard OIDC only',
+      'must have only a provider, which is azure, ibmisam or secureauth; omit it to use any provider through standard OIDC',
     );
-  return provider === 'azure';
+  return provider;
 }
 
 function requireConsistent(config: JwtConfig): void {
-  const sources = [config.publicKeys.length > 0, config.jwksUrl !== '', config.discoveryUrl !== ''];
+  const sources = [
+    config.publicKeys.length > 0,
+    config.jwksUrl !== '',
+    config.jwksPairs.length > 0,
+    config.discoveryUrl !== '',
+  ];
   if (sources.filter((isGiven) => isGiven).length !== 1)
     throw new LockstepError(
       'invalid-input',
-      "exactly one of 'jwt_validation_pubkeys', 'jwks_url' or 'oidc_discovery_url' must be set",
+      "exactly one of 'jwt_validation_pubkeys', 'jwks_url', 'jwks_pairs' or 'oidc_discovery_url' must be set",
     );
   if ((config.clientId === '') !== (config.clientSecret === ''))
     throw new LockstepError('invalid-input', "both 'oidc_client_id' and 'oidc_client_secret' must be set for OIDC");
@@ -123,10 +162,22 @@ function requireConsistent(config: JwtConfig): void {
   for (const [name, url] of [
     ['jwks_url', config.jwksUrl] as const,
     ['oidc_discovery_url', config.discoveryUrl] as const,
+    ...config.jwksPairs.map((pair) => ['jwks_pairs', pair.url] as const),
   ])
     if (url !== '' && !/^https?:\/\/[^/]/.test(url))
       throw fieldError(name, 'must be an address such as https://issuer.example');
   parsePemKeys('jwt_validation_pubkeys', config.publicKeys);
+  if (config.jwksPairs.length > 0) validateJwksPairs(config);
+}
+
+function validateJwksPairs({ jwksPairs, jwksCa, boundIssuer }: JwtConfig): void {
+  if (boundIssuer !== '')
+    throw fieldError('bound_issuer', "cannot be combined with 'jwks_pairs'; put iss in the role's bound_claims");
+  if (jwksCa !== '') throw fieldError('jwks_ca_pem', "must be set in each object of 'jwks_pairs'");
+  if (jwksPairs.some(({ url }) => url === '')) throw fieldError('jwks_pairs', 'must have a jwks_url in each object');
+  // Check the certificates as one bundle, so that its limits bound the total work.
+  const bundles = new Set(jwksPairs.map(({ ca }) => ca ?? ''));
+  checkTlsCertificates([...bundles].join('\n').trim(), 'jwks_pairs');
 }
 
 const decodeConfig = memoizeParser((bytes) => jwtConfigCodec.decode(bytes));
@@ -150,10 +201,15 @@ export function readConfig(call: Call): Decision<JwtFact> {
 
 /** Formats the configuration for a read, omitting the client secret. */
 function formatConfig(config: JwtConfig): JsonObject {
+  const provider = config.isAzure ? 'azure' : config.groupsProvider;
   return {
     bound_issuer: config.boundIssuer,
     default_role: config.defaultRole,
     jwks_ca_pem: config.jwksCa,
+    jwks_pairs: config.jwksPairs.map(({ url, ca }) => ({
+      jwks_url: url,
+      ...(ca === undefined ? {} : { jwks_ca_pem: ca }),
+    })),
     jwks_url: config.jwksUrl,
     jwt_supported_algs: config.algorithms,
     jwt_validation_pubkeys: config.publicKeys,
@@ -161,10 +217,10 @@ function formatConfig(config: JwtConfig): JsonObject {
     oidc_client_id: config.clientId,
     oidc_discovery_ca_pem: config.discoveryCa,
     oidc_discovery_url: config.discoveryUrl,
-    oidc_response_mode: '',
-    oidc_response_types: [],
+    oidc_response_mode: config.responseMode,
+    oidc_response_types: config.responseTypes,
     override_allowed_server_names: [],
-    provider_config: config.isAzure ? { provider: 'azure' } : {},
+    provider_config: provider === '' ? {} : { provider },
     status: 'valid',
   };
 }

@@ -9,8 +9,8 @@ const headers = {
   'X-Content-Type-Options': 'nosniff',
 };
 
-function renderPage(body: string): Reply {
-  const html = `<!doctype html><html lang="en"><meta charset="utf-8"><title>Lockstep</title>\n${body}\n`;
+function renderPage(body: string, head = ''): Reply {
+  const html = `<!doctype html><html lang="en"><meta charset="utf-8"><title>Lockstep</title>${head}\n${body}\n`;
   return { raw: { contentType: 'text/html; charset=utf-8', body: Buffer.from(html) }, http: { status: 200, headers } };
 }
 
@@ -38,3 +38,14 @@ export function renderConfirmationPage(
 export const loginSuccessPage: Reply = renderPage(
   '<h1>Logged in</h1>\n<p>Return to the application. You can close this window.</p>',
 );
+
+export const responseReceivedPage: Reply = renderPage('<p>Return to the application to complete the login.</p>');
+
+/** Renders a page that opens `url`. A redirect status would be subject to the `form-action` policy of the provider's page. */
+export function renderRedirectPage(url: URL): Reply {
+  const href = escapeHtml(url.href);
+  return renderPage(
+    `<p><a href="${href}">Complete the login</a></p>`,
+    `<meta http-equiv="refresh" content="0;url=${href}">`,
+  );
+}

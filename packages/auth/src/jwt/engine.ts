@@ -10,7 +10,7 @@ import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { tokenLengthMax } from '../signed-token/limits.ts';
 import { applyJwtFact } from './apply.ts';
 import { buildOidcAuthUrl } from './auth-url.ts';
-import { handleCallback } from './callback.ts';
+import { handleCallback, handlePostedCallback } from './callback.ts';
 import { configFields, readConfig, writeConfig, readDefaultRole } from './config.ts';
 import { type JwtFact, jwtFacts } from './facts.generated.ts';
 import { renewLogin } from './grant.ts';
@@ -70,7 +70,7 @@ const routes: readonly Route<JwtFact>[] = [
   route({ operation: 'write', path: 'login', summary: 'Log in with a JWT', fields: { role, jwt: { ...jwtField, prompt: 'Token' } }, isPublic: true, findLoginRole: (state, fields) => fields.role || readDefaultRole(state), handle: logIn }),
   route({ operation: 'write', path: 'oidc/auth_url', summary: 'Start an OIDC login', fields: authUrlFields, isPublic: true, handle: buildOidcAuthUrl }),
   route({ operation: 'read', path: 'oidc/callback', summary: 'Complete an OIDC login', fields: callbackFields, isPublic: true, handle: handleCallback }),
-  route({ operation: 'write', path: 'oidc/callback', summary: 'Complete an OIDC login', fields: callbackFields, isPublic: true, handle: handleCallback }),
+  route({ operation: 'write', path: 'oidc/callback', summary: 'Complete an OIDC login, or receive a form_post response', fields: callbackFields, isPublic: true, handle: handlePostedCallback }),
   route({ operation: 'write', path: 'oidc/poll', summary: 'Poll for the result of a direct or device login', fields: { state: callbackFields.state, client_nonce: clientNonce }, isPublic: true, handle: pollOidcLogin }),
 ];
 

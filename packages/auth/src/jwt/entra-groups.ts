@@ -4,21 +4,34 @@ import { isObject } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { issuerRequestTimeoutMs } from '../signed-token/limits.ts';
 import { getClaim } from './claims.ts';
+import type { JwtConfig } from './facts.generated.ts';
+import { getCaOptions } from './post-form.ts';
+
+/** Maps the hosts of the retired Azure AD Graph API, which Entra ID still puts in tokens, to Microsoft Graph. */
+const graphHosts: ReadonlyMap<string, string> = new Map([
+  ['graph.windows.net', 'graph.microsoft.com'],
+  ['graph.microsoftazure.us', 'graph.microsoft.us'],
+]);
 
 /**
  * Fetches a user's groups from Entra ID. If a user has too many groups, the ID token contains only a URL for them
  * (OpenID Connect Core 1.0 §5.6.2). Returns an empty object if the token has no such URL.
  */
-export async function fetchEntraGroups(call: Call, claims: JsonObject, accessToken: unknown): Promise<JsonObject> {
+export async function fetchEntraGroups(
+  call: Call,
+  config: JwtConfig,
+  claims: JsonObject,
+  accessToken: unknown,
+): Promise<JsonObject> {
   const source = getClaim(claims, '/_claim_names/groups');
   if (claims['groups'] !== undefined || typeof source !== 'string') return {};
   const endpoint = getClaim(claims, `/_claim_sources/${source}/endpoint`);
   const url = typeof endpoint === 'string' ? URL.parse(endpoint) : null;
   if (url?.protocol !== 'https:' || typeof accessToken !== 'string')
     throw groupsUnavailableError('the HTTPS endpoint or the access token is missing');
-  // Rewrite URLs of the retired Azure AD Graph API to Microsoft Graph. Entra ID still puts the old URLs in tokens.
-  if (url.host === 'graph.windows.net') {
-    url.host = 'graph.microsoft.com';
+  const graphHost = graphHosts.get(url.host);
+  if (graphHost !== undefined) {
+    url.host = graphHost;
     url.pathname = `/v1.0${url.pathname}`;
   }
   const response = await call.fetch(url.href, {
@@ -26,6 +39,7 @@ export async function fetchEntraGroups(call: Call, claims: JsonObject, accessTok
     headers: { authorization: `Bearer ${accessToken}`, 'content-type': 'application/json' },
     body: JSON.stringify({ securityEnabledOnly: false }),
     timeoutMs: issuerRequestTimeoutMs,
+    ...getCaOptions(config),
   });
   const body: unknown = await response.json().catch(() => undefined);
   if (!response.ok || !isObject(body) || !Array.isArray(body['value']))

@@ -8,6 +8,7 @@ import { fetchEntraGroups } from './entra-groups.ts';
 import type { JwtConfig } from './facts.generated.ts';
 import type { OidcFlow } from './flow-state.ts';
 import { discoverProvider, type ProviderMetadata, verifyToken } from './issuer.ts';
+import { getCaOptions, isAuthorizationPending, postForm } from './post-form.ts';
 import { cachedOAuthCodeExchangesMax } from './limits.ts';
 import { LoginPendingError } from '@lockstep/contract/login-failure';
 
@@ -64,7 +65,7 @@ async function fetchClaims(call: Call, config: JwtConfig, authorization: Authori
   const { access_token: accessToken } = tokens;
   const userInfoClaims = await fetchUserInfo(call, config, { provider, accessToken, subject: claims['sub'] });
   const merged = { ...userInfoClaims, ...claims };
-  return config.isAzure ? { ...merged, ...(await fetchEntraGroups(call, merged, accessToken)) } : merged;
+  return config.isAzure ? { ...merged, ...(await fetchEntraGroups(call, config, merged, accessToken)) } : merged;
 }
 
 function codeRejectedError(reason: string): LockstepError {
@@ -95,51 +96,13 @@ async function redeem(
         };
   const { isOk, body } = await postForm(call, config, { provider, url: provider.tokenUrl, form });
   if (isOk) return body;
-  // Both errors mean that the client should keep polling (RFC 8628 §3.5).
-  if (body['error'] === 'authorization_pending' || body['error'] === 'slow_down')
-    throw createAuthorizationPendingError();
+  if (isAuthorizationPending(body)) throw createAuthorizationPendingError();
   throw codeRejectedError(redact(sanitizeErrorCode(body['error']), [config.clientSecret]));
 }
 
 /** Returns the `authorization_pending` error. Vault clients poll again only if the message matches exactly. */
 export function createAuthorizationPendingError(): LockstepError {
   return new LoginPendingError('failed-precondition', 'authorization_pending');
-}
-
-/**
- * Posts a form to a provider endpoint with the client credentials. Throws `unavailable` if the response is not a JSON
- * object.
- */
-export async function postForm(
-  call: Call,
-  config: JwtConfig,
-  request: {
-    readonly provider: ProviderMetadata;
-    readonly url: string;
-    readonly form: { readonly [name: string]: string };
-  },
-): Promise<{ readonly isOk: boolean; readonly body: { readonly [name: string]: unknown } }> {
-  const { wantsSecretInBody } = request.provider;
-  const secret = { client_id: config.clientId, client_secret: config.clientSecret };
-  // The client ID and secret are form-encoded before Basic encoding (RFC 6749 §2.3.1).
-  const credentials = [config.clientId, config.clientSecret].map(encodeURIComponent).join(':');
-  const response = await call.fetch(request.url, {
-    method: 'POST',
-    headers: {
-      'content-type': 'application/x-www-form-urlencoded',
-      ...(wantsSecretInBody ? {} : { authorization: `Basic ${Buffer.from(credentials).toString('base64')}` }),
-    },
-    body: new URLSearchParams({ ...request.form, ...(wantsSecretInBody ? secret : {}) }).toString(),
-    timeoutMs: issuerRequestTimeoutMs,
-    ...getCaOptions(config),
-  });
-  const body: unknown = await response.json().catch(() => undefined);
-  if (!isObject(body)) throw new LockstepError('unavailable', `the provider returned status ${response.status}`);
-  return { isOk: response.ok, body };
-}
-
-function getCaOptions({ discoveryCa }: JwtConfig): { readonly ca?: string } {
-  return discoveryCa === '' ? {} : { ca: discoveryCa };
 }
 
 /**

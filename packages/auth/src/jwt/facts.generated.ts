@@ -2,6 +2,16 @@
 import * as wire from '@lockstep/contract/wire';
 import { type StoredTokenSettings, storedTokenSettingsCodec } from '@lockstep/contract/token-settings.generated';
 
+export interface JwksPair {
+  readonly url: string;
+  /** PEM CA certificates. If absent or empty, the system's trust store applies. */
+  readonly ca: string | undefined;
+}
+export const jwksPairCodec: wire.MessageCodec<JwksPair> = wire.message({
+  url: wire.text(1),
+  ca: wire.optionalText(2),
+});
+
 /** How the mount verifies tokens: with public keys, a JWKS URL or OIDC discovery. */
 export interface JwtConfig {
   /** PEM public keys for verifying JWT signatures. */
@@ -23,6 +33,14 @@ export interface JwtConfig {
   readonly hasNamespaceInState: boolean;
   /** Whether to query Entra ID for a user's groups if there are too many to fit in the token. */
   readonly isAzure: boolean;
+  /** Key sets of several issuers. Requires fact version 6, like the fields below. */
+  readonly jwksPairs: readonly JwksPair[];
+  /** `query`, `form_post`, or empty for `query`. */
+  readonly responseMode: string;
+  /** The OAuth response types as the client wrote them. Only `code` is supported. */
+  readonly responseTypes: readonly string[];
+  /** `ibmisam` or `secureauth`, whose groups claim is one string. Empty for other providers. */
+  readonly groupsProvider: string;
 }
 export const jwtConfigCodec: wire.MessageCodec<JwtConfig> = wire.message({
   publicKeys: wire.repeatedText(1),
@@ -38,6 +56,10 @@ export const jwtConfigCodec: wire.MessageCodec<JwtConfig> = wire.message({
   flowKey: wire.bytes(11),
   hasNamespaceInState: wire.bool(12),
   isAzure: wire.bool(13),
+  jwksPairs: wire.repeatedEmbed(14, jwksPairCodec),
+  responseMode: wire.text(15),
+  responseTypes: wire.repeatedText(16),
+  groupsProvider: wire.text(17),
 });
 
 export interface ClaimMapping {
@@ -80,6 +102,8 @@ export interface JwtRole {
   readonly pollSeconds: number;
   /** Whether policy names may contain claim placeholders, such as `repo-{{.repository}}`. */
   readonly usesPolicyTemplates: boolean;
+  /** The value of `verbose_oidc_logging`, which is stored only to be read back. Requires fact version 6. */
+  readonly isVerbose: boolean;
 }
 export const jwtRoleCodec: wire.MessageCodec<JwtRole> = wire.message({
   name: wire.text(1),
@@ -103,6 +127,7 @@ export const jwtRoleCodec: wire.MessageCodec<JwtRole> = wire.message({
   callbackMode: wire.text(19),
   pollSeconds: wire.uint(20),
   usesPolicyTemplates: wire.bool(21),
+  isVerbose: wire.bool(22),
 });
 
 export interface RoleDeleted {

@@ -3,15 +3,15 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
 import { mapClaimsToMetadata, requireBoundClaims, requireGroupsClaim, requireUserClaim } from './claims.ts';
-import { type JwtFact, type JwtLogin, jwtLoginCodec, type JwtRole } from './facts.generated.ts';
+import { type JwtConfig, type JwtFact, type JwtLogin, jwtLoginCodec, type JwtRole } from './facts.generated.ts';
 import { renderPolicyNames } from './policy-names.ts';
 import { jwtRoles } from './write-role.ts';
 
 /** Derives the user, groups and metadata from verified claims. Throws if the claims do not satisfy the role. */
-export function buildLoginFromClaims(role: JwtRole, claims: JsonObject): JwtLogin {
+export function buildLoginFromClaims(config: JwtConfig, role: JwtRole, claims: JsonObject): JwtLogin {
   requireBoundClaims(role, claims);
   const user = requireUserClaim(role, claims);
-  const groups = requireGroupsClaim(role, claims);
+  const groups = requireGroupsClaim(role, claims, config.groupsProvider);
   return {
     roleName: role.name,
     user,

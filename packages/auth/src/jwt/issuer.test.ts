@@ -1,8 +1,10 @@
 import { randomBytes } from 'node:crypto';
+import type { OutboundRequest } from '@lockstep/contract/outbound-request';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import { exportJWK, generateKeyPair, SignJWT } from 'jose';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { jwksCacheTtlMs } from '../signed-token/limits.ts';
+import { certificate } from '../signed-token/tls-server.fixture.ts';
 import { jwt } from './engine.ts';
 
 const url = 'https://issuer.test';
@@ -46,4 +48,72 @@ it('rejects a provider whose issuer changes', async () => {
   published.issuer = 'https://other.test';
   mount.advance(jwksCacheTtlMs);
   await expect(logIn()).rejects.toThrow('reports a different issuer: https://other.test');
+});
+
+describe('jwks_pairs', () => {
+  const jwks_pairs = [{ jwks_url: `${url}/first` }, { jwks_url: `${url}/second`, jwks_ca_pem: certificate }];
+
+  async function setUpPairs(config: object = {}, factVersion?: number) {
+    const down = new Set<string>();
+    const fetch = async (target: string, init?: OutboundRequest): Promise<Response> => {
+      const isSecond = target.endsWith('second');
+      if (down.has(target) || (init?.ca === certificate) !== isSecond) return new Response(null, { status: 500 });
+      return Response.json({ keys: [await exportJWK((isSecond ? second : first).publicKey)] });
+    };
+    const mount = tryEngine(jwt, { random: randomBytes, fetch, ...(factVersion === undefined ? {} : { factVersion }) });
+    await mount.request('write', 'config', { jwks_pairs, ...config });
+    await mount.request('write', 'role/a', {
+      role_type: 'jwt',
+      user_claim: 'sub',
+      bound_subject: 'ann',
+      groups_claim: 'groups',
+    });
+    const logIn = async ({ privateKey } = first) => {
+      const token = new SignJWT({ sub: 'ann', groups: 'a b,c', iat: mount.nowMs() / 1000 });
+      return await mount.logIn('login', {
+        role: 'a',
+        jwt: await token.setProtectedHeader({ alg: 'ES256' }).sign(privateKey),
+      });
+    };
+    return { mount, down, logIn };
+  }
+
+  it('accepts a key of any set and no other, and reads back as written', async () => {
+    const { mount, logIn } = await setUpPairs();
+    expect((await mount.request('read', 'config')).data?.['jwks_pairs']).toEqual(jwks_pairs);
+    for (const key of [first, second]) expect((await logIn(key)).displayName).toBe('ann');
+    await expect(logIn(await generateKeyPair('ES256'))).rejects.toThrow('no known key');
+  });
+
+  it('serves the other issuers while one is down', async () => {
+    const { down, logIn } = await setUpPairs();
+    down.add(`${url}/first`);
+    expect((await logIn(second)).displayName).toBe('ann');
+    await expect(logIn(first)).rejects.toMatchObject({ code: 'unavailable' });
+  });
+
+  it('accepts one object as a list, and needs fact version 6', async () => {
+    await (await setUpPairs({ jwks_pairs: jwks_pairs[0] })).logIn(first);
+    await expect(setUpPairs({}, 5)).rejects.toThrow('needs a finished upgrade');
+  });
+
+  it.each([
+    [{ jwks_url: url }, 'exactly one of'],
+    [{ bound_issuer: url }, 'bound_issuer cannot be combined'],
+    [{ jwks_ca_pem: certificate }, 'must be set in each object'],
+    [{ jwks_pairs: [{}] }, 'jwks_url is required'],
+    [{ jwks_pairs: [{ jwks_url: url, jwks_ca_pem: 'none' }] }, 'must be certificates in PEM'],
+    [{ jwks_pairs: [{ jwks_url: `${url}/second` }] }, 'status 500'],
+  ])('is refused with invalid settings (%#)', async (config, message) => {
+    await expect(setUpPairs(config)).rejects.toThrow(message);
+  });
+
+  it.each([
+    ['', ['a b,c']],
+    ['ibmisam', ['a', 'b,c']],
+    ['secureauth', ['a b', 'c']],
+  ])('splits a groups claim as the provider "%s" joins it', async (provider, groups) => {
+    const { logIn } = await setUpPairs({ provider_config: { provider } });
+    expect((await logIn()).groups).toEqual(groups);
+  });
 });

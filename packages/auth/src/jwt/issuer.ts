@@ -4,7 +4,12 @@ import { isObject } from '@lockstep/contract/fields';
 import { getConfigScopedCache } from '../roles/config-cache.ts';
 import { jwksCacheTtlMs } from '../signed-token/limits.ts';
 import { type ParsedToken, parseToken } from '../signed-token/parse-token.ts';
-import { fetchPublicKeysForJwt, RemoteDocumentCache, parseNonEmptyJwks } from '../signed-token/remote-document.ts';
+import {
+  fetchPublicKeysForJwt,
+  type IssuerDocumentLocation,
+  RemoteDocumentCache,
+  parseNonEmptyJwks,
+} from '../signed-token/remote-document.ts';
 import { isSignedBy, parsePemKeys, type VerificationKey } from '../signed-token/verify-signature.ts';
 import type { JwtConfig } from './facts.generated.ts';
 import { configStorageKey } from './keys.ts';
@@ -20,9 +25,7 @@ export interface ProviderMetadata {
   readonly userInfoUrl: string | undefined;
   /** Device authorization endpoint (RFC 8628), if supported. */
   readonly deviceUrl: string | undefined;
-  /**
-   * Whether to send the client secret in the request body, because the provider does not support Basic authentication.
-   */
+  /** Whether the provider's client authentication methods exclude Basic authentication. */
   readonly wantsSecretInBody: boolean;
 }
 
@@ -32,35 +35,40 @@ export interface ProviderMetadata {
  */
 export async function verifyToken(call: Call, config: JwtConfig, jwt: string): Promise<ParsedToken> {
   const token = parseToken(jwt);
-  const allowed = config.algorithms.length === 0 ? undefined : config.algorithms;
-  if (!(await isSignedBy(await loadVerificationKeys(call, config, token), token, allowed)))
-    throw createInvalidTokenError(
-      'error verifying token signature: no known key successfully validated the token signature',
-    );
+  await requireValidSignature(call, config, token);
   const issuers = [config.boundIssuer, config.discoveryUrl === '' ? '' : (await discoverProvider(call, config)).issuer];
   if (issuers.some((issuer) => issuer !== '' && token.claims['iss'] !== issuer))
     throw createInvalidTokenError('invalid issuer (iss) claim');
   return token;
 }
 
-async function loadVerificationKeys(
-  call: Call,
-  config: JwtConfig,
-  token: ParsedToken,
-): Promise<readonly VerificationKey[]> {
-  if (config.publicKeys.length > 0) return parsePemKeys('jwt_validation_pubkeys', config.publicKeys);
-  if (config.jwksUrl !== '')
-    return await fetchPublicKeysForJwt(
-      call,
-      { url: config.jwksUrl, ca: emptyToUndefined(config.jwksCa), configKey: configStorageKey },
-      token,
-    );
-  const { jwksUrl } = await discoverProvider(call, config);
-  return await fetchPublicKeysForJwt(
-    call,
-    { url: jwksUrl, ca: emptyToUndefined(config.discoveryCa), configKey: configStorageKey },
-    token,
+/** Tries all key sets at once, so that an unreachable issuer does not delay the logins of the others. */
+async function requireValidSignature(call: Call, config: JwtConfig, token: ParsedToken): Promise<void> {
+  const allowed = config.algorithms.length === 0 ? undefined : config.algorithms;
+  const verify = async (keys: readonly VerificationKey[]): Promise<void> => {
+    if (!(await isSignedBy(keys, token, allowed)))
+      throw createInvalidTokenError(
+        'error verifying token signature: no known key successfully validated the token signature',
+      );
+  };
+  if (config.publicKeys.length > 0) return await verify(parsePemKeys('jwt_validation_pubkeys', config.publicKeys));
+  const sources =
+    config.discoveryUrl === ''
+      ? listKeySets(config)
+      : [{ url: (await discoverProvider(call, config)).jwksUrl, ca: emptyToUndefined(config.discoveryCa) }];
+  const attempts = sources.map(async (source, index) =>
+    verify(await fetchPublicKeysForJwt(call, { ...source, index, configKey: configStorageKey }, token)),
   );
+  await Promise.any(attempts).catch(({ errors }: AggregateError) => {
+    // An unreachable issuer may have the key, so the client should retry.
+    throw errors.find((error) => !(error instanceof LockstepError) || error.code !== 'invalid-input') ?? errors[0];
+  });
+}
+
+/** Returns the locations in `jwks_url` or `jwks_pairs`. */
+function listKeySets({ jwksUrl, jwksCa, jwksPairs }: JwtConfig): readonly IssuerDocumentLocation[] {
+  const pairs = jwksUrl === '' ? jwksPairs : [{ url: jwksUrl, ca: jwksCa }];
+  return pairs.map(({ url, ca = '' }) => ({ url, ca: emptyToUndefined(ca) }));
 }
 
 function emptyToUndefined(pem: string): string | undefined {
@@ -101,15 +109,10 @@ function parseProviderMetadata(json: unknown): ProviderMetadata | undefined {
 
 /** Checks that a new configuration's JWKS or discovery URL responds, bypassing the cache. */
 export async function requireIssuerReachable(call: Call, config: JwtConfig): Promise<void> {
-  if (config.publicKeys.length > 0) return;
-  if (config.jwksUrl !== '') {
-    await new RemoteDocumentCache(parseNonEmptyJwks).get(
-      call,
-      { url: config.jwksUrl, ca: emptyToUndefined(config.jwksCa) },
-      jwksCacheTtlMs,
-    );
-    return;
-  }
+  await Promise.all(
+    listKeySets(config).map((source) => new RemoteDocumentCache(parseNonEmptyJwks).get(call, source, jwksCacheTtlMs)),
+  );
+  if (config.discoveryUrl === '') return;
   requireMatchingIssuer(
     config,
     await new RemoteDocumentCache(parseProviderMetadata).get(call, getDiscoverySource(config), jwksCacheTtlMs),

@@ -4,8 +4,10 @@ export const valuesPerRoleFieldMax = 256;
 export const boundClaimsLengthMax: number = 16 * 1024;
 /** Maximum claim-to-metadata mappings per role. A token holds 64 metadata entries, and the role name uses one. */
 export const claimMappingsMax = 63;
-/** Maximum groups in a JWT's groups claim. Identity providers typically send at most a few hundred. */
-export const groupsPerJwtMax = 1000;
+/** Maximum groups in a JWT's groups claim. Entra ID returns at most this many. */
+export const groupsPerJwtMax = 11_000;
+/** Maximum key sets in `jwks_pairs`. A login may consult all of them. */
+export const jwksPairsMax = 32;
 /** Maximum length of a group, user or claim name. */
 export const nameLengthMax = 512;
 /** Time allowed to complete an OIDC login, including multi-factor authentication. */

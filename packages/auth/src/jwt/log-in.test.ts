@@ -230,7 +230,6 @@ describe('input validation', () => {
     [{ ...bound, bound_claims: { a: 1 }, bound_claims_type: 'glob' }, 'bound_claims must contain only strings'],
     [{ ...bound, callback_mode: 'popup' }, 'callback_mode must be one of client, direct, device'],
     [{ ...bound, oauth2_metadata: ['id_token'] }, 'oauth2_metadata must be []'],
-    [{ ...bound, verbose_oidc_logging: true }, 'verbose_oidc_logging must be false'],
     [{ ...bound, expiration_leeway: -2 }, 'expiration_leeway must not be negative'],
   ])('rejects the role %j', async (raw, message) => {
     const mount = tryEngine(jwt, { random: randomBytes, startMs });
@@ -246,8 +245,9 @@ describe('input validation', () => {
     [{ ...withKey, oidc_client_id: 'a' }, "both 'oidc_client_id' and 'oidc_client_secret'"],
     [{ ...withKey, oidc_client_id: 'a', oidc_client_secret: 'b' }, "oidc_client_id needs 'oidc_discovery_url'"],
     [{ jwks_url: 'a' }, 'jwks_url must be an address'],
-    [{ ...withKey, oidc_response_mode: 'form_post' }, 'oidc_response_mode must be "query"'],
-    [{ ...withKey, provider_config: { provider: 'gsuite' } }, 'provider_config must be {"provider": "azure"} or {}'],
+    [{ ...withKey, oidc_response_mode: 'fragment' }, 'oidc_response_mode must be one of query, form_post'],
+    [{ ...withKey, oidc_response_types: 'code,id_token' }, 'oidc_response_types must be ["code"]'],
+    [{ ...withKey, provider_config: { provider: 'gsuite' } }, 'provider_config must have only a provider'],
     [{ jwks_url: 'https://a' }, 'outbound requests are not configured in this harness'],
   ])('rejects the configuration %j', async (raw, message) => {
     const mount = tryEngine(jwt, { random: randomBytes, startMs });

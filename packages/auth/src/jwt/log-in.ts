@@ -31,6 +31,6 @@ export async function logIn(
   requireAudience(claims, role.boundAudiences);
   return {
     reply: {},
-    login: buildLoginGrant(role, buildLoginFromClaims(role, claims)),
+    login: buildLoginGrant(role, buildLoginFromClaims(config, role, claims)),
   };
 }

@@ -186,13 +186,101 @@ describe('a polling client', () => {
   });
 });
 
+describe('the token endpoint', () => {
+  /** Replaces the mount with one whose token requests go through `intercept`. */
+  async function interceptTokenRequests(intercept: typeof realFetch): Promise<void> {
+    const fetch: typeof realFetch = (url, init) => (url.endsWith('/token') ? intercept : realFetch)(url, init);
+    mount = tryEngine(oidc, { random: randomBytes, fetch, startMs: Date.now() });
+    await mount.request('write', 'config', config());
+    await mount.request('write', 'role/people', { user_claim: 'sub', allowed_redirect_uris: redirectUri });
+  }
+  const logIn = async (changed: Raw = {}) =>
+    await complete({ ...(await getCallbackParams(await begin())), ...changed });
+
+  it.each([
+    () => Response.json({ error: 'invalid_client' }, { status: 401 }),
+    () => Response.json({ error: 'invalid_request' }, { status: 400 }),
+    () => Response.json({ error: 'invalid_client' }),
+    () => new Response('<h1>Unauthorized</h1>', { status: 401 }),
+  ])('gets the secret in the form once it has refused the header (%#)', async (refuse) => {
+    let refusals = 0;
+    await interceptTokenRequests(async (url, init) => {
+      if (init?.headers?.['authorization'] === undefined) return await realFetch(url, init);
+      refusals++;
+      return refuse();
+    });
+    expect([(await logIn())?.displayName, (await logIn())?.displayName, refusals]).toEqual(['ann', 'ann', 1]);
+    expect(await captureError(logIn({ code: 'guess' }))).toContain('invalid_grant');
+  });
+
+  it.each(['application/x-www-form-urlencoded; charset=utf-8', 'text/plain'])('may respond with %s', async (type) => {
+    await interceptTokenRequests(async (url, init) => {
+      const response = await realFetch(url, init);
+      const form = new URLSearchParams((await response.json()) as Raw).toString();
+      return new Response(form, { status: response.status, headers: { 'content-type': type } });
+    });
+    expect((await logIn())?.displayName).toBe('ann');
+    expect(await captureError(logIn({ code: 'guess' }))).toContain('invalid_grant');
+  });
+});
+
+describe('the response mode form_post', () => {
+  const settings = { oidc_response_mode: 'form_post', oidc_response_types: ['code'] };
+  beforeEach(async () => void (await mount.request('write', 'config', { ...config(), ...settings })));
+  const post = async (form: Raw): Promise<string> =>
+    Buffer.from((await mount.request('write', 'oidc/callback', form)).raw?.body ?? []).toString();
+
+  it("completes a login with a POST and then a GET, as Vault's CLI sends them", async () => {
+    expect((await mount.request('read', 'config')).data).toMatchObject(settings);
+    const url = await begin();
+    expect(new URL(url).searchParams.get('response_mode')).toBe('form_post');
+    const form = await getCallbackParams(url);
+    expect(await post({ ...form, client_nonce: 'mine', id_token: '' })).toContain('Return to the application');
+    expect(await captureError(complete({ ...form, code: 'no_code' }))).toContain('invalid_grant');
+    expect((await complete(form))?.displayName).toBe('ann');
+  });
+
+  it.each([
+    ['/ui/vault/auth/oidc/oidc/callback', '/v1/auth/oidc/oidc/callback'],
+    ['/ui/vault/auth/a/b/oidc/callback?namespace=shop/dev', '/v1/shop/dev/auth/a/b/oidc/callback'],
+  ])("receives the form for the console's %s at %s, and passes it on", async (consolePath, apiPath) => {
+    const origin = 'https://lockstep.example';
+    await mount.request('write', 'role/people', { allowed_redirect_uris: origin + apiPath });
+    const { searchParams } = new URL(await begin({ redirect_uri: origin + consolePath }));
+    expect(searchParams.get('redirect_uri')).toBe(origin + apiPath);
+    const state = searchParams.get('state') ?? '';
+    const target = /content="0;url=([^"]+)"/.exec(await post({ state, code: '"><' }))?.[1] ?? '';
+    const url = new URL(target.replaceAll(/&#(\d+);/g, (_all, code: string) => String.fromCodePoint(Number(code))));
+    const expected = new URL(origin + consolePath);
+    expect(url.origin + url.pathname).toBe(origin + expected.pathname);
+    expect(Object.fromEntries(url.searchParams)).toEqual({
+      ...Object.fromEntries(expected.searchParams),
+      state,
+      code: '"><',
+    });
+  });
+
+  it('still requires confirmation of a direct login', async () => {
+    await mount.request('write', 'role/people', { callback_mode: 'direct', allowed_redirect_uris: directCallbackUri });
+    expect(await post(await getCallbackParams(await begin({ redirect_uri: directCallbackUri })))).toContain('Log in?');
+  });
+});
+
+it('stores verbose_oidc_logging with a warning', async () => {
+  const { warnings } = await mount.request('write', 'role/people', { verbose_oidc_logging: true });
+  expect(warnings).toEqual([expect.stringContaining('has no effect')]);
+  expect((await mount.request('read', 'role/people')).data).toMatchObject({ verbose_oidc_logging: true });
+  expect((await complete(await getCallbackParams(await begin())))?.displayName).toBe('ann');
+});
+
 describe('Entra ID', () => {
-  it('is queried for groups that are omitted from the token', async () => {
+  it('is queried for groups that are omitted from the token, with the CA of the discovery URL', async () => {
     const source = { endpoint: 'https://graph.windows.net/acme/users/ann/getMemberObjects' };
     const large = await startProvider({ _claim_names: { groups: 'src1' }, _claim_sources: { src1: source } });
     const requested: string[] = [];
     const fetch: typeof realFetch = async (url, init) => {
       if (url.startsWith(large.url)) return await realFetch(url, init);
+      expect(init?.ca).toBe(certificate);
       requested.push(`${init?.method} ${url} ${/^Bearer ./.test(String(init?.headers?.['authorization'] ?? ''))}`);
       return Response.json({ value: ['dev', 'ops'] });
     };

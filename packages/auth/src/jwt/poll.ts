@@ -16,7 +16,7 @@ export async function pollOidcLogin(
   if (flow.mode === 'client' || !flow.matchesClientNonce(fields.client_nonce)) throw createInvalidOAuthStateError();
   if (flow.mode === 'device') {
     const { role, claims, facts } = await fetchVerifiedClaims(call, config, { flow, code: '' });
-    return { facts, reply: {}, login: buildLoginGrant(role, buildLoginFromClaims(role, claims)) };
+    return { facts, reply: {}, login: buildLoginGrant(role, buildLoginFromClaims(config, role, claims)) };
   }
   const value = call.state.get(confirmedOidcLoginStorageKey(flow.id));
   if (value === undefined) throw createAuthorizationPendingError();

@@ -14,7 +14,7 @@ export const directCallbackUri = 'https://lockstep.example/v1/auth/oidc/oidc/cal
 
 /** A certified OpenID provider that always authenticates the user `ann`. */
 export interface TestProvider extends TlsServer {
-  /** Follows redirects like a browser and returns the first URL outside the provider. */
+  /** Follows redirects like a browser and returns the first URL outside the provider. A form becomes its query. */
   readonly browse: (url: string) => Promise<URL>;
   /** Approves the device login with this user code. */
   readonly approveDeviceCode: (userCode: string) => Promise<void>;
@@ -88,6 +88,13 @@ async function browse(start: string, provider: string): Promise<URL> {
   let url = new URL(start);
   for (let redirects = 0; url.href.startsWith(provider); redirects++) {
     const { status, location, set, body } = await visit(url, [...cookies].map((pair) => pair.join('=')).join('; '));
+    const action = /<form method="post" action="([^"]+)"/.exec(body)?.[1];
+    if (action !== undefined) {
+      const inputs = [...body.matchAll(/name="(\w+)" value="([^"]*)"/g)];
+      return new URL(
+        `${action}?${new URLSearchParams(inputs.map(([, name = '', value = '']): [string, string] => [name, value])).toString()}`,
+      );
+    }
     if (location === undefined || redirects > redirectsMax) throw new Error(`${url.href} returned ${status}: ${body}`);
     for (const cookie of set) {
       const [name = '', value = ''] = cookie.split(';')[0]?.split(/=(.*)/) ?? [];

@@ -80,5 +80,8 @@ export const roleFields = {
     grantsPolicies: 'indirect',
     description: 'Substitute claims into policy names, as in repo-{{.repository}}',
   }),
-  verbose_oidc_logging: unsupportedField('user claims are never logged', false),
+  verbose_oidc_logging: booleanField({
+    display: 'hidden',
+    description: 'Stored but has no effect: tokens and claims are never logged',
+  }),
 };

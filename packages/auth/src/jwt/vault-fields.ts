@@ -12,5 +12,4 @@ export const vaultFields: readonly UndeclaredVaultFieldRule[] = [
   rejectVaultFields('oidc/callback', 'id_token', 'tokens never pass through the browser'),
   rejectVaultFields('role/*', 'cel_program message', 'CEL login roles are not implemented'),
   aliasMetadataRule,
-  rejectVaultFields('config', 'jwks_pairs', 'use one mount for each jwks_url'),
 ];

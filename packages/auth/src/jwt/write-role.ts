@@ -51,9 +51,12 @@ export function writeRole(call: Call, fields: RoleValues): Decision<JwtFact> {
     }),
     legacyFieldNames: listLegacyFieldNamesInUse(before.legacyFieldNames, fields),
     usesPolicyTemplates: fillsInPolicies,
+    // Older nodes cannot store the field.
+    isVerbose: call.factVersion >= 6 && (fields.verbose_oidc_logging ?? before.isVerbose),
   };
   validateConstraints(role);
-  return { facts: [{ type: 'roleWritten', ...role }], reply: {} };
+  const warnings = ['verbose_oidc_logging has no effect: tokens and claims are never logged'];
+  return { facts: [{ type: 'roleWritten', ...role }], reply: fields.verbose_oidc_logging === true ? { warnings } : {} };
 }
 
 const roleDefaults: JwtRole = {
@@ -149,7 +152,7 @@ export function formatRole(role: JwtRole): JsonObject {
     max_age: role.maxAgeSeconds,
     oauth2_metadata: null,
     token_policies_template_claims: role.usesPolicyTemplates,
-    verbose_oidc_logging: false,
+    verbose_oidc_logging: role.isVerbose,
     ...formatTokenSettingsWithLegacyNames(parseStoredTokenSettings(role.tokenSettings), role.legacyFieldNames),
   };
 }

@@ -9,7 +9,6 @@ import {
   resetOnEmpty,
 } from '@lockstep/contract/fields';
 import { tokenSettingFields } from '@lockstep/contract/token-settings';
-import { unsupportedField } from '@lockstep/contract/unsupported-field';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { caBundleLengthMax } from '@lockstep/x509/untrusted-key';
 import { type LdapConfig, ldapConfigCodec } from './facts.generated.ts';
@@ -90,13 +89,13 @@ const ldapFields = {
   }),
   connection_timeout: resetOnEmpty(
     durationField({
-      description: 'Connection timeout before the next server is tried',
+      description: 'Connection timeout before the next server is tried; 0 selects the default',
       creationDefault: { value: defaultConfig.connectSeconds },
     }),
   ),
   request_timeout: resetOnEmpty(
     durationField({
-      description: 'Timeout for each LDAP request',
+      description: 'Timeout for each LDAP request; 0 selects the default',
       creationDefault: { value: defaultConfig.requestSeconds },
     }),
   ),
@@ -112,15 +111,14 @@ const ldapFields = {
   }),
   case_sensitive_names: flag('Treat names under users/ and groups/ as case-sensitive'),
   username_as_alias: flag('Use the login username as the entity alias name'),
-  deny_null_bind: {
-    ...unsupportedField('LDAP servers accept an empty password as an anonymous bind', true),
+  deny_null_bind: booleanField({
+    display: 'hidden',
+    description: 'Stored but has no effect: an empty password is always rejected',
     creationDefault: { value: true },
-  },
-  use_token_groups: unsupportedField(
-    'to find nested groups, set groupfilter to member:1.2.840.113556.1.4.1941:={{.UserDN}}',
-    false,
-  ),
-  use_pre111_group_cn_behavior: unsupportedField('group names are parsed as in Vault 1.11 and later', false),
+  }),
+  use_token_groups: flag("Find groups, including nested ones, in Active Directory's tokenGroups attribute"),
+  use_pre111_group_cn_behavior: flag('Name a group by its whole DN unless the DN spells CN in upper case'),
+  enable_samaccountname_login: flag('With upndomain, also find the user by sAMAccountName'),
 };
 
 export const configFields = {

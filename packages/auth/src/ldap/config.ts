@@ -1,5 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser } from '@lockstep/contract/state';
 import { updateTokenSettings, parseStoredTokenSettings, formatTokenSettings } from '@lockstep/contract/token-settings';
@@ -8,7 +9,6 @@ import { defaultConfig, type LdapConfigInput } from './config-fields.ts';
 import { type LdapConfig, ldapConfigCodec, type LdapFact } from './facts.generated.ts';
 import { validateFilterTemplate } from './filter.ts';
 import { configStorageKey } from './keys.ts';
-import { timeoutSecondsMax } from './limits.ts';
 
 const decode = memoizeParser((bytes) => ldapConfigCodec.decode(bytes));
 
@@ -22,7 +22,7 @@ export function writeConfig(call: Call, input: LdapConfigInput): Decision<LdapFa
   const before = findConfig(call);
   const pageSize = input.max_page_size ?? getConfiguredPageSize(before);
   const config: LdapConfig = {
-    urls: input.url ?? before.urls,
+    urls: input.url?.map((url) => url.replace(/^ldaps?:/i, (scheme) => scheme.toLowerCase())) ?? before.urls,
     userDn: input.userdn ?? before.userDn,
     userAttribute: (input.userattr ?? before.userAttribute).toLowerCase(),
     userFilter: validateFilterTemplate('userfilter', input.userfilter ?? before.userFilter, ['UserAttr', 'Username']),
@@ -48,15 +48,21 @@ export function writeConfig(call: Call, input: LdapConfigInput): Decision<LdapFa
     dereferences: input.dereference_aliases ?? before.dereferences,
     isCaseSensitive: input.case_sensitive_names ?? before.isCaseSensitive,
     usernameAsAlias: input.username_as_alias ?? before.usernameAsAlias,
+    usesTokenGroups: input.use_token_groups ?? before.usesTokenGroups,
+    requiresUpperCaseCn: input.use_pre111_group_cn_behavior ?? before.requiresUpperCaseCn,
+    allowsSamAccountName: input.enable_samaccountname_login ?? before.allowsSamAccountName,
+    // Older nodes cannot store the field.
+    isNullBindRequested: call.factVersion >= 6 && !(input.deny_null_bind ?? !before.isNullBindRequested),
     tokenSettings: updateTokenSettings(parseStoredTokenSettings(before.tokenSettings), input),
   };
   requireConsistent(config);
-  return {
-    facts: [{ type: 'configWritten', ...config }],
-    reply: usesPlaintextRemote(config)
-      ? { warnings: ['passwords travel unencrypted: set starttls, or use ldaps://'] }
-      : {},
-  };
+  for (const name of ['use_token_groups', 'use_pre111_group_cn_behavior', 'enable_samaccountname_login'] as const)
+    if (input[name] === true) requireFactVersion(call, 6, name);
+  const warnings = [
+    ...(usesPlaintextRemote(config) ? ['passwords travel unencrypted: set starttls, or use ldaps://'] : []),
+    ...(input.deny_null_bind === false ? ['deny_null_bind has no effect: an empty password is always rejected'] : []),
+  ];
+  return { facts: [{ type: 'configWritten', ...config }], reply: warnings.length === 0 ? {} : { warnings } };
 }
 
 const getConfiguredPageSize = (config: LdapConfig): number => (config.isPagingDisabled ? -1 : config.pageSize);
@@ -70,11 +76,6 @@ function requireConsistent(config: LdapConfig): void {
   if (config.groupFilter !== '') validateFilterTemplate('groupfilter', config.groupFilter, ['UserDN', 'Username']);
   if (config.tlsMax < config.tlsMin)
     throw new LockstepError('invalid-input', "'tls_max_version' must be greater than or equal to 'tls_min_version'");
-  for (const [name, seconds] of [
-    ['connection_timeout', config.connectSeconds] as const,
-    ['request_timeout', config.requestSeconds] as const,
-  ])
-    if (seconds < 1 || seconds > timeoutSecondsMax) throw fieldError(name, `must be from 1s to ${timeoutSecondsMax}s`);
   checkTlsCertificates(config.caCertificate, 'certificate');
   checkTlsCertificates(config.clientCertificate, 'client_tls_cert');
   checkTlsPrivateKey(config.clientKey, 'client_tls_key');
@@ -98,9 +99,10 @@ export function readConfig(call: Call): Decision<LdapFact> {
     case_sensitive_names: config.isCaseSensitive,
     certificate: config.caCertificate,
     connection_timeout: config.connectSeconds,
-    deny_null_bind: true,
+    deny_null_bind: !config.isNullBindRequested,
     dereference_aliases: config.dereferences,
     discoverdn: config.discoversDn,
+    enable_samaccountname_login: config.allowsSamAccountName,
     groupattr: config.groupAttribute,
     groupdn: config.groupDn,
     groupfilter: config.groupFilter,
@@ -112,8 +114,8 @@ export function readConfig(call: Call): Decision<LdapFact> {
     tls_min_version: config.tlsMin,
     upndomain: config.upnDomain,
     url: config.urls.join(','),
-    use_pre111_group_cn_behavior: false,
-    use_token_groups: false,
+    use_pre111_group_cn_behavior: config.requiresUpperCaseCn,
+    use_token_groups: config.usesTokenGroups,
     userattr: config.userAttribute,
     userdn: config.userDn,
     userfilter: config.userFilter,

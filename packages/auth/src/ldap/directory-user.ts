@@ -1,9 +1,9 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Entry } from 'ldapts';
-import { type LdapConnection, tryBind, getAttributeValues } from './directory.ts';
+import { type LdapConnection, tryBind, getAttributeValues, getDerefMode } from './directory.ts';
 import type { LdapConfig } from './facts.generated.ts';
-import { extractCommonName, defaultUserFilter, buildDn, renderFilter } from './filter.ts';
-import { groupsPerUserMax } from './limits.ts';
+import { defaultUserFilter, buildDn, renderFilter } from './filter.ts';
+import { findGroupNames } from './directory-groups.ts';
 import { lockedOutReason } from '../lockout/failures.ts';
 
 /** A user found in the LDAP directory. */
@@ -52,13 +52,7 @@ export async function authenticateUser(
     ? `${name}@${config.upnDomain}`
     : buildDn({ attribute: config.userAttribute, name, base: config.userDn });
   if (!(await tryBind(directory, dn, password))) return { reason: 'the LDAP server rejected the username or password' };
-  const entry = usesUpn
-    ? await searchUniqueEntry(
-        directory,
-        config,
-        `(userPrincipalName=${renderFilter('{{.Username}}', { Username: dn })})`,
-      )
-    : { dn };
+  const entry = usesUpn ? await findBoundUser(directory, config, name) : { dn };
   if (entry === undefined || !(await matchesUserFilter(directory, config, { name, dn: entry.dn })))
     return { reason: 'the password is correct, but the user does not match userfilter or upndomain' };
   return await resolveUser(directory, config, { name, entry });
@@ -74,11 +68,7 @@ async function matchesUserFilter(
   { name, dn }: { readonly name: string; readonly dn: string },
 ): Promise<boolean> {
   if (config.userFilter === defaultUserFilter) return true;
-  const variables =
-    config.upnDomain === ''
-      ? { UserAttr: config.userAttribute, Username: name }
-      : { UserAttr: 'userPrincipalName', Username: `${name}@${config.upnDomain}` };
-  const filter = renderFilter(config.userFilter, variables);
+  const filter = renderUserFilter(config, name);
   const { searchEntries } = await directory.search(dn, { scope: 'base', filter, attributes: [config.userAttribute] });
   return searchEntries.length === 1;
 }
@@ -100,7 +90,21 @@ async function bindForSearch(directory: LdapConnection, { bindDn, bindPassword }
 }
 
 async function lookUp(directory: LdapConnection, config: LdapConfig, name: string): Promise<Entry | undefined> {
-  const filter = renderFilter(config.userFilter, { UserAttr: config.userAttribute, Username: name });
+  return await searchUniqueEntry(directory, config, renderUserFilter(config, name));
+}
+
+/** Renders `userfilter`. As in Vault, `upndomain` replaces both placeholders with the user principal name. */
+function renderUserFilter({ userFilter, userAttribute, upnDomain }: LdapConfig, name: string): string {
+  return upnDomain === ''
+    ? renderFilter(userFilter, { UserAttr: userAttribute, Username: name })
+    : renderFilter(userFilter, { UserAttr: 'userPrincipalName', Username: `${name}@${upnDomain}` });
+}
+
+/** Finds the entry of a user who has bound as `name@upndomain`. Active Directory also accepts a sAMAccountName there. */
+async function findBoundUser(directory: LdapConnection, config: LdapConfig, name: string): Promise<Entry | undefined> {
+  const byPrincipal = renderUserFilter({ ...config, userFilter: defaultUserFilter }, name);
+  const byAccount = renderFilter('(sAMAccountName={{.Username}})', { Username: name });
+  const filter = config.allowsSamAccountName ? `(|${byPrincipal}${byAccount})` : byPrincipal;
   return await searchUniqueEntry(directory, config, filter);
 }
 
@@ -130,41 +134,6 @@ async function resolveUser(
   return {
     dn: entry.dn,
     alias: config.usernameAsAlias ? typed : (directoryName ?? typed),
-    groups: await searchGroups(directory, config, { name, dn: entry.dn }),
+    groups: await findGroupNames(directory, config, { name, dn: entry.dn }),
   };
-}
-
-async function searchGroups(
-  directory: LdapConnection,
-  config: LdapConfig,
-  { name, dn }: { readonly name: string; readonly dn: string },
-): Promise<readonly string[]> {
-  if (config.groupDn === '' || config.groupFilter === '') return [];
-  if (config.anonymousGroupSearch) await directory.bind('', '');
-  const { searchEntries } = await directory.search(config.groupDn, {
-    scope: 'sub',
-    filter: renderFilter(config.groupFilter, { UserDN: dn, Username: name }),
-    attributes: [config.groupAttribute],
-    derefAliases: getDerefMode(config),
-    ...(config.pageSize === 0 ? { sizeLimit: groupsPerUserMax + 1 } : { paged: { pageSize: config.pageSize } }),
-  });
-  const names = searchEntries.flatMap((entry) => {
-    const values = getAttributeValues(entry, config.groupAttribute);
-    if (values.length === 0) return [extractCommonName(entry.dn)];
-    // Use a `cn` value as is instead of parsing it as a DN. Otherwise a group named `cn=admins` would become `admins`.
-    return config.groupAttribute.toLowerCase() === 'cn' ? values : values.map(extractCommonName);
-  });
-  const groups = [...new Set(names)].sort();
-  if (groups.length > groupsPerUserMax)
-    throw new LockstepError(
-      'failed-precondition',
-      `groupfilter finds more than ${groupsPerUserMax} groups of one user`,
-    );
-  return groups;
-}
-
-function getDerefMode({ dereferences }: LdapConfig): 'always' | 'find' | 'never' | 'search' {
-  if (dereferences === 'finding') return 'find';
-  if (dereferences === 'searching') return 'search';
-  return dereferences === 'always' ? 'always' : 'never';
 }

@@ -9,8 +9,9 @@ import { redactError } from '@lockstep/contract/redact';
 import { Client, type Entry, ResultCodeError } from 'ldapts';
 import { normalizeTlsOptions, SecureContextCache } from '@lockstep/net/tls-options';
 import type { LdapConfig } from './facts.generated.ts';
+import { defaultConnectTimeoutSeconds, defaultRequestTimeoutSeconds, timeoutSecondsMax } from './limits.ts';
 
-export type LdapConnection = Pick<Client, 'bind' | 'search'>;
+export type LdapConnection = Pick<Client, 'bind' | 'search' | 'searchPaginated'>;
 
 const secureVersions: { readonly [version: string]: SecureVersion } = {
   tls10: 'TLSv1',
@@ -63,8 +64,8 @@ async function openSocket(
 ): Promise<Socket> {
   const { protocol, port } = new URL(server.url);
   const tls = protocol === 'ldaps:' ? server.tls() : undefined;
-  const timeouts = connectSeconds > 0 ? [AbortSignal.timeout(connectSeconds * 1000)] : [];
-  const signal = AbortSignal.any([call.signal, ...timeouts]);
+  const timeout = AbortSignal.timeout(toTimeoutMs(connectSeconds, defaultConnectTimeoutSeconds));
+  const signal = AbortSignal.any([call.signal, timeout]);
   const target = { host: getHost(server.url), port: Number(port || (tls === undefined ? 389 : 636)) };
   const socket = await call.network.connect(target, signal);
   return tls === undefined ? socket : await upgradeToTls(socket, tls, signal);
@@ -81,10 +82,14 @@ function createClient(config: LdapConfig, url: string, socket: Socket): Client {
   };
   return new Client({
     url,
-    timeout: config.requestSeconds * 1000,
+    timeout: toTimeoutMs(config.requestSeconds, defaultRequestTimeoutSeconds),
     createConnection: takeSocket,
     ...(url.startsWith('ldaps:') ? { createSecureConnection: takeSocket as () => TLSSocket } : {}),
   });
+}
+
+function toTimeoutMs(seconds: number, defaultSeconds: number): number {
+  return Math.min(seconds || defaultSeconds, timeoutSecondsMax) * 1000;
 }
 
 function getHost(url: string): string {
@@ -107,13 +112,18 @@ function buildTlsOptions(config: LdapConfig, url: string, contexts: SecureContex
 /** LDAP result codes `busy` and `unavailable`, which do not indicate a wrong password. */
 const unavailableCodes = new Set([51, 52]);
 
+/** Reports whether the server refused an operation, as opposed to failing to perform it. */
+export function isRefusal(error: unknown): boolean {
+  return error instanceof ResultCodeError && !unavailableCodes.has(error.code);
+}
+
 /** Binds as `dn` and reports whether the server accepted the password. */
 export async function tryBind(directory: LdapConnection, dn: string, password: string): Promise<boolean> {
   try {
     await directory.bind(dn, password);
     return true;
   } catch (error) {
-    if (error instanceof ResultCodeError && !unavailableCodes.has(error.code)) return false;
+    if (isRefusal(error)) return false;
     throw redactError(error, [password]);
   }
 }
@@ -122,4 +132,10 @@ export async function tryBind(directory: LdapConnection, dn: string, password: s
 export function getAttributeValues(entry: Entry, attribute: string): readonly string[] {
   const found = Object.entries(entry).find(([name]) => name.toLowerCase() === attribute.toLowerCase())?.[1] ?? [];
   return (Array.isArray(found) ? found : [found]).map(String);
+}
+
+export function getDerefMode({ dereferences }: LdapConfig): 'always' | 'find' | 'never' | 'search' {
+  if (dereferences === 'finding') return 'find';
+  if (dereferences === 'searching') return 'search';
+  return dereferences === 'always' ? 'always' : 'never';
 }

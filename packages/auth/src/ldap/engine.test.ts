@@ -200,14 +200,69 @@ describe('with a real directory', () => {
 
   it('rejects an empty password, which the server would accept', async () => {
     const { harness: tried } = await createConfiguredMount();
+    const { warnings } = await tried.request('write', 'config', { deny_null_bind: false });
+    expect(warnings).toEqual([expect.stringContaining('deny_null_bind has no effect')]);
     await expect(tried.logIn('login/ann', {})).rejects.toThrow('missing password');
+  });
+
+  it.each([
+    { connection_timeout: 0, request_timeout: 0, deny_null_bind: false },
+    { connection_timeout: 3_000_000, request_timeout: 3_000_000, max_page_size: 2_147_483_647 },
+  ])('logs in with %j, and reads it back', async (config) => {
+    const { harness: tried } = await createConfiguredMount(config);
+    expect((await tried.request('read', 'config')).data).toMatchObject(config);
+    expect((await tried.logIn('login/ann', { password: 'ann-password' })).groups).toEqual(['Ops']);
+  });
+
+  const addPerson = (uid: string, attributes = ''): string =>
+    `dn: uid=${uid},${searchBases.userdn}\nchangetype: add\nobjectClass: inetOrgPerson\nobjectClass: extensibleObject\ncn: ${uid}\nsn: s\nuserPassword: p\n${attributes}\n`;
+
+  it('finds 1,200 groups in pages, and fails if the server truncates them', async () => {
+    const { harness: tried, server } = await createConfiguredMount({ binddn: '', bindpass: '' });
+    const addGroup = (_: unknown, n: number): string =>
+      `dn: cn=g${n},${searchBases.groupdn}\nchangetype: add\nobjectClass: posixGroup\ngidNumber: 1\nmemberUid: max\n\n`;
+    server.applyLdif(addPerson('max') + Array.from({ length: 1200 }, addGroup).join(''));
+    await tried.request('write', 'groups/g1199', { policies: 'last' });
+    await expect(tried.logIn('login/max', { password: 'p' })).rejects.toThrow('set max_page_size');
+    await tried.request('write', 'config', { max_page_size: 500 });
+    const { groups, tokenSettings } = await tried.logIn('login/max', { password: 'p' });
+    expect([groups?.length, tokenSettings.policies]).toEqual([1200, ['last']]);
+  });
+
+  it('resolves the SIDs in tokenGroups, and skips an unknown one', async () => {
+    const { harness: tried, server } = await createConfiguredMount({ use_token_groups: true, groupdn: '' });
+    const sids = ['f5030000', 'f6030000'].map((rid) => `010500000000000515000000c7f7fed77c7755c8945ace01${rid}`);
+    const values = sids.map((sid) => `tokenGroups:: ${Buffer.from(sid, 'hex').toString('base64')}\n`);
+    server.applyLdif(addPerson('sid', values.join('')));
+    const url = await server.startProxy({
+      '<SID=S-1-5-21-3623811015-3361044348-30300820-1013>': `cn=Ops,${searchBases.groupdn}`,
+    });
+    await tried.request('write', 'config', { url });
+    await tried.request('write', 'groups/ops', { policies: 'operator' });
+    const login = await tried.logIn('login/sid', { password: 'p' });
+    expect(login).toMatchObject({ groups: ['Ops'], tokenSettings: { policies: ['operator'] } });
+    expect((await tried.logIn('login/ann', { password: 'ann-password' })).groups).toEqual([]);
+    await tried.request('write', 'config', { use_pre111_group_cn_behavior: true });
+    expect((await tried.logIn('login/sid', { password: 'p' })).groups).toEqual([`cn=Ops,${searchBases.groupdn}`]);
+  });
+
+  it('finds a user by principal name with upndomain, and by sAMAccountName if enabled', async () => {
+    const upndomain = 'a-domain-as-long-as-a-dn.example.com';
+    const { harness: tried, server } = await createConfiguredMount({ upndomain });
+    server.applyLdif(addPerson('pat', `userPrincipalName: patricia@${upndomain}\nsAMAccountName: plee\n`));
+    expect((await tried.logIn('login/patricia', { password: 'p' })).alias?.name).toBe('pat');
+    await expect(tried.logIn('login/pat', { password: 'p' })).rejects.toMatchObject(invalidCredentials);
+    const url = await server.startProxy({ [`plee@${upndomain}`]: `uid=pat,${searchBases.userdn}` });
+    await tried.request('write', 'config', { url, binddn: '', bindpass: '' });
+    await expect(tried.logIn('login/plee', { password: 'p' })).rejects.toMatchObject(invalidCredentials);
+    await tried.request('write', 'config', { enable_samaccountname_login: true });
+    expect((await tried.logIn('login/plee', { password: 'p' })).alias?.name).toBe('pat');
   });
 });
 
 describe('a configuration', () => {
   it.each([
     [{ url: 'http://ldap.example.com' }, 'url must have addresses such as'],
-    [{ deny_null_bind: false }, 'deny_null_bind must be true'],
     [
       { userfilter: '(uid={{.Password}})' },
       'userfilter may contain only the placeholders {{.UserAttr}}, {{.Username}}',
@@ -217,7 +272,6 @@ describe('a configuration', () => {
     [{ certificate: 'none' }, 'certificate must be certificates in PEM'],
     [{ tls_min_version: 'tls13' }, "'tls_max_version' must be greater"],
     [{ max_page_size: -2 }, 'max_page_size must be from -1'],
-    [{ request_timeout: 0 }, 'request_timeout must be from 1s'],
     [{ token_policies: 'root' }, 'no login gives a root token'],
   ])('is refused with %j', async (fields, message) => {
     await expect(createHarness().request('write', 'config', fields)).rejects.toThrow(message);

@@ -22,11 +22,7 @@ export const ldap: Engine = defineEngine<LdapFact>({
   facts: ldapFacts,
   vaultFields: [
     aliasMetadataRule,
-    rejectVaultFields(
-      'config',
-      'enable_samaccountname_login rotation_period rotation_policy rotation_schedule rotation_window',
-      notImplemented,
-    ),
+    rejectVaultFields('config', 'rotation_period rotation_policy rotation_schedule rotation_window', notImplemented),
     rejectVaultFields('config', 'schema', notImplemented, 'openldap'),
   ],
   buildUnlockFact: (name) => ({ type: 'failuresReset', name }),

@@ -45,6 +45,14 @@ export interface LdapConfig {
    * value that it wrote. Requires fact version 3.
    */
   readonly isPagingDisabled: boolean;
+  /** Whether groups come from Active Directory's `tokenGroups` attribute. Requires fact version 6, like the fields below. */
+  readonly usesTokenGroups: boolean;
+  /** Whether a DN yields a group name only if it spells `CN` in upper case, as before Vault 1.1.1. */
+  readonly requiresUpperCaseCn: boolean;
+  /** Whether a user who binds with `upn_domain` may also be found by `sAMAccountName`. */
+  readonly allowsSamAccountName: boolean;
+  /** Whether the client set `deny_null_bind` to false. It is stored only to be read back. */
+  readonly isNullBindRequested: boolean;
 }
 export const ldapConfigCodec: wire.MessageCodec<LdapConfig> = wire.message({
   urls: wire.repeatedText(1),
@@ -74,6 +82,10 @@ export const ldapConfigCodec: wire.MessageCodec<LdapConfig> = wire.message({
   usernameAsAlias: wire.bool(25),
   tokenSettings: wire.embed(26, storedTokenSettingsCodec),
   isPagingDisabled: wire.bool(27),
+  usesTokenGroups: wire.bool(28),
+  requiresUpperCaseCn: wire.bool(29),
+  allowsSamAccountName: wire.bool(30),
+  isNullBindRequested: wire.bool(31),
 });
 
 /** Additional policies and groups of a directory user. */

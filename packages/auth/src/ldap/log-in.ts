@@ -1,5 +1,6 @@
 import type { Call, Decision, IssuedLeaseOrToken, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
 import { embed, message, type MessageCodec, repeatedText, text } from '@lockstep/contract/wire';
 import {
@@ -94,7 +95,9 @@ function buildGrant(
 ): LoginGrant {
   const user = findUser(call, name);
   const groups = [...new Set([...person.groups, ...(user?.groups ?? [])])];
-  const groupPolicies = groups.flatMap((group) => findGroup(call, group)?.policies ?? []);
+  const state = ignoreConflicts(call.state, 'a user may be in thousands of groups, and few have a mapping');
+  const mappedGroups = groups.filter((group) => findGroup({ state }, group) !== undefined);
+  const groupPolicies = mappedGroups.flatMap((group) => findGroup(call, group)?.policies ?? []);
   const tokenSettings = parseStoredTokenSettings(config.tokenSettings);
   const username = normalizeName(call, name);
   const metadata = { username };

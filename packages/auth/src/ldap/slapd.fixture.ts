@@ -1,6 +1,6 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { certificate, privateKey } from '../signed-token/tls-server.fixture.ts';
@@ -13,6 +13,11 @@ export interface TestLdapServer {
   readonly admin: { readonly binddn: string; readonly bindpass: string };
   /** Adds, changes or deletes entries, as LDIF. */
   readonly applyLdif: (ldif: string) => void;
+  /**
+   * Starts a proxy that replaces names in requests, and returns its URL. It lets slapd resolve Active Directory's names,
+   * such as `<SID=…>`. A replacement is a DN that is no longer than the name.
+   */
+  readonly startProxy: (replacements: { readonly [name: string]: string }) => Promise<string>;
   readonly stop: () => Promise<void>;
 }
 
@@ -69,6 +74,10 @@ include /etc/ldap/schema/core.schema
 include /etc/ldap/schema/cosine.schema
 include /etc/ldap/schema/nis.schema
 include /etc/ldap/schema/inetorgperson.schema
+attributetype ( 1.2.840.113556.1.4.1301 NAME 'tokenGroups' SYNTAX 1.3.6.1.4.1.1466.115.121.1.40 EQUALITY octetStringMatch )
+attributetype ( 1.2.840.113556.1.4.656 NAME 'userPrincipalName' SUP name )
+attributetype ( 1.2.840.113556.1.4.221 NAME 'sAMAccountName' SUP name )
+sizelimit size=500 size.prtotal=unlimited
 modulepath /usr/lib/ldap
 moduleload back_mdb
 pidfile ${folder}/pid
@@ -80,6 +89,7 @@ suffix ${suffix}
 rootdn ${admin.binddn}
 rootpw ${admin.bindpass}
 directory ${folder}/data
+dbnosync
 `;
 
 /** Starts Debian's slapd on loopback in a temporary directory. Returns undefined if slapd is not installed. */
@@ -97,7 +107,7 @@ export async function startLdapServer(): Promise<TestLdapServer | undefined> {
   const seeded = run('slapadd', configArgs, entries.trimStart());
   if (seeded.status !== 0) throw new Error(`slapadd: ${seeded.stderr.toString()}`);
   const [url, secureUrl] = [`ldap://127.0.0.1:${await findFreePort()}`, `ldaps://127.0.0.1:${await findFreePort()}`];
-  const server = spawn('slapd', [...configArgs, '-d', 'stats', '-h', `${url}/ ${secureUrl}/`], { env: environment });
+  const server = spawn('slapd', [...configArgs, '-d', 'none', '-h', `${url}/ ${secureUrl}/`], { env: environment });
   const exited = new Promise((resolve) => {
     server.on('exit', resolve);
   });
@@ -119,12 +129,32 @@ export async function startLdapServer(): Promise<TestLdapServer | undefined> {
       const changed = run('ldapmodify', ['-x', '-H', url, '-D', admin.binddn, '-w', admin.bindpass], ldif);
       if (changed.status !== 0) throw new Error(`ldapmodify: ${changed.stderr.toString()}`);
     },
+    startProxy: (replacements) => startProxy(url, replacements),
     stop: async () => {
       server.kill('SIGTERM');
       await exited;
       rmSync(folder, { recursive: true, force: true });
     },
   };
+}
+
+async function startProxy(url: string, replacements: { readonly [name: string]: string }): Promise<string> {
+  const proxy = createServer((client) => {
+    const server = connect(Number(new URL(url).port), '127.0.0.1');
+    client.on('data', (chunk: Buffer) => {
+      let text = chunk.toString('latin1');
+      // The padding keeps the lengths in the message valid.
+      for (const [name, dn] of Object.entries(replacements)) text = text.replaceAll(name, dn.padEnd(name.length));
+      server.write(text, 'latin1');
+    });
+    server.on('error', () => client.destroy()).pipe(client);
+    client.on('error', () => server.destroy()).on('close', () => server.destroy());
+  });
+  const port = await findFreePort();
+  await new Promise<void>((resolve) => {
+    proxy.listen(port, '127.0.0.1', resolve).unref();
+  });
+  return `ldap://127.0.0.1:${port}`;
 }
 
 async function findFreePort(): Promise<number> {

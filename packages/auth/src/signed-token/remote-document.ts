@@ -92,13 +92,20 @@ export class RemoteDocumentCache<T> {
   }
 }
 
-/** Returns the issuer's keys that could have signed the token. Refetches the JWKS if no cached key matches. */
+/**
+ * Returns the issuer's keys that could have signed the token. Refetches the JWKS if no cached key matches. `index`
+ * selects the cache, if a mount has several key sets.
+ */
 export async function fetchPublicKeysForJwt(
   call: Call,
-  { configKey, ...source }: IssuerDocumentLocation & { readonly configKey: string },
+  { configKey, index = 0, ...source }: IssuerDocumentLocation & { readonly configKey: string; readonly index?: number },
   token: ParsedToken,
 ): Promise<readonly VerificationKey[]> {
-  const document = getConfigScopedCache(call, { name: 'keys', configKey }, () => new RemoteDocumentCache(readKeySet));
+  const document = getConfigScopedCache(
+    call,
+    { name: `keys${index}`, configKey },
+    () => new RemoteDocumentCache(readKeySet),
+  );
   const cached = selectPublicKeysForJwt(await document.get(call, source, jwksCacheTtlMs), token);
   return cached.length > 0
     ? cached

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { createServer, type Server } from 'node:http';
+import { createServer, type IncomingMessage, type Server } from 'node:http';
 import { setTimeout as startTimer } from 'node:timers';
 import { setTimeout } from 'node:timers/promises';
 import type { JsonObject } from '@lockstep/client/client';
@@ -9,6 +9,8 @@ import { type LoginInput, sendLoginRequest, getLoginField } from './login-input.
 
 /** Time allowed for logging in at the provider. Matches the server's timeout. */
 const waitMsMax = 300_000;
+/** Maximum length of a posted callback, which has a code and a state of a few thousand characters. */
+const formLengthMax = 65_536;
 const callbackPath = '/oidc/callback';
 
 /**
@@ -184,16 +186,31 @@ function waitForCallback(server: Server): Promise<URL> {
     const timer = startTimer(() => reject(timeoutFailure()), waitMsMax);
     server.once('close', () => clearTimeout(timer));
     server.on('request', (request, response) => {
-      const url = URL.parse(request.url ?? '/', 'http://localhost');
-      if (url === null || !url.pathname.endsWith(callbackPath) || !url.searchParams.has('state')) {
-        response.writeHead(404).end();
-        return;
-      }
-      response.writeHead(200, { 'Content-Type': 'text/html; charset=utf-8', Connection: 'close' });
-      // Resolve only after the page is sent, because the caller then closes the connection.
-      response.end(page, () => resolve(url));
+      const respond = (url: URL | null): void => {
+        if (url === null || !url.pathname.endsWith(callbackPath) || !url.searchParams.has('state')) {
+          response.writeHead(404).end();
+          return;
+        }
+        response.writeHead(200, { 'Content-Type': 'text/html; charset=utf-8', Connection: 'close' });
+        // Resolve only after the page is sent, because the caller then closes the connection.
+        response.end(page, () => resolve(url));
+      };
+      readCallbackUrl(request).then(respond, () => response.destroy());
     });
   });
+}
+
+/** Returns a request's URL. With the response mode `form_post`, the posted form becomes its query. */
+async function readCallbackUrl(request: IncomingMessage): Promise<URL | null> {
+  const url = URL.parse(request.url ?? '/', 'http://localhost');
+  if (url === null || request.method !== 'POST') return url;
+  let form = '';
+  for await (const chunk of request.setEncoding('utf8')) {
+    form += String(chunk);
+    if (form.length > formLengthMax) return null;
+  }
+  url.search = new URLSearchParams(form).toString();
+  return url;
 }
 
 /** Callback parameters to pass to the node. Provider-specific parameters are dropped. */

@@ -1,3 +1,4 @@
+import { isObject } from '../../api.ts';
 import { isBuiltInMountType } from '../../declarative/list-resources.ts';
 import { mfaEnforcementsPath } from '../login-mfa.ts';
 import { listNames } from '../migration.ts';
@@ -102,8 +103,12 @@ async function checkRotations({ from, to, status }: StatusContext, mount: string
 async function checkIssuer({ from, to, status }: StatusContext, mount: string): Promise<void> {
   const config = await to.request('GET', `${mount}config`);
   const source = URL.parse(from.address.includes('://') ? from.address : `https://${from.address}`);
-  const url = ['jwks_url', 'oidc_discovery_url']
-    .map((field) => URL.parse(getStringField(config, field)))
+  const pairs = [config?.['jwks_pairs']].flat().filter(isObject);
+  const url = [
+    getStringField(config, 'oidc_discovery_url'),
+    ...[config, ...pairs].map((pair) => getStringField(pair, 'jwks_url')),
+  ]
+    .map((text) => URL.parse(text))
     .find((parsed) => parsed !== null && parsed.host === source?.host);
   if (url === undefined) return;
   status.findings.push({
