@@ -119,6 +119,11 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'inheritance',
+    path: 'packages/server/src/telemetry/metrics/recent-summary.ts',
+    because: "prom-client's registry accepts only its own metric classes",
+  },
+  {
+    rule: 'inheritance',
     path: 'packages/engine-database/src/test-servers/server-container.fixture.ts',
     because: 'only a subclass of GenericContainer can publish a port on loopback alone',
   },

@@ -102,6 +102,7 @@ export interface ConsensusNode extends Consensus {
 export interface NodeStatusWithMetrics extends NodeStatus {
   readonly turns: number;
   readonly lateTicks: number;
+  readonly leadershipsLost: number;
   readonly messagesDropped: number;
   /** Number of forged messages received with a member's TLS key. They can indicate a stolen disk. */
   readonly forgeries: number;

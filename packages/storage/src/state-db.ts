@@ -65,6 +65,8 @@ export class StateDb {
   readonly #options: StateDbOptions;
   readonly #queue: WriteQueue;
   readonly #values: StateValueReader;
+  /** Operations since the process started. `getMs` is the time of the reads that missed the cache. */
+  readonly operations = { get: 0, getMs: 0, put: 0, delete: 0, list: 0 };
   readonly integrity: StateIntegrityTracker;
   readonly #views: OpenStateViews;
   readonly spaceShortage: SpaceShortageTracker = new SpaceShortageTracker();
@@ -222,6 +224,7 @@ export class StateDb {
       stored.set(fullKey, cell === undefined ? undefined : encryptStateValue(batch, fullKey, cell));
       this.integrity.recordChange(hashKey, fullKey, { before: writer.before(fullKey), after: cell });
       this.#values.onWrite(fullKey, cell);
+      this.operations[cell === undefined ? 'delete' : 'put']++;
     }
     this.#applied = index;
     this.integrity.finishEntry(index);
@@ -336,12 +339,18 @@ export class StateDb {
 
   #read(fullKey: string): VersionedValue | undefined {
     this.integrity.throwIfCorrupt();
-    return this.#values.read(fullKey);
+    const value = this.#values.read(fullKey);
+    this.operations.get++;
+    return value;
   }
 
   #readStored(fullKey: string): Uint8Array | undefined {
     const pending = this.#queue.pending(fullKey);
-    return pending === undefined ? this.#database.getSync(fullKey) : pending.stored;
+    if (pending !== undefined) return pending.stored;
+    const startMs = performance.now();
+    const stored = this.#database.getSync(fullKey);
+    this.operations.getMs += performance.now() - startMs;
+    return stored;
   }
 
   /**
@@ -359,6 +368,7 @@ export class StateDb {
 
   async #listKeys(prefix: string, range: KeyRange): Promise<readonly string[]> {
     this.integrity.throwIfCorrupt();
+    this.operations.list++;
     const pending = this.#queue.pendingUnder(prefix + range.prefix);
     const database = this.#database;
     return listKeysInRange({ database, pending, prefix, range }).catch((error: unknown) =>

@@ -60,6 +60,12 @@ describe('reports', () => {
     'vault_raft_state_leader',
     'vault_raft_peers',
     'vault_raft_apply',
+    'vault_raft_commitTime{quantile="0.99"}',
+    'vault_raft_commitTime_sum',
+    'vault_barrier_get_sum',
+    'vault_barrier_put_count',
+    'vault_core_response_status_code{code="200",type="2xx"}',
+    'vault_core_response_status_code{code="404",type="4xx"}',
     'vault_raft_storage_stats_commit_index',
     'vault_raft_storage_stats_applied_index',
   ])('a positive %s', async (name) => {
@@ -78,6 +84,9 @@ describe('reports', () => {
     'vault_raft_storage_stats_fsm_pending',
     'vault_audit_log_request_failure',
     'vault_audit_log_response_failure',
+    'vault_core_leadership_lost_count',
+    'vault_barrier_delete_count',
+    'vault_barrier_list_count',
   ])('%s', async (name) => {
     expect(getMetricValue(await scrape(), name)).toBeGreaterThanOrEqual(0);
   });
@@ -91,6 +100,16 @@ describe('reports', () => {
     expect(getIncrease('lockstep_log_sync_seconds_count')).toBe(getIncrease('lockstep_log_syncs_total'));
     expect(getIncrease('lockstep_log_sync_seconds_bucket{le="+Inf"}')).toBe(getIncrease('lockstep_log_syncs_total'));
     expect(getIncrease('lockstep_requests_total{operation="write",transport="http",code="ok"}')).toBe(5);
+    expect(getIncrease('vault_raft_commitTime_count')).toBeGreaterThanOrEqual(5);
+    expect(after).toContain('# TYPE vault_raft_commitTime summary');
+  });
+
+  test('reads of the state at every scrape, and the health of each member', async () => {
+    const [before, after] = [await scrape(), await scrape()];
+    const name = 'vault_barrier_get_count';
+    expect(getMetricValue(after, name)).toBeGreaterThan(getMetricValue(before, name));
+    expect(after).toMatch(/^vault_autopilot_node_healthy\{node_id="[^"]+"\} 1$/m);
+    expect(after).toMatch(/^vault_raft_storage_follower_last_heartbeat_ms\{peer_id="[^"]+"\} \d+$/m);
   });
 });
 
@@ -102,18 +121,24 @@ test('counts tokens and entities across pages of keys, and omits them while seal
     for (let batch = 0; batch < 20; batch++)
       await Promise.all(Array.from({ length: 50 }, () => own.call('POST', 'auth/token/create-orphan', { body: {} })));
     await own.call('POST', 'identity/entity', { body: { name: 'ann' } });
+    await own.call('POST', 'auth/token/create', { body: { ttl: '1h' } });
     const usage = async (): Promise<unknown> => {
       const { status, text } = await own.call('GET', 'sys/metrics?format=prometheus', { token: own.metricsToken });
       return [status, ...(text.match(/^vault_(expire|token|identity)_.*/gm) ?? [])];
     };
+    const counters = ['vault_token_create_count 1001', 'vault_token_store_count 1001'];
     expect(await usage()).toEqual([
       200,
+      ...counters,
       'vault_expire_num_leases 0',
-      'vault_token_count 1001',
+      'vault_expire_num_irrevocable_leases 0',
+      'vault_token_count 1002',
       'vault_identity_num_entities 1',
+      // The first 1,000 candidates are read.
+      'vault_token_count_by_ttl{creation_ttl="+Inf"} 1000',
     ]);
     await own.call('POST', 'sys/seal');
-    expect(await usage()).toEqual([200]);
+    expect(await usage()).toEqual([200, ...counters]);
   } finally {
     await own.close();
   }
@@ -183,4 +208,7 @@ test('a sealed node accepts only its configured metrics token', async () => {
   const text = await scrape();
   expect([getMetricValue(text, 'vault_core_unsealed'), getMetricValue(text, 'lockstep_unsealed')]).toEqual([0, 0]);
   expect(getMetricValue(text, 'lockstep_raft_commit_index')).toBeGreaterThan(0);
+  expect(getMetricValue(await scrape(), 'vault_barrier_get_count')).toBe(
+    getMetricValue(text, 'vault_barrier_get_count'),
+  );
 });

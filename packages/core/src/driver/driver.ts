@@ -165,6 +165,7 @@ export class Driver {
       membership: this.membership.current,
       log: store.stats(),
       electionsStarted: this.#roles.electionsStarted,
+      leadershipsLost: this.#roles.leadershipsLost,
       committedEntries: this.#committedEntries,
       messagesDropped: this.#messagesDropped + this.#messenger.inbox.dropped,
       forgeries: this.#messenger.forgeries.count,

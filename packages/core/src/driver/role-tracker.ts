@@ -5,6 +5,7 @@ export class RoleTracker {
   readonly #log: (event: 'leader' | 'not-leader', fields: { readonly term: number }) => void;
   #role: Role = 'follower';
   electionsStarted = 0;
+  leadershipsLost = 0;
 
   constructor(log: (event: 'leader' | 'not-leader', fields: { readonly term: number }) => void) {
     this.#log = log;
@@ -13,6 +14,7 @@ export class RoleTracker {
   observe({ role, term }: Ready): void {
     if (role === this.#role) return;
     if (role === 'candidate') this.electionsStarted++;
+    if (this.#role === 'leader') this.leadershipsLost++;
     if (role === 'leader') this.#log('leader', { term });
     else if (this.#role === 'leader') this.#log('not-leader', { term });
     this.#role = role;

@@ -1,3 +1,6 @@
+import { LockstepError } from '@lockstep/contract/errors';
+import { readFactVersion } from '@lockstep/engine-system/fact-version';
+import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { ConsensusNode } from '@lockstep/core/node';
 import type { DiskBudget } from '@lockstep/storage/disk-budget';
 import type { StateDb } from '@lockstep/storage/state-db';
@@ -37,6 +40,15 @@ export function createMetricsSource(options: MeasuredComponents): MetricsSource 
     isQuarantined: () => Number(consensus.quarantine() !== undefined),
     waitingWrites: () => pendingWrites.waitingCount,
     statePendingBytes: () => state.pendingBytes,
+    stateOperations: () => state.operations,
+    probeState: () => {
+      try {
+        readFactVersion(state.mountState(rootNamespaceMounts.system));
+      } catch (error) {
+        // The node is sealed, or its state is corrupt.
+        if (!(error instanceof LockstepError)) throw error;
+      }
+    },
     stateBytes: () => options.diskBudget.stateBytes,
     reservedDiskBytes: () => options.diskBudget.reservedBytes,
     auditQueue: () => audit.waitingCount,

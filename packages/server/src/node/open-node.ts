@@ -334,7 +334,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
   const members = { ...config, raftTimings: config.raftTimings, readBootstrapCa: createBootstrapCaReader(config) };
   const host = new Host({
     ...dependencies,
-    replicatedLog: createReplicatedLog(consensus, pendingWrites),
+    replicatedLog: createReplicatedLog(consensus, pendingWrites, metrics),
     audit,
     offload,
     resources: resourceCache,

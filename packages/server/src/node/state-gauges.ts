@@ -1,5 +1,6 @@
 import type { Consensus } from '@lockstep/core/port';
 import type { StateDb } from '@lockstep/storage/state-db';
+import { registerMemberGauges } from '../features/cluster/member-gauges.ts';
 import { registerOverdueWorkGauges } from '../features/usage/backlog-gauges.ts';
 import { registerCircuitBreakerGauge, registerMountGauges } from '../features/usage/mount-gauges.ts';
 import { registerUsageGauges } from '../features/usage/usage-gauges.ts';
@@ -7,7 +8,7 @@ import type { Host } from '../request/host.ts';
 import type { NodeContext } from './node-context.ts';
 
 interface GaugeDependencies extends Pick<NodeContext, 'metrics' | 'sealController' | 'wallMs'> {
-  readonly consensus: Pick<Consensus, 'status'>;
+  readonly consensus: Pick<Consensus, 'autopilot' | 'status'>;
   readonly state: StateDb;
 }
 
@@ -21,5 +22,6 @@ export function registerStateGauges(
   registerMountGauges(metrics.registry, { sealController, host, wallMs });
   registerCircuitBreakerGauge(metrics.registry, () => host.countOpenCircuitBreakers());
   registerUsageGauges(metrics.registry, { sealController, host, wallMs }, isReporting);
+  registerMemberGauges(metrics.registry, consensus);
   registerOverdueWorkGauges(metrics.registry, { sealController, host, wallMs }, isReporting);
 }

@@ -6,6 +6,7 @@ import type { Member } from '@lockstep/core/raft/types';
 import type { PendingWrites, WriteOutcome } from '../apply/pending-writes.ts';
 import type { DeadlineTracker } from '../apply/wait.ts';
 import { createDiskFullError } from '../disk/disk-errors.ts';
+import type { Metrics } from '../telemetry/metrics/metrics.ts';
 
 /** The Raft log as a `Host` uses it; `Host` documents the methods. A request worker reaches it through the main thread. */
 export interface ReplicatedLog {
@@ -19,8 +20,18 @@ export interface ReplicatedLog {
   ) => Promise<WriteOutcome>;
 }
 
-/** Returns the log of the Raft node that runs in this thread. */
-export function createReplicatedLog(consensus: Consensus, pendingWrites: PendingWrites): ReplicatedLog {
+/** Returns the log of the Raft node that runs in this thread. It reports each applied transaction to `metrics`. */
+export function createReplicatedLog(
+  consensus: Consensus,
+  pendingWrites: PendingWrites,
+  metrics?: Pick<Metrics, 'recordCommit'>,
+): ReplicatedLog {
+  const withMetrics =
+    (resolve: (outcome: WriteOutcome) => void, startMs: number) =>
+    (outcome: WriteOutcome): void => {
+      if (outcome.kind === 'applied') metrics?.recordCommit(performance.now() - startMs, outcome.results);
+      resolve(outcome);
+    };
   return {
     waits: pendingWrites.waits,
     listMembers: () => consensus.status().members,
@@ -34,8 +45,9 @@ export function createReplicatedLog(consensus: Consensus, pendingWrites: Pending
           }),
         (_, reject) => reject(createReadTimeoutError()),
       ),
-    record: (transaction, deadline, requestOptions) =>
-      pendingWrites.waits.until<WriteOutcome>(
+    record: (transaction, deadline, requestOptions) => {
+      const startMs = performance.now();
+      return pendingWrites.waits.until<WriteOutcome>(
         deadline,
         (resolve, reject) =>
           consensus.propose(
@@ -44,12 +56,13 @@ export function createReplicatedLog(consensus: Consensus, pendingWrites: Pending
               if (outcome.kind === 'refused') reject(toConsensusError(outcome.reason, consensus));
               else if (outcome.kind === 'unknown')
                 resolve({ kind: 'unknown', reason: 'the leader was lost before it responded' });
-              else pendingWrites.wait(outcome, resolve);
+              else pendingWrites.wait(outcome, withMetrics(resolve, startMs));
             },
             requestOptions,
           ),
         (resolve) => resolve({ kind: 'unknown', reason: 'the deadline passed while it was in flight' }),
-      ),
+      );
+    },
   };
 }
 

@@ -10,6 +10,9 @@ export interface MetricsSource {
   readonly isQuarantined: () => number;
   readonly waitingWrites: () => number;
   readonly statePendingBytes: () => number;
+  readonly stateOperations: () => Readonly<Record<'get' | 'getMs' | 'put' | 'delete' | 'list', number>>;
+  /** Reads one key if the node can serve reads. */
+  readonly probeState: () => void;
   readonly stateBytes: () => number;
   readonly reservedDiskBytes: () => number;
   readonly auditQueue: () => number;
@@ -72,6 +75,23 @@ export function defineCounters(source: MetricsSource): readonly MetricDefinition
     ['lockstep_scheduled_jobs_failed_total', 'Failed attempts at scheduled jobs', () => source.dueWork().failed],
     ['lockstep_swept_keys_total', 'Expired keys removed from the state', source.keysSwept],
     ['vault_raft_apply', 'Alias of lockstep_raft_committed_entries_total', () => status().committedEntries],
+    ['vault_core_leadership_lost_count', 'Times that this node stopped leading', () => status().leadershipsLost],
+    ...barrierCounters(source),
+  ];
+}
+
+function barrierCounters({ stateOperations, probeState }: MetricsSource): readonly MetricDefinition[] {
+  const countReads = (): number => {
+    // Some alerts take a node without reads for a sealed one, and an idle follower reads nothing.
+    probeState();
+    return stateOperations().get;
+  };
+  return [
+    ['vault_barrier_get_count', 'Reads of the state, including one for each scrape', countReads],
+    ['vault_barrier_get_sum', 'Time spent reading the state from disk, in milliseconds', () => stateOperations().getMs],
+    ['vault_barrier_put_count', 'Keys written to the state', () => stateOperations().put],
+    ['vault_barrier_delete_count', 'Keys deleted from the state', () => stateOperations().delete],
+    ['vault_barrier_list_count', 'Range reads of the state', () => stateOperations().list],
   ];
 }
 

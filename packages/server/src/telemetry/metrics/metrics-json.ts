@@ -3,7 +3,7 @@ import type { Registry } from 'prom-client';
 
 type Metric = Awaited<ReturnType<Registry['getMetricsAsJSON']>>[number];
 
-/** Converts a registry to the JSON format of Vault's `sys/metrics`. Histograms become samples. */
+/** Converts a registry to the JSON format of Vault's `sys/metrics`. Histograms and summaries become samples. */
 export async function formatMetricsJson(registry: Registry, wallMs: number): Promise<JsonObject> {
   const metrics = await registry.getMetricsAsJSON();
   return {
@@ -11,7 +11,7 @@ export async function formatMetricsJson(registry: Registry, wallMs: number): Pro
     Gauges: filterByType(metrics, 'gauge').flatMap(formatGauge),
     Points: [],
     Counters: filterByType(metrics, 'counter').flatMap(formatCounter),
-    Samples: filterByType(metrics, 'histogram').flatMap(formatHistogram),
+    Samples: [...filterByType(metrics, 'histogram'), ...filterByType(metrics, 'summary')].flatMap(formatHistogram),
   };
 }
 

@@ -1,6 +1,9 @@
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
+import { errorTable } from '@lockstep/contract/errors';
+import type { JsonObject } from '@lockstep/contract/json';
 import type { AutoSealAttemptResult } from '@lockstep/seal/retrying-seal';
 import { defineCounters, defineGauges, type MetricsSource, type MetricDefinition } from './metric-rows.ts';
+import { RecentSummary } from './recent-summary.ts';
 import type { TraceExportCounts } from '../tracing/traces.ts';
 import { version } from '../../version.ts';
 
@@ -10,8 +13,9 @@ const requestBuckets = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5,
  * Histogram bucket bounds for fsync durations, in seconds: from a fast SSD to a disk slow enough to cause an election.
  */
 const syncBuckets = [0.0005, 0.001, 0.002, 0.004, 0.008, 0.016, 0.032, 0.064, 0.128, 0.256, 0.512, 1, 2];
-/** Number of recent requests from which the Vault-compatible quantiles are computed. */
-const recentRequestsMax = 1_024;
+const statusLabels = new Map(
+  Object.entries(errorTable).map(([name, { http }]) => [name, { code: http, type: `${Math.floor(http / 100)}xx` }]),
+);
 
 /**
  * A node's Prometheus metrics, with Vault-compatible aliases for existing dashboards. Label values come from fixed
@@ -23,14 +27,20 @@ export class Metrics {
   readonly #duration: Histogram<'operation'>;
   readonly #syncs: Histogram;
   readonly #sealCalls: Histogram<'seal' | 'operation' | 'outcome'>;
-  readonly #recentMs = new Float64Array(recentRequestsMax);
+  readonly #requestMs = new RecentSummary(this.registry, 'vault_core_handle_request', 'Request time in milliseconds');
+  readonly #commitMs = new RecentSummary(this.registry, 'vault_raft_commitTime', 'Commit time in milliseconds');
+  readonly #statuses = new Counter({
+    name: 'vault_core_response_status_code',
+    help: 'Responses by HTTP status; every success counts as 200',
+    labelNames: ['code', 'type'],
+    registers: [this.registry],
+  });
   #inFlight = 0;
   #countInFlight = (): number => this.#inFlight;
-  #completed = 0;
   #shedRequests = 0;
   #shedConnections = 0;
   #lastShedAtMs: number | undefined;
-  #totalDurationMs = 0;
+  #issuedTokens = 0;
 
   constructor() {
     const registers = [this.registry];
@@ -75,8 +85,8 @@ export class Metrics {
         'New connections closed because the node was overloaded',
         () => this.#shedConnections,
       ],
-      ['vault_core_handle_request_count', 'Completed requests', () => this.#completed],
-      ['vault_core_handle_request_sum', 'Total request handling time in milliseconds', () => this.#totalDurationMs],
+      ['vault_token_create_count', 'Stored tokens that this node issued', () => this.#issuedTokens],
+      ['vault_token_store_count', 'Alias of vault_token_create_count', () => this.#issuedTokens],
     ]);
     this.#registerGauges([
       ['lockstep_requests_in_flight', 'Requests in flight', () => this.#countInFlight()],
@@ -84,7 +94,6 @@ export class Metrics {
       ['vault_runtime_alloc_bytes', 'Heap in use', () => process.memoryUsage().heapUsed],
       ['vault_runtime_sys_bytes', 'Resident memory', () => process.memoryUsage.rss()],
     ]);
-    this.#registerQuantiles();
   }
 
   /** Registers the metrics that are read from the node's components. Call it once they are open. */
@@ -130,16 +139,25 @@ export class Metrics {
     readonly code: string;
     readonly seconds: number;
   }): void {
-    this.#recentMs[this.#completed % recentRequestsMax] = request.seconds * 1000;
-    this.#completed += 1;
-    this.#totalDurationMs += request.seconds * 1000;
-    this.#requests.inc({ operation: request.operation, transport: request.transport, code: request.code });
+    this.#requestMs.record(request.seconds * 1000);
+    this.#countResponse(request);
     this.#duration.observe({ operation: request.operation }, request.seconds);
   }
 
   /** Counts a request that a listener rejected. No duration is recorded. */
   recordRejection(request: { readonly operation: string; readonly transport: string; readonly code: string }): void {
-    this.#requests.inc({ operation: request.operation, transport: request.transport, code: request.code });
+    this.#countResponse(request);
+  }
+
+  #countResponse({ operation, transport, code }: Readonly<Record<'operation' | 'transport' | 'code', string>>): void {
+    this.#requests.inc({ operation, transport, code });
+    this.#statuses.inc(statusLabels.get(code) ?? { code: 200, type: '2xx' });
+  }
+
+  /** Records a transaction of this node that was applied `ms` after it was proposed, given the results of its facts. */
+  recordCommit(ms: number, results: readonly (JsonObject | undefined)[]): void {
+    this.#commitMs.record(ms);
+    for (const result of results) if (result?.['issuedTokenId'] !== undefined) this.#issuedTokens += 1;
   }
 
   recordShedRequest(): void {
@@ -163,20 +181,6 @@ export class Metrics {
 
   recordSealCall({ seal, operation, outcome, seconds }: AutoSealAttemptResult): void {
     this.#sealCalls.observe({ seal, operation, outcome }, seconds);
-  }
-
-  #registerQuantiles(): void {
-    const gauge: Gauge<'quantile'> = new Gauge({
-      name: 'vault_core_handle_request',
-      help: 'Duration of the latest requests in milliseconds',
-      labelNames: ['quantile'],
-      registers: [this.registry],
-      collect: () => {
-        const sorted = this.#recentMs.subarray(0, this.#completed).toSorted();
-        for (const quantile of [0.5, 0.9, 0.99])
-          gauge.set({ quantile }, sorted[Math.floor(quantile * sorted.length)] ?? Number.NaN);
-      },
-    });
   }
 
   #registerCounters(rows: readonly MetricDefinition[]): void {
