@@ -72,6 +72,10 @@ export const systemTests: Tasks = {
     file: 'test/compatibility/read-back/main.ts',
     summary: 'Compare how written and empty values read back with OpenBao and Vault (needs bao and vault)',
   },
+  'audit-format': {
+    file: 'test/compatibility/audit-format/main.ts',
+    summary: 'Compare every field of audit entries with Vault and OpenBao (needs bao, vault and slapd)',
+  },
   'aws-login': {
     file: 'test/compatibility/aws-login/main.ts',
     summary: 'Compare AWS login with HashiCorp Vault, using its CLI and hvac (needs moto_server and micromamba)',

@@ -37,7 +37,10 @@ export async function startOpenBaoDevServer(): Promise<OpenBaoDevServer | undefi
 }
 
 /** Starts the dev server of OpenBao or Vault. Returns undefined if `command` is not on the PATH. */
-export async function startDevServer(command: 'bao' | 'vault'): Promise<OpenBaoDevServer | undefined> {
+export async function startDevServer(
+  command: 'bao' | 'vault',
+  extraArguments: readonly string[] = [],
+): Promise<OpenBaoDevServer | undefined> {
   if (spawnSync(command, ['version'], { env: { PATH: process.env['PATH'], ...offline } }).status !== 0)
     return undefined;
   const home = mkdtempSync(join(tmpdir(), 'lockstep-source-vault-'));
@@ -45,7 +48,7 @@ export async function startDevServer(command: 'bao' | 'vault'): Promise<OpenBaoD
   const listen = `127.0.0.1:${ports?.http}`;
   const rootToken = 'old-root';
   const options = ['server', '-dev', '-dev-no-store-token', `-dev-root-token-id=${rootToken}`];
-  const child = spawn(command, [...options, `-dev-listen-address=${listen}`], {
+  const child = spawn(command, [...options, ...extraArguments, `-dev-listen-address=${listen}`], {
     stdio: 'ignore',
     env: { PATH: process.env['PATH'], HOME: home, ...offline },
   });

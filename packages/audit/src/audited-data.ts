@@ -1,4 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
+import type { Fields } from '@lockstep/contract/fields';
 import { type Json, type JsonObject, isRawNumber } from '@lockstep/contract/json';
 import { isSecretField, type SecretDeclarations } from '@lockstep/contract/secret-fields';
 import { replaceTokensWithHmacs } from './fingerprint-tokens.ts';
@@ -8,6 +9,7 @@ import {
   cachedHmacsPerAuditLineMax,
   hashedValuesPerLineMax,
   unauthenticatedAuditFieldLengthMax,
+  unauthenticatedAuditFieldsMax,
 } from './limits.ts';
 
 /** The fields that a mount excludes from hashing, in its requests or in its responses. */
@@ -24,43 +26,56 @@ type Exposure = 'hashed' | 'plain' | 'secret';
 const secretText = /PRIVATE KEY|^MI(?:.{4}IBAz|.{6}AQMw)|:[^\s:@/]+@|password=/i;
 
 /**
- * Serializes `data` as JSON, replacing every string and byte array with its fingerprint (HMAC). Property names, numbers
- * and booleans are unchanged, except a number that is the value of a secret field. After `hashedValuesPerLineMax` values,
- * each remaining array or object becomes a single fingerprint of its JSON.
+ * Serializes `data` as JSON, replacing every string and byte array with its fingerprint (HMAC). Property names and
+ * booleans are unchanged. After `hashedValuesPerLineMax` values, each remaining array or object becomes a single
+ * fingerprint of its JSON.
  *
- * @param nonHmac - Fields whose strings are not hashed. As in Vault, a name matches at any depth.
+ * @param nonHmac - Fields whose values are not hashed. As in Vault, a name matches at any depth.
+ * @param numbers - Vault hashes the numbers of a request, but not those of a response. A number that is the value of a
+ * secret field is always hashed.
  * @throws {LockstepError} `too-large` if the data is circular or nested deeper than `auditDataDepthMax`.
  */
 export function serializeWithHashedValues(
   fingerprints: AuditHasher,
   data: Json | undefined,
   nonHmac?: UnhashedAuditFields,
+  numbers: 'hashed' | 'plain' = 'plain',
 ): string {
-  return new DataWriter(fingerprints, nonHmac).write(data, 0, 'hashed');
+  return new DataWriter(fingerprints, nonHmac, numbers).write(data, 0, 'hashed');
 }
 
 /**
- * Returns a JSON object with the fingerprint (HMAC) and the length of the serialized data. Throws `too-large` if the
- * data is circular or nested too deeply.
+ * Like {@link serializeWithHashedValues}, with a bounded size. Each array or object becomes a single fingerprint. If a
+ * field is left out, `fingerprint` has the HMAC of all the data.
  *
- * @param nonHmac - Top-level fields to include too, if they are short strings.
+ * @param nonHmac - Fields that are not hashed if they are short strings.
+ * @param requestFields - For a request, the fields that its route declares. Any other name could be a mistyped secret.
  */
-export function serializeAsSingleHmac(
+export function serializeTopLevelFields(
   fingerprints: AuditHasher,
   data: JsonObject,
-  nonHmac?: UnhashedAuditFields,
+  nonHmac: UnhashedAuditFields | undefined,
+  requestFields?: Fields,
 ): string {
-  const json = stringify(data);
-  const plain = (nonHmac?.keys ?? []).flatMap((name) => {
+  const logged = new Map<string, Json>();
+  for (const name of nonHmac?.keys ?? []) {
     const value = data[name];
-    if (typeof value !== 'string' || value.length > unauthenticatedAuditFieldLengthMax) return [];
-    return getExposure(nonHmac, name) === 'plain' ? [[name, redactText(fingerprints, value)]] : [];
-  });
-  return JSON.stringify({
-    ...Object.fromEntries(plain),
-    fingerprint: fingerprints.hashBytes(Buffer.from(json)),
-    length: json.length,
-  });
+    const isShort = typeof value === 'string' && value.length <= unauthenticatedAuditFieldLengthMax;
+    if (isShort && getExposure(nonHmac, name) === 'plain') logged.set(name, redactText(fingerprints, value));
+  }
+  const others = Object.keys(data).filter((name) => data[name] !== undefined && !logged.has(name));
+  const named = others
+    .filter((name) => requestFields === undefined || Object.hasOwn(requestFields, name))
+    .slice(0, unauthenticatedAuditFieldsMax);
+  for (const name of named) {
+    const value = data[name] ?? null;
+    const isPlainNumber =
+      typeof value === 'number' && requestFields === undefined && !isSecretField(nonHmac?.engine ?? {}, name);
+    if (value === null || typeof value === 'boolean' || isPlainNumber) logged.set(name, value);
+    else logged.set(name, fingerprints.hashTextUncached(typeof value === 'string' ? value : stringify(value)));
+  }
+  if (named.length < others.length) logged.set('fingerprint', fingerprints.hashTextUncached(stringify(data)));
+  return JSON.stringify(Object.fromEntries(logged));
 }
 
 function getExposure(nonHmac: UnhashedAuditFields | undefined, name: string): Exposure {
@@ -74,7 +89,7 @@ function redactText(fingerprints: AuditHasher, text: string): string {
   return secretText.test(text) ? fingerprints.hashText(text) : replaceTokensWithHmacs(fingerprints, text);
 }
 
-function stringify(value: object): string {
+function stringify(value: unknown): string {
   try {
     return JSON.stringify(value);
   } catch (cause) {
@@ -85,9 +100,11 @@ function stringify(value: object): string {
 class DataWriter {
   readonly #fingerprints: AuditHasher;
   readonly #nonHmac: UnhashedAuditFields | undefined;
+  readonly #numbers: 'hashed' | 'plain';
   #values = 0;
 
-  constructor(fingerprints: AuditHasher, nonHmac: UnhashedAuditFields | undefined) {
+  constructor(fingerprints: AuditHasher, nonHmac: UnhashedAuditFields | undefined, numbers: 'hashed' | 'plain') {
+    this.#numbers = numbers;
     this.#nonHmac = nonHmac;
     this.#fingerprints = fingerprints;
   }
@@ -95,7 +112,7 @@ class DataWriter {
   /** Serializes one value. Values of unexpected types are never written in plain text. */
   write(value: unknown, depth: number, exposure: Exposure): string {
     if (value === null || value === undefined) return 'null';
-    if (isRawNumber(value)) return value.rawJSON;
+    if (isRawNumber(value)) return this.#number(value.rawJSON, exposure);
     switch (typeof value) {
       case 'string':
         if (exposure !== 'plain') return this.#quote(this.#hashText(value));
@@ -104,7 +121,7 @@ class DataWriter {
       case 'boolean':
         return value ? 'true' : 'false';
       case 'number':
-        return Number.isFinite(value) ? String(value) : 'null';
+        return Number.isFinite(value) ? this.#number(String(value), exposure) : 'null';
       case 'object':
         return this.#container(value, depth, exposure);
       case 'bigint':
@@ -112,6 +129,10 @@ class DataWriter {
       default:
         throw new LockstepError('invalid-input', `audit: data contains a ${typeof value}`);
     }
+  }
+
+  #number(text: string, exposure: Exposure): string {
+    return this.#numbers === 'plain' || exposure === 'plain' ? text : this.#quote(this.#hashText(text));
   }
 
   #container(value: object, depth: number, exposure: Exposure): string {

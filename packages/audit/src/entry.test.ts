@@ -1,15 +1,19 @@
 import { createHmac, createSecretKey } from 'node:crypto';
+import { textField } from '@lockstep/contract/fields';
 import { rootNamespace } from '@lockstep/contract/ids';
+import type { JsonObject } from '@lockstep/contract/json';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { serializeWithHashedValues } from './audited-data.ts';
-import { type AuditedCaller, type AuditedRequest, formatAuditRequest, formatAuditResponse } from './entry.ts';
+import type { AuditedCaller } from './audited-auth.ts';
+import { type AuditedRequest, type AuditedResponse, AuditEntryFormatter } from './entry.ts';
 import { AuditHasher } from './audit-hasher.ts';
 import {
   auditDataDepthMax,
   auditHmacCacheSize,
   cacheableAuditValueLengthMax,
   unauthenticatedAuditFieldLengthMax,
+  unauthenticatedAuditFieldsMax,
   hashedValuesPerLineMax,
 } from './limits.ts';
 
@@ -25,129 +29,162 @@ const request: AuditedRequest = {
   remoteAddress: '127.0.0.1',
   transport: 'http',
   token: Buffer.from('hvs.token'),
-  mount: { type: 'kv', point: 'secret/' },
+  mount: { type: 'kv', path: 'secret/' },
 };
 
-const authenticated = { isUnauthenticated: false };
+/** Returns the parsed request entry, or the response entry if there is a response. */
+function format(fields: Partial<AuditedRequest>, from: AuditedCaller | undefined, response?: AuditedResponse) {
+  const formatter = new AuditEntryFormatter(fingerprints, { ...request, ...fields }, from);
+  return JSON.parse(`{${response === undefined ? formatter.formatRequest() : formatter.formatResponse(response)}}`);
+}
 
 describe('audit entry', () => {
-  it("uses Vault's format and fingerprints every string in the data", () => {
-    expect(JSON.parse(`{${formatAuditRequest(fingerprints, request, caller)}}`)).toEqual({
+  const mount = { mount_point: 'secret/', mount_type: 'kv', mount_class: 'secret' };
+  const auth = {
+    clientToken: 'hvs.new',
+    accessor: 'acc-2',
+    displayName: 'userpass-alice',
+    login: { role: '', user: 'alice' },
+    policies: ['default'],
+    metadata: { username: 'alice' },
+    leaseDurationSeconds: 60,
+    isRenewable: true,
+    isOrphan: false,
+    tokenType: 'service' as const,
+    numUses: 2,
+  };
+  const loggedAuth = {
+    client_token: hmac('hvs.new'),
+    accessor: hmac('acc-2'),
+    display_name: 'userpass-alice',
+    policies: ['default'],
+    token_policies: ['default'],
+    metadata: { username: 'alice' },
+    num_uses: 2,
+    token_type: 'service',
+    token_ttl: 60,
+  };
+
+  it("uses Vault's format and fingerprints every string and number in the data", () => {
+    expect(format({ isAllowed: true, remotePort: 4711 }, caller)).toEqual({
       auth: {
         client_token: hmac('hvs.token'),
         accessor: hmac('acc-1'),
         display_name: 'token-root',
         policies: ['root'],
         token_policies: ['root'],
+        policy_results: { allowed: true },
       },
       request: {
+        ...mount,
         id: 'id-1',
         operation: 'update',
-        mount_point: 'secret/',
-        mount_type: 'kv',
         client_token: hmac('hvs.token'),
         client_token_accessor: hmac('acc-1'),
         namespace: { id: rootNamespace },
         path: 'secret/data/a',
         remote_address: '127.0.0.1',
+        remote_port: 4711,
         transport: 'http',
-        data: { password: hmac('hunter2'), count: 3, nested: { list: [hmac('hunter2'), true, null] } },
+        data: { password: hmac('hunter2'), count: hmac('3'), nested: { list: [hmac('hunter2'), true, null] } },
       },
     });
   });
 
-  it('omits a missing token, mount and data', () => {
-    const bare: AuditedRequest = { ...request, operation: 'list', token: undefined, mount: undefined, data: undefined };
-    const { auth, request: fields } = JSON.parse(`{${formatAuditRequest(fingerprints, bare, undefined)}}`);
-    expect([auth, Object.keys(fields), fields.operation]).toEqual([
-      {},
+  it('omits a missing caller, token, mount and data', () => {
+    const { auth, request: fields } = format(
+      { operation: 'list', token: undefined, mount: undefined, data: {} },
+      undefined,
+    );
+    expect([auth, Object.keys(fields), fields.path]).toEqual([
+      undefined,
       ['id', 'operation', 'namespace', 'path', 'remote_address', 'transport'],
-      'list',
+      'secret/data/a/',
     ]);
   });
 
-  it('fingerprints response data and new tokens, and logs the error of a rejected request', () => {
-    const auth = {
-      clientToken: 'hvs.new',
-      accessor: 'acc-2',
-      policies: ['default'],
-      metadata: { user: 'alice' },
-      leaseDurationSeconds: 60,
-      isRenewable: true,
-      isOrphan: false,
-      tokenType: 'service' as const,
-      numUses: 2,
-    };
-    const text = formatAuditResponse(
-      fingerprints,
-      { kind: 'succeeded', data: { private_key: 'KEY', serial: 5 }, auth },
-      authenticated,
-    );
-    expect(JSON.parse(`{${text}}`)).toEqual({
-      response: {
-        auth: {
-          client_token: hmac('hvs.new'),
-          accessor: hmac('acc-2'),
-          policies: ['default'],
-          token_policies: ['default'],
-          metadata: { user: hmac('alice') },
-          num_uses: 2,
-          token_type: 'service',
-          token_ttl: 60,
-        },
-        data: { private_key: hmac('KEY'), serial: 5 },
-      },
+  it('fingerprints response data and new tokens', () => {
+    const entry = format({}, caller, { kind: 'succeeded', data: { private_key: 'KEY', serial: 5 }, auth });
+    expect(entry.response).toEqual({ ...mount, auth: loggedAuth, data: { private_key: hmac('KEY'), serial: 5 } });
+    expect(entry.auth.display_name).toBe('token-root');
+  });
+
+  it('names the user of a login whose response is wrapped', () => {
+    const entry = format({}, undefined, {
+      kind: 'succeeded',
+      data: undefined,
+      auth: undefined,
+      login: { auth, role: 'web' },
     });
-    expect(
-      formatAuditResponse(fingerprints, { kind: 'succeeded', data: undefined, auth: undefined }, authenticated),
-    ).toBe('"response":{}');
-    expect(formatAuditResponse(fingerprints, { kind: 'refused', error: 'denied: "x"' }, authenticated)).toBe(
-      '"error":"denied: \\"x\\""',
-    );
+    expect([entry.auth, entry.login]).toEqual([loggedAuth, { role: 'web', user: 'alice' }]);
+  });
+
+  it('fingerprints a token in metadata', () => {
+    const token = `hvs.${'a'.repeat(24)}`;
+    expect(format({}, { ...caller, metadata: { parent: token } }).auth.metadata).toEqual({ parent: hmac(token) });
+  });
+
+  it("logs Vault's text of an error, and keeps the detail", () => {
+    const error = 'denied: "x"';
+    expect(format({}, caller, { kind: 'refused', error })).toMatchObject({
+      error,
+      response: { data: { error: hmac(error) } },
+    });
+    expect(format({}, caller, { kind: 'refused', error, vaultError: 'no' })).toMatchObject({
+      error: 'no',
+      error_detail: error,
+    });
   });
 });
 
 describe('audit entry for an unauthenticated client', () => {
-  const formatUnauthenticated = (fields: Partial<AuditedRequest>): string =>
-    `{${formatAuditRequest(fingerprints, { ...request, ...fields }, undefined)}}`;
-
-  it('reduces request and response data to one fingerprint and a length', () => {
-    const data = { role: 'web', list: Array.from({ length: 10_000 }, () => 'a') };
-    const json = JSON.stringify(data);
-    const summary = { fingerprint: hmac(json), length: json.length };
-    expect(JSON.parse(formatUnauthenticated({ data })).request.data).toEqual(summary);
-    const response = formatAuditResponse(
-      fingerprints,
-      { kind: 'succeeded', data, auth: undefined },
-      { isUnauthenticated: true },
-    );
-    expect(JSON.parse(`{${response}}`)).toEqual({ response: { data: summary } });
+  const declare = (data: JsonObject): Partial<AuditedRequest> => ({
+    data,
+    declaredFields: Object.fromEntries(Object.keys(data).map((name) => [name, textField({ description: name })])),
   });
 
-  it('truncates the path and the error', () => {
+  it('has one fingerprint for each field', () => {
+    const data = { role: 'web', pin: 1234, list: Array.from({ length: 10_000 }, () => 'a') };
+    const hashed = { role: hmac('web'), pin: hmac('1234'), list: hmac(JSON.stringify(data.list)) };
+    const entry = format(declare(data), undefined, { kind: 'succeeded', data, auth: undefined });
+    expect([entry.request.data, entry.response.data]).toEqual([hashed, { ...hashed, pin: 1234 }]);
+  });
+
+  it('covers further and undeclared fields with one fingerprint', () => {
+    const many = Object.fromEntries(Array.from({ length: 100 }, (_, i) => [`f${i}`, 'a']));
+    expect(Object.keys(format(declare(many), undefined).request.data)).toHaveLength(unauthenticatedAuditFieldsMax + 1);
+    const data = { 'correct horse!': '' };
+    expect(format({ data }, undefined).request.data).toEqual({ fingerprint: hmac(JSON.stringify(data)) });
+  });
+
+  it('truncates the path, the error and headers', () => {
     const atLimit = `a${'"'.repeat(unauthenticatedAuditFieldLengthMax - 1)}`;
-    expect(JSON.parse(formatUnauthenticated({ path: atLimit })).request.path).toBe(atLimit);
-    const truncated = JSON.parse(formatUnauthenticated({ path: `${atLimit}b` })).request.path;
-    expect(truncated).toBe(
-      `${atLimit}… (${unauthenticatedAuditFieldLengthMax + 1} characters, ${hmac(`${atLimit}b`)})`,
-    );
-    const refused = formatAuditResponse(
-      fingerprints,
-      { kind: 'refused', error: `${atLimit}b` },
-      { isUnauthenticated: true },
-    );
-    expect(JSON.parse(`{${refused}}`)).toEqual({ error: truncated });
+    expect(format({ path: atLimit }, undefined).request.path).toBe(atLimit);
+    const [long, truncated] = [`${atLimit}b`, `${atLimit}… (${hmac(`${atLimit}b`)})`];
+    const headers = [{ name: 'user-agent', values: [long], isHashed: false }];
+    expect(format({ path: long, headers }, undefined, { kind: 'refused', error: long })).toMatchObject({
+      request: { path: truncated, headers: { 'user-agent': [truncated] } },
+      error: truncated,
+    });
   });
 
   it('has a bounded size for any request data', () => {
     const sendable = fc.dictionary(fc.string(), fc.jsonValue({ maxDepth: 4 }), { maxKeys: 50 });
     fc.assert(
       fc.property(sendable, (data) => {
-        const line = formatUnauthenticated({ data: data as never, path: 'a' });
-        expect(line.length).toBeLessThan(600);
+        expect(JSON.stringify(format({ data: data as never, path: 'a' }, undefined)).length).toBeLessThan(600);
       }),
     );
   });
+});
+
+it.each([caller, undefined])('an entry does not depend on the length of a secret', (from) => {
+  const withoutHmacs = (password: string): string => {
+    const data = { password, nested: { password }, 'odd name': password };
+    const entry = format({ data }, from, { kind: 'succeeded', data, auth: undefined });
+    return JSON.stringify(entry).replaceAll(/[\da-f]{64}/g, '');
+  };
+  for (const length of [0, 9, 300, 100_000]) expect(withoutHmacs('x'.repeat(length))).toBe(withoutHmacs('x'));
 });
 
 describe('a token in a path', () => {
@@ -162,12 +199,9 @@ describe('a token in a path', () => {
     ['auth/token/lookup-self', 'auth/token/lookup-self'],
     ['auth/token/create/web', 'auth/token/create/web'],
   ])('is fingerprinted: %s', (path, audited) => {
-    expect(JSON.parse(`{${formatAuditRequest(fingerprints, { ...request, path }, caller)}}`).request.path).toBe(
-      audited,
-    );
+    expect(format({ path }, caller).request.path).toBe(audited);
     const error = `not-found: no handler for route "${path}". route entry not found.`;
-    const refused = formatAuditResponse(fingerprints, { kind: 'refused', error }, { isUnauthenticated: false });
-    expect(JSON.parse(`{${refused}}`).error).toBe(error.replace(path, audited));
+    expect(format({}, caller, { kind: 'refused', error }).error).toBe(error.replace(path, audited));
   });
 });
 

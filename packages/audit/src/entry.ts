@@ -1,38 +1,47 @@
-import type { AuthReply, Caller, Operation, Reply } from '@lockstep/contract/engine';
+import type { AuthReply, Operation, Reply } from '@lockstep/contract/engine';
 import { rootNamespace } from '@lockstep/contract/ids';
-import { isObject } from '@lockstep/contract/fields';
+import { type Fields, isObject } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
 import type { NamespaceView } from '@lockstep/contract/namespace-view';
-import { serializeAsSingleHmac, serializeWithHashedValues, type UnhashedAuditFields } from './audited-data.ts';
+import { type AuditedCaller, formatAccessor, formatCallerAuth, formatIssuedAuth } from './audited-auth.ts';
+import { serializeTopLevelFields, serializeWithHashedValues, type UnhashedAuditFields } from './audited-data.ts';
 import type { AuditHasher } from './audit-hasher.ts';
 import { replaceTokensWithHmacs } from './fingerprint-tokens.ts';
 import { unauthenticatedAuditFieldLengthMax } from './limits.ts';
 import { type AuditLineFormat, defaultLineFormat } from './line-format.ts';
 
-// Formats audit entries in Vault's layout.
+// Formats audit entries in Vault's layout. test/compatibility/audit-format compares them with Vault's.
 //
-// - Replaced by HMACs: tokens, accessors and all strings in request and response data, except in the fields that
-// the mount excludes.
-// - Logged as is: operations, paths, IDs, policies, display names, addresses, field names, numbers, booleans and error
-// messages.
+// - Replaced by HMACs: tokens, accessors, all strings in request and response data and the numbers in request data,
+// except in the fields that the mount excludes.
+// - Logged as is: operations, paths, IDs, policies, display names, token metadata, addresses, field names, booleans,
+// warnings and error messages.
 //
-// An unauthenticated client's data is logged as a single HMAC, to stop such clients from filling the log.
+// The entries of an unauthenticated client have a bounded size, to stop such clients from filling the log. No entry has
+// the length of a hashed value.
 
 export interface AuditedRequest {
   readonly id: string;
-  /** Requested operation, or `unknown` if the listener could not determine it. */
-  readonly operation: Operation | 'unknown';
+  /** Requested operation: `create` for a write whose target does not exist, `unknown` for an unsupported method. */
+  readonly operation: Operation | 'create' | 'unknown';
   readonly path: string;
   readonly data: JsonObject | undefined;
+  /** The fields that the request's route declares, if it has one. */
+  readonly declaredFields?: Fields | undefined;
   readonly remoteAddress: string;
+  readonly remotePort?: number | undefined;
   readonly transport: string;
   /** The token that the client presented, whether valid or not. */
   readonly token: Uint8Array | undefined;
-  /** The mount that matched the path, if any. */
-  readonly mount: { readonly type: string; readonly point: string } | undefined;
+  /** Whether the request passed the policy check or needs none. Undefined if it failed before that check. */
+  readonly isAllowed?: boolean | undefined;
+  /** The mount that matched the path, if any. Its path is relative to the namespace. */
+  readonly mount: { readonly type: string; readonly path: string; readonly accessor?: string | undefined } | undefined;
   /** Namespace of the request, to which `path` is relative. Undefined if the request failed before it was resolved. */
-  readonly namespace?: Pick<NamespaceView, 'id' | 'path'> | undefined;
-  /** Request headers selected for auditing in `sys/config/auditing/request-headers`. */
+  readonly namespace?: NamespaceView | undefined;
+  readonly wrapTtlSeconds?: number | undefined;
+  /** Request headers selected for auditing. */
   readonly headers?: readonly AuditedHeader[];
   /** Fields of `data` to log without hashing. */
   readonly nonHmac?: UnhashedAuditFields | undefined;
@@ -45,126 +54,187 @@ export interface AuditedHeader {
   readonly isHashed: boolean;
 }
 
-/** Identity of an authenticated caller, from the token lookup. */
-export type AuditedCaller = Pick<Caller, 'accessor' | 'displayName' | 'policies'> & {
-  readonly tokenType?: 'service' | 'batch';
-  /** Identity entity of the token. Empty if it has none. */
-  readonly entityId?: string;
-};
+export type AuditedResponse = AuditedReply | AuditedRefusal;
 
-export type AuditedResponse =
-  | {
-      readonly kind: 'succeeded';
-      readonly data: JsonObject | undefined;
-      readonly auth: AuthReply | undefined;
-      readonly leaseId?: string | undefined;
-      readonly wrapped?: Reply['wrapped'];
-      /** Fields of `data` to log without hashing. */
-      readonly nonHmac?: UnhashedAuditFields | undefined;
-    }
-  | {
-      readonly kind: 'refused';
-      readonly error: string;
-      /**
-       * The role and user of a failed login, and the failure reason that is hidden from the client. Never contains a
-       * secret or an unverified name.
-       */
-      readonly login?: { readonly role: string; readonly user: string; readonly reason: string } | undefined;
+interface AuditedReply {
+  readonly kind: 'succeeded';
+  readonly data: JsonObject | undefined;
+  readonly auth: AuthReply | undefined;
+  readonly leaseId?: string | undefined;
+  readonly wrapped?: Reply['wrapped'];
+  readonly warnings?: readonly string[] | undefined;
+  /** Fields of `data` to log without hashing. */
+  readonly nonHmac?: UnhashedAuditFields | undefined;
+  readonly login?: AuditedLogin | undefined;
+}
+
+/** A step of a login that succeeded. */
+export interface AuditedLogin extends LoginRoleAndUser {
+  /** The issued token, even if the response wraps it. */
+  readonly auth: AuthReply | undefined;
+}
+
+export interface AuditedRefusal {
+  readonly kind: 'refused';
+  /** The error's code and message. */
+  readonly error: string;
+  /** The text that Vault logs for this error, if queries depend on it. `error` is then logged as `error_detail`. */
+  readonly vaultError?: string | undefined;
+  /**
+   * The role and user of a failed login, and the failure reason that is hidden from the client. Never contains a
+   * secret or an unverified name.
+   */
+  readonly login?: { readonly role: string; readonly user: string; readonly reason: string } | undefined;
+}
+
+/** Formats the two entries of one request for one line format, as JSON members without the outer braces. */
+export class AuditEntryFormatter {
+  readonly #fingerprints: AuditHasher;
+  readonly #form: AuditLineFormat;
+  readonly #isUnauthenticated: boolean;
+  readonly #isList: boolean;
+  /** JSON members that both entries have. Each ends with a comma, or is empty. */
+  readonly #auth: string;
+  readonly #mount: string;
+  /** The `request` member. */
+  readonly #request: string;
+
+  /**
+   * @param caller - Undefined for an unauthenticated request.
+   * @throws {LockstepError} `too-large` if the data is nested too deeply.
+   */
+  constructor(
+    fingerprints: AuditHasher,
+    request: AuditedRequest,
+    caller: AuditedCaller | undefined,
+    form: AuditLineFormat = defaultLineFormat,
+  ) {
+    this.#fingerprints = fingerprints;
+    this.#form = form;
+    this.#isUnauthenticated = caller === undefined;
+    this.#isList = request.operation === 'list' || request.operation === 'scan';
+    const { isAllowed } = request;
+    const token = request.token === undefined ? undefined : fingerprints.hashBytes(request.token);
+    const auth = caller === undefined ? undefined : formatCallerAuth(fingerprints, caller, form, { token, isAllowed });
+    if (auth === undefined) this.#auth = isAllowed === true ? publicRouteAuth : '';
+    else this.#auth = `"auth":${JSON.stringify(auth)},${this.#formatLogin(caller?.login)}`;
+    this.#mount = formatMount(request);
+    const client = {
+      client_id: caller?.entityId || undefined,
+      client_token: token,
+      client_token_accessor: auth?.accessor,
     };
-
-/**
- * Formats the `auth` and `request` JSON members, which the request line and the response line share.
- *
- * @param caller - Undefined for an unauthenticated request.
- * @throws {LockstepError} `too-large` if the data is nested too deeply.
- */
-export function formatAuditRequest(
-  fingerprints: AuditHasher,
-  request: AuditedRequest,
-  caller: AuditedCaller | undefined,
-  form: AuditLineFormat = defaultLineFormat,
-): string {
-  const token = request.token === undefined ? undefined : fingerprints.hashBytes(request.token);
-  const accessor = caller === undefined ? undefined : formatAccessor(form, fingerprints, caller.accessor);
-  const auth =
-    caller === undefined
-      ? '{}'
-      : JSON.stringify({
-          client_token: token,
-          accessor,
-          display_name: caller.displayName,
-          policies: caller.policies,
-          token_policies: caller.policies,
-          token_type: caller.tokenType,
-          entity_id: caller.entityId === '' ? undefined : caller.entityId,
-        });
-  const head = JSON.stringify({
-    id: request.id,
-    operation: toVaultOperation(request.operation),
-    mount_point: request.mount?.point,
-    mount_type: request.mount?.type,
-    client_token: token,
-    client_token_accessor: accessor,
-    namespace: { id: request.namespace?.id ?? rootNamespace, path: request.namespace?.path || undefined },
-    path: sanitizeText(fingerprints, request.path, caller === undefined),
-    remote_address: request.remoteAddress,
-    transport: request.transport,
-    headers: formatHeaders(fingerprints, request.headers ?? []),
-  });
-  const toJson = caller === undefined ? serializeAsSingleHmac : serializeWithHashedValues;
-  const data = request.data === undefined ? '' : `,"data":${toJson(fingerprints, request.data, request.nonHmac)}`;
-  return `"auth":${auth},"request":${head.slice(0, -1)}${data}}`;
-}
-
-/** Formats the `response` JSON member, or the `error` member for a rejected request. */
-export function formatAuditResponse(
-  fingerprints: AuditHasher,
-  response: AuditedResponse,
-  options: {
-    readonly isUnauthenticated: boolean;
-    /** Whether this is the response to a `list` operation. */
-    readonly isList?: boolean;
-    readonly form?: AuditLineFormat;
-  },
-): string {
-  const { isUnauthenticated, isList = false, form = defaultLineFormat } = options;
-  if (response.kind === 'refused') {
-    const error = `"error":${JSON.stringify(sanitizeText(fingerprints, response.error, isUnauthenticated))}`;
-    if (response.login === undefined) return error;
-    return `${error},"login_failure":${JSON.stringify(response.login, ['role', 'user', 'reason'])}`;
+    this.#request = this.#formatRequestMember(request, client);
   }
-  const { auth, leaseId, wrapped, nonHmac } = response;
-  const data = isList && form.elidesLists ? elideList(response.data) : response.data;
-  const members: string[] = [];
-  if (auth !== undefined) members.push(`"auth":${JSON.stringify(formatAuth(fingerprints, auth, form))}`);
-  if (leaseId !== undefined) members.push(`"secret":${JSON.stringify({ lease_id: leaseId })}`);
-  const toJson = isUnauthenticated ? serializeAsSingleHmac : serializeWithHashedValues;
-  if (data !== undefined) members.push(`"data":${toJson(fingerprints, data, nonHmac)}`);
-  if (wrapped !== undefined) members.push(`"wrap_info":${JSON.stringify(formatWrapInfo(fingerprints, wrapped, form))}`);
-  return `"response":{${members.join(',')}}`;
+
+  /** @param refusal - The error of a request that was refused before its request entry was written. */
+  formatRequest(refusal?: AuditedRefusal): string {
+    return this.#auth + this.#request + (refusal === undefined ? '' : this.#formatError(refusal));
+  }
+
+  /** @throws {LockstepError} `too-large` if the data is nested too deeply. */
+  formatResponse(response: AuditedResponse): string {
+    if (response.kind === 'refused') return this.#formatRefusal(response);
+    const fingerprints = this.#fingerprints;
+    const { auth, leaseId, warnings = [], wrapped, nonHmac, login } = response;
+    const data = this.#isList && this.#form.elidesLists ? elideList(response.data) : response.data;
+    const issued = auth === undefined ? undefined : JSON.stringify(formatIssuedAuth(fingerprints, auth, this.#form));
+    let members = this.#mount;
+    if (issued !== undefined) members += `"auth":${issued},`;
+    if (leaseId !== undefined) members += `"secret":${JSON.stringify({ lease_id: leaseId })},`;
+    const serialize = this.#isUnauthenticated ? serializeTopLevelFields : serializeWithHashedValues;
+    if (data !== undefined) members += `"data":${serialize(fingerprints, data, nonHmac)},`;
+    // A warning can quote the names of unknown fields, so only a client that has proven its identity gets them logged.
+    if (warnings.length > 0 && (!this.#isUnauthenticated || auth !== undefined))
+      members += `"warnings":${JSON.stringify(warnings.map((text) => this.#sanitize(text)))},`;
+    if (wrapped !== undefined)
+      members += `"wrap_info":${JSON.stringify(formatWrapInfo(fingerprints, wrapped, this.#form))},`;
+    const identity = login === undefined ? this.#auth : this.#formatLoginAuth(login, issued);
+    return `${identity}${this.#request},"response":{${members.slice(0, -1)}}`;
+  }
+
+  /** As in Vault, the response entry of a login describes the new token instead of the caller. */
+  #formatLoginAuth({ auth, role, user }: AuditedLogin, issued: string | undefined): string {
+    if (auth === undefined || auth.mfaRequirement !== undefined) return this.#formatLogin({ role, user });
+    const json = issued ?? JSON.stringify(formatIssuedAuth(this.#fingerprints, auth, this.#form));
+    return `"auth":${json},${this.#formatLogin({ role: auth.login?.role || role, user: auth.login?.user || user })}`;
+  }
+
+  #formatLogin({ role = '', user = '' }: LoginRoleAndUser = {}): string {
+    if (role === '' && user === '') return '';
+    return `"login":${JSON.stringify({ role: this.#sanitize(role), user: this.#sanitize(user) })},`;
+  }
+
+  #formatRequestMember(request: AuditedRequest, client: JsonObject): string {
+    const { operation, path, namespace, data = {} } = request;
+    const head = JSON.stringify({
+      id: request.id,
+      operation: operation === 'write' ? 'update' : operation,
+      ...client,
+      namespace: {
+        id: namespace?.id ?? rootNamespace,
+        path: namespace?.path || undefined,
+        // A search by an ancestor's administrator needs these, because a later namespace can have the same path.
+        ancestor_ids:
+          namespace !== undefined && namespace.ancestors.length > 1 ? namespace.ancestors.slice(1) : undefined,
+      },
+      path: this.#sanitize(path) + (this.#isList && !path.endsWith('/') ? '/' : ''),
+      remote_address: request.remoteAddress,
+      remote_port: request.remotePort,
+      wrap_ttl: request.wrapTtlSeconds,
+      transport: request.transport,
+      headers: this.#formatHeaders(request.headers ?? []),
+    });
+    const json = this.#isUnauthenticated
+      ? serializeTopLevelFields(this.#fingerprints, data, request.nonHmac, request.declaredFields ?? {})
+      : serializeWithHashedValues(this.#fingerprints, data, request.nonHmac, 'hashed');
+    return `"request":{${this.#mount}${head.slice(1, -1)}${json === '{}' ? '' : `,"data":${json}`}}`;
+  }
+
+  #formatRefusal(refusal: AuditedRefusal): string {
+    const data = `"data":{"error":"${this.#fingerprints.hashTextUncached(refusal.error)}"}`;
+    const auth = this.#isUnauthenticated ? '' : this.#auth;
+    const members = `${auth}${this.#request},"response":{${this.#mount}${data}}${this.#formatError(refusal)}`;
+    if (refusal.login === undefined) return members;
+    return `${members},"login_failure":${JSON.stringify(refusal.login, ['role', 'user', 'reason'])}`;
+  }
+
+  #formatError({ error, vaultError }: AuditedRefusal): string {
+    const json = JSON.stringify(this.#sanitize(error));
+    return vaultError === undefined
+      ? `,"error":${json}`
+      : `,"error":${JSON.stringify(vaultError)},"error_detail":${json}`;
+  }
+
+  #formatHeaders(headers: readonly AuditedHeader[]): JsonObject | undefined {
+    if (headers.length === 0) return undefined;
+    return Object.fromEntries(
+      headers.map(({ name, values, isHashed }) => [
+        name,
+        values.map((value) => (isHashed ? this.#fingerprints.hashText(value) : this.#sanitize(value))),
+      ]),
+    );
+  }
+
+  /** Replaces tokens in a text with their HMACs. Truncates the text if the client is unauthenticated. */
+  #sanitize(text: string): string {
+    const sanitized = replaceTokensWithHmacs(this.#fingerprints, text);
+    if (!this.#isUnauthenticated || sanitized.length <= unauthenticatedAuditFieldLengthMax) return sanitized;
+    return `${sanitized.slice(0, unauthenticatedAuditFieldLengthMax)}… (${this.#fingerprints.hashTextUncached(text)})`;
+  }
 }
 
-/** Replaces tokens in a path or error message with their HMACs. Truncates the text if the client is unauthenticated. */
-function sanitizeText(fingerprints: AuditHasher, text: string, isUnauthenticated: boolean): string {
-  const sanitized = replaceTokensWithHmacs(fingerprints, text);
-  if (!isUnauthenticated || sanitized.length <= unauthenticatedAuditFieldLengthMax) return sanitized;
-  const rest = `${text.length} characters, ${fingerprints.hashBytes(Buffer.from(text))}`;
-  return `${sanitized.slice(0, unauthenticatedAuditFieldLengthMax)}… (${rest})`;
-}
+const publicRouteAuth = '"auth":{"policy_results":{"allowed":true},"token_type":"default"},';
 
-function formatAccessor({ showsAccessors }: AuditLineFormat, fingerprints: AuditHasher, accessor: string): string {
-  return showsAccessors ? accessor : fingerprints.hashText(accessor);
-}
-
-/** Formats the audited headers. Returns undefined if there are none, so that the field is omitted. */
-function formatHeaders(fingerprints: AuditHasher, headers: readonly AuditedHeader[]): JsonObject | undefined {
-  if (headers.length === 0) return undefined;
-  return Object.fromEntries(
-    headers.map(({ name, values, isHashed }) => [
-      name,
-      values.map((value) => (isHashed ? fingerprints.hashText(value) : replaceTokensWithHmacs(fingerprints, value))),
-    ]),
-  );
+function formatMount({ mount, namespace }: AuditedRequest): string {
+  if (mount === undefined) return '';
+  const json = JSON.stringify({
+    mount_point: (namespace?.path ?? '') + mount.path,
+    mount_type: mount.type,
+    mount_accessor: mount.accessor,
+    mount_class: mount.path.startsWith('auth/') ? 'auth' : 'secret',
+  });
+  return `${json.slice(1, -1)},`;
 }
 
 /** Replaces `keys` and `key_info` in a list response with their entry counts. */
@@ -183,38 +253,13 @@ function formatWrapInfo(
   wrapped: NonNullable<Reply['wrapped']>,
   form: AuditLineFormat,
 ): JsonObject {
-  const { token, accessor, ttlSeconds, createdMs, path, wrappedAccessor } = wrapped;
+  const { token, accessor, ttlSeconds, createdMs, path, wrappedAccessor = '' } = wrapped;
   return {
     ttl: ttlSeconds,
     token: fingerprints.hashText(token),
-    accessor: formatAccessor(form, fingerprints, accessor),
+    accessor: formatAccessor(fingerprints, accessor, form),
     creation_time: new Date(createdMs).toISOString(),
     creation_path: path,
-    ...(wrappedAccessor === undefined ? {} : { wrapped_accessor: formatAccessor(form, fingerprints, wrappedAccessor) }),
+    wrapped_accessor: formatAccessor(fingerprints, wrappedAccessor, form),
   };
-}
-
-function formatAuth(fingerprints: AuditHasher, auth: AuthReply, form: AuditLineFormat): JsonObject {
-  if (auth.mfaRequirement !== undefined) {
-    const { requestId, constraints } = auth.mfaRequirement;
-    const enforcements = constraints.map(({ name }) => name);
-    return { mfa_requirement: { mfa_request_id: fingerprints.hashText(requestId), enforcements } };
-  }
-  return {
-    client_token: fingerprints.hashText(auth.clientToken),
-    accessor: formatAccessor(form, fingerprints, auth.accessor),
-    policies: auth.policies,
-    token_policies: auth.policies,
-    metadata: Object.fromEntries(
-      Object.entries(auth.metadata).map(([name, value]) => [name, fingerprints.hashText(value)]),
-    ),
-    num_uses: auth.numUses,
-    token_type: auth.tokenType,
-    token_ttl: auth.leaseDurationSeconds,
-  };
-}
-
-/** Maps `write` to `update`, the name in Vault's audit log, even if the write creates a value. */
-function toVaultOperation(operation: AuditedRequest['operation']): string {
-  return operation === 'write' ? 'update' : operation;
 }

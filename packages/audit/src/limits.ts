@@ -13,6 +13,9 @@ export const hashedValuesPerLineMax = 2000;
 /** Maximum logged characters of an unauthenticated request's path or error. Longer than any real path. */
 export const unauthenticatedAuditFieldLengthMax = 256;
 
+/** Maximum hashed fields in an unauthenticated request's data. Every login has fewer. */
+export const unauthenticatedAuditFieldsMax = 8;
+
 /** Maximum characters per audit line. Large enough for a 1.5 MiB request after worst-case JSON escaping. */
 export const auditLineCharsMax: number = 12 * MiB;
 
@@ -57,7 +60,7 @@ export const auditFileExistsCheckIntervalMs = 1_000;
 
 /** Burst size of the rate limit on audit lines for rejected unauthenticated requests. */
 export const unauthenticatedAuditLineBurstMax = 500;
-/** Rate limit on audit lines for rejected unauthenticated requests. It caps their volume at 1 GiB per day. */
+/** Rate limit on audit lines for rejected unauthenticated requests. It caps their volume at about 1 GiB per day. */
 export const unauthenticatedAuditLinesPerSecond = 10;
 /** Interval between summary lines for unauthenticated requests that were not logged individually. */
 export const droppedAuditLineSummaryIntervalMs = 1_000;

@@ -130,8 +130,8 @@ export function parseAuditedAction(
   if (line === undefined) return undefined;
   const [auth, request] = [asObject(line['auth']), asObject(line['request'])];
   const isRequest = line['type'] === 'request';
-  const logged = asString(line['error']);
-  // As in Vault, a list without entries is a 404 without a message. That is a result, not a refusal.
+  const logged = asString(line['error_detail'] ?? line['error']);
+  // Earlier builds logged an error for a list without entries. That is a result, not a refusal.
   const isEmptyList = ['list', 'scan'].includes(asString(request['operation'])) && /^not-found(: )?$/.test(logged);
   const error = isEmptyList ? '' : logged;
   const namespace = asString(asObject(request['namespace'])['path']);

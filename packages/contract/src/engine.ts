@@ -90,6 +90,10 @@ export interface AuthReply {
   /** The subset of `policies` attached to the token itself. Defaults to all of them. */
   readonly tokenPolicies?: readonly string[];
   readonly identityPolicies?: readonly string[];
+  /** For the audit log: the token's display name, its role and user, and whether its login created the entity. */
+  readonly displayName?: string;
+  readonly login?: LoginRoleAndUser;
+  readonly isEntityNew?: boolean;
   /** Set if the login awaits a second factor. No token was issued, and the other fields are empty. */
   readonly mfaRequirement?: MfaRequirement;
 }

@@ -57,6 +57,13 @@ export function listBuiltInMounts(state: Pick<ReadableState, 'get'>): readonly M
   return [cubbyholeRecord, identityRecord, systemMountRecord, readTokenMount(state)];
 }
 
+const builtInRecords = [systemMountRecord, tokenMountRecord, identityRecord, cubbyholeRecord];
+
+/** Returns the built-in mount that contains a path, with its default settings. */
+export function findBuiltInMount(path: string): MountRecord | undefined {
+  return builtInRecords.find((mount) => path.startsWith(mount.path));
+}
+
 /** Returns the `auth/token` mount with its current settings. */
 export function readTokenMount(state: Pick<ReadableState, 'get'>): MountRecord {
   const stored = state.get(tokenSettingsKey);

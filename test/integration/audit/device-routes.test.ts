@@ -127,7 +127,7 @@ describe('audit_non_hmac keys', () => {
     const { data } = await send('auth/approle/role/web/secret-id', {});
     const body = { role_id: 'web-role', secret_id: data['secret_id'] };
     expect((await node.call('POST', 'auth/approle/login', { body, token: '' })).status).toBe(200);
-    expect(node.audited).toMatch(/"auth\/approle\/login".*"data":\{"role_id":"web-role","fingerprint"/);
+    expect(node.audited).toMatch(/"auth\/approle\/login".*"data":\{"role_id":"web-role","secret_id":"hmac/);
     expect(node.audited).not.toContain(data['secret_id']);
   });
 

@@ -89,7 +89,8 @@ describe('a node that joined', { timeout: timeoutMs }, () => {
       request: { operation: 'update', path: 'sys/cluster/promote', mount_point: 'sys/' },
     });
     expect(response).toMatchObject({ type: 'response', request: { id: request.request.id } });
-    expect(response.response.data.membership_index).toBeGreaterThan(request.request.data.if_membership_index);
+    expect(request.request.data.if_membership_index).toMatch(/^hmac-sha256:/);
+    expect(response.response.data.membership_index).toBeGreaterThan(0);
     expect(first.logged).toMatch(
       /"autopilot-step".*node \d+ has been healthy for \d+ ms and is eligible for promotion/,
     );

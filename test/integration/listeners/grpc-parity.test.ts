@@ -121,10 +121,12 @@ function readAuditLines({ route }: Rpc): readonly unknown[] {
   return lines.flatMap((line) => {
     const { type, auth, request } = JSON.parse(line);
     if (request?.transport === undefined) return [];
-    const { id: _id, transport: _transport, data = {}, ...rest } = request;
+    const { id: _id, transport: _transport, remote_port: port, headers: _headers, data = {}, ...rest } = request;
     // For requests without a body, compare only the field names, because HTTP query values are always strings.
     const hasBody = route.operation === 'write' || route.operation === 'patch';
-    return [{ type, auth, ...rest, data: hasBody ? data : Object.keys(data).toSorted() }];
+    // The first of two equal writes creates what the second updates.
+    const operation = rest.operation === 'create' ? 'update' : rest.operation;
+    return [{ type, auth, ...rest, operation, hasPort: port > 0, data: hasBody ? data : Object.keys(data).toSorted() }];
   });
 }
 

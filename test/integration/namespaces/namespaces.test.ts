@@ -124,7 +124,7 @@ describe('selection', () => {
       const body = await reader.in(header).send('GET', `${prefix}kv/secret`);
       expect(body['data']).toEqual({ owner: 'team/dev/' });
       const line = node.audited.split('\n').find((text) => text.includes(String(body['request_id'])));
-      lines.push({ ...JSON.parse(line ?? '').request, id: '' });
+      lines.push({ ...JSON.parse(line ?? '').request, id: '', remote_port: 0 });
       expect(await reader.in(header).status('GET', `${prefix}kv/other`)).toBe(403);
       expect(await root.in(header).status('GET', `${prefix}sys/seal-status`)).toBe(200);
       expect(await getError(root.in(header).call('POST', `${prefix}sys/step-down`, {}))).toContain(
@@ -134,7 +134,11 @@ describe('selection', () => {
       expect(await root.in(header).read('help', `${prefix}sys/mounts?help=1`)).toContain('sys/mounts');
     }
     const id = await team.read('data.id', 'sys/namespaces/dev');
-    expect(lines[0]).toMatchObject({ path: 'kv/secret', mount_point: 'kv/', namespace: { id, path: 'team/dev/' } });
+    expect(lines[0]).toMatchObject({
+      path: 'kv/secret',
+      mount_point: 'team/dev/kv/',
+      namespace: { id, path: 'team/dev/' },
+    });
     expect(new Set(lines.map((line) => JSON.stringify(line))).size).toBe(1);
   });
 

@@ -31,7 +31,8 @@ interface Line {
   readonly type: string;
   readonly error?: string;
   readonly unauthenticated?: { readonly refused: number };
-  readonly auth: { readonly policies?: readonly string[] };
+  readonly error_detail?: string;
+  readonly auth?: { readonly policies?: readonly string[] };
   readonly request: {
     readonly id: string;
     readonly operation: string;
@@ -155,7 +156,6 @@ describe('audits requests that a listener rejects', () => {
       { path: 'a' },
       'not-found: namespace not found: namespace "team" does not exist',
     ],
-    ['GET', '/v1/no/such/route', {}, 404, { path: 'no/such/route' }, 'not-found: no handler for route'],
   ])('%s %s %o', async (method, path, options, status, auditedRequest, error) => {
     const before = node.audited.length;
     expect(await sendRaw(method, path, options)).toBe(status);
@@ -199,12 +199,29 @@ describe('the audit line of a rejected request', () => {
     );
     expect((await node.call('POST', 'sys/seal', { token: String(token), body: { n: 1 } })).status).toBe(403);
     const lines = linesSince(before);
-    expect(lines.map((line) => [line.type, line.error, line.auth.policies])).toEqual([
-      ['response', expect.stringContaining('denied: permission denied: to see why'), ['default']],
-      ['response', expect.stringContaining('denied: permission denied: to see why'), ['default']],
-    ]);
-    expect(lines.map((line) => line.request.data)).toEqual([{ data: { n: 1 } }, { n: 1 }]);
+    const denial = {
+      auth: { policies: ['default'], policy_results: { allowed: false } },
+      error: '1 error occurred:\n\t* permission denied\n\n',
+      error_detail: expect.stringContaining('denied: permission denied: to see why'),
+    };
+    const n = expect.stringMatching(/^hmac-sha256:/);
+    expect(lines).toMatchObject(
+      [
+        { operation: 'create', mount_type: 'kv', data: { data: { n } } },
+        { operation: 'update', mount_type: 'system', data: { n } },
+      ].flatMap((request) => ['request', 'response'].map((type) => ({ ...denial, type, request }))),
+    );
     expect(accessor).toBeDefined();
+  });
+
+  test('has the error of a path without a mount', async () => {
+    const before = node.audited.length;
+    expect((await node.call('GET', 'no/such/route')).status).toBe(404);
+    const line = {
+      request: { path: 'no/such/route' },
+      error: expect.stringContaining('not-found: no handler for route'),
+    };
+    expect(linesSince(before)).toMatchObject([line, line]);
   });
 
   test('is short for an unauthenticated client, regardless of request size', async () => {
@@ -222,19 +239,21 @@ describe('the audit line of a rejected request', () => {
     for (const token of [shaped, chosen])
       expect((await node.call('POST', `auth/token/revoke/${token}`, { body: {} })).status).toBe(404);
     expect(linesSince(before).map(({ request: auditedRequest }) => auditedRequest.path)).toEqual(
-      Array.from({ length: 2 }, () => expect.stringMatching(/^auth\/token\/revoke\/hmac-sha256:/)),
+      Array.from({ length: 4 }, () => expect.stringMatching(/^auth\/token\/revoke\/hmac-sha256:/)),
     );
     expect(node.audited.slice(before)).not.toMatch(new RegExp(`${shaped}|${chosen}`));
   });
 });
 
 describe('authenticated node-local requests', () => {
-  test('write two audit lines, or one if denied', async () => {
+  test('write two audit lines, or one without a valid token', async () => {
     const before = node.audited.length;
     expect((await node.call('POST', 'sys/storage/raft/compact', { body: {} })).status).toBe(200);
     expect((await node.call('POST', 'sys/seal', { body: {}, token: 'hvs.unknown' })).status).toBe(403);
     expect((await node.call('GET', 'sys/health')).status).toBe(200);
-    expect(linesSince(before).map((line) => [line.type, line.request.path, line.auth.policies, line.error])).toEqual([
+    expect(
+      linesSince(before).map((line) => [line.type, line.request.path, line.auth?.policies, line.error_detail]),
+    ).toEqual([
       ['request', 'sys/storage/raft/compact', ['root'], undefined],
       ['response', 'sys/storage/raft/compact', ['root'], undefined],
       ['response', 'sys/seal', undefined, 'denied: permission denied'],

@@ -123,5 +123,7 @@ test('audits every restore attempt', () => {
   const writes = lines.filter(({ request }) => request.operation === 'update');
   expect(writes.filter(({ type, error }) => type === 'response' && error === undefined)).toHaveLength(2);
   expect(writes.filter(({ error }) => error?.startsWith('invalid-input'))).toHaveLength(3);
-  expect(writes.filter(({ error }) => error?.startsWith('denied'))).toHaveLength(2);
+  expect(writes.filter(({ type, error }) => type === 'response' && error?.includes('permission denied'))).toHaveLength(
+    2,
+  );
 });

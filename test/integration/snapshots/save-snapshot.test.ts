@@ -110,7 +110,9 @@ describe('a saved snapshot', () => {
       .split('\n')
       .filter((line) => line.includes(`"${path}"`))
       .map((line) => JSON.parse(line));
-    expect(lines.filter((line) => line.error?.startsWith('denied'))).toHaveLength(3);
+    expect(lines.filter((line) => line.type === 'response' && line.error?.includes('permission denied'))).toHaveLength(
+      3,
+    );
     const successful = lines.filter((line) => line.error === undefined);
     expect(successful.filter((line) => line.type === 'request')).toHaveLength(successful.length / 2);
     expect(successful.length).toBeGreaterThan(10);

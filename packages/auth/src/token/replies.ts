@@ -3,7 +3,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { IssuedToken } from './facts.generated.ts';
 import type { EffectiveTtl } from '@lockstep/contract/ttl';
 import { isBatchToken } from './batch-token.ts';
-import { getTokenMetadata } from './token-metadata.ts';
+import { getTokenMetadata, getTokenRoleAndUser } from './token-metadata.ts';
 import { hasParent, type Token, getRemainingUses } from './lookup.ts';
 
 export function buildAuthReply(
@@ -21,6 +21,8 @@ export function buildAuthReply(
     tokenType: isBatchToken(token) ? 'batch' : 'service',
     numUses: token.numUses,
     entityId: token.entityId,
+    displayName: token.displayName,
+    login: getTokenRoleAndUser(token),
   };
 }
 

@@ -44,7 +44,7 @@ interface TrackedConnection {
   /**
    * The connection's source address (from TCP or a PROXY header), and whether it is trusted to send `X-Forwarded-For`.
    */
-  source: { readonly address: string; readonly isTrustedProxy: boolean };
+  source: { readonly address: string; readonly port: number | undefined; readonly isTrustedProxy: boolean };
   /** Address of the client that sent the latest request on this connection. */
   clientAddress: string;
   kind: 'unauthenticated' | 'authenticated' | 'closed';
@@ -101,10 +101,10 @@ export class ConnectionTracker {
           ? handshakes.add(socket, getNetworkPrefix({ remoteAddress: connection.clientAddress }), accept)
           : accept();
       if (protocol === undefined) return acceptInTurn();
-      readProxyHeader(socket, (address = peer) => {
+      readProxyHeader(socket, (address = peer, port = socket.remotePort) => {
         if (!isAuthorized) return acceptInTurn();
         if (!this.#allowsHandshake(address)) return void socket.destroy();
-        connection.source = this.#describeSource(address);
+        connection.source = this.#describeSource(address, port);
         this.#setClientAddress(connection, address);
         acceptInTurn();
       });
@@ -123,7 +123,7 @@ export class ConnectionTracker {
     if (forwardedFor === undefined) return source;
     const origin = resolveRequestOrigin(forwardedFor, source, headerValues);
     if (connection !== undefined) this.#setClientAddress(connection, origin.address);
-    return origin;
+    return { ...origin, port: source.port };
   }
 
   /** Records activity on a connection. If there are too many connections, idle ones are closed first. */
@@ -206,9 +206,9 @@ export class ConnectionTracker {
     };
   }
 
-  #describeSource(address: string): TrackedConnection['source'] {
+  #describeSource(address: string, port?: number): TrackedConnection['source'] {
     const cidrs = this.#proxy.forwardedFor?.authorizedCidrs;
-    return { address, isTrustedProxy: cidrs !== undefined && isAddressInCidrs(cidrs, address) };
+    return { address, port, isTrustedProxy: cidrs !== undefined && isAddressInCidrs(cidrs, address) };
   }
 
   /** Applies the handshake rate limit. A proxy that terminates TLS is exempt, because it connects for all its clients. */
@@ -232,7 +232,7 @@ export class ConnectionTracker {
     if (this.#proxy.protocol !== undefined) this.close(remote);
     const connection: TrackedConnection = {
       socket,
-      source: this.#describeSource(address),
+      source: this.#describeSource(address, socket.remotePort),
       clientAddress: address,
       kind: 'unauthenticated',
       heldBytes: 0,

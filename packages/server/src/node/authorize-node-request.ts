@@ -72,7 +72,7 @@ async function authorizeToken(
   } catch (error) {
     throw await consumeTokenUseOnFailure(host, request, { now, deadline }, error);
   }
-  await host.audit.beginLocal(request, caller.token);
+  await host.audit.beginLocal(request);
   await consumeTokenUse(host, caller.token, deadline);
   return now;
 }
@@ -104,7 +104,7 @@ async function authorizeGenerateRoot(
   if (request.operation === 'read') return undefined;
   const milliRate = generateRootRequestsPerMinute * 1_000;
   host.rateLimits.count({ name: '', milliRate, intervalSeconds: 60, blockSeconds: 0 }, request);
-  await host.audit.beginLocal(request, undefined);
+  await host.audit.beginLocal(request);
   return undefined;
 }
 
@@ -115,6 +115,6 @@ async function authorizeBreakGlass(
   if (sealController.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
   await consumeBreakGlassProof(config.dataDirectory, parseFields(breakGlassFields, request.data).values.key);
   const now = await host.confirmRead(getRequestDeadline(request, performance.now()));
-  await host.audit.beginLocal(request, undefined);
+  await host.audit.beginLocal(request);
   return now;
 }

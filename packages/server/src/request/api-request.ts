@@ -25,6 +25,8 @@ export interface ApiRequest {
   readonly rawBody?: Uint8Array;
   readonly token: Secret | undefined;
   readonly remoteAddress: string;
+  /** Source port of the connection, or the port in its PROXY header. */
+  readonly remotePort?: number | undefined;
   /**
    * Returns the client's TLS certificate as DER. The handshake proved possession of the key, but the issuer is not
    * verified.
@@ -102,7 +104,8 @@ export type UnaryResponse = Exclude<ApiResponse, { readonly kind: 'stream' | 'ev
 export type RequestHandler = (request: ApiRequest) => Promise<ApiResponse>;
 
 /** The parsable parts of a request that a listener rejected before it reached the handler. */
-export interface RejectedRequest extends Pick<ApiRequest, 'requestId' | 'transport' | 'remoteAddress' | 'token'> {
+export interface RejectedRequest
+  extends Pick<ApiRequest, 'requestId' | 'transport' | 'remoteAddress' | 'remotePort' | 'token'> {
   /** Undefined if the method is not supported. */
   readonly operation: Operation | undefined;
   /** Request path without the query. An invalid path is kept as sent, but truncated. */

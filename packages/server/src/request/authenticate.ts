@@ -53,6 +53,8 @@ export interface Permissions {
   readonly grants: readonly NamespaceGrant[];
   /** The token's entity and groups in its own namespace. */
   readonly identity: Identity | undefined;
+  /** The sorted policy names of `identity`. */
+  readonly identityPolicies: readonly string[];
 }
 
 /** The policies that one namespace gives a token. */
@@ -88,6 +90,7 @@ export function authenticateRequest(
   if (!isPublicWrappingToken(token)) host.audit.setCaller(request, token);
   else if (!unwrapPaths.test(request.path)) return undefined;
   const permissions = resolvePermissions(host, token, scope);
+  host.audit.updateCaller(request, { identityPolicies: permissions?.identityPolicies });
   return permissions === undefined ? undefined : { token, ...permissions, expects: expectTokenValid(token) };
 }
 
@@ -164,8 +167,10 @@ export function resolvePermissions(
   const owner = home === undefined ? undefined : readTokenIdentity(host, home, token);
   if (home === undefined || owner === 'invalid-entity') return undefined;
   const identity = owner?.identity;
-  if (!isWithin(scope, home.id)) return { acl: combineNamespaceAcls([], scope.path), grants: [], identity };
-  const own = buildGrant(host, home, [...token.policies, ...listIdentityPolicies(identity)], owner);
+  const identityPolicies = listIdentityPolicies(identity);
+  if (!isWithin(scope, home.id))
+    return { acl: combineNamespaceAcls([], scope.path), grants: [], identity, identityPolicies };
+  const own = buildGrant(host, home, [...token.policies, ...identityPolicies], owner);
   const isRoot = own.policies.includes(rootPolicyName);
   const grants = [
     { ...own, acl: withOldEntity(host, own.acl, token.oldEntity) },
@@ -177,6 +182,7 @@ export function resolvePermissions(
     acl: isRoot || scope.id === rootNamespace ? grants[0].acl : combineNamespaceAcls(layers(), scope.path),
     grants,
     identity,
+    identityPolicies,
   };
 }
 

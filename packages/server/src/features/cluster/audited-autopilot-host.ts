@@ -98,7 +98,7 @@ export class AuditedAutopilotHost implements AutopilotHost {
       requestId: this.#options.newId(),
     });
     const caller = { accessor: '', displayName: 'autopilot', policies: [] };
-    await lines.request({ caller, mount: { engine: { kind: 'system' }, view: { path: 'sys/' } } });
+    await lines.request({ caller });
     return lines;
   }
 }

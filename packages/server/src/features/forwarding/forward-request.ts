@@ -65,9 +65,8 @@ export async function forwardRequest(
     destination.as === 'cluster'
       ? authorizeForwardedRequest(host, request, { to: destination, now })
       : { ...destination, principal: undefined };
-  const caller = principal?.token ?? oldCaller;
   await audited.request({
-    caller,
+    caller: oldCaller,
     mount: { engine: { kind: 'old-vault' }, view: { path: destination.mount?.path ?? '' } },
   });
   await recordUse(forwarding, request, destination, now);

@@ -77,7 +77,7 @@ export class KeyRotator {
       requestId: randomUUID(),
     });
     const caller = { accessor: '', displayName: 'autopilot', policies: [] };
-    await lines.request({ caller, mount: { engine: { kind: 'system' }, view: { path: 'sys/' } } });
+    await lines.request({ caller });
     await rotateKeyring(this.#deps, wallMs);
     log.named('seal').info('keyring-rotated', { reason: 'due' });
     await lines.response({});

@@ -68,11 +68,12 @@ export function parseGrpcCallMetadata(
   listener: { readonly nowMs: () => number; readonly resolveOrigin: GrpcClientOriginResolver },
 ): Omit<ApiRequest, 'operation' | 'path' | 'data' | 'requestId' | 'signal'> {
   const { metadata } = call;
-  const { address, forwardedChain, error } = listener.resolveOrigin(call);
+  const { address, port, forwardedChain, error } = listener.resolveOrigin(call);
   if (error !== undefined) throw error;
   return {
     token: parseClientToken(getFirstValue(metadata, 'x-vault-token'), getFirstValue(metadata, 'authorization')),
     remoteAddress: address,
+    remotePort: port,
     clientCertificate: () =>
       forwardedChain === undefined ? call.getAuthContext().sslPeerCertificate?.raw : forwardedChain[0],
     clientIntermediates: () => forwardedChain?.slice(1) ?? [],
@@ -100,11 +101,13 @@ export function describeRejectedCall(
   target: RouteRequest | undefined,
   resolveOrigin: GrpcClientOriginResolver,
 ): Omit<RejectedRequest, 'requestId' | 'refusal'> {
+  const { address, port } = resolveOrigin(call);
   return {
     operation: target?.operation,
     path: target?.path ?? call.getPath().replace(/^\//, ''),
     token: tryParseToken(call.metadata),
-    remoteAddress: resolveOrigin(call).address,
+    remoteAddress: address,
+    remotePort: port,
     transport: 'grpc',
   };
 }

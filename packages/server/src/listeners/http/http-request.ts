@@ -60,6 +60,7 @@ export function parseRequestHead(request: IncomingMessage, origin: RequestOrigin
       sentPath: /\/\/|\/$|%2f/i.test(target) ? decodeRequestPath(target) : undefined,
       token: parseClientToken(header(request, 'x-vault-token'), request.headers.authorization),
       remoteAddress: origin.address,
+      remotePort: origin.port,
       clientCertificate: () => getChain()[0],
       clientIntermediates: () => getChain().slice(1),
       transport: 'http',
@@ -107,6 +108,7 @@ export function describeRejectedRequest(
     path: (sent.startsWith('/v1/') ? sent.slice('/v1/'.length) : sent).slice(0, requestPathBytesMax),
     token: tryParseToken(request),
     remoteAddress: origin.address,
+    remotePort: origin.port,
     transport: 'http',
   };
 }

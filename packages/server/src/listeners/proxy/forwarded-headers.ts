@@ -22,6 +22,8 @@ export interface ForwardedForConfig {
 /** The client that sent a request, directly or through a trusted proxy. */
 export interface RequestOrigin {
   readonly address: string;
+  /** Source port of the connection. As in Vault, `X-Forwarded-For` does not change it. */
+  readonly port?: number | undefined;
   /**
    * The client's unverified DER certificates as forwarded by a proxy, leaf first. If set, they are used instead of the
    * connection's TLS certificates, which belong to the proxy.

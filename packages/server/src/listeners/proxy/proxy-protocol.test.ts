@@ -9,20 +9,21 @@ const v1 = (fields: string): Buffer => Buffer.from(`PROXY ${fields}\r\n`);
 const v2 = (hex: string): Buffer => Buffer.from(`0d0a0d0a000d0a515549540a${hex.replaceAll(' ', '')}`, 'hex');
 
 test.each([
-  [v1('TCP4 127.0.0.7 127.0.0.1 65535 0'), '127.0.0.7'],
-  [v1('TCP6 2001:DB8:0::1 ::1 1 2'), '2001:db8::1'],
-  [v1('TCP6 ::ffff:127.0.0.7 ::1 1 2'), '127.0.0.7'],
-  [v1('UNKNOWN ignored'), undefined],
-  [v2('21 11 0010 7f000007 7f000001 0001 0002 04 0001 00'), '127.0.0.7'],
-  [v2(`21 21 0024 20010db8${'00'.repeat(11)}01 ${'00'.repeat(20)}`), '2001:db8::1'],
-  [v2('20 11 000c 7f000007 7f000001 0001 0002'), undefined],
-  [v2('21 00 0000'), undefined],
-])('parses header %# once it is complete', (header, address) => {
+  [v1('TCP4 127.0.0.7 127.0.0.1 65535 0'), '127.0.0.7', 65_535],
+  [v1('TCP6 2001:DB8:0::1 ::1 1 2'), '2001:db8::1', 1],
+  [v1('TCP6 ::ffff:127.0.0.7 ::1 1 2'), '127.0.0.7', 1],
+  [v1('UNKNOWN ignored'), undefined, undefined],
+  [v2('21 11 0010 7f000007 7f000001 0001 0002 04 0001 00'), '127.0.0.7', 1],
+  [v2(`21 21 0024 20010db8${'00'.repeat(11)}01 ${'00'.repeat(20)}`), '2001:db8::1', 0],
+  [v2('20 11 000c 7f000007 7f000001 0001 0002'), undefined, undefined],
+  [v2('21 00 0000'), undefined, undefined],
+])('parses header %# once it is complete', (header, address, port) => {
   for (let length = 0; length < header.length; length++)
     expect(parseProxyHeader(header.subarray(0, length))).toBe('incomplete');
   expect(parseProxyHeader(Buffer.concat([header, Buffer.from('GET')]))).toEqual({
     lengthBytes: header.length,
     address,
+    port,
   });
 });
 

@@ -13,9 +13,9 @@ export interface ProxyProtocolConfig {
 /**
  * Consumes the optional PROXY header of a new connection. Closes the connection if the header is invalid or late.
  *
- * @param onHeader - Receives the client's address, or undefined if there is none. It must start reading the socket.
+ * @param onHeader - Receives the client's address and port, if there are any. It must start reading the socket.
  */
-export function readProxyHeader(socket: Socket, onHeader: (address: string | undefined) => void): void {
+export function readProxyHeader(socket: Socket, onHeader: (address?: string, port?: number) => void): void {
   const close = (): void => void socket.destroy();
   const timer = setTimeout(close, proxyHeaderTimeoutMs);
   let received = Buffer.alloc(0);
@@ -28,13 +28,16 @@ export function readProxyHeader(socket: Socket, onHeader: (address: string | und
     clearTimeout(timer);
     socket.off('readable', onReadable).off('end', close);
     socket.unshift(received.subarray(header.lengthBytes));
-    onHeader(header.address);
+    onHeader(header.address, header.port);
   };
   socket.on('readable', onReadable).once('end', close);
   socket.once('close', () => clearTimeout(timer));
 }
 
-type ParseResult = { readonly lengthBytes: number; readonly address?: string | undefined } | 'incomplete' | 'invalid';
+type ParseResult =
+  | { readonly lengthBytes: number; readonly address?: string | undefined; readonly port?: number }
+  | 'incomplete'
+  | 'invalid';
 
 const textSignature = 'PROXY ';
 const textHeaderBytesMax = 107;
@@ -61,7 +64,7 @@ function parseTextHeader(text: string): ParseResult {
     [source, destination].every((ip) => protocol === `TCP${isIP(ip)}`) &&
     ports.length === 2 &&
     ports.every((port) => /^(0|[1-9]\d*)$/.test(port) && Number(port) <= 65_535);
-  return isValid && address !== undefined ? { lengthBytes, address } : 'invalid';
+  return isValid && address !== undefined ? { lengthBytes, address, port: Number(ports[0]) } : 'invalid';
 }
 
 const commands = { local: 0x20, proxy: 0x21 } as const;
@@ -80,5 +83,6 @@ function parseBinaryHeader(bytes: Buffer): ParseResult {
   // The payload starts with the source and destination addresses, followed by two 16-bit ports.
   const payload = bytes.subarray(binaryPrefixBytes, lengthBytes);
   if (payload.length < 2 * addressBytes + 4) return 'invalid';
-  return { lengthBytes, address: parseIp(formatIpAddress(payload.subarray(0, addressBytes)))?.toString() };
+  const address = parseIp(formatIpAddress(payload.subarray(0, addressBytes)))?.toString();
+  return { lengthBytes, address, port: payload.readUInt16BE(2 * addressBytes) };
 }

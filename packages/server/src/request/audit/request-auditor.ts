@@ -1,62 +1,45 @@
-import type { UnhashedAuditFields } from '@lockstep/audit/audited-data';
+import type { AuditedCaller } from '@lockstep/audit/audited-auth';
 import type { AuditBroker } from '@lockstep/audit/audit-broker';
 import {
-  type AuditedCaller,
-  type AuditedHeader,
+  type AuditedLogin,
+  type AuditedRefusal,
   type AuditedRequest,
-  type AuditedResponse,
-  formatAuditRequest,
-  formatAuditResponse,
+  AuditEntryFormatter,
 } from '@lockstep/audit/entry';
 import { AuditHasher } from '@lockstep/audit/audit-hasher';
 import type { AuditLineFormat } from '@lockstep/audit/line-format';
 import { UnauthenticatedAuditLimiter } from '@lockstep/audit/unauthenticated-limiter';
-import { isListOperation } from '@lockstep/contract/operation';
-import type { MountView, Reply } from '@lockstep/contract/engine';
+import type { Reply } from '@lockstep/contract/engine';
 import { errorTable, LockstepError } from '@lockstep/contract/errors';
-import type { JsonObject } from '@lockstep/contract/json';
+import type { Fields } from '@lockstep/contract/fields';
 import type { AuditHeaderConfig } from '@lockstep/engine-system/audit/facts.generated';
 import type { Token } from '@lockstep/auth/token/lookup';
 import { encodeNamespaceId, rootNamespace } from '@lockstep/contract/ids';
-import type { ApiResponse, ApiRequest, RejectedRequest } from '../api-request.ts';
-import type { SecretDeclarations } from '@lockstep/contract/secret-fields';
+import type { ApiRequest, RejectedRequest } from '../api-request.ts';
+import {
+  type AuditableRequest,
+  type AuditedMount,
+  type CallerAccess,
+  toAuditedCaller,
+  toAuditedRefusal,
+  toAuditedReply,
+  toAuditedRequest,
+} from './audited-request.ts';
 import { type Denial, DenialIdCodec } from './denials.ts';
 import type { KeyringSource } from '../client-held-value-encryptor.ts';
 import type { LoginFailure } from '../login/login-failures.ts';
-import type { MaybeScopedRequest, Scope } from '../scope.ts';
-
-/** The caller and mount to include in a request's audit line. */
-export interface AuditedCallerAndMount {
-  readonly caller: AuditedCaller | undefined;
-  readonly mount:
-    | {
-        readonly engine: SecretDeclarations & { readonly kind: string };
-        readonly view: Pick<MountView, 'path' | 'auditNonHmacKeys'>;
-      }
-    | undefined;
-}
-
-type TokenCaller = AuditedCaller & Pick<Token, 'namespace'>;
-
-/** The audited fields of a request from a listener or from autopilot. */
-export type AuditableRequest = Pick<
-  ApiRequest,
-  'requestId' | 'operation' | 'path' | 'data' | 'remoteAddress' | 'token'
-> & {
-  readonly transport: ApiRequest['transport'] | 'autopilot';
-  readonly headerValues?: ApiRequest['headerValues'];
-  readonly scope?: Scope;
-};
+import type { MaybeScopedRequest } from '../scope.ts';
 
 /**
  * Writes a request's two audit lines: one before handling and one before responding. Each call resolves once a device has
  * the line.
  */
 export interface RequestAuditWriter {
-  readonly request: (context: AuditedCallerAndMount) => Promise<void>;
-  readonly response: (reply: Reply) => Promise<void>;
-  /** Audits an error at any stage of the request, even before it is authorized. */
-  readonly refusal: (refusal: ApiResponse & { readonly kind: 'error' }, login?: LoginFailure) => Promise<void>;
+  /** Audits an admitted request. `caller` describes a client without a token of this cluster, such as autopilot. */
+  readonly request: (context?: { readonly caller: AuditedCaller; readonly mount?: AuditedMount }) => Promise<void>;
+  readonly response: (reply: Reply, login?: AuditedLogin) => Promise<void>;
+  /** Audits an error at any stage of the request. Writes a missing request line if the caller is authenticated. */
+  readonly refusal: (refusal: RejectedRequest['refusal'], login?: LoginFailure) => Promise<void>;
 }
 
 /** The audit devices that a node writes to. */
@@ -70,7 +53,7 @@ export class RequestAuditor {
   /** Audit writers of requests that the node handles without an engine, kept until the response is audited. */
   readonly #localWriters = new WeakMap<ApiRequest, RequestAuditWriter>();
   /** Authenticated callers by request, including requests that are later denied. */
-  readonly #callers = new WeakMap<object, TokenCaller>();
+  readonly #callers = new WeakMap<object, CallerAccess>();
   readonly #unauthenticated: UnauthenticatedAuditLimiter;
   /** Returns whether a rejected unauthenticated request gets an audit line of its own, or is only counted. */
   readonly admitUnauthenticatedLine: (address: string) => boolean | Promise<boolean>;
@@ -119,8 +102,14 @@ export class RequestAuditor {
   }
 
   /** Records the caller as soon as it is authenticated, so that a later error is attributed to it. */
-  setCaller(request: ApiRequest, caller: TokenCaller): void {
-    this.#callers.set(request, caller);
+  setCaller(request: ApiRequest, token: Token): void {
+    this.#callers.set(request, { token, identityPolicies: undefined, isAllowed: undefined, isCreate: false });
+  }
+
+  /** Records what authorization has found out about the caller. Does nothing for an unauthenticated request. */
+  updateCaller(request: ApiRequest, found: Partial<Omit<CallerAccess, 'token'>>): void {
+    const access = this.#callers.get(request);
+    if (access !== undefined) Object.assign(access, found);
   }
 
   /** Returns an id with which an operator can look up why the request was denied. */
@@ -128,7 +117,7 @@ export class RequestAuditor {
     request: MaybeScopedRequest,
     refused: Pick<Denial, 'atMs' | 'path' | 'anyOf' | 'needsSudo' | 'broken' | 'equivalentPath'>,
   ): string {
-    const caller = this.#callers.get(request);
+    const caller = this.#callers.get(request)?.token;
     const { accessor = '', displayName = '', policies = [], namespace: tokenNamespace = '' } = caller ?? {};
     return this.denials.createId({
       ...refused,
@@ -140,40 +129,53 @@ export class RequestAuditor {
     });
   }
 
-  begin(request: AuditableRequest): RequestAuditWriter {
-    let isUnauthenticated = true;
-    const requestFields = new Map<AuditLineFormat, string>();
-    let headers: readonly AuditedHeader[] | undefined;
+  /** @param routed - The mount and route that the path matches. A built-in mount may be omitted. */
+  begin(
+    request: AuditableRequest,
+    routed: { readonly mount?: AuditedMount; readonly route?: { readonly fields: Fields } } = {},
+  ): RequestAuditWriter {
+    const formatters = new Map<AuditLineFormat, AuditEntryFormatter>();
+    let { mount } = routed;
+    let isAdmitted = false;
+    let otherCaller: AuditedCaller | undefined;
     let fingerprints: AuditHasher | undefined;
-    let mount: AuditedCallerAndMount['mount'];
-    // Retain the HMAC key, so that a request that seals this node can still write its response line.
-    const current = (): AuditHasher => (fingerprints ??= this.#currentFingerprints());
-    const formatRequest = (context: AuditedCallerAndMount | undefined, form: AuditLineFormat): string => {
-      const cached = requestFields.get(form);
+    const getFormatter = (form: AuditLineFormat): AuditEntryFormatter => {
+      const cached = formatters.get(form);
       if (cached !== undefined) return cached;
-      mount = context?.mount;
-      const caller = context?.caller ?? this.#callers.get(request);
-      isUnauthenticated = caller === undefined;
-      headers ??= selectHeaders(request, this.#auditedHeaders());
-      const formatted = formatAuditRequest(current(), toAuditedRequest(request, { context, headers }), caller, form);
-      requestFields.set(form, formatted);
-      return formatted;
+      // Retain the HMAC key, so that a request that seals this node can still write its response line.
+      fingerprints ??= this.#currentFingerprints();
+      const access = this.#callers.get(request);
+      const [declaredFields, headers] = [routed.route?.fields, this.#auditedHeaders()];
+      const audited = toAuditedRequest(request, { mount, declaredFields, access, isAdmitted, headers });
+      const caller = access === undefined ? otherCaller : toAuditedCaller(access);
+      const formatter = new AuditEntryFormatter(fingerprints, audited, caller, form);
+      formatters.set(form, formatter);
+      return formatter;
     };
-    const isList = request.operation !== undefined && isListOperation(request.operation);
-    const auditLine = (response: AuditedResponse, form: AuditLineFormat): string =>
-      `${formatRequest(undefined, form)},${formatAuditResponse(current(), response, { isUnauthenticated, isList, form })}`;
+    const response: RequestAuditWriter['response'] = async (reply, login) => {
+      const audited = toAuditedReply(request, reply, { mount, login });
+      await this.#lines.record('response', (form) => getFormatter(form).formatResponse(audited));
+    };
     return {
-      request: async (context) => await this.#lines.record('request', (form) => formatRequest(context, form)),
-      response: async (reply) =>
-        await this.#lines.record('response', (form) =>
-          auditLine(toAuditedResponse(reply, selectNonHmacKeys(mount, isList ? 'list' : 'response')), form),
-        ),
+      request: async (context) => {
+        isAdmitted = true;
+        otherCaller = context?.caller;
+        mount = context?.mount ?? mount;
+        await this.#lines.record('request', (form) => getFormatter(form).formatRequest());
+      },
+      response,
       refusal: async (refusal, login) => {
-        // Rate-limit the audit lines of unauthenticated rejections. If the request line was already written, always
-        // write the response line too.
-        const isAnonymousRejection = requestFields.size === 0 && !this.#callers.has(request);
-        if (isAnonymousRejection && !(await this.admitUnauthenticatedLine(request.remoteAddress))) return;
-        await this.#recordRefusal(refusal, (form) => auditLine(toAuditedError(refusal, login), form));
+        // As in Vault, a plain 404 is an empty result and not an error.
+        if (isAdmitted && refusal.code === 'not-found' && refusal.messages.length === 0)
+          return await withRefusalError(refusal, response({}));
+        // An unauthenticated rejection gets only a response line, and those are rate-limited.
+        const isAnonymous = !isAdmitted && !this.#callers.has(request);
+        if (isAnonymous && !(await this.admitUnauthenticatedLine(request.remoteAddress))) return;
+        const audited = toAuditedRefusal(refusal, {
+          login,
+          hasInvalidToken: isAnonymous && request.token !== undefined,
+        });
+        await withRefusalError(refusal, this.#recordRefusal(audited, getFormatter, !isAdmitted && !isAnonymous));
       },
     };
   }
@@ -184,9 +186,9 @@ export class RequestAuditor {
   }
 
   /** Writes the request line of a node-local request, after authentication. */
-  async beginLocal(request: ApiRequest, caller: AuditedCaller | undefined): Promise<void> {
+  async beginLocal(request: ApiRequest): Promise<void> {
     const lines = this.begin(request);
-    await lines.request({ caller, mount: undefined });
+    await lines.request();
     this.#localWriters.set(request, lines);
   }
 
@@ -198,19 +200,22 @@ export class RequestAuditor {
   /** Writes the single audit line of a request that a listener rejected. */
   async recordListenerRejection({ refusal, ...request }: RejectedRequest): Promise<void> {
     if (!this.#unauthenticated.tryAcquire(request.remoteAddress)) return;
-    const fingerprints = this.#currentFingerprints();
-    const requestFields: AuditedRequest = {
-      id: request.requestId,
-      operation: request.operation ?? 'unknown',
-      path: request.path,
+    const { requestId: id, operation = 'unknown', token } = request;
+    const audited: AuditedRequest = {
+      ...request,
+      id,
+      operation,
+      token: token?.reveal(),
       data: undefined,
-      remoteAddress: request.remoteAddress,
-      transport: request.transport,
-      token: request.token?.reveal(),
       mount: undefined,
     };
-    const auditLine = `${formatAuditRequest(fingerprints, requestFields, undefined)},${formatAuditResponse(fingerprints, toAuditedError(refusal), { isUnauthenticated: true })}`;
-    await this.#recordRefusal(refusal, () => auditLine);
+    const line = new AuditEntryFormatter(this.#currentFingerprints(), audited, undefined).formatResponse(
+      toAuditedRefusal(refusal, {}),
+    );
+    await withRefusalError(
+      refusal,
+      this.#lines.record('response', () => line),
+    );
   }
 
   /**
@@ -227,21 +232,14 @@ export class RequestAuditor {
   }
 
   async #recordRefusal(
-    refusal: RejectedRequest['refusal'],
-    formatFields: (form: AuditLineFormat) => string,
+    refusal: AuditedRefusal,
+    getFormatter: (form: AuditLineFormat) => AuditEntryFormatter,
+    needsRequestLine: boolean,
   ): Promise<void> {
-    try {
-      await this.#lines.record('response', formatFields);
-    } catch (cause) {
-      // If the request was rejected, report that nothing changed. The default audit error would wrongly say that the
-      // request may have taken effect.
-      if (!errorTable[refusal.code].refused) throw cause;
-      throw new LockstepError(
-        'unavailable',
-        'the request was refused, and this could not be audited; nothing was changed',
-        { cause },
-      );
-    }
+    await Promise.all([
+      needsRequestLine && this.#lines.record('request', (form) => getFormatter(form).formatRequest(refusal)),
+      this.#lines.record('response', (form) => getFormatter(form).formatResponse(refusal)),
+    ]);
   }
 
   #currentFingerprints(): AuditHasher {
@@ -254,59 +252,21 @@ export class RequestAuditor {
   }
 }
 
-function toAuditedError(refusal: RejectedRequest['refusal'], login?: LoginFailure): AuditedResponse {
-  return { kind: 'refused', error: [refusal.code, ...refusal.messages].join(': '), login };
-}
-
-function toAuditedRequest(
-  request: AuditableRequest,
-  {
-    context,
-    headers,
-  }: { readonly context: AuditedCallerAndMount | undefined; readonly headers: readonly AuditedHeader[] },
-): AuditedRequest {
-  return {
-    id: request.requestId,
-    operation: request.operation,
-    namespace: request.scope,
-    path: request.path,
-    data: request.data as JsonObject,
-    remoteAddress: request.remoteAddress,
-    transport: request.transport,
-    token: request.token?.reveal(),
-    mount:
-      context?.mount === undefined ? undefined : { type: context.mount.engine.kind, point: context.mount.view.path },
-    headers,
-    nonHmac: selectNonHmacKeys(context?.mount, 'request'),
-  };
-}
-
-/** Returns the fields that the mount excludes from hashing, and its engine's secret fields. */
-function selectNonHmacKeys(
-  mount: AuditedCallerAndMount['mount'],
-  part: 'request' | 'response' | 'list',
-): UnhashedAuditFields | undefined {
-  if (mount === undefined) return undefined;
-  const { engine, view } = mount;
-  if (engine.hasSecretBodies === true && part !== 'list') return { engine, keys: [] };
-  return { engine, keys: view.auditNonHmacKeys?.[part === 'request' ? 'request' : 'response'] ?? [] };
-}
-
-function selectHeaders(
-  { headerValues }: AuditableRequest,
-  audited: readonly AuditHeaderConfig[],
-): readonly AuditedHeader[] {
-  if (headerValues === undefined) return [];
-  return audited.flatMap(({ name, isHashed }) => {
-    const values = headerValues(name);
-    return values.length === 0 ? [] : [{ name, values, isHashed }];
-  });
-}
-
-function toAuditedResponse(
-  { raw, data, auth, lease, wrapped }: Reply,
-  nonHmac: UnhashedAuditFields | undefined,
-): AuditedResponse {
-  const audited = raw === undefined ? data : { content_type: raw.contentType, bytes: raw.body.length };
-  return { kind: 'succeeded', data: audited, auth, leaseId: lease?.id, wrapped, nonHmac };
+/**
+ * Waits until a refusal is audited. If that fails and the request was rejected, reports that nothing changed. The default
+ * audit error would wrongly say that the request may have taken effect.
+ */
+async function withRefusalError({ code }: RejectedRequest['refusal'], recorded: Promise<void>): Promise<void> {
+  try {
+    await recorded;
+  } catch (cause) {
+    if (!errorTable[code].refused) throw cause;
+    throw new LockstepError(
+      'unavailable',
+      'the request was refused, and this could not be audited; nothing was changed',
+      {
+        cause,
+      },
+    );
+  }
 }

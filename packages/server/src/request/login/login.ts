@@ -87,7 +87,7 @@ function decideLogin(host: Host, accepted: LoginRequest): LoginFacts {
     return { facts, bookkeeping: [], expects: [], login: mfa.response, refusal: undefined, hasCheckedPasscode: false };
   const completed: readonly IdentityFact[] =
     validation === undefined ? [] : [{ type: 'pendingLoginCompleted', id: validation.pendingLoginId }];
-  const auth = withIdentityPolicies(token.auth, listIdentityPolicies(identity));
+  const auth = { ...withIdentityPolicies(token.auth, listIdentityPolicies(identity)), isEntityNew: entity.isNew };
   const stored = token.record === undefined ? [] : [token.record];
   const mount = clusterMounts.token;
   return {

@@ -71,7 +71,7 @@ export async function handleRequest(host: Host, received: ApiRequest, trace?: Re
       let resolution: Resolution;
       if (attempt === 1) {
         ({ request, resolution } = resolveRequest(host, received, now));
-        audited = host.audit.begin(request);
+        audited = host.audit.begin(request, resolution);
       } else resolution = resolveRoute(host, request);
       progress = { now, deadline, isPublic: resolution.kind === 'route' && resolution.route.isPublic };
       const early =
@@ -81,14 +81,13 @@ export async function handleRequest(host: Host, received: ApiRequest, trace?: Re
       host.features.worker?.requireSupported(admitted);
       trace?.admitted(admitted.mount);
       progress = { ...progress, token: admitted.token };
-      if (attempt === 1)
-        await audited.request(isUnauthenticated(admitted) ? { ...admitted, caller: undefined } : admitted);
+      if (attempt === 1) await audited.request();
       trace?.endStep('audit');
       requireWrappable(host, request, admitted);
       const outcome = await decideAndRecord(host, { request, admitted, deadline, number: attempt, trace, noteLogin });
       if (outcome.kind === 'retry') continue;
       const result = { reply: withWarnings(outcome.reply, admitted, request), leased: outcome.leased };
-      const reply = await finalizeResponse(host, { request, admitted, deadline, audited, startMs }, result);
+      const reply = await finalizeResponse(host, { request, admitted, deadline, audited, startMs, subject }, result);
       trace?.endStep('respond');
       return { kind: 'reply', reply, requestId: request.requestId };
     }

@@ -20,7 +20,9 @@ import { resolveRequestScope } from './resolve-scope.ts';
 import { type Scope, type ScopedRequest, findScope, getRoutingState, isWithin } from '../../scope.ts';
 
 /** What a request addresses. Quotas, the ACL, idempotency and stored paths use it instead of the raw path and body. */
-export type Resolution = ResolvedRoute | { readonly kind: 'no-mount' | 'no-path' | 'no-operation' };
+export type Resolution =
+  | ResolvedRoute
+  | { readonly kind: 'no-mount' | 'no-path' | 'no-operation'; readonly mount?: ResolvedMount };
 
 export interface ResolvedRoute {
   readonly kind: 'route';
@@ -69,7 +71,7 @@ export function resolveRoute(host: MountRouter, request: ScopedRequest): Resolut
   const mount = resolveMount(host, scope, operation, request.path);
   if (mount === undefined) return { kind: 'no-mount' };
   const found = mount.routes.find(operation, mount.relativePath);
-  if (found.kind !== 'found') return { kind: found.kind === 'none' ? 'no-path' : 'no-operation' };
+  if (found.kind !== 'found') return { kind: found.kind === 'none' ? 'no-path' : 'no-operation', mount };
   const { route } = found.match;
   const target = canonicalizeRequestTarget(request, mount.view.path, found.match);
   const { system } = scope.mounts;

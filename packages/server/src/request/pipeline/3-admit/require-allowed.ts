@@ -28,7 +28,13 @@ export interface AccessCheck {
  * explain`.
  */
 export function requireAllowedByPolicy(host: Authorizer, request: ApiRequest, access: AccessCheck): void {
-  withWorkBudgetSync(() => checkPolicies(host, request, access));
+  let isAllowed = false;
+  try {
+    withWorkBudgetSync(() => checkPolicies(host, request, access));
+    isAllowed = true;
+  } finally {
+    host.audit.updateCaller(request, { isAllowed, isCreate: access.anyOf.every((name) => name === 'create') });
+  }
 }
 
 function checkPolicies(host: Authorizer, request: ApiRequest, access: AccessCheck): void {

@@ -1,5 +1,6 @@
 import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
 import { Secret } from '@lockstep/contract/secret';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
@@ -10,6 +11,7 @@ import type { RequestAuditWriter } from '../../audit/request-auditor.ts';
 import { findValidToken } from '../../authenticate.ts';
 import type { Host } from '../../host.ts';
 import type { LogWriter } from '../../host-interfaces.ts';
+import { isLoginRoute } from '../../login/login-failures.ts';
 
 export interface RequestContext {
   readonly request: ApiRequest;
@@ -23,12 +25,17 @@ export interface RequestContext {
  */
 export async function finalizeResponse(
   host: Host,
-  context: RequestContext & { readonly audited: RequestAuditWriter; readonly startMs: number },
+  context: RequestContext & {
+    readonly audited: RequestAuditWriter;
+    readonly startMs: number;
+    readonly subject: LoginRoleAndUser;
+  },
   { reply, leased }: { readonly reply: Reply; readonly leased: Lease | undefined },
 ): Promise<Reply> {
   try {
     const response = await host.features.wrap(context, reply);
-    await context.audited.response(response);
+    const login = isLoginRoute(context.admitted) ? { ...context.subject, auth: reply.auth } : undefined;
+    await context.audited.response(response, login);
     const leaseId = leased?.id ?? reply.lease?.id;
     if (performance.now() - context.startMs > recheckIssuedCredentialsAfterMs) {
       if (leaseId !== undefined) await revalidateRequest(host, context, leaseId);

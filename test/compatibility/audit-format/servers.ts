@@ -1,0 +1,83 @@
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { startProvider } from '@lockstep/auth/jwt/provider.fixture';
+import { startLdapServer } from '@lockstep/auth/ldap/slapd.fixture';
+import { certificate, privateKey } from '@lockstep/auth/signed-token/tls-server.fixture';
+import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
+import { registerExitCleanup } from '../../support/exit-cleanup.ts';
+import { startDevServer } from '../../support/source-vault.fixture.ts';
+import { createTemporaryFolder } from '../../support/temporary-folder.ts';
+import { startFakeJwtIssuer } from '../differential/issuer.ts';
+import type { AuditedServerOptions } from './audited-server.ts';
+import { awsUserArn, type IdentityProviders } from './requests.ts';
+
+export async function startLockstep(cleanup: AsyncDisposableStack): Promise<AuditedServerOptions> {
+  const { path: directory } = cleanup.adopt(createTemporaryFolder('lockstep-audit-format-'), ({ remove }) => remove());
+  const cluster = await DevCluster.start(
+    { directory, nodes: 1, basePort: nextBasePort(), plainHttp: false },
+    { report: () => {} },
+  );
+  cleanup.defer(() => cluster.stop());
+  const { http: address, auditFile } = await cluster.waitForLeader();
+  const ca = readFileSync(cluster.files.caFile, 'utf8');
+  return { name: 'Lockstep', address, ca, rootToken: cluster.rootToken, auditFile };
+}
+
+/** Starts a reference with a file audit device, and a TLS listener for certificate logins. */
+export async function startReference(
+  cleanup: AsyncDisposableStack,
+  name: 'Vault' | 'OpenBao',
+): Promise<AuditedServerOptions> {
+  const { path } = cleanup.adopt(createTemporaryFolder('lockstep-audit-reference-'), ({ remove }) => remove());
+  const [ports] = await pickPorts(1, nextBasePort());
+  const auditFile = join(path, 'audit.log');
+  const config = `listener "tcp" {
+    address = "127.0.0.1:${ports?.http}"
+    cluster_address = "127.0.0.1:${ports?.peer}"
+    tls_cert_file = "${path}/certificate"
+    tls_key_file = "${path}/key"
+  }
+  ${name === 'OpenBao' ? `audit "file" "file" { options { file_path = "${auditFile}" } }` : ''}`;
+  for (const [file, content] of Object.entries({ certificate, key: privateKey, 'config.hcl': config }))
+    writeFileSync(join(path, file), content);
+  const command = name === 'Vault' ? 'vault' : 'bao';
+  const server = await startDevServer(command, [`-config=${path}/config.hcl`]);
+  if (server === undefined) throw new Error(`\`${command}\` is not on the PATH; see .ci/install-tools`);
+  cleanup.defer(registerExitCleanup(() => server.process.kill('SIGKILL')));
+  cleanup.defer(server.close);
+  if (name === 'Vault')
+    await server.call('POST', 'sys/audit/file', { type: 'file', options: { file_path: auditFile } });
+  return { name, address: `https://127.0.0.1:${ports?.http}`, ca: certificate, rootToken: server.rootToken, auditFile };
+}
+
+export async function startIdentityProviders(cleanup: AsyncDisposableStack): Promise<IdentityProviders> {
+  const ldap = await startLdapServer();
+  if (ldap === undefined) throw new Error('`slapd` is not installed; see .ci/install-tools');
+  cleanup.defer(ldap.stop);
+  const ca = await createDevCa({ nowMs: Date.now() });
+  return {
+    ldap,
+    ca,
+    client: await ca.issue({ name: 'web.example', host: '127.0.0.1' }),
+    issuer: cleanup.adopt(await startFakeJwtIssuer(Date.now()), ({ close }) => close()),
+    oidc: cleanup.adopt(await startProvider(), ({ close }) => close()),
+    stsUrl: await startFakeSts(cleanup),
+  };
+}
+
+/** Starts an STS that takes every request for the same user. The `aws-login` test covers the signatures. */
+async function startFakeSts(cleanup: AsyncDisposableStack): Promise<string> {
+  const result = `<Arn>${awsUserArn}</Arn><UserId>AIDAANN</UserId><Account>123456789012</Account>`;
+  const body = `<GetCallerIdentityResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/"><GetCallerIdentityResult>${result}</GetCallerIdentityResult></GetCallerIdentityResponse>`;
+  const server = createServer((request, response) => {
+    request.resume().on('end', () => response.writeHead(200, { 'Content-Type': 'text/xml' }).end(body));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  cleanup.defer(() => server.close().closeAllConnections());
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
