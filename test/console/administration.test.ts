@@ -393,8 +393,9 @@ describe('namespaces', () => {
 
     // Every page of an empty namespace loads without an error.
     const links = await page.getByRole('navigation', { name: 'Sections' }).getByRole('link').allInnerTexts();
+    expect(links).toContain('Audit');
     expect(links).not.toContain('Cluster');
-    for (const name of [...links, 'Audit', 'Cluster']) {
+    for (const name of [...links, 'Cluster']) {
       await open(page, `#/${name.toLowerCase()}`);
       await page.getByRole('heading', { level: 1, name }).waitFor();
       await expect

@@ -218,6 +218,9 @@ describe('other pages', () => {
       .getByRole('row', { name: /root read secret\/data\/monitoring\/pagerduty succeeded/ })
       .first()
       .waitFor();
+    await page.getByLabel('Outcome').selectOption('refused');
+    await page.getByRole('button', { name: 'Search', exact: true }).click();
+    await page.getByText(/^No (recent )?matching requests/).waitFor();
     await page.getByLabel('Since').fill('yesterday');
     await page.getByRole('button', { name: 'Search', exact: true }).click();
     await page.getByText('must be like').waitFor();

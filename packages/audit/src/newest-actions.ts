@@ -7,7 +7,7 @@ import {
   requestLinesAwaitingResponseMax,
 } from './limits.ts';
 import { resolveAuditFile, readAuditLinesFromOffset } from './read-lines-from.ts';
-import { parseAuditedAction, type AuditedAction, createAuditedActionFilter, type AuditQuery } from './query-trail.ts';
+import { parseAuditedAction, type AuditedAction, createAuditedActionSelector, type AuditQuery } from './query-trail.ts';
 import { readFirstHashChainLink, stripLinePrefix } from './read-trail.ts';
 
 export interface AuditPageQuery extends AuditQuery {
@@ -121,7 +121,7 @@ interface BlockResult {
 
 async function searchBlock(files: readonly string[], block: Block, query: AuditPageQuery): Promise<BlockResult> {
   const { limit, untilMs = Infinity, except, signal } = query;
-  const matches = createAuditedActionFilter(query);
+  const select = createAuditedActionSelector(query);
   const unanswered = new Map<string, Match>();
   let answered: Match[] = [];
   let beganMs = Infinity;
@@ -139,9 +139,10 @@ async function searchBlock(files: readonly string[], block: Block, query: AuditP
     if (beganMs === Infinity) beganMs = Date.parse(action.time);
     if (beganMs >= untilMs) break;
     if (!isRequest) unanswered.delete(action.requestId);
-    if (!isWithin || action.requestId === except || !matches(action)) continue;
-    if (isRequest) unanswered.set(action.requestId, { offset, action });
-    else answered.push({ offset, action });
+    const match = isWithin && action.requestId !== except ? select(read) : undefined;
+    if (match === undefined) continue;
+    if (isRequest) unanswered.set(action.requestId, { offset, action: match });
+    else answered.push({ offset, action: match });
     // Discard older matches that cannot fit on the page.
     if (answered.length > 2 * limit) answered = answered.slice(-limit);
     if (unanswered.size > limit + requestLinesAwaitingResponseMax)

@@ -1,18 +1,35 @@
+import { requireCidr } from '@lockstep/contract/cidr';
+import { fieldError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
+import { isAddressInCidrs } from '@lockstep/net/cidr';
 import { requestLinesAwaitingResponseMax } from './limits.ts';
 import { parseAuditLine, readAuditLines } from './read-trail.ts';
 
+export const auditOutcomes = ['succeeded', 'refused', 'unknown'] as const;
+
 /** Audit log filters. An omitted filter matches everything. */
 export interface AuditQuery {
+  /**
+   * Restricts the search to what the administrator of this namespace may see: the requests in it and its descendants,
+   * without accessors and HMACs. It is an ID, because a deleted namespace may have had the same path.
+   */
+  readonly tenantId?: string | undefined;
   /** Path of a namespace, whose descendants match too. `root` matches only the root namespace. */
   readonly namespace?: string | undefined;
   /** Pattern for the path within the namespace: `+` matches one segment, and a trailing `*` matches any suffix. */
   readonly path?: string | undefined;
+  /** `write` matches both `create` and `update`. */
   readonly operation?: string | undefined;
   /** Token accessor as it appears in the audit log: `hmac-sha256:…`. */
   readonly accessor?: string | undefined;
   readonly entity?: string | undefined;
   readonly displayName?: string | undefined;
+  readonly role?: string | undefined;
+  readonly user?: string | undefined;
+  readonly outcome?: string | undefined;
+  /** An IP address or a CIDR block. */
+  readonly remoteAddress?: string | undefined;
+  readonly requestId?: string | undefined;
   readonly sinceMs?: number | undefined;
   readonly untilMs?: number | undefined;
 }
@@ -26,6 +43,9 @@ export interface AuditedAction {
   readonly namespace?: string;
   readonly path: string;
   readonly displayName: string;
+  /** The role and user of the caller's token, or of a login. Empty if there is none. */
+  readonly role: string;
+  readonly user: string;
   readonly entity: string;
   readonly accessor: string;
   readonly remoteAddress: string;
@@ -33,7 +53,7 @@ export interface AuditedAction {
   /**
    * Result of the request. `unknown` means that no response line was found; the request may still have been applied.
    */
-  readonly outcome: 'succeeded' | 'refused' | 'unknown';
+  readonly outcome: (typeof auditOutcomes)[number];
   readonly error: string;
 }
 
@@ -45,6 +65,8 @@ export function formatAuditedAction(action: AuditedAction): { readonly [name: st
     ...(action.namespace === undefined ? {} : { namespace: action.namespace }),
     path: action.path,
     display_name: action.displayName,
+    role: action.role,
+    user: action.user,
     entity_id: action.entity,
     accessor: action.accessor,
     remote_address: action.remoteAddress,
@@ -65,7 +87,7 @@ export async function* queryAuditTrail(
   query: AuditQuery,
   onUnreadable: (file: string, line: number) => void = () => undefined,
 ): AsyncGenerator<AuditedAction> {
-  const matches = createAuditedActionFilter(query);
+  const select = createAuditedActionSelector(query);
   const pending = new Map<string, AuditedAction>();
   for (const file of files) {
     let number = 0;
@@ -76,15 +98,12 @@ export async function* queryAuditTrail(
         onUnreadable(file, number);
         continue;
       }
-      const { isRequest, action } = read;
-      const first = pending.get(action.requestId);
-      if (first !== undefined && !isRequest) {
-        pending.delete(action.requestId);
-        yield { ...action, time: first.time };
-      } else if (matches(action)) {
-        if (!isRequest) yield action;
-        else pending.set(action.requestId, action);
-      }
+      const { requestId } = read.action;
+      const { time } = pending.get(requestId) ?? read.action;
+      pending.delete(requestId);
+      const match = select({ ...read, action: { ...read.action, time } });
+      if (match !== undefined && read.isRequest) pending.set(requestId, match);
+      else if (match !== undefined) yield match;
       const [oldest] = pending.size > requestLinesAwaitingResponseMax ? pending.values() : [];
       if (oldest === undefined) continue;
       pending.delete(oldest.requestId);
@@ -94,18 +113,51 @@ export async function* queryAuditTrail(
   yield* pending.values();
 }
 
-export function createAuditedActionFilter(query: AuditQuery): (action: AuditedAction) => boolean {
-  const { operation, accessor, entity, displayName, sinceMs = -Infinity, untilMs = Infinity } = query;
+/**
+ * Returns a function that returns a line's action if it matches `query`, as the searcher may see it.
+ *
+ * @throws {LockstepError} `invalid-input` if the outcome or the address is invalid.
+ */
+export function createAuditedActionSelector(query: AuditQuery): (line: ParsedAuditLine) => AuditedAction | undefined {
+  const { tenantId, accessor } = query;
+  const matches = createFilter(query);
+  return ({ action, namespaceIds }) => {
+    if (tenantId !== undefined && !namespaceIds.includes(tenantId)) return undefined;
+    if (accessor !== undefined && action.accessor !== accessor) return undefined;
+    // Redact before matching. Otherwise a path pattern would reveal an HMAC digit by digit.
+    const visible = tenantId === undefined ? action : redact(action);
+    return matches(visible) ? visible : undefined;
+  };
+}
+
+/** Removes all HMACs. A tenant can get any text hashed into a path, and all namespaces share the HMAC key. */
+function redact(action: AuditedAction): AuditedAction {
+  const fields = Object.entries(action).map(([name, text]) => [
+    name,
+    text.replaceAll(/(?<=hmac-sha256:)[\da-f]+/g, '…'),
+  ]);
+  return { ...action, ...Object.fromEntries(fields), accessor: '' };
+}
+
+const exactFilters = ['entity', 'displayName', 'role', 'user', 'outcome', 'requestId'] as const;
+
+function createFilter(query: AuditQuery): (action: AuditedAction) => boolean {
+  const { operation, outcome, remoteAddress, sinceMs = -Infinity, untilMs = Infinity } = query;
+  if (outcome !== undefined && !auditOutcomes.some((name) => name === outcome))
+    throw fieldError('outcome', `must be one of ${auditOutcomes.join(', ')}`);
+  if (remoteAddress !== undefined) requireCidr('remote_address', remoteAddress);
+  const exact = exactFilters.filter((name) => query[name] !== undefined);
+  const operations = operation === 'write' ? ['create', 'update'] : [operation];
   const path = query.path === undefined ? undefined : compilePathPattern(query.path);
   const names = (query.namespace ?? '').split('/').filter((name) => name !== '');
   const namespace = names.map((name) => `${name}/`).join('');
   return (action) => {
-    if (operation !== undefined && action.operation !== operation) return false;
-    if (accessor !== undefined && action.accessor !== accessor) return false;
-    if (entity !== undefined && action.entity !== entity) return false;
-    if (displayName !== undefined && action.displayName !== displayName) return false;
+    if (exact.some((name) => action[name] !== query[name])) return false;
+    if (operation !== undefined && !operations.includes(action.operation)) return false;
     if (!(action.namespace ?? 'root/').startsWith(namespace)) return false;
-    if (path !== undefined && !path.test(action.path)) return false;
+    // The path of a list ends with a slash, which a pattern may omit.
+    if (path !== undefined && !path.test(action.path) && !path.test(action.path.replace(/\/$/, ''))) return false;
+    if (remoteAddress !== undefined && !isAddressInCidrs([remoteAddress], action.remoteAddress)) return false;
     const atMs = Date.parse(action.time);
     return atMs >= sinceMs && atMs < untilMs;
   };
@@ -122,10 +174,15 @@ function escapeRegExp(text: string): string {
   return text.replaceAll(/[\\^$.*+?()[\]{}|]/g, String.raw`\$&`);
 }
 
+interface ParsedAuditLine {
+  readonly isRequest: boolean;
+  readonly action: AuditedAction;
+  /** IDs of the request's namespace and its ancestors below root. Earlier builds logged only the first. */
+  readonly namespaceIds: readonly unknown[];
+}
+
 /** Parses a request or response line. Returns undefined if the text is not an audit line. */
-export function parseAuditedAction(
-  text: string,
-): { readonly isRequest: boolean; readonly action: AuditedAction } | undefined {
+export function parseAuditedAction(text: string): ParsedAuditLine | undefined {
   const line = parseAuditLine(text);
   if (line === undefined) return undefined;
   const [auth, request] = [asObject(line['auth']), asObject(line['request'])];
@@ -134,13 +191,17 @@ export function parseAuditedAction(
   // Earlier builds logged an error for a list without entries. That is a result, not a refusal.
   const isEmptyList = ['list', 'scan'].includes(asString(request['operation'])) && /^not-found(: )?$/.test(logged);
   const error = isEmptyList ? '' : logged;
-  const namespace = asString(asObject(request['namespace'])['path']);
+  const { id: namespaceId, path: namespacePath, ancestor_ids: ancestorIds } = asObject(request['namespace']);
+  const namespace = asString(namespacePath);
+  const login = asObject(line['login_failure'] ?? line['login']);
   const action: AuditedAction = {
     time: asString(line['time']),
     operation: asString(request['operation']),
     ...(namespace === '' ? {} : { namespace }),
     path: asString(request['path']),
     displayName: asString(auth['display_name']),
+    role: asString(login['role']),
+    user: asString(login['user']),
     entity: asString(auth['entity_id']),
     accessor: asString(auth['accessor']),
     remoteAddress: asString(request['remote_address']),
@@ -148,7 +209,7 @@ export function parseAuditedAction(
     outcome: isRequest ? 'unknown' : error === '' ? 'succeeded' : 'refused',
     error,
   };
-  return { isRequest, action };
+  return { isRequest, action, namespaceIds: [namespaceId, ...(Array.isArray(ancestorIds) ? ancestorIds : [])] };
 }
 
 function asObject(value: unknown): { readonly [name: string]: unknown } {

@@ -42,7 +42,7 @@ const sections: readonly Section[] = [
   { section: 'access', name: 'Access', Page: AccessPage },
   { section: 'identity', name: 'Identity', Page: IdentityPage },
   { section: 'namespaces', name: 'Namespaces', Page: NamespacesPage },
-  { section: 'audit', name: 'Audit', Page: AuditPage, isRootOnly: true },
+  { section: 'audit', name: 'Audit', Page: AuditPage },
   { section: 'cluster', name: 'Cluster', Page: ClusterPage, isRootOnly: true },
   { section: 'find', Page: SearchPage },
   { section: 'setup', Page: SetupPage },

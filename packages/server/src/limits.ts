@@ -260,6 +260,10 @@ export const auditSearchPageSizeMax = 200;
 export const auditSearchPageSizeDefault = 50;
 /** Maximum queued member queries of one topic, such as audit searches. Sized for interactive use in the console. */
 export const queuedQueriesMax = 8;
+/** Maximum concurrent audit searches outside the root namespace. The rest of `queuedQueriesMax` is left for operators. */
+export const tenantAuditSearchesMax = 4;
+/** Maximum concurrent audit searches of a top-level namespace and its descendants. */
+export const auditSearchesPerTenantMax = 2;
 /** Timeout for a search of audit files. Shorter than the request deadline. */
 export const auditSearchTimeoutMs = 20_000;
 /**

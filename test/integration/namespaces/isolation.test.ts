@@ -306,7 +306,7 @@ test('routes that expose or change the cluster are refused in a namespace, even 
 }, async () => {
   const available = new Set(tenantEndpoints.map(describeEndpoint));
   const clusterPaths =
-    / sys\/(?:audit|cluster|storage|plugins|forwarding|events\/webhooks|config|rotate|rekey|seal$|seals|unseal|init|metrics|monitor|loggers|host-info|key-status|ha-status|version-history|generate-root|break-glass|step-down|leases\/resume|quotas\/(?:rate-limit|lease-count|config))/;
+    / sys\/(?:audit(?!-query)|cluster|storage|plugins|forwarding|events\/webhooks|config|rotate|rekey|seal$|seals|unseal|init|metrics|monitor|loggers|host-info|key-status|ha-status|version-history|generate-root|break-glass|step-down|leases\/resume|quotas\/(?:rate-limit|lease-count|config))/;
   expect([...available].filter((name) => clusterPaths.test(name))).toEqual([]);
   const rootOnly = endpoints.filter((endpoint) => !available.has(describeEndpoint(endpoint)));
   expect(rootOnly.length).toBeGreaterThan(100);

@@ -165,7 +165,7 @@ describe('selection', () => {
       expect(await getError(root.in(header).call('GET', 'sys/mounts'))).toMatch(/^404 .*namespace not found/),
   );
 
-  test('the audit log can be searched by namespace, but only from the root namespace', async () => {
+  test('the audit log can be searched by namespace from the root namespace', async () => {
     await dev.write('kv/audited', { a: 'b' });
     const search = (namespace: string): Promise<unknown> =>
       root.read('data.requests', `sys/audit-query?path=kv/audited&namespace=${namespace}`);

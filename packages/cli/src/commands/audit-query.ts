@@ -16,6 +16,11 @@ interface QueryOptions extends GlobalOptions {
   readonly accessor?: string;
   readonly entity?: string;
   readonly displayName?: string;
+  readonly role?: string;
+  readonly user?: string;
+  readonly outcome?: string;
+  readonly remoteAddress?: string;
+  readonly requestId?: string;
   readonly since?: string;
   readonly until?: string;
   readonly limit?: string;
@@ -28,19 +33,25 @@ export function buildAuditQueryCommand(connect: SessionFactory, terminal: Termin
     'search the audit logs of all nodes, or audit files; exits with 2 if a node could not be searched',
     [
       "lockstep audit query --path 'secret/data/web/*' --operation read --since 24h",
+      'lockstep audit query --user kim --outcome refused',
       'lockstep audit query --namespace shop --since 1h',
       'lockstep audit query --since 2026-03-01 --until 2026-03-02T12:00:00Z -format=json /var/log/lockstep/audit.log*',
     ],
   )
     .argument('[file...]', `${auditFilesHelp}; omit them to search the cluster`)
     .option('--path <path>', 'a pattern within any namespace: + matches one segment, a trailing * any suffix')
-    .option('--operation <name>', 'create, read, update, patch, delete or list')
+    .option('--operation <name>', 'create, read, update, patch, delete, list, or write for create and update')
     .option(
       '--accessor <fingerprint>',
       "a token's hashed accessor (hmac-sha256:…); the cluster also accepts the plain accessor",
     )
     .option('--entity <id>', "the token's entity id")
     .option('--display-name <name>', "the token's display name")
+    .option('--role <name>', 'the role of the token or the login')
+    .option('--user <name>', 'the user of the token or the login')
+    .option('--outcome <name>', 'succeeded, refused or unknown')
+    .option('--remote-address <address>', "the client's IP address, or a CIDR block")
+    .option('--request-id <id>', "the request's id, as in its response")
     .option('--since <time>', 'a date, a time with its zone, or how long ago: 2026-03-01, 2026-03-01T12:00:00Z, 24h')
     .option('--until <time>', 'the end time (exclusive), in the same formats as --since')
     .option('--limit <number>', 'the number of recent requests to return when searching the cluster', '50')
@@ -55,7 +66,7 @@ export function buildAuditQueryCommand(connect: SessionFactory, terminal: Termin
         terminal.print(asJson ? `${JSON.stringify(found)}\n` : formatMatch(found));
       if (files.length > 0) return await searchFiles(files, options, { print, terminal });
       const { api, exitWith } = connect(self);
-      const { matches, failures } = await searchCluster(api.inNamespace('/'), options);
+      const { matches, failures } = await searchCluster(api, options);
       for (const found of matches) print(found);
       for (const failure of failures) terminal.printError(`WARNING! ${stripControlCharacters(failure)}\n`);
       if (failures.length > 0) exitWith(remoteErrorExitCode);
@@ -89,19 +100,34 @@ async function searchCluster(
   api: ApiClient,
   options: QueryOptions,
 ): Promise<{ readonly matches: readonly AuditMatch[]; readonly failures: readonly string[] }> {
-  const { path, operation, accessor, entity, displayName, since, until, node } = options;
+  const { path, operation, accessor, role, user, outcome, since, until, node } = options;
   const limit = Number(options.limit);
   if (!Number.isSafeInteger(limit) || limit < 1) throw createLocalError('limit must be a positive integer');
-  const filters = { path, operation, accessor, entity_id: entity, display_name: displayName, since, until, node };
-  const input = Object.fromEntries(
-    Object.entries({ ...filters, namespace: options.namespace }).filter(([, value]) => Boolean(value)),
-  );
+  const isFromRoot = await mayUseRootNamespace(api);
+  const filters = {
+    path,
+    operation,
+    accessor,
+    role,
+    user,
+    outcome,
+    since,
+    until,
+    node,
+    entity_id: options.entity,
+    display_name: options.displayName,
+    remote_address: options.remoteAddress,
+    request_id: options.requestId,
+    namespace: isFromRoot ? options.namespace : undefined,
+  };
+  const input = Object.fromEntries(Object.entries(filters).filter(([, value]) => Boolean(value)));
+  const scoped = isFromRoot ? api.inNamespace('/') : api;
   const found: AuditMatch[] = [];
   const failures: string[] = [];
   let after = '';
   do {
     const pageLimit = Math.min(limit - found.length, pageMax);
-    const { data, warnings } = await api.call('read', 'sys/audit-query', { ...input, after, limit: pageLimit });
+    const { data, warnings } = await scoped.call('read', 'sys/audit-query', { ...input, after, limit: pageLimit });
     if (Array.isArray(data?.['failed_nodes']) && data['failed_nodes'].length > 0) failures.push(...warnings);
     const requests = Array.isArray(data?.['requests']) ? data['requests'] : [];
     for (const request of requests)
@@ -112,11 +138,26 @@ async function searchCluster(
   return { matches: found.toReversed(), failures };
 }
 
+/**
+ * Reports whether the token belongs to the root namespace. A search from there also has accessors and covers deleted and
+ * locked namespaces.
+ */
+async function mayUseRootNamespace(api: ApiClient): Promise<boolean> {
+  if (api.namespace === '') return true;
+  // Without the default policy, a token cannot look itself up. The search then reports any error.
+  const self = await api
+    .inNamespace('/')
+    .call('read', 'auth/token/lookup-self')
+    .catch(() => undefined);
+  return self !== undefined && formatValue(self.data?.['namespace_path'] ?? '') === '';
+}
+
 /** Maximum page size of `sys/audit-query`. */
 const pageMax = 200;
 
 function buildQuery(options: QueryOptions): AuditQuery {
   const { namespace, path, operation, accessor, entity, displayName, since, until } = options;
+  const { role, user, outcome, remoteAddress, requestId } = options;
   if (accessor !== undefined && !accessor.startsWith('hmac-sha256:'))
     throw createLocalError(
       'accessor must be a fingerprint, hmac-sha256:…, which lockstep write sys/audit-hash/file input=… gives',
@@ -124,11 +165,15 @@ function buildQuery(options: QueryOptions): AuditQuery {
   return {
     namespace,
     path: path?.replace(/^\/+/, ''),
-    // Vault's audit format records writes as `update`.
-    operation: operation === 'write' ? 'update' : operation,
+    operation,
     accessor,
     entity,
     displayName,
+    role,
+    user,
+    outcome,
+    remoteAddress,
+    requestId,
     sinceMs: parseTimeOption('since', since),
     untilMs: parseTimeOption('until', until),
   };
@@ -150,7 +195,8 @@ function formatMatch(found: AuditMatch): string {
   const path = `${found['namespace'] ?? ''}${found['path']}`;
   const origin = node === undefined ? time : `${time}  ${node}`;
   const reason = error === '' ? '' : `: ${error}`;
-  const client = name === '' ? 'unknown' : name;
+  const login = ['user', 'role'].flatMap((field) => (found[field] ? `${field}=${found[field]}` : []));
+  const client = [name === '' ? 'unknown' : name, ...login].join(' ');
   return `${stripControlCharacters(`${origin}  ${client} (${address})  ${operation.padEnd(6)}  ${path}  ${outcome}${reason}`)}\n`;
 }
 

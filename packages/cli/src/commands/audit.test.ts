@@ -18,7 +18,7 @@ beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'lockstep-audit-'));
   [older, newer] = [join(folder, 'audit.log.1.gz'), join(folder, 'audit.log')];
   await writeRun('r1', [
-    { id: 'a', path: 'secret/data/web/db', operation: 'read', who: 'ann', entity: 'e1' },
+    { id: 'a', path: 'secret/data/web/db', operation: 'read', who: 'ann', entity: 'e1', role: 'web' },
     { id: 'b', path: 'secret/data/mail', operation: 'update', who: 'bob', error: 'permission-denied: no\u001b[2J' },
   ]);
   writeFileSync(older, gzipSync(readFileSync(newer)));
@@ -39,6 +39,7 @@ interface TestRequest {
   readonly operation: string;
   readonly who: string;
   readonly entity?: string;
+  readonly role?: string;
   readonly error?: string;
   readonly atMs?: number;
 }
@@ -46,10 +47,11 @@ interface TestRequest {
 async function writeRun(name: string, requests: readonly TestRequest[]): Promise<void> {
   let nowMs = day;
   const trail = new AuditTrail({ writer: await openFileWriter(newer), wallMs: () => nowMs, run: name });
-  for (const { id, path, operation, who, entity, error, atMs = day } of requests) {
+  for (const { id, path, operation, who, entity, role, error, atMs = day } of requests) {
     nowMs = atMs;
     const auth = { display_name: who, accessor: `hmac-sha256:${who}`, entity_id: entity };
-    const members = `"auth":${JSON.stringify(auth)},"request":${JSON.stringify({ id, operation, path, remote_address: '10.0.0.1' })}`;
+    const login = role === undefined ? '' : `"login":${JSON.stringify({ role, user: who })},`;
+    const members = `"auth":${JSON.stringify(auth)},${login}"request":${JSON.stringify({ id, operation, path, remote_address: '10.0.0.1' })}`;
     await trail.record('request', members);
     nowMs += 5;
     // The last request has no response.
@@ -136,7 +138,7 @@ test('detects missing lines at the start of a later run', async () => {
   expect([code, out]).toEqual([2, expect.stringContaining(`${truncated}:2: follows a gap of 1: lines 1 to 1`)]);
 });
 
-test('filters requests by path, operation, accessor, entity and time', async () => {
+test('filters requests by each option', async () => {
   const ids = async (...options: readonly string[]): Promise<readonly string[]> => {
     const { code, out } = await audit('query', '-format=json', ...options, newer, older);
     expect(code).toBe(0);
@@ -152,13 +154,21 @@ test('filters requests by path, operation, accessor, entity and time', async () 
   expect(await ids('--operation', 'write')).toEqual(['b']);
   expect(await ids('--accessor', 'hmac-sha256:bob')).toEqual(['b', 'c']);
   expect(await ids('--entity', 'e1')).toEqual(['a']);
+  expect(await ids('--role', 'web', '--user', 'ann')).toEqual(['a']);
+  expect(await ids('--user', 'bob')).toEqual([]);
+  expect(await ids('--request-id', 'b')).toEqual(['b']);
+  expect(await ids('--outcome', 'succeeded')).toEqual(['a']);
+  expect(await ids('--outcome', 'refused')).toEqual(['b']);
+  expect(await ids('--outcome', 'unknown')).toEqual(['c']);
+  expect(await ids('--remote-address', '10.0.0.0/30')).toEqual(['a', 'b', 'c']);
+  expect(await ids('--remote-address', '10.0.0.11')).toEqual([]);
   expect(await ids('--since', '2026-03-01T01:00:00Z')).toEqual(['c']);
   expect(await ids('--until', '2026-03-01T01:00:00Z')).toEqual(['a', 'b']);
 });
 
 test('prints each request once, with its outcome and without control characters', async () => {
   expect((await audit('query', older, newer)).out.split('\n')).toEqual([
-    '2026-03-01T00:00:00.000Z  ann (10.0.0.1)  read    secret/data/web/db  succeeded',
+    '2026-03-01T00:00:00.000Z  ann user=ann role=web (10.0.0.1)  read    secret/data/web/db  succeeded',
     '2026-03-01T00:00:00.000Z  bob (10.0.0.1)  update  secret/data/mail  refused: permission-denied: no [2J',
     '2026-03-01T05:00:00.000Z  bob (10.0.0.1)  delete  secret/data/web/db  unknown',
     '',
@@ -167,6 +177,8 @@ test('prints each request once, with its outcome and without control characters'
 
 test.each([
   ['--accessor', 'plain', /accessor must be a fingerprint/],
+  ['--outcome', 'failed', /outcome must be one of succeeded/],
+  ['--remote-address', 'web', /remote_address has "web"/],
   ['--since', 'yesterday', /since must be like/],
 ])('rejects %s %s', async (option, value, message) => {
   expect(await audit('query', option, value, newer)).toMatchObject({ code: 1, err: expect.stringMatching(message) });

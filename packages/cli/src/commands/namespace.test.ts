@@ -80,6 +80,11 @@ describe('lockstep namespace', () => {
     expect(await search('a')).toEqual(['a/cubbyhole/audited', 'a/b/cubbyhole/audited']);
     expect(await search('root')).toEqual(['cubbyhole/audited']);
     expect(await search('/')).toHaveLength(4);
+    const policy = 'policy=path "sys/audit-query" { capabilities = ["read", "sudo"] }'.replaceAll(' ', '\t');
+    await succeed(`write -ns=a sys/policies/acl/auditor ${policy}`);
+    const VAULT_TOKEN = await succeed('token create -ns=a -policy=auditor -field=token');
+    const { out } = await lockstep('audit query --path cubbyhole/audited -ns=a', { VAULT_TOKEN });
+    expect(out.match(/\S*cubbyhole\/audited/g)).toEqual(['a/cubbyhole/audited', 'a/b/cubbyhole/audited']);
   });
 
   test('explains a denial in a namespace', async () => {

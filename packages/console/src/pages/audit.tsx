@@ -8,7 +8,19 @@ import { EmptyState, LoadingIndicator, ApiErrorNotice, ErrorMessage } from '../c
 import { formatLocalTime } from '../components/time.tsx';
 import { navigate, buildLink, type HashRoute } from '../router.ts';
 
-const filterNames = ['path', 'namespace', 'operation', 'display_name', 'since'] as const;
+const filterNames = [
+  'path',
+  'namespace',
+  'operation',
+  'outcome',
+  'since',
+  'user',
+  'role',
+  'display_name',
+  'remote_address',
+  'request_id',
+] as const;
+const outcomes = ['', 'succeeded', 'refused', 'unknown'];
 const operations = ['', 'read', 'list', 'scan', 'create', 'update', 'patch', 'delete'];
 
 interface Page {
@@ -40,7 +52,11 @@ export function AuditPage({ query }: HashRoute): JSX.Element {
   return (
     <>
       <h1>Audit</h1>
-      <p>Requests served by the nodes of this cluster, newest first.</p>
+      <p>
+        Requests{' '}
+        {session.namespace === '' ? 'served by the nodes of this cluster' : 'in this namespace and those below'}, newest
+        first.
+      </p>
       <div class="filters" key={key}>
         <ActionForm
           submitLabel="Search"
@@ -85,8 +101,24 @@ function Filters({ query }: { readonly query: URLSearchParams }): JSX.Element {
         value={query.get('operation') ?? ''}
         choices={operations.map((name) => ({ value: name, label: name || 'any' }))}
       />
-      <TextField name="display_name" label="User" value={query.get('display_name') ?? ''} hint="Display name" />
+      <SelectField
+        name="outcome"
+        label="Outcome"
+        value={query.get('outcome') ?? ''}
+        choices={outcomes.map((name) => ({ value: name, label: name || 'any' }))}
+      />
       <TextField name="since" label="Since" value={query.get('since') ?? ''} hint="24h or 2026-03-01" />
+      <TextField name="user" label="User" value={query.get('user') ?? ''} />
+      <TextField name="role" label="Role" value={query.get('role') ?? ''} />
+      <TextField name="display_name" label="Display name" value={query.get('display_name') ?? ''} />
+      <TextField
+        name="remote_address"
+        label="Address"
+        value={query.get('remote_address') ?? ''}
+        hint="Or a CIDR block"
+        isMono
+      />
+      <TextField name="request_id" label="Request ID" value={query.get('request_id') ?? ''} isMono />
     </>
   );
 }
@@ -120,6 +152,7 @@ function Requests({ first, query }: { readonly first: Page; readonly query: URLS
               <tr>
                 <th>Time</th>
                 <th>Node</th>
+                <th>Address</th>
                 <th>User</th>
                 <th>Operation</th>
                 <th>Path</th>
@@ -160,13 +193,18 @@ function FailedNodes({ nodes }: { readonly nodes: readonly JsonObject[] }): JSX.
 
 function Request({ request }: { readonly request: JsonObject }): JSX.Element {
   const error = asString(request['error']);
+  const [displayName, role] = [asString(request['display_name']), asString(request['role'])];
   return (
     <tr>
-      <td class="timestamp" title={asString(request['time'])}>
+      <td class="timestamp" title={`${asString(request['time'])}, request ${asString(request['request_id'])}`}>
         {formatLocalTime(Date.parse(asString(request['time'])), 'medium')}
       </td>
       <td>{asString(request['node'])}</td>
-      <td title={asString(request['remote_address'])}>{asString(request['display_name']) || 'unauthenticated'}</td>
+      <td class="mono">{asString(request['remote_address'])}</td>
+      <td title={displayName}>
+        {asString(request['user']) || displayName || 'unauthenticated'}
+        {role === '' ? null : <small> role {role}</small>}
+      </td>
       <td>{asString(request['operation'])}</td>
       <td class="mono path">
         {asString(request['namespace']) === '' ? null : (

@@ -3,7 +3,17 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { mergeAuditPages } from './merge-pages.ts';
 
-const blank = { operation: '', path: '', displayName: '', entity: '', accessor: '', remoteAddress: '', error: '' };
+const blank = {
+  operation: '',
+  path: '',
+  displayName: '',
+  role: '',
+  user: '',
+  entity: '',
+  accessor: '',
+  remoteAddress: '',
+  error: '',
+};
 
 interface Line {
   readonly timeMs: number;

@@ -1,26 +1,42 @@
+import { auditOutcomes } from '@lockstep/audit/query-trail';
 import { type Call, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { parseDuration } from '@lockstep/contract/duration';
-import { fieldError } from '@lockstep/contract/errors';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { type FieldValues, integerField, textField } from '@lockstep/contract/fields';
+import { type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import type { AuditFact } from '@lockstep/engine-system/audit/facts.generated';
-import { auditSearchPageSizeDefault, auditSearchPageSizeMax } from '../../limits.ts';
+import {
+  auditSearchesPerTenantMax,
+  auditSearchPageSizeDefault,
+  auditSearchPageSizeMax,
+  tenantAuditSearchesMax,
+} from '../../limits.ts';
+import { getTenantId } from '../../request/scope.ts';
 import type { ClusterAuditSearch } from './cluster-search.ts';
 import type { AuditFileSearchParams } from './search-audit.ts';
 
 const route = createRouteFactory<AuditFact>();
 
 const fields = {
-  namespace: textField({ description: 'Path of a namespace; its descendants match too, except those of root' }),
+  namespace: textField({
+    description: "Path of a namespace below the request's; its descendants match too, except those of root",
+  }),
   path: textField({
     description: 'Pattern for the path within the namespace: + matches one segment, a trailing * matches anything',
   }),
   operation: textField({
-    description: 'Operation of the request',
+    description: 'Operation of the request; write matches create and update',
     oneOf: ['create', 'read', 'update', 'write', 'patch', 'delete', 'list', 'scan'],
   }),
-  accessor: textField({ description: "A token's accessor, or its fingerprint" }),
+  accessor: textField({ description: "A token's accessor, or in the root namespace its fingerprint" }),
   entity_id: textField({ description: 'The entity that the token belongs to' }),
   display_name: textField({ description: 'Display name of the token' }),
+  role: textField({ description: 'Role of the token or the login' }),
+  user: textField({ description: 'User of the token or the login' }),
+  outcome: textField({ description: 'Outcome of the request', oneOf: auditOutcomes }),
+  remote_address: textField({ description: "The client's IP address, or a CIDR block", max: 64 }),
+  request_id: textField({ description: 'ID of the request, as in its response', max: 64 }),
   since: textField({ description: 'Start time: a date, a timestamp with time zone, or an age such as 24h', max: 64 }),
   until: textField({ description: 'End time (exclusive), in the same formats as since', max: 64 }),
   limit: integerField({
@@ -34,28 +50,61 @@ const fields = {
   device: textField({ description: "File audit device to search; defaults to each node's first", max: 128 }),
 } as const;
 
-/** Creates the `sys/audit-query` route, which searches one file audit device on each node. */
+/**
+ * Creates the `sys/audit-query` route, which searches one file audit device on each node. Outside the root namespace, it
+ * returns only the requests in that namespace and its descendants, without HMACs.
+ */
 export function createAuditQueryRoute(search: ClusterAuditSearch): Route<AuditFact> {
+  /** The top-level namespace of each running search outside the root namespace. */
+  const tenants: NamespaceId[] = [];
   return route({
     operation: 'read',
     path: 'audit-query',
     summary: 'Search the audit logs of all nodes, newest first',
     needsSudo: true,
+    isNamespaced: true,
     fields,
     handle: async (call, input) => {
       const [node, device] = [emptyToUndefined(input.node), emptyToUndefined(input.device)];
-      return { reply: await search(call, { node, device, query: buildQuery(call, input) }) };
+      const query = buildQuery(call, input);
+      if (call.namespace.id === rootNamespace) return { reply: await search(call, { node, device, query }) };
+      const restricted = restrictToNamespace(call, query);
+      const tenant = getTenantId(call.namespace);
+      if (
+        tenants.length >= tenantAuditSearchesMax ||
+        tenants.filter((id) => id === tenant).length >= auditSearchesPerTenantMax
+      )
+        throw new LockstepError('rate-limited', 'too many audit searches are in progress: try again shortly');
+      tenants.push(tenant);
+      try {
+        return { reply: await search(call, { node, device, query: restricted }) };
+      } finally {
+        tenants.splice(tenants.indexOf(tenant), 1);
+      }
     },
   });
 }
 
-function buildQuery(call: Call, input: FieldValues<typeof fields>): AuditFileSearchParams['query'] {
-  const { operation, since, until, limit } = input;
+type Query = AuditFileSearchParams['query'];
+
+function buildQuery(call: Call, input: FieldValues<typeof fields>): Query {
+  const { operation, outcome, since, until, limit } = input;
+  const recentFilters = {
+    role: emptyToUndefined(input.role),
+    user: emptyToUndefined(input.user),
+    outcome,
+    remoteAddress: emptyToUndefined(input.remote_address),
+    requestId: emptyToUndefined(input.request_id),
+  };
+  // A member with an earlier build would ignore these filters.
+  if (Object.values(recentFilters).some((value) => value !== undefined))
+    requireFactVersion(call, 6, 'an audit search by role, user, outcome, remote_address or request_id');
   return {
+    ...recentFilters,
     namespace: emptyToUndefined(input.namespace),
     path: emptyToUndefined(input.path)?.replace(/^\/+/, ''),
-    // Vault's audit format calls a write `update`.
-    operation: operation === 'write' ? 'update' : operation,
+    // An earlier build logs and finds every write as `update`.
+    operation: operation === 'write' && call.factVersion < 6 ? 'update' : operation,
     accessor: emptyToUndefined(input.accessor),
     entity: emptyToUndefined(input.entity_id),
     displayName: emptyToUndefined(input.display_name),
@@ -65,6 +114,15 @@ function buildQuery(call: Call, input: FieldValues<typeof fields>): AuditFileSea
     after: emptyToUndefined(input.after),
     except: call.from?.requestId,
   };
+}
+
+function restrictToNamespace(call: Call, query: Query): Query {
+  // A member with an earlier build would ignore `tenantId`, and return the requests of all namespaces.
+  requireFactVersion(call, 6, 'an audit search in a namespace');
+  if (query.accessor?.startsWith('hmac-sha256:') === true)
+    throw fieldError('accessor', 'must be a plain accessor outside the root namespace');
+  const { id, path } = call.namespace;
+  return { ...query, tenantId: id, namespace: path + (query.namespace ?? '') };
 }
 
 /** Treats an empty string as unset, because the console sends blank inputs that way. */

@@ -1,0 +1,151 @@
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { Session } from '../namespaces/tenants.fixture.ts';
+
+type Match = { readonly [name: string]: string };
+
+let node: RealNode;
+let root: Session;
+beforeAll(async () => {
+  node = await openRealNode();
+  root = new Session(node, node.rootToken);
+});
+afterAll(() => node.close());
+
+async function search(session: Session, query: string): Promise<readonly Match[]> {
+  return (await session.read('data.requests', `sys/audit-query?limit=200&${query}`)) as readonly Match[];
+}
+
+describe('filters', () => {
+  const summarize = async (query: string): Promise<readonly string[]> =>
+    (await search(root, query)).map(({ operation, path, outcome }) => `${operation} ${path} ${outcome}`).toReversed();
+
+  test("find a user's logins and requests", async () => {
+    await root.write('sys/auth/staff-eu', { type: 'userpass' });
+    await root.write('auth/staff-eu/users/kim-lee', { password: 'pw' });
+    const anonymous = root.as('');
+    await anonymous.call('POST', 'auth/staff-eu/login/kim-lee', { password: 'wrong' });
+    const kim = root.as(
+      await anonymous.writeFor('auth.client_token', 'auth/staff-eu/login/kim-lee', { password: 'pw' }),
+    );
+    await kim.write('cubbyhole/a', { a: 'b' });
+    const { request_id: id } = await kim.send('LIST', 'cubbyhole');
+    await kim.call('GET', 'cubbyhole/none');
+    await kim.call('GET', 'sys/mounts');
+    const [failed, ...others] = [
+      'update auth/staff-eu/login/kim-lee refused',
+      'update auth/staff-eu/login/kim-lee succeeded',
+      'create cubbyhole/a succeeded',
+      'list cubbyhole/ succeeded',
+      'read cubbyhole/none succeeded',
+      'read sys/mounts refused',
+    ];
+    expect(await summarize('user=kim-lee&remote_address=127.0.0.0/8')).toEqual([failed, ...others]);
+    expect(await summarize('user=kim-lee&outcome=refused')).toEqual([failed, others[4]]);
+    expect(await summarize('user=kim-lee&operation=write&outcome=succeeded')).toEqual(others.slice(0, 2));
+    expect(await summarize(`request_id=${String(id)}&path=cubbyhole`)).toEqual([others[2]]);
+    for (const query of ['user=kim', 'outcome=unknown', 'remote_address=127.0.0.2'])
+      expect(await summarize(query), query).toEqual([]);
+  });
+
+  test('ignore the metadata that a client chose', async () => {
+    const claimed = { username: 'boss', role: 'boss', role_name: 'boss', cert_name: 'boss', common_name: 'boss' };
+    await root.write('sys/auth/approle', { type: 'approle' });
+    await root.write('auth/approle/role/web', { role_id: 'id' });
+    const metadata = JSON.stringify(claimed);
+    const secretId = await root.writeFor('data.secret_id', 'auth/approle/role/web/secret-id', { metadata });
+    const token = await root
+      .as('')
+      .writeFor('auth.client_token', 'auth/approle/login', { role_id: 'id', secret_id: secretId });
+    for (const session of [root.as(token), await root.createToken({ meta: claimed })])
+      await session.send('GET', 'auth/token/lookup-self');
+    expect(await summarize('role=web')).toEqual([
+      'update auth/approle/login succeeded',
+      'read auth/token/lookup-self succeeded',
+    ]);
+    expect([await summarize('user=boss'), await summarize('role=boss')]).toEqual([[], []]);
+  });
+
+  test.each(['outcome=failed', 'remote_address=web', 'remote_address=127.0.0.1/99'])('reject %s', async (query) => {
+    expect(await root.status('GET', `sys/audit-query?${query}`)).toBe(400);
+  });
+});
+
+describe("a namespace's administrator", () => {
+  let admin: Session;
+  const listNamespaces = async (session: Session, query: string): Promise<readonly unknown[]> =>
+    [...new Set((await search(session, query)).map(({ namespace = '' }) => namespace))].sort();
+
+  beforeAll(async () => {
+    admin = await root.createTenant('a');
+    await admin.createTenant('child');
+    await root.createTenant('ab');
+  });
+
+  test('finds the requests in the namespace and its descendants', async () => {
+    expect(await listNamespaces(admin, 'path=kv/secret')).toEqual(['a/', 'a/child/']);
+    expect(await listNamespaces(admin, 'namespace=child')).toEqual(['a/child/']);
+    expect(await listNamespaces(admin.in('a/child'), '')).toEqual(['a/child/']);
+    expect(await listNamespaces(root, 'path=kv/secret')).toEqual(['a/', 'a/child/', 'ab/']);
+  });
+
+  test('finds no other namespace, whatever the filters', async () => {
+    const names =
+      'namespace path operation accessor entity_id display_name role user outcome remote_address request_id';
+    const empty = `${names} since until after node device`.replaceAll(' ', '=&');
+    for (const query of ['', `${empty}=`, 'namespace=/', 'path=*', 'tenantId=root'])
+      expect(await listNamespaces(admin, query), query).toEqual(['a/', 'a/child/']);
+    for (const namespace of ['root', 'b', 'ab', '/ab', '..', '../ab', 'null'])
+      expect(await search(admin, `namespace=${namespace}`), namespace).toEqual([]);
+    const [foreign] = await search(root, 'namespace=ab');
+    expect(await search(admin, `request_id=${foreign?.['request_id']}`)).toEqual([]);
+    const cursor = await root.read('data.next', 'sys/audit-query?limit=1');
+    expect(await listNamespaces(admin, `after=${String(cursor)}`)).toEqual(['a/', 'a/child/']);
+    for (const namespace of ['', 'ab']) expect(await admin.in(namespace).status('GET', 'sys/audit-query')).toBe(403);
+  });
+
+  test('needs sudo', async () => {
+    const reader = await admin.grant('reader', 'path "*" { capabilities = ["read"] }');
+    expect(await reader.status('GET', 'sys/audit-query')).toBe(403);
+  });
+
+  test('does not find an earlier namespace with the same path, which its parent still finds', async () => {
+    await (await admin.createTenant('again')).createTenant('deep');
+    for (const [parent, name] of [
+      ['a/again', 'deep'],
+      ['a', 'again'],
+    ] as const) {
+      await admin.in(parent).send('DELETE', `sys/namespaces/${name}`);
+      await expect.poll(() => admin.in(parent).status('GET', `sys/namespaces/${name}`), { timeout: 30_000 }).toBe(404);
+    }
+    await admin.write('sys/namespaces/again');
+    expect(await search(admin.in('a/again'), '')).toEqual([]);
+    expect(await listNamespaces(admin, 'namespace=again&path=kv/secret')).toEqual(['a/again/', 'a/again/deep/']);
+  });
+
+  test('cannot read or probe the HMAC of a chosen text', async () => {
+    const hmac = await root.writeFor('data.hash', 'sys/audit-hash/file', { input: 'guess' });
+    await admin.call('GET', 'auth/token/lookup/guess');
+    // The path of an unauthenticated request is truncated in the middle of the HMAC, and followed by another.
+    await admin.as('').call('GET', `${'x'.repeat(190)}/auth/token/lookup/guess`);
+    const probe = `path=auth/token/lookup/${hmac.slice(0, 13)}*`;
+    expect([await search(root, probe), await search(admin, probe)]).toMatchObject([[{ namespace: 'a/' }], []]);
+    const all = await search(admin, '');
+    expect(all.filter(({ path }) => path?.includes('lookup/hmac-sha256:…'))).toHaveLength(2);
+    expect(JSON.stringify(all)).not.toMatch(/hmac-sha256:[\da-f]/);
+    expect(await admin.status('GET', `sys/audit-query?accessor=${hmac}`)).toBe(400);
+    expect(await admin.status('POST', 'sys/audit-hash/file', { input: 'guess' })).toBe(400);
+  });
+
+  test('can filter by a plain accessor, but sees none', async () => {
+    const accessor = String(await admin.read('data.accessor', 'auth/token/lookup-self'));
+    expect(await search(admin, `accessor=${accessor}&path=auth/token/lookup-self`)).toMatchObject([{ accessor: '' }]);
+  });
+
+  test("cannot fill the queue of the operators' searches", async () => {
+    const flood = Array.from({ length: 12 }, () => admin.status('GET', 'sys/audit-query'));
+    expect(await root.status('GET', 'sys/audit-query')).toBe(200);
+    expect((await Promise.all(flood)).filter((status) => status !== 429 && status !== 200)).toEqual([]);
+    expect(await admin.status('GET', 'sys/audit-query')).toBe(200);
+  });
+});
