@@ -261,3 +261,14 @@ test.each([{ env: 'UNSET' }, { file: 'missing' }])('requires %j only if it is co
     failure,
   );
 });
+
+test("keeps a policy's option for slashes, and ignores the slash that a quota's path gains", async () => {
+  await write('sys/policies/acl/ci', { policy: 'path "a" {}', allow_slashes_in_identity_templates: true });
+  const file = {
+    policies: { ci: 'path "b" {}' },
+    objects: { 'sys/quotas/rate-limit/tokens': { path: 'auth/token', rate: 100_000 } },
+  };
+  expect(await lockstep('apply', file)).toMatchObject({ code: 0 });
+  expect(await lockstep('drift', file)).toEqual(noDrift);
+  expect(await read('sys/policies/acl/ci')).toMatchObject({ allow_slashes_in_identity_templates: true });
+});
