@@ -81,6 +81,10 @@ export const systemTests: Tasks = {
     summary: 'Compare AWS login with HashiCorp Vault, using its CLI and hvac (needs moto_server and micromamba)',
   },
   migration: { file: 'test/compatibility/migration/main.ts', summary: 'Migrate from OpenBao under load (needs bao)' },
+  'migration-model': {
+    file: 'test/compatibility/migration-model/main.ts',
+    summary: 'Run random sequences of import commands and writes against OpenBao (needs bao)',
+  },
   'raw-migration': {
     file: 'test/compatibility/raw-migration/main.ts',
     summary: 'Migrate keys and passwords from OpenBao and Vault, then stop them (needs bao, moto, slapd, micromamba)',

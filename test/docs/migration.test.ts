@@ -77,7 +77,7 @@ test('the commands of docs/operations/migration.md do not disrupt a running appl
   };
   // Stop the application before the page's last commands, which route traffic back to the source Vault and then stop
   // accepting that Vault's tokens.
-  const [migration = '', after = ''] = script.split(/^(?=lockstep write -force)/m);
+  const [migration = '', after = ''] = script.split(/^(?=lockstep write .* revert=true)/m);
   const run = async (commands: string): Promise<string> => {
     const shellWrapper = 'lockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }\n';
     const execution = promisify(execFile)('bash', ['-c', `${shellWrapper}${commands}`], { cwd: folder, env });

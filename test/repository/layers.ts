@@ -74,6 +74,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/json',
     'contract/lockout',
     'contract/plugin-file',
+    'contract/policy-name',
     'contract/secret',
     'contract/secret-fields',
     'contract/uuid',

@@ -2,6 +2,7 @@ import type { FactApplyContext } from '@lockstep/contract/engine';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { tokenMountRecord } from './built-in-mounts.ts';
 import { encodeFactVersion, readStoredFactVersion } from './fact-version.ts';
+import { importRecordKey } from './import-records.ts';
 import {
   clusterCaStorageKey,
   autopilotConfigStorageKey,
@@ -23,6 +24,7 @@ import { readQuotas } from './quotas/read-quotas.ts';
 import {
   autopilotSettingsCodec,
   clusterCaCodec,
+  importRecordCodec,
   memberIntentCodec,
   type MountRecord,
   type MountTuned,
@@ -65,8 +67,7 @@ export function applySystemFact(state: WritableState, fact: SystemFact, at: Appl
     case 'leaderVersionRecorded':
       return appendVersionHistory(state, { version: fact.version, sinceMs: at.timeMs });
     case 'clusterCaCreated':
-      state.put(clusterCaStorageKey, clusterCaCodec.encode(fact));
-      return undefined;
+      return putOrDelete(state, clusterCaStorageKey, clusterCaCodec.encode(fact));
     case 'inviteCreated':
       state.put(inviteStorageKey(fact.id), storedInviteCodec.encode({ ...fact, use: undefined }));
       return undefined;
@@ -80,8 +81,7 @@ export function applySystemFact(state: WritableState, fact: SystemFact, at: Appl
       else state.put(desiredMemberRoleStorageKey(fact.node), memberIntentCodec.encode(fact));
       return undefined;
     case 'autopilotConfigured':
-      state.put(autopilotConfigStorageKey, autopilotSettingsCodec.encode(fact));
-      return undefined;
+      return putOrDelete(state, autopilotConfigStorageKey, autopilotSettingsCodec.encode(fact));
     case 'pluginRegistered':
     case 'pluginDeregistered':
     case 'pluginReloaded':
@@ -92,14 +92,21 @@ export function applySystemFact(state: WritableState, fact: SystemFact, at: Appl
     case 'quotasConfigured':
       return applyQuota(state, fact);
     case 'sharesBackedUp':
-      state.put(keyShareBackupStorageKey, shareBackupCodec.encode(fact));
-      return undefined;
+      return putOrDelete(state, keyShareBackupStorageKey, shareBackupCodec.encode(fact));
     case 'shareBackupDeleted':
-      state.delete(keyShareBackupStorageKey);
-      return undefined;
+      return putOrDelete(state, keyShareBackupStorageKey, undefined);
+    case 'importRecorded':
+      return putOrDelete(state, importRecordKey(fact.path), importRecordCodec.encode(fact));
+    case 'importRecordDeleted':
+      return putOrDelete(state, importRecordKey(fact.path), undefined);
     default:
       return fact satisfies never;
   }
+}
+
+function putOrDelete(state: WritableState, key: string, value: Uint8Array | undefined): undefined {
+  if (value === undefined) state.delete(key);
+  else state.put(key, value);
 }
 
 function applyQuota(

@@ -396,6 +396,31 @@ export const leaderVersionRecordedCodec: wire.MessageCodec<LeaderVersionRecorded
   version: wire.text(1),
 });
 
+/** Records that a mount, or an object outside the mounts, came from a source Vault. Requires fact version 6. */
+export interface ImportRecord {
+  /** API path of the object, or the mount's path with a trailing slash. */
+  readonly path: string;
+  /** For an object, "pending", "imported" or "renamed". For a mount, "copied" or "switched". */
+  readonly state: string;
+  /** Identifies the source Vault and its namespace. */
+  readonly source: string;
+  /** For a renamed policy, its name in this cluster. */
+  readonly localName: string;
+}
+export const importRecordCodec: wire.MessageCodec<ImportRecord> = wire.message({
+  path: wire.text(1),
+  state: wire.text(2),
+  source: wire.text(3),
+  localName: wire.text(4),
+});
+
+export interface ImportRecordDeleted {
+  readonly path: string;
+}
+export const importRecordDeletedCodec: wire.MessageCodec<ImportRecordDeleted> = wire.message({
+  path: wire.text(1),
+});
+
 export type SystemFact =
   | ({ readonly type: 'mountEnabled' } & MountRecord)
   | ({ readonly type: 'mountDisabled' } & MountDisabled)
@@ -420,7 +445,9 @@ export type SystemFact =
   | ({ readonly type: 'shareBackupDeleted' } & ShareBackupDeleted)
   | ({ readonly type: 'quotasConfigured' } & QuotaSettings)
   | ({ readonly type: 'mountDetached' } & MountDetached)
-  | ({ readonly type: 'leaderVersionRecorded' } & LeaderVersionRecorded);
+  | ({ readonly type: 'leaderVersionRecorded' } & LeaderVersionRecorded)
+  | ({ readonly type: 'importRecorded' } & ImportRecord)
+  | ({ readonly type: 'importRecordDeleted' } & ImportRecordDeleted);
 export const systemFacts: wire.Codec<SystemFact> = wire.createFactCodec({
   mountEnabled: [1, mountRecordCodec],
   mountDisabled: [2, mountDisabledCodec],
@@ -445,6 +472,8 @@ export const systemFacts: wire.Codec<SystemFact> = wire.createFactCodec({
   quotasConfigured: [21, quotaSettingsCodec],
   mountDetached: [22, mountDetachedCodec],
   leaderVersionRecorded: [23, leaderVersionRecordedCodec],
+  importRecorded: [24, importRecordCodec],
+  importRecordDeleted: [25, importRecordDeletedCodec],
 });
 
 /** State record of all quotas. They share one record because every request reads them. */

@@ -63,9 +63,9 @@ async function migrate(program: string): Promise<void> {
     await run('--raw');
     await run('--raw --switch --mount auth/approle', (method, path) => method === 'POST' && isForwardingEntry(path));
     await run('--raw --switch --mount transit', (method, path) => method === 'DELETE' && isForwardingEntry(path));
-    for (const { path } of scenarios) await run(`--raw --switch --mount ${path}`);
+    await run('--raw --switch --all');
     // Clients have used up secret IDs here that the source still has.
-    await run('--raw --mount auth/approle');
+    await run('--raw');
   });
   await source.stop();
   await api.request('DELETE', 'sys/forwarding');

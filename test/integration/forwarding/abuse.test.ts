@@ -35,7 +35,8 @@ beforeEach(async () => {
   respond = (response) => response.end('{"sealed":false}');
   await node.call('DELETE', 'sys/forwarding');
   await node.call('PUT', 'sys/forwarding', { body: { address: `http://127.0.0.1:${port()}`, token: forwardingToken } });
-  for (const mount of ['secret', 'pki', 'auth/userpass']) await node.call('PUT', `sys/forwarding/mounts/${mount}`);
+  for (const mount of ['secret', 'pki', 'auth/userpass'])
+    await node.call('PUT', `sys/forwarding/mounts/${mount}`, { body: { revert: true } });
   received = [];
 });
 afterAll(async () => {

@@ -47,7 +47,8 @@ afterAll(async () => {
 
 const configure = (overrides = {}) =>
   node.call('PUT', 'sys/forwarding', { body: { address: old?.address, token: old?.rootToken, ...overrides } });
-const forward = (mount: string, hold = false) => node.call('PUT', `sys/forwarding/mounts/${mount}`, { body: { hold } });
+const forward = (mount: string, hold = false) =>
+  node.call('PUT', `sys/forwarding/mounts/${mount}`, { body: { hold, revert: true } });
 const sealStatus = JSON.stringify({ sealed: false });
 
 test(
@@ -155,7 +156,9 @@ test(
   async (context) => {
     if (old === undefined) return context.skip(noBao);
     await configure();
-    const held = await node.call('PUT', 'sys/forwarding/mounts/secret', { body: { hold: true, hold_for: '1s' } });
+    const held = await node.call('PUT', 'sys/forwarding/mounts/secret', {
+      body: { hold: true, hold_for: '1s', revert: true },
+    });
     const { held_until } = held.body['data'] as { held_until: string };
     const written = await node.call('PUT', 'secret/data/patient', { body: { data: { patient: true } } });
     expect(written.status).toBe(200);

@@ -99,7 +99,7 @@ test.each([
   ['secret', 'DELETE', 'sys/mounts/secret', undefined],
   ['secret', 'PUT', 'sys/remount', { from: 'secret/', to: 'other' }],
 ])('while %s is forwarded, %s %s fails', async (mount, method, path, body) => {
-  await call('local', 'PUT', `sys/forwarding/mounts/${mount}`);
+  await call('local', 'PUT', `sys/forwarding/mounts/${mount}`, { revert: true });
   expect((await node.call(method, path, body && { body })).text).toContain('is forwarded');
 });
 
@@ -120,7 +120,7 @@ test.for(['admin', 'default', undefined])(
   async (policy, context) => {
     context.skip(process.platform !== 'linux', 'needs a second loopback address');
     await forwardWith(policy === undefined ? '' : (await issue('old', [policy])).token);
-    await call('local', 'PUT', 'sys/forwarding/mounts/secret');
+    await call('local', 'PUT', 'sys/forwarding/mounts/secret', { revert: true });
     await call('old', 'PUT', 'sys/policies/acl/kv', { policy: 'path "secret/*" { capabilities = ["read"] }' });
     for (const token_no_default_policy of [false, true]) {
       const { token } = await issue('old', ['kv'], {

@@ -85,11 +85,20 @@ async function recordForwarding({ record }: ScenarioContext): Promise<void> {
     { type: 'journalStarted', mount: 'fourth/', id: 'second' },
     { type: 'writeJournaled', mount: 'fourth/', path: 'data/b' },
     { type: 'sourceVaultUsed', kind: 'request', mount: 'fourth/', operation: 'read', remoteAddress: '::1', timeMs: 1 },
+    { type: 'stateTrackingStarted' },
+    { type: 'mountStateSet', paths: ['first/', 'third/'], state: 'switched' },
+    { type: 'mountStateSet', paths: ['first/'], state: '' },
   ];
   await record(
     rootNamespaceMounts.forwarding,
     facts.map((fact) => forwardingFacts.encode(fact)),
   );
+  const imported = { type: 'importRecorded', state: 'renamed', source: 'old', localName: 'old-admin' } as const;
+  await record(rootNamespaceMounts.system, [
+    systemFacts.encode({ ...imported, path: 'sys/policies/acl/admin' }),
+    systemFacts.encode({ ...imported, path: 'sys/policies/acl/root-of-old' }),
+    systemFacts.encode({ type: 'importRecordDeleted', path: 'sys/policies/acl/root-of-old' }),
+  ]);
 }
 
 async function recordAuditConfig(

@@ -1,20 +1,37 @@
 import { type Command, Option } from 'commander';
-import { readFileOrStdin } from '../api.ts';
+import { createApiClient, readFileOrStdin } from '../api.ts';
 import { command } from '../command.ts';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
 import { readImportSecretsFile } from '../import/supplied-secrets.ts';
 import { importConcurrencyDefault, importConcurrencyMax } from '../import/limits.ts';
-import { forwardMountsToSourceVault, importMounts } from '../import/mounts.ts';
+import { previewMount } from '../import/compare-mount.ts';
+import { forwardMountsToSourceVault } from '../import/forward-mounts.ts';
+import { createLockoutGuard } from '../import/lockout-guard.ts';
+import { importMounts } from '../import/mounts.ts';
+import { applyPolicyRenames } from '../import/policy-renames.ts';
+import { requireRecords } from '../import/records.ts';
+import { switchAllMounts } from '../import/switch-all.ts';
 import type { MigrationContext } from '../import/migration.ts';
 import { importAll, importChildNamespaces, reportUnforwardedNamespaces } from '../import/namespaces.ts';
 import { reportUnsupportedPathsInAuditLog } from '../import/used-paths.ts';
-import { reportPathsMissingFromSourceVault, switchOverMount } from '../import/switch-over.ts';
+import { switchOverMount } from '../import/switch-over.ts';
 import { openNamespaceStorage } from '../import/raw/storage.ts';
 import { ImportReport } from '../import/report.ts';
-import { type MigrationClient, ResponseError, createClientFromSettings } from '../import/migration-client.ts';
+import {
+  type MigrationClient,
+  ResponseError,
+  createClientFromSettings,
+  getStringField,
+} from '../import/migration-client.ts';
 import { parseNamespacePath } from '../namespace-path.ts';
 import { formatJson } from '../output.ts';
-import { findNamespaceSetting, type GlobalOptions, resolveOutputFormat, resolveClientSettings } from '../settings.ts';
+import {
+  type ClientSettings,
+  findNamespaceSetting,
+  type GlobalOptions,
+  resolveOutputFormat,
+  resolveClientSettings,
+} from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { buildImportStatusCommand } from './import-status.ts';
 
@@ -33,20 +50,46 @@ interface ImportOptions extends GlobalOptions {
   readonly json?: boolean;
   readonly forward?: boolean;
   readonly switch?: boolean;
+  readonly all?: boolean;
+  readonly force?: boolean;
+  readonly renamePolicy?: readonly string[];
   readonly acceptLoss?: readonly string[];
   readonly overwrite?: boolean;
   readonly trustTimestamps?: boolean;
 }
 
-/** Builds the `lockstep import vault` command, which copies data from a Vault or OpenBao server. */
+/** Builds the `lockstep import` commands, which copy data from a Vault or OpenBao server. */
 export function buildImportCommand(terminal: Terminal, exitWith: (code: number) => void): Command {
-  const vault = command(
+  const vault = buildVaultCommand().action(async (_options: object, self: Command) => {
+    const options: ImportOptions = self.optsWithGlobals();
+    requireCompatibleOptions(options);
+    const migration = await createMigration(options, terminal).catch(rethrowAsCliError);
+    const isJson = options.json === true || resolveOutputFormat(options, terminal) === 'json';
+    const { report, isDryRun } = migration;
+    await runImport(migration, options, terminal).catch((error: unknown) => {
+      // A script needs the findings of a refused switch too.
+      if (isJson && report.findings.length > 0) terminal.print(formatJson(report.asJson(isDryRun)));
+      rethrowAsCliError(error);
+    });
+    terminal.print(isJson ? formatJson(report.asJson(isDryRun)) : report.asText(isDryRun));
+    if (!report.isConsistent) exitWith(remoteErrorExitCode);
+  });
+  const status = buildImportStatusCommand(terminal, exitWith, (options) =>
+    connect({ ...options, namespace: '', fromNamespace: '', recursive: true, parallel: '1' }, terminal),
+  );
+  return command('import', 'import data from another server', []).addCommand(vault).addCommand(status);
+}
+
+function buildVaultCommand(): Command {
+  return command(
     'vault',
     'import data from Vault or OpenBao; the source is only read, and existing data is not overwritten by default',
     [
       'lockstep import vault --dry-run',
       'lockstep import vault --raw',
       'lockstep import vault --raw --mount pki --switch',
+      'lockstep import vault --raw --switch --all',
+      'lockstep import vault --rename-policy admin=vault-admin',
       'lockstep import vault --from-namespace admin/shop --namespace shop',
       'lockstep import vault --secrets passwords.yaml --json',
     ],
@@ -59,38 +102,24 @@ export function buildImportCommand(terminal: Terminal, exitWith: (code: number) 
     .option('--mount <path>', 'import only this mount, such as secret or auth/approle', singleMount)
     .option('--raw', 'also import keys and passwords, from sys/raw; needs raw_storage_endpoint and a root token')
     .option('--forward', "forward requests for the source's mounts to it instead of copying data")
-    .option('--switch', 'with --mount: stop forwarding the mount and serve it from this cluster')
+    .option('--switch', 'with --mount or --all: serve the mount from this cluster, and end its import')
+    .option('--all', 'with --switch: switch every mount that is not reverted')
+    .option('--rename-policy <OLD=NEW...>', "give a source's policy another name here, also in roles and old tokens")
+    .option('--force', 'write a policy, role or identity even if it removes your own access')
     .option('--accept-loss <names...>', 'switch without these restrictions: paths or field names from the report')
     .option('--secrets <file>', 'a YAML file of passwords and keys that Vault does not return, by path')
     .option('--used <file>', 'an audit file from the source; reports paths in use that Lockstep does not support')
     .option('--dry-run', 'only list what would be imported and what is unsupported')
     .option(
       '--overwrite',
-      'resolve differences in favor of the source; with --switch, also delete entries of the mount that exist only in this cluster',
+      'resolve differences and deletions in favor of the source; with --switch, also delete entries of the mount that exist only in this cluster',
     )
     .option('--trust-timestamps', 'treat versions with the same number and timestamp as equal, without reading them')
     .option('--json', 'print the report as JSON')
     .addOption(
       new Option('--parallel <number>', 'the number of concurrent requests').default(String(importConcurrencyDefault)),
     )
-    .addHelpText('after', '\nSet the destination with LOCKSTEP_ADDR or --address, and its token with LOCKSTEP_TOKEN.')
-    .action(async (_options: object, self: Command) => {
-      const options: ImportOptions = self.optsWithGlobals();
-      const migration = await createMigration(options, terminal).catch(rethrowAsCliError);
-      const isJson = options.json === true || resolveOutputFormat(options, terminal) === 'json';
-      const { report, isDryRun } = migration;
-      await runImport(migration, options, terminal).catch((error: unknown) => {
-        // A script needs the findings of a refused switch too.
-        if (isJson && report.findings.length > 0) terminal.print(formatJson(report.asJson(isDryRun)));
-        rethrowAsCliError(error);
-      });
-      terminal.print(isJson ? formatJson(report.asJson(isDryRun)) : report.asText(isDryRun));
-      if (!report.isConsistent) exitWith(remoteErrorExitCode);
-    });
-  const status = buildImportStatusCommand(terminal, exitWith, (options) =>
-    createMigration({ ...options, namespace: '', fromNamespace: '', recursive: true, parallel: '1' }, terminal),
-  );
-  return command('import', 'import data from another server', []).addCommand(vault).addCommand(status);
+    .addHelpText('after', '\nSet the destination with LOCKSTEP_ADDR or --address, and its token with LOCKSTEP_TOKEN.');
 }
 
 function rethrowAsCliError(error: unknown): never {
@@ -102,12 +131,20 @@ function singleMount(path: string, previous: string | undefined): string {
   return path;
 }
 
-async function runImport(migration: MigrationContext, options: ImportOptions, terminal: Terminal): Promise<void> {
+function requireCompatibleOptions({ switch: switches, all, mount, dryRun, forward }: ImportOptions): void {
+  if (switches !== true && all === true) throw createLocalError('--all needs --switch');
+  if (switches !== true) return;
+  if ((mount === undefined) === (all === undefined) || dryRun === true)
+    throw createLocalError('--switch needs either --mount or --all, and no --dry-run');
+  if (forward === true) throw createLocalError('--forward and --switch cannot be combined');
+}
+
+async function runImport(base: MigrationContext, options: ImportOptions, terminal: Terminal): Promise<void> {
+  const migration = await applyPolicyRenames(base, options.renamePolicy);
   if (options.switch === true) {
-    if (options.mount === undefined || migration.isDryRun)
-      throw createLocalError('--switch needs --mount, and no --dry-run');
-    if (options.forward === true) throw createLocalError('--forward and --switch cannot be combined');
-    await switchOverMount(migration, options.mount, (line) => terminal.printError(`${line}\n`));
+    const logProgress = (line: string): void => terminal.printError(`${line}\n`);
+    if (options.mount === undefined) await switchAllMounts(migration, logProgress);
+    else await switchOverMount(migration, options.mount, logProgress);
   } else if (options.forward === true) {
     await forwardMountsToSourceVault(migration, options.mount);
     if (options.mount === undefined) await reportUnforwardedNamespaces(migration);
@@ -115,8 +152,7 @@ async function runImport(migration: MigrationContext, options: ImportOptions, te
     await importAll(migration);
     if (options.recursive) await importChildNamespaces(migration);
   } else {
-    await importMounts(migration, options.mount);
-    if (migration.isDryRun) await reportPathsMissingFromSourceVault(migration, options.mount);
+    await (migration.isDryRun ? previewMount : importMounts)(migration, options.mount);
   }
   if (options.used !== undefined) await reportUnsupportedPathsInAuditLog(migration, options.used);
 }
@@ -125,6 +161,46 @@ async function createMigration(options: ImportOptions, terminal: Terminal): Prom
   const parallel = Number(options.parallel);
   if (!Number.isInteger(parallel) || parallel < 1 || parallel > importConcurrencyMax)
     throw createLocalError(`--parallel must be from 1 to ${importConcurrencyMax}, not "${options.parallel}"`);
+  const { from, to, sourceRoot, sourceNamespace, settings, environment } = await connect(options, terminal);
+  const given = readImportSecretsFile(options.secrets, environment);
+  await requireNamespace(from, sourceNamespace, 'Check VAULT_NAMESPACE or --from-namespace.');
+  await requireNamespace(to, settings.namespace, `Create it: lockstep namespace create ${settings.namespace}`);
+  if (options.raw === true) await openNamespaceStorage(sourceRoot, { sourceNamespace });
+  await requireRecords(to);
+  const isDryRun = options.dryRun === true;
+  // The cluster rejects a write with this header to a switched mount. A dry run must be able to compare one.
+  const importHeaders = { ...localOnlyHeaders, 'X-Lockstep-Import': String(!isDryRun) };
+  return {
+    from,
+    to: createClientFromSettings(settings, 'LOCKSTEP_TOKEN', importHeaders),
+    toSwitched: to,
+    ...(options.raw === true ? { raw: sourceRoot } : {}),
+    ...(options.force === true ? {} : { guardWrite: createLockoutGuard(createApiClient(settings)) }),
+    sourceId: `${getStringField(await sourceRoot.request('GET', 'sys/seal-status'), 'cluster_id')}/${sourceNamespace}`,
+    sourceNamespace,
+    parallel,
+    report: new ImportReport((line) => terminal.printError(`${line}\n`)),
+    isDryRun,
+    overwrites: options.overwrite === true,
+    accepted: new Set(options.acceptLoss),
+    trustsTimestamps: options.trustTimestamps === true,
+    given,
+  };
+}
+
+/** Selects this cluster's copy of a mount that it forwards to the source Vault. */
+const localOnlyHeaders = { 'X-Vault-No-Request-Forwarding': 'true' };
+
+interface Connection extends Pick<MigrationContext, 'from' | 'to'> {
+  /** A client for the source's root namespace. */
+  readonly sourceRoot: MigrationClient;
+  readonly sourceNamespace: string;
+  readonly settings: ClientSettings;
+  /** The environment without the variables that describe the source. */
+  readonly environment: Terminal['environment'];
+}
+
+async function connect(options: ImportOptions, terminal: Terminal): Promise<Connection> {
   const { VAULT_ADDR, VAULT_TOKEN, VAULT_CACERT, VAULT_NAMESPACE, BAO_NAMESPACE, ...environment } =
     terminal.environment;
   // In this command, these variables describe the Vault server to import from, not the Lockstep cluster.
@@ -132,10 +208,10 @@ async function createMigration(options: ImportOptions, terminal: Terminal): Prom
   // A tenant's policies and logins must not reach the root namespace by default: there they would govern the cluster.
   const namespace = findNamespaceSetting(options, { ...terminal, environment }) ?? sourceNamespace;
   const settings = resolveClientSettings({ ...options, namespace }, { ...terminal, environment });
-  if ((options.forward === true || options.switch === true) && `${sourceNamespace}${settings.namespace}` !== '')
+  if (options.forward === true && `${sourceNamespace}${settings.namespace}` !== '')
     throw createLocalError(
-      '--forward and --switch work only in the root namespace',
-      "Stop writes to the source's namespace, import it again, and then give its clients the new address.",
+      '--forward works only in the root namespace',
+      "Stop writes to the source's namespace, switch its mounts, and then give its clients the new address.",
     );
   const address = options.from ?? VAULT_ADDR;
   if (address === undefined) throw createLocalError('no source Vault is specified', 'Set VAULT_ADDR or --from.');
@@ -146,28 +222,11 @@ async function createMigration(options: ImportOptions, terminal: Terminal): Prom
   const caFile = options.fromCaCert ?? VAULT_CACERT;
   const source = { address, token, caFile, serverName: undefined, namespace: sourceNamespace };
   const from = createClientFromSettings({ ...settings, ...source }, 'VAULT_TOKEN');
-  // During a migration, Lockstep may proxy a mount to the source Vault. This header bypasses the proxy, so the imported
-  // data is stored in Lockstep.
-  const to = createClientFromSettings(settings, 'LOCKSTEP_TOKEN', { 'X-Vault-No-Request-Forwarding': 'true' });
+  const to = createClientFromSettings(settings, 'LOCKSTEP_TOKEN', localOnlyHeaders);
   if (from.address === to.address)
     throw createLocalError(`the source and the destination are both ${to.address}`, 'Set LOCKSTEP_ADDR or --address.');
-  await requireNamespace(from, sourceNamespace, 'Check VAULT_NAMESPACE or --from-namespace.');
-  await requireNamespace(to, settings.namespace, `Create it: lockstep namespace create ${settings.namespace}`);
-  const raw = createClientFromSettings({ ...settings, ...source, namespace: '' }, 'VAULT_TOKEN');
-  if (options.raw === true) await openNamespaceStorage(raw, { sourceNamespace });
-  return {
-    from,
-    to,
-    ...(options.raw === true ? { raw } : {}),
-    sourceNamespace,
-    parallel,
-    report: new ImportReport((line) => terminal.printError(`${line}\n`)),
-    isDryRun: options.dryRun === true,
-    overwrites: options.overwrite === true,
-    accepted: new Set(options.acceptLoss),
-    trustsTimestamps: options.trustTimestamps === true,
-    given: readImportSecretsFile(options.secrets, environment),
-  };
+  const sourceRoot = createClientFromSettings({ ...settings, ...source, namespace: '' }, 'VAULT_TOKEN');
+  return { from, to, sourceRoot, sourceNamespace, settings, environment };
 }
 
 /** Throws if the client's namespace does not exist. The import would otherwise take every 404 for an empty list. */

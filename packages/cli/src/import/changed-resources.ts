@@ -71,15 +71,16 @@ function secretResource(mount: Mount, written: string): ImportableResource {
   return { path: `${at}${path}`, copy: (migration) => importKvV2Secret(migration, at, { path }) };
 }
 
-/** Yields the mount-relative paths of the secrets and roles on one server. */
+/** Yields the mount-relative paths of the secrets, roles and transit keys on one server. */
 export async function* listResourcePaths(server: MigrationClient, mount: Mount): AsyncGenerator<string> {
   if (mount.type === 'kv')
     for await (const { path } of walkSecrets(server, mount.path, getKvVersion(mount) === '2' ? 'metadata/' : ''))
       yield path;
-  for (const kind of getObjectKinds(mount).filter(
-    ({ is, unsupportedReason: stays }) => is === 'many' && stays === undefined,
-  ))
-    for (const name of await listNames(server, `${mount.path}${kind.path}`)) yield `${kind.path}/${name}`;
+  // A CRL that only one server has grants nothing, and may replace one that could not be imported.
+  for (const kind of getObjectKinds(mount))
+    if (kind.is === 'many' && kind.path !== 'crls')
+      for (const name of await listNames(server, `${mount.path}${kind.path}`)) yield `${kind.path}/${name}`;
+  if (mount.type === 'transit') for (const name of await listNames(server, `${mount.path}keys`)) yield `keys/${name}`;
 }
 
 function getObjectKinds({ path, type }: Mount): readonly ImportableObjectKind[] {

@@ -1,11 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { JsonObject } from '@lockstep/client/client';
 import { isObject, getStringArrayField } from '../api.ts';
-import { getObjectArrayField } from './identity.ts';
 import type { Mount } from './mounts.ts';
 import { forEachConcurrently, type MigrationContext, listNames, reportUnenforcedRestriction } from './migration.ts';
 import { isEmpty } from './objects.ts';
-import { type MigrationClient, getStringField } from './migration-client.ts';
+import { getObjectArrayField, type MigrationClient, getStringField } from './migration-client.ts';
 
 /**
  * The policies, groups and metadata that a user gets by logging in through one entity alias or group alias. IDs are

@@ -2,7 +2,8 @@ import type { JsonObject } from '@lockstep/client/client';
 import { getObjectField, getStringArrayField } from '../api.ts';
 import { forEachConcurrently, type MigrationContext, listNames, runImportStepAndReportFailure } from './migration.ts';
 import { writeObjectToTarget } from './objects.ts';
-import { type MigrationClient, getStringField } from './migration-client.ts';
+import { getObjectArrayField, type MigrationClient, getStringField } from './migration-client.ts';
+import { readObjectState, recordImport, reportLocalDeletion } from './records.ts';
 
 const entities = 'identity/entity/name';
 const groups = 'identity/group/name';
@@ -38,11 +39,9 @@ async function importEntity(
   const source = await migration.from.request('GET', path);
   if (source === undefined) return;
   const { policies = [], metadata = {}, disabled = false } = source;
-  await writeObjectToTarget(migration, {
-    path,
-    wanted: { policies: policies ?? [], metadata: metadata ?? {}, disabled },
-  });
-  if (migration.isDryRun) return;
+  const wanted = { policies: policies ?? [], metadata: metadata ?? {}, disabled };
+  // An alias would give its user the policies of a different entity that has the same name.
+  if (!(await writeObjectToTarget(migration, { path, wanted })) || migration.isDryRun) return;
   const target = await migration.to.request('GET', path);
   const known = new Set(
     getObjectArrayField(target, 'aliases').map(
@@ -65,7 +64,45 @@ async function importEntity(
       canonical_id: getStringField(target, 'id'),
       custom_metadata: alias['custom_metadata'] ?? {},
     };
-    if (!known.has(`${accessor} ${desired.name}`)) await migration.to.request('POST', 'identity/entity-alias', desired);
+    const create = async (): Promise<void> => {
+      await reportLocalGroups(migration, path, { source, target: target ?? {} });
+      await migration.to.request('POST', 'identity/entity-alias', desired);
+    };
+    await importAlias(
+      migration,
+      getAliasPath('entity', alias),
+      known.has(`${accessor} ${desired.name}`) ? undefined : create,
+    );
+  }
+}
+
+/** Records an alias. `create` is set if the target lacks it, and is called unless the alias was deleted here. */
+async function importAlias(
+  migration: MigrationContext,
+  path: string,
+  create: (() => Promise<unknown>) | undefined,
+): Promise<void> {
+  const state = await readObjectState(migration, path);
+  if (create === undefined || !reportLocalDeletion(migration, path, state))
+    await recordImport(migration, { path, state }, create);
+}
+
+/** Returns the path of an alias's import record. It has the source's ID, so an alias that is created again there is new. */
+function getAliasPath(kind: 'entity' | 'group', alias: JsonObject): string {
+  return `identity/${kind}-alias/source-id/${getStringField(alias, 'id')}`;
+}
+
+/** Reports the groups that an entity is in only here, because a new alias gives its user their policies. */
+async function reportLocalGroups(
+  { from, to, report }: MigrationContext,
+  path: string,
+  { source, target }: { readonly source: JsonObject; readonly target: JsonObject },
+): Promise<void> {
+  const sourceIds = getStringArrayField(source, 'group_ids');
+  for (const id of getStringArrayField(target, 'group_ids')) {
+    const name = getStringField(await to.request('GET', `identity/group/id/${id}`), 'name');
+    if (name !== '' && !sourceIds.includes(getStringField(await from.request('GET', `${groups}/${name}`), 'id')))
+      report.addFinding(path, 'widens', `its imported alias gains the policies of the group ${name}`);
   }
 }
 
@@ -76,11 +113,9 @@ async function importGroup(migration: MigrationContext, name: string): Promise<b
   if (source === undefined) return true;
   const { policies, metadata, type } = source;
   if (type === 'external') {
-    await writeObjectToTarget(migration, {
-      path,
-      wanted: { type, policies: policies ?? [], metadata: metadata ?? {} },
-    });
-    await importGroupAlias(migration, path, getObjectField(source, 'alias') ?? {});
+    const wanted = { type, policies: policies ?? [], metadata: metadata ?? {} };
+    if (await writeObjectToTarget(migration, { path, wanted }))
+      await importGroupAlias(migration, path, getObjectField(source, 'alias') ?? {});
     return true;
   }
   const members = await mapToTargetIds(migration, 'entity', getStringArrayField(source, 'member_entity_ids'));
@@ -88,12 +123,10 @@ async function importGroup(migration: MigrationContext, name: string): Promise<b
   const desired = {
     policies: policies ?? [],
     metadata: metadata ?? {},
-    member_entity_ids: members,
-    member_group_ids: inner,
+    member_entity_ids: members.filter((id) => id !== ''),
+    member_group_ids: inner.filter((id) => id !== ''),
   };
-  const hasAllMembers =
-    members.length + inner.length ===
-    getStringArrayField(source, 'member_entity_ids').length + getStringArrayField(source, 'member_group_ids').length;
+  const hasAllMembers = ![...members, ...inner].includes('');
   // Missing group members are expected in a dry run, because it creates nothing on the target.
   if (!hasAllMembers && !migration.isDryRun) return false;
   await writeObjectToTarget(migration, { path, wanted: desired });
@@ -101,22 +134,20 @@ async function importGroup(migration: MigrationContext, name: string): Promise<b
 }
 
 /** Imports the alias of an external group. Its members are not imported, because each login determines them. */
-async function importGroupAlias(
-  { to, report, isDryRun }: MigrationContext,
-  path: string,
-  alias: JsonObject,
-): Promise<void> {
+async function importGroupAlias(migration: MigrationContext, path: string, alias: JsonObject): Promise<void> {
+  const { to, report, isDryRun } = migration;
   const [name, mountPath] = [getStringField(alias, 'name'), getStringField(alias, 'mount_path')];
   if (isDryRun || name === '') return;
   const mount_accessor = (await readAuthAccessors(to)).get(mountPath);
   if (mount_accessor === undefined)
     return report.addFinding(path, 'incomplete', `the auth method ${mountPath} of its alias is not mounted here`);
   const target = (await to.request('GET', path)) ?? {};
-  if (target['type'] === 'external' && getStringField(getObjectField(target, 'alias'), 'name') === '')
-    await to.request('POST', 'identity/group-alias', { name, mount_accessor, canonical_id: target['id'] });
+  const create = () => to.request('POST', 'identity/group-alias', { name, mount_accessor, canonical_id: target['id'] });
+  const isMissing = getStringField(getObjectField(target, 'alias'), 'name') === '';
+  await importAlias(migration, getAliasPath('group', alias), isMissing ? create : undefined);
 }
 
-/** Maps source ids to target ids by name, omitting entries that the target lacks. */
+/** Maps source ids to target ids by name, omitting members that were deleted here. The id of any other missing member is empty. */
 async function mapToTargetIds(
   migration: MigrationContext,
   kind: 'entity' | 'group',
@@ -125,28 +156,27 @@ async function mapToTargetIds(
   const found: string[] = [];
   for (const id of ids) {
     const target = await findOnTarget(migration, kind, id);
-    if (target !== undefined) found.push(getStringField(target, 'id'));
+    if (target !== 'deleted') found.push(getStringField(target, 'id'));
   }
   return found;
 }
 
 /** Finds the target's copy of a group member, which may belong to an ancestor namespace. */
 async function findOnTarget(
-  { from, to, parent }: MigrationContext,
+  migration: MigrationContext,
   kind: 'entity' | 'group',
   id: string,
-): Promise<JsonObject | undefined> {
+): Promise<JsonObject | 'deleted' | undefined> {
+  const { from, to, parent } = migration;
   const name = getStringField(await from.request('GET', `identity/${kind}/id/${id}`), 'name');
-  if (name !== '') return await to.request('GET', `identity/${kind}/name/${name}`);
-  return parent === undefined ? undefined : await findOnTarget(parent, kind, id);
+  if (name === '') return parent === undefined ? undefined : await findOnTarget(parent, kind, id);
+  const path = `identity/${kind}/name/${name}`;
+  return (
+    (await to.request('GET', path)) ?? ((await readObjectState(migration, path)) === 'imported' ? 'deleted' : undefined)
+  );
 }
 
 async function readAuthAccessors(to: MigrationClient): Promise<ReadonlyMap<string, string>> {
   const mounts = Object.entries((await to.request('GET', 'sys/auth')) ?? {});
   return new Map(mounts.map(([path, info]) => [`auth/${path}`, getStringField(info as JsonObject, 'accessor')]));
-}
-
-export function getObjectArrayField(object: JsonObject | undefined, name: string): readonly JsonObject[] {
-  const value = object?.[name];
-  return Array.isArray(value) ? value.filter((item) => typeof item === 'object' && item !== null) : [];
 }

@@ -114,6 +114,7 @@ export async function importKvV2Secret(
       );
     if (!migration.isDryRun) await to.request('POST', `${mount}${change}/${path}`, { versions: numbers });
   }
+  reportDeletedVersions(migration, name, versions, target);
   const isNew = target === undefined;
   const settings = getSettings(source);
   const hasOtherSettings = !isJsonEqual(getSettings(target ?? {}), settings);
@@ -123,6 +124,22 @@ export async function importKvV2Secret(
     await importVersions(migration, { mount, path }, source, missing);
   }
   report.count(mount, 'moved');
+}
+
+/** Reports the versions that the source can undelete and the target cannot, also if an earlier import copied them. */
+function reportDeletedVersions(
+  { report }: MigrationContext,
+  name: string,
+  source: readonly Version[],
+  target: JsonObject | undefined,
+): void {
+  const kept = new Set(parseVersions(target ?? {}).flatMap(({ number, isDestroyed }) => (isDestroyed ? [] : [number])));
+  const lost = source.filter((version) => isDeleted(version) && !version.isDestroyed && !kept.has(version.number));
+  if (lost.length > 0) report.addFinding(name, 'incomplete', describeDeletedVersions(lost.map(({ number }) => number)));
+}
+
+function describeDeletedVersions(numbers: readonly number[]): string {
+  return `version ${numbers.join(', ')} is deleted and can't be read, so it is destroyed here; to keep it, undelete it in the source Vault before the switch`;
 }
 
 interface SecretLocation {
@@ -157,12 +174,14 @@ async function importVersions(
   for (const version of missing) {
     const { number, created, deletion, isDestroyed } = version;
     const data = isDestroyed ? undefined : await readVersion(migration.from, { mount, path }, number);
-    if (!isDestroyed && data === undefined && (await hasVersion(migration.from, { mount, path }, number)))
-      report.addFinding(
-        `${mount}${path}`,
-        'incomplete',
-        `version ${number} is deleted, and can't be read: it is here as destroyed; undelete it there first to keep it`,
-      );
+    // The version may have been deleted after its metadata was read.
+    if (
+      !isDestroyed &&
+      !isDeleted(version) &&
+      data === undefined &&
+      (await hasVersion(migration.from, { mount, path }, number))
+    )
+      report.addFinding(`${mount}${path}`, 'incomplete', describeDeletedVersions([number]));
     const size = data === undefined ? 0 : JSON.stringify(data).length;
     if (bytes > 0 && bytes + size > secretImportBatchBytesMax) await send();
     batch[number] = {

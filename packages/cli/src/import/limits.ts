@@ -54,3 +54,5 @@ export const rawEntriesAlwaysReadMax = 200;
 export const bcryptCostMax = 14;
 /** Minimum time from a switch to the source's next rotation of a static role, for the operator to delete it there. */
 export const staticRotationMarginMs: number = 10 * 60_000;
+/** Maximum policies or paths that one finding names. */
+export const namesPerFindingMax = 20;

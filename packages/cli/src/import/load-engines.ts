@@ -1,3 +1,4 @@
+import type { Fields } from '@lockstep/contract/fields';
 import type { SecretDeclarations } from '@lockstep/contract/secret-fields';
 import type { UndeclaredVaultFieldRule } from '@lockstep/contract/vault-fields';
 
@@ -5,6 +6,7 @@ import type { UndeclaredVaultFieldRule } from '@lockstep/contract/vault-fields';
 export interface EngineDeclarations extends SecretDeclarations {
   readonly class: string;
   readonly kind: string;
+  readonly routes: readonly { readonly fields: Fields }[];
   readonly vaultFields?: readonly UndeclaredVaultFieldRule[];
 }
 
@@ -14,4 +16,14 @@ export interface EngineDeclarations extends SecretDeclarations {
  */
 export async function loadEngines(): Promise<readonly EngineDeclarations[]> {
   return Object.values(await import('@lockstep/server/engines'));
+}
+
+/** Returns the fields that list the policies which a role, user, entity, group or token role can grant. */
+export async function loadPolicyFields(): Promise<readonly string[]> {
+  const declared = (await loadEngines())
+    .filter((engine) => engine.class === 'auth')
+    .flatMap(({ routes }) => routes.flatMap(({ fields }) => Object.entries(fields)))
+    .flatMap(([name, { grantsPolicies }]) => (grantsPolicies === 'names' ? [name] : []));
+  // Identities and token roles belong to built-in mounts.
+  return [...new Set([...declared, 'policies', 'allowed_policies'])];
 }

@@ -70,7 +70,7 @@ export async function importMfaMethod(migration: MigrationContext, id: string): 
     const fields = Object.fromEntries(methodFields.map((field) => [field, source[field]]));
     // Only the import route creates a method with a given ID.
     const request: MigrationClient['request'] = (method, target, body, query) =>
-      method === 'POST'
+      method === 'POST' && target === path
         ? to.request(method, `${methods}/totp/import`, { ...body, method_id: id })
         : to.request(method, target, body, query);
     await writeObjectToTarget(

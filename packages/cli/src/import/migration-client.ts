@@ -130,3 +130,9 @@ export function getStringField(object: JsonObject | null | undefined, name: stri
   const value = object?.[name];
   return typeof value === 'string' ? value : '';
 }
+
+/** Returns the objects in the named field if it is an array, otherwise an empty array. */
+export function getObjectArrayField(object: JsonObject | undefined, name: string): readonly JsonObject[] {
+  const value = object?.[name];
+  return Array.isArray(value) ? value.filter((item) => typeof item === 'object' && item !== null) : [];
+}

@@ -1,4 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
+import type { PlanStep } from '../declarative/plan.ts';
 import type { ImportReport } from './report.ts';
 import { ResponseError, type MigrationClient } from './migration-client.ts';
 
@@ -6,6 +7,12 @@ import { ResponseError, type MigrationClient } from './migration-client.ts';
 export interface MigrationContext {
   readonly from: MigrationClient;
   readonly to: MigrationClient;
+  /** A client for the last steps of a switch. The cluster rejects the writes of `to` to a switched mount. */
+  readonly toSwitched?: MigrationClient;
+  /** Identifies the source Vault and its namespace in import records. Without it, objects are not recorded. */
+  readonly sourceId?: string;
+  /** Runs `write`, or throws `ResponseError` if the step would lock the caller out. */
+  readonly guardWrite?: (step: PlanStep, write: () => Promise<void>) => Promise<void>;
   readonly report: ImportReport;
   /** With `--raw`, a client for the source's root namespace, which has `sys/raw`. */
   readonly raw?: MigrationClient;

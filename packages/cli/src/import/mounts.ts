@@ -7,6 +7,7 @@ import { type MigrationContext, runImportStepAndReportFailure } from './migratio
 import { importObjects } from './objects.ts';
 import { openRawMountCopier } from './raw/mount-copier.ts';
 import { getStringField } from './migration-client.ts';
+import { advanceMountState, readMountState } from './records.ts';
 import { selectAuditNonHmacKeys } from './audit-keys.ts';
 
 export interface Mount {
@@ -14,14 +15,6 @@ export interface Mount {
   readonly path: string;
   readonly type: string;
   readonly info: JsonObject;
-}
-
-/** Configures the target to forward requests for the source's mounts. `only` restricts this to one mount. */
-export async function forwardMountsToSourceVault(migration: MigrationContext, only: string | undefined): Promise<void> {
-  for (const { path } of await listSourceMounts(migration, only)) {
-    if (!migration.isDryRun) await migration.to.request('POST', `sys/forwarding/mounts/${path.slice(0, -1)}`, {});
-    migration.report.count('forwarded mounts', 'moved');
-  }
 }
 
 export async function listSourceMounts(
@@ -48,17 +41,41 @@ export async function listTargetMounts({ to }: MigrationContext): Promise<Readon
   );
 }
 
-/** Imports secrets engines and auth methods with their contents. `only` restricts this to one mount. */
+/**
+ * Imports secrets engines and auth methods with their contents. `only` restricts this to one mount. A switched mount is
+ * never imported, and a reverted one only if `only` names it.
+ */
 export async function importMounts(migration: MigrationContext, only: string | undefined): Promise<void> {
-  const source = await listSourceMounts(migration, only);
-  const target = await listTargetMounts(migration);
-  for (const mount of source)
-    await runImportStepAndReportFailure(migration.report, mount.path, async () => {
-      const ensureMount = (): Promise<boolean> => ensureTargetMount(migration, mount, target.get(mount.path));
-      const copier = await openRawMountCopier(migration, mount);
-      if (copier !== undefined) await copier.copy(migration, { isSwitching: false, ensureMount });
-      else if (await ensureMount()) await importMountContent(migration, mount);
+  const { to, report } = migration;
+  for (const mount of await listSourceMounts(migration, only))
+    await runImportStepAndReportFailure(report, mount.path, async () => {
+      const state = await readMountState(to, mount.path);
+      if (state === 'switched') return reportSwitchedMount(migration, mount.path, only !== undefined);
+      if (state === 'reverted' && only === undefined) return reportRevertedMount(migration, mount.path);
+      await copyMount(migration, mount);
     });
+}
+
+/** Reports that a command has skipped a switched mount. That is a failure if the command named the mount. */
+export function reportSwitchedMount({ report }: MigrationContext, path: string, isNamed: boolean): void {
+  if (isNamed) report.addFinding(path, 'failed', 'it is switched; to copy or forward it again, revert it first');
+  else report.addFinding(path, 'skipped', 'it is switched');
+}
+
+export function reportRevertedMount({ report }: MigrationContext, path: string): void {
+  report.addFinding(
+    path,
+    'skipped',
+    'it is reverted, and may have changes that the source Vault lacks; name it with --mount',
+  );
+}
+
+/** Copies a mount, whatever its state. */
+export async function copyMount(migration: MigrationContext, mount: Mount): Promise<void> {
+  const ensureMount = (): Promise<boolean> => ensureTargetMount(migration, mount);
+  const copier = await openRawMountCopier(migration, mount);
+  if (copier !== undefined) await copier.copy(migration, { isSwitching: false, ensureMount });
+  else if (await ensureMount()) await importMountContent(migration, mount);
 }
 
 export function parseMounts(listed: JsonObject | undefined, prefix: string): readonly Mount[] {
@@ -73,11 +90,8 @@ export function parseMounts(listed: JsonObject | undefined, prefix: string): rea
  * Creates the mount on the target if needed. Returns false if its type is unsupported or conflicts with an existing
  * mount.
  */
-export async function ensureTargetMount(
-  { to, report, isDryRun }: MigrationContext,
-  mount: Mount,
-  target: Mount | undefined,
-): Promise<boolean> {
+export async function ensureTargetMount(migration: MigrationContext, mount: Mount): Promise<boolean> {
+  const { to, report, isDryRun } = migration;
   const { path, type, info } = mount;
   const isLogin = path.startsWith('auth/');
   const isKnown = isLogin
@@ -87,11 +101,15 @@ export async function ensureTargetMount(
     report.addFinding(path, 'cannot-move', `Lockstep has no engine "${type}": leave the mount forwarded`);
     return false;
   }
-  if (target !== undefined) {
-    if (target.type === type && getKvVersion(target) === getKvVersion(mount)) return true;
+  const target = (await listTargetMounts(migration)).get(path);
+  if (target !== undefined && (target.type !== type || getKvVersion(target) !== getKvVersion(mount))) {
     report.addFinding(path, 'differs', `there is another mount here, of type ${target.type}`);
     return false;
   }
+  if (!isDryRun) await advanceMountState(to, path, 'copied');
+  if (target !== undefined) return true;
+  // A switched mount that does not exist was disabled or moved here.
+  if ((await readMountState(to, path)) === 'switched') return false;
   const config = (info['config'] ?? {}) as JsonObject;
   const auditKeys = await selectAuditNonHmacKeys(report, mount, config);
   if (isDryRun) return true;

@@ -90,8 +90,8 @@ test('imports one namespace into another', async () => {
 
 test.each([
   [['--from-namespace=missing', '--namespace=trial'], 2, 'has no namespace missing/'],
-  [['--from-namespace=shop', '--forward'], 1, 'work only in the root namespace'],
-  [['--namespace=trial', '--mount=secret', '--switch'], 1, 'work only in the root namespace'],
+  [['--from-namespace=shop', '--forward'], 1, 'works only in the root namespace'],
+  [['--namespace=trial', '--mount=secret', '--switch'], 1, 'neither forwarded nor imported'],
 ])('rejects %j', async (args, code, message) => {
   expect(await runImport(args)).toMatchObject({ code, errors: expect.stringContaining(message) });
 });

@@ -7,6 +7,8 @@ import { type MigrationClient, ResponseError } from './migration-client.ts';
 import { importMounts } from './mounts.ts';
 import { importObjects, writeObjectToTarget } from './objects.ts';
 import { importPolicies } from './policies.ts';
+import { applyPolicyRenames } from './policy-renames.ts';
+import { importSourceDeletions } from './source-deletions.ts';
 import { reportSkippedSettings } from './skipped-settings.ts';
 
 /** Imports the policies, mounts, token roles, identities and login MFA of one namespace, without its child namespaces. */
@@ -18,6 +20,7 @@ export async function importAll(migration: MigrationContext): Promise<void> {
   );
   await importIdentity(migration);
   await importLoginMfa(migration);
+  await importSourceDeletions(migration);
   await reportSkippedSettings(migration);
 }
 
@@ -32,10 +35,10 @@ export async function importChildNamespaces(migration: MigrationContext): Promis
     }
     await runImportStepAndReportFailure(report, name, async () => {
       const path = `sys/namespaces/${name.slice(0, -1)}`;
-      await writeObjectToTarget(migration, { path, wanted: { custom_metadata: metadata ?? {} } });
+      const isImported = await writeObjectToTarget(migration, { path, wanted: { custom_metadata: metadata ?? {} } });
       // Without the namespace, the paths below its name could reach a mount of the same name.
-      if (!migration.isDryRun && (await migration.to.request('GET', path)) === undefined) return;
-      const child = enterChildNamespace(migration, name);
+      if (!isImported && (await migration.to.request('GET', path)) === undefined) return;
+      const child = await applyPolicyRenames(enterChildNamespace(migration, name));
       try {
         await importAll(child);
         await importChildNamespaces(child);
@@ -76,9 +79,14 @@ function enterChildNamespace(parent: MigrationContext, name: string): MigrationC
     request: async (method, path, body, query) => await server.request(method, `${name}${path}`, body, query),
   });
   const given = [...parent.given].filter(([path]) => path.startsWith(name));
+  const { sourceId, guardWrite } = parent;
   return {
     ...parent,
     parent,
+    ...(sourceId === undefined ? {} : { sourceId: `${sourceId}${name}` }),
+    ...(guardWrite && {
+      guardWrite: (step, write) => guardWrite({ ...step, namespace: `${name}${step.namespace ?? ''}` }, write),
+    }),
     sourceNamespace: `${parent.sourceNamespace ?? ''}${name}`,
     from: prefixPaths(parent.from),
     to: prefixPaths(parent.to),

@@ -2,6 +2,7 @@ import type { JsonObject } from '@lockstep/client/client';
 import type { UndeclaredVaultFieldRule } from '@lockstep/contract/vault-fields';
 import { diffFields, withLegacyFieldNames } from '../declarative/compare.ts';
 import { formatValue } from '../output.ts';
+import { reportObjectGains } from './access-gains.ts';
 import type { ImportableObjectKind } from './kinds.ts';
 import { loadEngines } from './load-engines.ts';
 import {
@@ -12,6 +13,7 @@ import {
   reportUnenforcedRestriction,
 } from './migration.ts';
 import { type MigrationClient, ResponseError } from './migration-client.ts';
+import { type ObjectState, readObjectState, recordImport, reportLocalDeletion } from './records.ts';
 
 /** Imports all objects of one kind in a mount. `mount` must end with a slash. */
 export async function importObjects(
@@ -33,11 +35,11 @@ export async function importObject(
   kind: ImportableObjectKind,
 ): Promise<void> {
   const { report } = migration;
-  if (kind.unsupportedReason !== undefined) return report.addFinding(path, 'cannot-move', kind.unsupportedReason);
   const read = await migration.from.request('GET', path);
   migration.onRead?.(path, read);
-  if (read === undefined) return kind.is === 'many' ? await deleteFromTarget(migration, path) : undefined;
-  const unsupported = kind.findUnsupportedReason?.(read);
+  if (read === undefined)
+    return await (kind.is === 'many' ? deleteFromTarget(migration, path) : reportDeletedConfig(migration, path, kind));
+  const unsupported = kind.unsupportedReason ?? kind.findUnsupportedReason?.(read);
   if (unsupported !== undefined) return report.addFinding(path, 'cannot-move', unsupported);
   const desired = kind.toRequest?.(read) ?? read;
   const input = migration.given.get(path);
@@ -59,12 +61,30 @@ export async function importObject(
   if (stored !== undefined) {
     const { length } = await listNames(migration.from, `${path}/${stored.path}`);
     if (length > 0) report.addFinding(`${path}/${stored.path}`, 'cannot-move', `${length} ${stored.reason}`);
+    // An earlier import with `--raw` may have copied credentials that the source has deleted since.
+    else if ((await listNames(migration.to, `${path}/${stored.path}`)).length > 0)
+      reportUnenforcedRestriction(
+        migration,
+        `${path}/${stored.path}`,
+        'only this cluster has them; --raw deletes them',
+      );
   }
   if (kind.subresource !== undefined) {
     const below = await migration.from.request('GET', `${path}/${kind.subresource}`);
     if (below !== undefined)
       await writeObjectToTarget(migration, { path: `${path}/${kind.subresource}`, wanted: below });
   }
+}
+
+/** Reports a configuration of an auth method that only the target has. Clients could log in with it. */
+async function reportDeletedConfig(
+  migration: MigrationContext,
+  path: string,
+  kind: ImportableObjectKind,
+): Promise<void> {
+  const current = path.startsWith('auth/') ? await migration.to.request('GET', path) : undefined;
+  if (current !== undefined && kind.isUnconfigured?.(current) !== true)
+    reportUnenforcedRestriction(migration, path, 'only this cluster has it: delete it here');
 }
 
 export interface WriteObjectOptions {
@@ -77,43 +97,67 @@ export interface WriteObjectOptions {
 }
 
 /**
- * Writes an object to the target and verifies it. An existing object that differs is replaced only with `--overwrite`.
+ * Writes an object to the target and verifies it. An existing object that differs is replaced only with `--overwrite`, and
+ * one that was deleted here after its import is not created again.
+ *
+ * @returns False if the report has a reason why the target's object is not the source's.
  */
-export async function writeObjectToTarget(
-  migration: MigrationContext,
-  { path, wanted: desired, given: input, asRead = (read) => read }: WriteObjectOptions,
-): Promise<void> {
+export async function writeObjectToTarget(migration: MigrationContext, options: WriteObjectOptions): Promise<boolean> {
+  const { path, wanted: desired, given: input, asRead = (read) => read } = options;
   const { to, report } = migration;
-  const group = getReportGroup(path);
+  // Read the record first. A concurrent import sets it only after it has created the object.
+  const state = await readObjectState(migration, path);
   const before = await to.request('GET', path);
   const current = before === undefined ? undefined : asRead(before);
+  if (current === undefined && reportLocalDeletion(migration, path, state)) return false;
   const differing = current === undefined ? [] : findChangedFields(current, desired);
   if (current !== undefined && differing.length === 0) {
     if (migration.rewrites === true && !migration.isDryRun)
       await writeSupportedFields(to, path, { ...desired, ...input });
+    await recordImport(migration, { path, state });
     await reportUnknownFields(migration, path, current, desired);
-    return report.count(group, 'same');
+    report.count(getReportGroup(path), 'same');
+    return true;
   }
-  if (migration.comparesOnly === true)
-    return report.addFinding(
+  // The target generates a role id when it creates the role. Always replace it with the source's.
+  const mayWrite = current === undefined || migration.overwrites || path.endsWith('/role-id');
+  if (mayWrite && migration.comparesOnly !== true) return await replaceObject(migration, options, { current, state });
+  const fields = differing.join(', ');
+  if (migration.comparesOnly !== true)
+    report.addFinding(path, 'differs', `${fields}; --overwrite uses the source Vault's values`);
+  else
+    report.addFinding(
       path,
       'differs',
-      current === undefined ? 'it has not been imported' : `it differs here in ${differing.join(', ')}`,
+      current === undefined ? 'it has not been imported' : `it differs here in ${fields}`,
     );
-  // The target generates a role id when it creates the role. Always replace it with the source's.
-  const isGenerated = path.endsWith('/role-id');
-  if (current !== undefined && !migration.overwrites && !isGenerated)
-    return report.addFinding(path, 'differs', `${differing.join(', ')}; --overwrite uses the source Vault's values`);
+  return false;
+}
+
+async function replaceObject(
+  migration: MigrationContext,
+  { path, wanted: desired, given: input, asRead = (read) => read }: WriteObjectOptions,
+  { current, state }: { readonly current: JsonObject | undefined; readonly state: ObjectState },
+): Promise<boolean> {
+  const { to, report, guardWrite = (_step, write) => write() } = migration;
+  const changed = current === undefined ? Object.keys(desired) : findChangedFields(current, desired);
+  const differences = changed.map((field) => ({ field, now: current?.[field], wanted: desired[field] ?? null }));
+  await reportObjectGains(migration, path, { current, desired });
+  await guardWrite({ path, kind: current === undefined ? 'create' : 'change', differences }, () =>
+    recordImport(migration, { path, state }, () => writeSupportedFields(to, path, { ...desired, ...input })),
+  );
   if (!migration.isDryRun) {
-    await writeSupportedFields(to, path, { ...desired, ...input });
     const after = await to.request('GET', path);
     const stored = after === undefined ? {} : asRead(after);
     if (after !== undefined) await reportUnknownFields(migration, path, stored, desired);
     const others = findChangedFields(stored, desired);
-    if (after === undefined || others.length > 0)
-      return report.addFinding(path, 'failed', `these fields differ when read back: ${others.join(', ')}`);
+    if (after === undefined || others.length > 0) {
+      report.addFinding(path, 'failed', `these fields differ when read back: ${others.join(', ')}`);
+      return false;
+    }
   }
-  report.count(group, 'moved');
+  report.count(getReportGroup(path), 'moved');
+  return true;
 }
 
 /** Writes an object. If the target rejects it, retries without unsupported Vault fields, which the caller reports. */

@@ -3,6 +3,7 @@ import type { JsonObject } from '@lockstep/client/client';
 import { LockstepError } from '@lockstep/contract/errors';
 import { defaultPolicyText } from '@lockstep/policy/built-in';
 import { type CompiledPolicy, compilePolicy, wildcardSyntax } from '@lockstep/policy/compile';
+import { reportLocalOnlyPolicies, reportPolicyGains } from './access-gains.ts';
 import { type Mount, parseMounts, ensureTargetMount } from './mounts.ts';
 import { forEachConcurrently, type MigrationContext, listNames, reportUnenforcedRestriction } from './migration.ts';
 import { writeObjectToTarget } from './objects.ts';
@@ -45,13 +46,14 @@ export async function importPolicies(migration: MigrationContext): Promise<void>
       policy = policy.replaceAll(aliasPrefix(login), await target);
     }
     const compiled = compile(migration, path, policy);
-    if (compiled === undefined) return;
+    if (compiled === undefined) return await reportPolicyGains({ ...migration, overwrites: false }, path, policy);
     reportTemplateRisks(migration, path, compiled);
     if (path === `${acls}/default`) {
       // In a dry run, the target's namespace may not exist yet.
       const current = (await readPolicyText(migration.to, path)) || defaultPolicyText;
       const edited = editedPaths(compiled, compilePolicy(current, compileOptions));
       if (edited.length === 0) return;
+      await reportPolicyGains(migration, path, policy);
       if (!migration.overwrites)
         return migration.report.addFinding(
           path,
@@ -59,8 +61,10 @@ export async function importPolicies(migration: MigrationContext): Promise<void>
           `the rules for ${edited.join(', ')}; --overwrite takes the old policy`,
         );
     }
+    await reportPolicyGains(migration, path, policy);
     await writeAclPolicy(migration, path, { ...stored, policy }, compiled);
   });
+  await reportLocalOnlyPolicies(migration);
   await eachPolicy(migration, passwords, async (path) => {
     await importPolicy(migration, path);
   });
@@ -145,7 +149,7 @@ function aliasPrefix({ info }: Mount): string {
  */
 async function resolveTargetAliasPrefix(migration: MigrationContext, login: Mount): Promise<string> {
   const find = async () => (await listAuthMounts(migration.to)).find(({ path }) => path === login.path);
-  if ((await find()) === undefined) await ensureTargetMount(migration, login, undefined);
+  if ((await find()) === undefined) await ensureTargetMount(migration, login);
   const target = await find();
   return aliasPrefix(target?.type === login.type ? target : login);
 }

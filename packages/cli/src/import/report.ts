@@ -7,12 +7,24 @@ import { importReportFindingsMax, importProgressIntervalMs } from './limits.ts';
  *
  * - `cannot-move`: the resource is unreadable or unsupported.
  * - `incomplete`: it was imported without some of its data.
+ * - `widens`: some tokens gain access.
+ * - `deleted`: it was deleted here, as in the source.
+ * - `skipped`: the command leaves the mount alone because of its migration state.
  * - `differs`: the source and the target disagree.
  * - `failed`: a server rejected a request.
  * - `unsupported`: clients use a path that Lockstep does not support.
  */
 export type ImportFindingKind = (typeof importFindingKinds)[number];
-const importFindingKinds = ['unsupported', 'cannot-move', 'incomplete', 'differs', 'failed'] as const;
+const importFindingKinds = [
+  'unsupported',
+  'cannot-move',
+  'incomplete',
+  'widens',
+  'deleted',
+  'skipped',
+  'differs',
+  'failed',
+] as const;
 
 export interface ImportFinding {
   readonly path: string;
@@ -35,9 +47,13 @@ export class ImportReport {
     unsupported: 0,
     'cannot-move': 0,
     incomplete: 0,
+    widens: 0,
+    deleted: 0,
+    skipped: 0,
     differs: 0,
     failed: 0,
   };
+  readonly #checked = new Set<string>();
   readonly #progress: (line: string) => void;
   #lastProgressMs = performance.now();
 
@@ -59,7 +75,12 @@ export class ImportReport {
     if (this.#findings.length < importReportFindingsMax) this.#findings.push({ path, kind, reason });
   }
 
-  /** Returns an empty report for a child namespace. `prefix` is its name with a trailing slash. */
+  /** Returns true on the first call for a path, so that a policy that many roles name is checked once. */
+  isFirstCheck(path: string): boolean {
+    return this.#checked.size < this.#checked.add(path).size;
+  }
+
+  /** Returns an empty report for one part of the import. For a child namespace, `prefix` is its name with a trailing slash. */
   createChild(prefix: string): ImportReport {
     return new ImportReport((line) => this.#progress(`${prefix}${line}`));
   }

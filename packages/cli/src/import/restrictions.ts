@@ -2,7 +2,6 @@ import { getStringArrayField } from '../api.ts';
 import type { JsonObject } from '@lockstep/client/client';
 import { diffFields } from '../declarative/compare.ts';
 import { reportIdentityDifferences } from './compare-identity.ts';
-import { getObjectArrayField } from './identity.ts';
 import { importReportFindingsMax } from './limits.ts';
 import { importMfaEnforcement, importMfaMethod, mfaEnforcementsPath } from './login-mfa.ts';
 import { normalizeAuthType } from './kinds.ts';
@@ -11,7 +10,8 @@ import { type MigrationContext, listNames, reportUnenforcedRestriction } from '.
 import { isEmpty, importObjects } from './objects.ts';
 import { reportIneffectiveDenyRules, importPolicies } from './policies.ts';
 import { ImportReport } from './report.ts';
-import { ResponseError, type MigrationClient, getStringField } from './migration-client.ts';
+import { importSourceDeletions } from './source-deletions.ts';
+import { getObjectArrayField, ResponseError, type MigrationClient, getStringField } from './migration-client.ts';
 
 /**
  * Fields to ignore when comparing the source Vault with Lockstep. They either do not restrict access or were already
@@ -38,6 +38,7 @@ export async function checkMountRestrictionsPreserved(migration: MigrationContex
     reportUnenforcedRestriction(migration, mount.path, 'seal_wrap is not imported', ['seal_wrap']);
   await compareEngineSettings(migration, mount);
   await checkImported(migration, 'sys/policies', importPolicies);
+  await checkImported(migration, 'sys/import/objects', importSourceDeletions);
   if (!mount.path.startsWith('auth/')) return;
   await checkLoginMfa(migration, mount);
   await reportIneffectiveDenyRules(migration, mount);
@@ -81,6 +82,8 @@ function mayApply(enforcement: JsonObject, { type, info }: Mount): boolean {
 }
 
 async function checkQuotas(migration: MigrationContext, mount: Mount): Promise<void> {
+  // Only the source's root namespace lists quotas. Its import reports them.
+  if ((migration.sourceNamespace ?? '') !== '') return;
   for (const list of ['sys/quotas/rate-limit', 'sys/quotas/lease-count'])
     await eachObject(migration, list, async (path, quota) => {
       const scope = getStringField(quota, 'path');
@@ -154,7 +157,8 @@ async function checkImported(
   const dry = { isDryRun: true, comparesOnly: true, overwrites: false, replaces: false, onRead: () => {} };
   await failClosed(migration, list, () => run({ ...migration, ...dry, report }));
   for (const { path, kind, reason } of report.findings)
-    if (kind !== 'incomplete') reportUnenforcedRestriction(migration, path, reason);
+    if (kind === 'widens') migration.report.addFinding(path, kind, reason);
+    else if (kind !== 'incomplete') reportUnenforcedRestriction(migration, path, reason);
   if (report.findings.length === importReportFindingsMax)
     reportUnenforcedRestriction(migration, list, 'there are too many findings to check');
 }

@@ -93,6 +93,7 @@ test('copies all forwarded changes, reports direct writes, and reads no unchange
       await source.request('POST', `secret/data/${name}`, { data: { n: 2 } });
   });
   expect(result).toEqual({ readsUnderHold: 0, differing: ['secret/direct', 'secret/direct-new'] });
+  await target.request('POST', 'sys/forwarding/mounts/secret', { revert: true });
   const again = createMigration();
   await importMounts(again, 'secret');
   expect(again.report.asJson(false)).toMatchObject({ moved: { 'secret/': { moved: 2 } }, findings: [] });
@@ -241,6 +242,7 @@ test('reports edits to the default policy, and imports them with --overwrite', a
   );
   await source.request('POST', path, { policy });
   expect(await policyFindings()).toEqual([
+    { path, kind: 'widens', reason: expect.stringContaining('the end of the deny on hr/*') },
     { path, kind: 'differs', reason: expect.stringContaining('for hr/*, cubbyhole/*;') },
   ]);
   expect(await policyFindings({ overwrites: true })).toEqual([]);

@@ -1,8 +1,9 @@
 import { hash } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
-import type { JsonObject } from '@lockstep/client/client';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
-import { findResourceChangedByWrite, listResourcePaths } from './changed-resources.ts';
+import { findResourceChangedByWrite } from './changed-resources.ts';
+import { findPathsOnlyIn, getReportPath } from './compare-mount.ts';
+import { getForwardingPath } from './forward-mounts.ts';
 import { ForwardedWriteJournalReader } from './journal-reader.ts';
 import {
   importCatchUpRoundsMax,
@@ -10,19 +11,23 @@ import {
   switchoverWritePauseSeconds,
   waitForInFlightWritesMs,
 } from './limits.ts';
-import { type Mount, ensureTargetMount, listSourceMounts, listTargetMounts, importMounts } from './mounts.ts';
+import { copyMount, type Mount, ensureTargetMount, listSourceMounts } from './mounts.ts';
 import { openRawMountCopier, type RawMountCopier } from './raw/mount-copier.ts';
-import { forEachConcurrently, type MigrationContext } from './migration.ts';
+import { forEachConcurrently, type MigrationContext, runImportStepAndReportFailure } from './migration.ts';
 import { ImportReport } from './report.ts';
 import { compareEngineSettings, checkMountRestrictionsPreserved } from './restrictions.ts';
-import { ResponseError } from './migration-client.ts';
+import { advanceMountState, readMountState } from './records.ts';
+import { type MigrationClient, ResponseError } from './migration-client.ts';
 
-interface SwitchContext {
+interface CopyContext {
   readonly migration: MigrationContext;
   readonly mount: Mount;
-  readonly journal: ForwardedWriteJournalReader;
   /** Set if the mount is copied from raw storage. */
   readonly copier: RawMountCopier | undefined;
+}
+
+interface SwitchContext extends CopyContext {
+  readonly journal: ForwardedWriteJournalReader;
   /** The mount's path in `sys/forwarding`. */
   readonly entry: string;
   readonly logProgress: (line: string) => void;
@@ -34,7 +39,7 @@ type Digests = Map<string, string>;
 /**
  * Makes Lockstep serve a mount that it has been forwarding to the source Vault. Copies the mount while clients keep
  * writing, then briefly pauses writes to copy the last changes. If anything cannot be copied, the mount stays
- * forwarded.
+ * forwarded. A mount that was copied without forwarding is copied once more, and its writers must have stopped.
  */
 export async function switchOverMount(
   base: MigrationContext,
@@ -43,20 +48,42 @@ export async function switchOverMount(
 ): Promise<void> {
   const [mount] = await listSourceMounts(base, mountPath);
   if (mount === undefined) return;
-  const entry = `sys/forwarding/mounts/${mount.path.slice(0, -1)}`;
-  if (!(await isForwarded(base, mount))) {
-    if (base.raw === undefined || !(await listTargetMounts(base)).has(mount.path))
-      throw createLocalError(
-        `${mount.path} is not forwarded, so there is nothing to switch`,
-        `To copy it, omit --switch. To forward it, run: lockstep write -force ${entry}`,
-      );
-    // An earlier switch may have been killed before its last step, or have left passwords to the source.
-    logProgress(`${mount.path}: this cluster already serves it; nothing is copied`);
-    return await (await openRawMountCopier(base, mount))?.importer.takeOver?.(base);
+  const state = await readMountState(base.to, mount.path);
+  if (state === 'forwarded' || state === 'reverted') return await switchForwardedMount(base, mount, logProgress);
+  if (state === 'none')
+    throw createLocalError(
+      `${mount.path} is neither forwarded nor imported, so there is nothing to switch`,
+      `To copy it, omit --switch. To forward it, run: lockstep import vault --forward --mount ${mountPath}`,
+    );
+  if (state === 'copied') {
+    const migration = { ...base, replaces: base.overwrites };
+    const context = { migration, mount, copier: await openRawMountCopier(migration, mount) };
+    await copyAll(context);
+    await checkRawSwitch(context);
+    requireComplete(context);
+    await advanceMountState(base.to, mount.path, 'switched');
+    if ((await readMountState(base.to, mount.path)) !== 'switched')
+      throw new CliError(remoteErrorExitCode, `${mount.path} was forwarded during the switch`, 'Switch it again.');
   }
+  logProgress(
+    `${mount.path}: ${state === 'copied' ? 'switched' : 'this cluster already serves it; nothing is copied'}`,
+  );
+  // An earlier switch may have been killed before its last step, or have left passwords to the source.
+  const switched = { ...base, to: base.toSwitched ?? base.to };
+  await (await openRawMountCopier(switched, mount))?.importer.takeOver?.(switched);
+}
+
+async function switchForwardedMount(
+  base: MigrationContext,
+  mount: Mount,
+  logProgress: SwitchContext['logProgress'],
+): Promise<void> {
+  const entry = getForwardingPath(mount.path);
   const copied: Digests = new Map();
   const journal = new ForwardedWriteJournalReader(base.to, mount.path);
-  const migration = { ...base, to: journal.guardedServer, replaces: base.overwrites, onRead: recordDigests(copied) };
+  let server = journal.guardedServer;
+  const to: MigrationClient = { ...server, request: (...request) => server.request(...request) };
+  const migration = { ...base, to, replaces: base.overwrites, onRead: recordDigests(copied) };
   const copier = await openRawMountCopier(migration, mount);
   const context: SwitchContext = { migration, mount, journal, copier, entry, logProgress };
   await journal.start();
@@ -71,28 +98,27 @@ export async function switchOverMount(
     await journal.pollDuring(checkRawSwitch(context));
     await pauseWritesAndSwitch(context);
   } catch (error) {
-    // Resume writes only if the mount is still forwarded to the source Vault. After a completed switchover, this
-    // request would re-enable forwarding and hide the data that clients have since written to Lockstep.
+    // The cluster rejects this request if the mount is switched.
     if (await isForwarded(base, mount)) await base.to.request('POST', entry, { hold: false });
     await journal.end();
     throw error;
   }
   logProgress(`${mount.path}: checking the source Vault for writes that bypassed this cluster`);
   if (copier === undefined) return await findBypassingWrites(context, copied);
+  server = base.toSwitched ?? base.to;
   // Clients now write here, so merge the source's last changes without overwriting anything.
   await copier.copy({ ...migration, overwrites: false }, { isSwitching: false });
   await copier.importer.takeOver?.(migration);
 }
 
-async function checkRawSwitch(context: SwitchContext): Promise<void> {
+async function checkRawSwitch(context: CopyContext): Promise<void> {
   if (context.copier === undefined) return;
   await context.copier.importer.checkSwitch?.(context.migration);
   requireComplete(context);
 }
 
 async function isForwarded({ to }: MigrationContext, { path }: Mount): Promise<boolean> {
-  const { mounts = {} } = (await to.request('GET', 'sys/forwarding')) ?? {};
-  return Object.hasOwn(mounts as JsonObject, path);
+  return ['forwarded', 'reverted'].includes(await readMountState(to, path));
 }
 
 function recordDigests(digests: Digests): NonNullable<MigrationContext['onRead']> {
@@ -106,50 +132,28 @@ function recordDigests(digests: Digests): NonNullable<MigrationContext['onRead']
  * Copies the whole mount. Paths that exist only on the target are deleted only with `--overwrite`, because they may
  * have been created there on purpose.
  */
-async function copyAll(context: SwitchContext): Promise<void> {
+async function copyAll(context: CopyContext): Promise<void> {
   const { migration, mount, copier } = context;
   if (copier !== undefined) {
-    const ensureMount = async (): Promise<boolean> =>
-      await ensureTargetMount(migration, mount, (await listTargetMounts(migration)).get(mount.path));
+    const ensureMount = (): Promise<boolean> => ensureTargetMount(migration, mount);
     await copier.copy(migration, { isSwitching: true, ensureMount });
     if (migration.report.hasFailures(mount.path)) requireComplete(context);
     return await checkMountRestrictionsPreserved(migration, mount);
   }
-  await importMounts(migration, mount.path);
+  await runImportStepAndReportFailure(migration.report, mount.path, () => copyMount(migration, mount));
   await checkMountRestrictionsPreserved(migration, mount);
   if (!migration.report.isAllMoved) requireComplete(context);
-  const targetOnly = await findTargetOnlyPaths(migration, mount);
+  const targetOnly = await findPathsOnlyIn(migration.to, migration.from, mount);
   if (migration.overwrites) return await copyChanges(context, [...targetOnly]);
   for (const path of targetOnly)
     migration.report.addFinding(
-      findResourceChangedByWrite(mount, path)?.path ?? path,
+      getReportPath(mount, path),
       'differs',
       'only this cluster has it; --overwrite deletes it',
     );
 }
 
-async function findTargetOnlyPaths({ from, to }: MigrationContext, mount: Mount): Promise<ReadonlySet<string>> {
-  const paths = new Set<string>();
-  for await (const path of listResourcePaths(to, mount)) paths.add(path);
-  for await (const path of listResourcePaths(from, mount)) paths.delete(path);
-  return paths;
-}
-
-/**
- * Reports a mount's secrets and roles that exist in Lockstep but not in the source Vault. Clients would lose access to
- * them if the migration were rolled back.
- */
-export async function reportPathsMissingFromSourceVault(migration: MigrationContext, mountPath: string): Promise<void> {
-  for (const mount of await listSourceMounts({ ...migration, report: new ImportReport(() => {}) }, mountPath))
-    for (const path of await findTargetOnlyPaths(migration, mount))
-      migration.report.addFinding(
-        findResourceChangedByWrite(mount, path)?.path ?? path,
-        'differs',
-        'only this cluster has it',
-      );
-}
-
-async function copyChanges({ migration, mount, copier }: SwitchContext, written: readonly string[]): Promise<void> {
+async function copyChanges({ migration, mount, copier }: CopyContext, written: readonly string[]): Promise<void> {
   if (copier === undefined) await copyWrittenResources(migration, mount, written);
   else await copier.copy(migration, { isSwitching: true, written });
   if (written.some((path) => /^(?:config(?:\/|$)|root$|issuer\/[^/]+$)/.test(path)))
@@ -200,11 +204,11 @@ async function pauseWritesAndSwitch(context: SwitchContext): Promise<void> {
   logProgress(`${mount.path}: switched; writes were held for ${((performance.now() - heldMs) / 1000).toFixed(1)} s`);
 }
 
-function requireComplete({ migration: { report }, mount }: SwitchContext): void {
+function requireComplete({ migration: { report }, mount }: CopyContext): void {
   if (report.isConsistent && report.isAllMoved) return;
   throw new CliError(
     remoteErrorExitCode,
-    `not all of ${mount.path} could be moved; it is still forwarded to the source Vault\n\n${report.asText(false)}`,
+    `not all of ${mount.path} could be moved; the source Vault still serves it\n\n${report.asText(false)}`,
     'Resolve the findings and switch again. To give up a restriction, add --accept-loss with its path.',
   );
 }
@@ -216,7 +220,8 @@ function requireComplete({ migration: { report }, mount }: SwitchContext): void 
 async function findBypassingWrites({ migration, mount }: SwitchContext, copied: Digests): Promise<void> {
   const now: Digests = new Map();
   const scan = { isDryRun: true, replaces: false, trustsTimestamps: true, onRead: recordDigests(now) };
-  await importMounts({ ...migration, ...scan, report: new ImportReport(() => {}) }, mount.path);
+  const report = new ImportReport(() => {});
+  await runImportStepAndReportFailure(report, mount.path, () => copyMount({ ...migration, ...scan, report }, mount));
   for (const path of new Set([...copied.keys(), ...now.keys()]))
     if (copied.get(path) !== now.get(path))
       migration.report.addFinding(

@@ -1,14 +1,16 @@
 import type { JsonObject } from '@lockstep/contract/json';
-import type { WritableState } from '@lockstep/contract/state';
+import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { appendToWriteJournal, deleteWriteJournal, startWriteJournal } from './journal.ts';
 import {
   forwardedMountsKey,
   resumeMountWritesJobKey,
   isMountForwarded,
+  mountStateKey,
   sourceVaultStorageKey,
   readForwardedMounts,
   readSourceVaultUse,
   sourceVaultUseKey,
+  stateTrackingKey,
 } from './records.ts';
 import {
   type ForwardedMount,
@@ -48,6 +50,14 @@ export function applyForwardingFact(state: WritableState, fact: ForwardingFact):
       return deleteWriteJournal(state, fact.mount);
     case 'sourceVaultUsed':
       return putLatestUse(state, fact);
+    case 'mountStateSet':
+      for (const key of fact.paths.map(mountStateKey))
+        if (fact.state === '') state.delete(key);
+        else state.put(key, new TextEncoder().encode(fact.state));
+      return undefined;
+    case 'stateTrackingStarted':
+      state.put(stateTrackingKey, emptyValue);
+      return undefined;
     default:
       return fact satisfies never;
   }

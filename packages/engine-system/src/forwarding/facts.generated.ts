@@ -102,6 +102,24 @@ export const sourceVaultUseCodec: wire.MessageCodec<SourceVaultUse> = wire.messa
   timeMs: wire.uint(5),
 });
 
+/** Sets the migration state of mounts. The state outlasts the configuration of the source Vault. Requires fact version 6. */
+export interface MountStateSet {
+  /** Mount paths with a trailing slash. */
+  readonly paths: readonly string[];
+  /** "switched", "reverted", or empty to remove the state. */
+  readonly state: string;
+}
+export const mountStateSetCodec: wire.MessageCodec<MountStateSet> = wire.message({
+  paths: wire.repeatedText(1),
+  state: wire.text(2),
+});
+
+/** Records that no mount was switched before fact version 6, so every switched mount has a stored state. */
+export interface StateTrackingStarted {
+}
+export const stateTrackingStartedCodec: wire.MessageCodec<StateTrackingStarted> = wire.message({
+});
+
 export type ForwardingFact =
   | ({ readonly type: 'sourceVaultConfigured' } & SourceVault)
   | ({ readonly type: 'sourceVaultRemoved' } & SourceVaultRemoved)
@@ -110,7 +128,9 @@ export type ForwardingFact =
   | ({ readonly type: 'journalStarted' } & JournalStarted)
   | ({ readonly type: 'writeJournaled' } & WriteJournaled)
   | ({ readonly type: 'journalEnded' } & JournalEnded)
-  | ({ readonly type: 'sourceVaultUsed' } & SourceVaultUse);
+  | ({ readonly type: 'sourceVaultUsed' } & SourceVaultUse)
+  | ({ readonly type: 'mountStateSet' } & MountStateSet)
+  | ({ readonly type: 'stateTrackingStarted' } & StateTrackingStarted);
 export const forwardingFacts: wire.Codec<ForwardingFact> = wire.createFactCodec({
   sourceVaultConfigured: [1, sourceVaultCodec],
   sourceVaultRemoved: [2, sourceVaultRemovedCodec],
@@ -120,6 +140,8 @@ export const forwardingFacts: wire.Codec<ForwardingFact> = wire.createFactCodec(
   writeJournaled: [6, writeJournaledCodec],
   journalEnded: [7, journalEndedCodec],
   sourceVaultUsed: [8, sourceVaultUseCodec],
+  mountStateSet: [9, mountStateSetCodec],
+  stateTrackingStarted: [10, stateTrackingStartedCodec],
 });
 
 export interface StoredMounts {

@@ -13,6 +13,13 @@ export const sourceVaultStorageKey = 'old-vault';
 export const forwardedMountsKey = 'mounts';
 export const sourceVaultUsePrefix = 'use/';
 
+/** Present if every switched mount has a stored state. */
+export const stateTrackingKey = 'tracks-states';
+
+export function mountStateKey(path: string): string {
+  return `state/${path}`;
+}
+
 export function sourceVaultUseKey({ kind, mount }: Pick<SourceVaultUse, 'kind' | 'mount'>): string {
   return `${sourceVaultUsePrefix}${kind}/${mount}`;
 }
@@ -58,4 +65,9 @@ export function isMountForwarded(state: Readable, mount: string): boolean {
 export function readSourceVaultUse(state: Readable, key: string): SourceVaultUse | undefined {
   const stored = state.get(key);
   return stored === undefined ? undefined : sourceVaultUseCodec.decode(stored);
+}
+
+/** Returns the stored migration state of a mount: `switched`, `reverted` or an empty string. */
+export function readStoredMountState(state: Readable, path: string): string {
+  return new TextDecoder().decode(state.get(mountStateKey(path)));
 }

@@ -16,6 +16,7 @@ import { createWebhookRoutes } from '../features/events/webhooks/routes.ts';
 import { forwardRequest } from '../features/forwarding/forward-request.ts';
 import { ForwardingLimitersAndCaches } from '../features/forwarding/forwarding.ts';
 import { forwardingRoutes } from '../features/forwarding/forwarding-routes.ts';
+import { importRecordRoutes } from '../features/forwarding/import-record-routes.ts';
 import { forwardPrefixRevocation } from '../features/forwarding/revocation.ts';
 import { leaseRoutes } from '../features/leases/lease-routes.ts';
 import { waitForUnmount } from '../features/leases/wait-for-unmount.ts';
@@ -73,6 +74,7 @@ export function registerFeatures(host: Host, options: FeatureOptions): HostFeatu
       { path: 'sys/', id: mounts.identity, engine: mfaValidationEngine, isNamespaced: true },
       { path: 'sys/', id: internalMountId, engine: toolsEngine, isNamespaced: true },
       { path: 'sys/', id: mounts.forwarding, engine: forwardingRoutes(host) },
+      { path: 'sys/', id: mounts.system, engine: importRecordRoutes(host), isNamespaced: true },
       { path: 'sys/', id: mounts.event, engine: createWebhookRoutes(host) },
       { path: 'sys/', id: mounts.audit, engine: options.auditRoutes },
       { path: 'sys/', id: mounts.audit, engine: auditEngine },

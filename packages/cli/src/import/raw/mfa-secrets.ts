@@ -1,10 +1,12 @@
 // Imports the users' TOTP secrets for login MFA. The source stores each key by itself, and keeps it after the secret is
 // destroyed. Only the entity, a protobuf message in the identity store, says whether the user is enrolled.
+import { hash } from 'node:crypto';
 import type { JsonObject } from '@lockstep/client/client';
 import { bytes, embed, message, repeatedEmbed, text, uint, WireError } from '@lockstep/contract/wire';
 import { getObjectField } from '../../api.ts';
 import { forEachConcurrently, listNames, type MigrationContext } from '../migration.ts';
 import { getStringField, type MigrationClient } from '../migration-client.ts';
+import { readObjectState, recordImport, reportLocalDeletion } from '../records.ts';
 import { mapConcurrently, reportImport, sendImport } from './collection.ts';
 import { openNamespaceStorage, type RawStorage, StorageFormatError } from './storage.ts';
 import { totpAlgorithms } from './totp.ts';
@@ -89,13 +91,21 @@ async function writeSecret(migration: MigrationContext, methodId: string, secret
   const group = `${routes}/${methodId}`;
   const path = `${group}/${secret.entityName}`;
   const entityId = getStringField(await to.request('GET', `identity/entity/name/${secret.entityName}`), 'id');
+  if (entityId === '' && (await readObjectState(migration, `identity/entity/name/${secret.entityName}`)) === 'imported')
+    return;
   const ids = { method_id: methodId, entity_id: entityId };
   const send = async (context: MigrationContext, replace: boolean) =>
     context.isDryRun && (entityId === '' || (await to.request('GET', group)) === undefined)
       ? { isChanged: true, conflict: '' }
       : await sendImport(context, `${routes}/admin-import`, { ...ids, ...secret.fields, replace });
   if (secret.isEnrolled) {
+    // A secret that the user enrolls again in the source has another record.
+    const recordPath = `${path}/${hash('sha256', getStringField(secret.fields, 'key')).slice(0, 8)}`;
+    const state = await readObjectState(migration, recordPath);
+    const wasDestroyed = state === 'imported' && (await send({ ...migration, isDryRun: true }, false)).isChanged;
+    if (wasDestroyed && reportLocalDeletion(migration, recordPath, state)) return;
     const result = await send(migration, overwrites);
+    if (result.conflict === '') await recordImport(migration, { path: recordPath, state });
     if (comparesOnly === true && result.isChanged)
       return report.addFinding(path, 'differs', 'it has not been imported');
     return reportImport(migration, path, result, group);

@@ -12,7 +12,7 @@ import { importableObjectsByAuthType } from '../kinds.ts';
 import { importLoginMfa } from '../login-mfa.ts';
 import type { MigrationContext } from '../migration.ts';
 import { createMigrationClient, type MigrationClient } from '../migration-client.ts';
-import { importMounts } from '../mounts.ts';
+import { copyMount, importMounts, listSourceMounts } from '../mounts.ts';
 import { importObject } from '../objects.ts';
 import { type ImportFinding, ImportReport } from '../report.ts';
 import { switchOverMount } from '../switch-over.ts';
@@ -77,7 +77,7 @@ async function switchMount(mount: string, lastMoment: () => Promise<unknown> = a
     }
     return await to.request(method, path, body, query);
   };
-  await cluster.write(`sys/forwarding/mounts/${mount}`);
+  await cluster.write(`sys/forwarding/mounts/${mount}`, { revert: true });
   const migration = createMigration({ to: { ...to, request } });
   await switchOverMount(migration, mount, () => {});
   return migration.report;
@@ -93,7 +93,7 @@ test.concurrent.for(
   await work(source);
   expect((await switchMount(path, () => work(cluster))).isConsistent).toBe(true);
   const again = createMigration();
-  await importMounts(again, path);
+  await copyMount(again, (await listSourceMounts(again, path))[0]!);
   expect(again.report.findings).toEqual([]);
   expect(JSON.stringify(again.report.asJson(false))).not.toMatch(/"moved":[1-9]/);
   await source.request('DELETE', path.startsWith('auth/') ? `sys/${path}` : `sys/mounts/${path}`);
@@ -120,12 +120,18 @@ test.concurrent('a login that uses up a secret ID delays the switch, and a repea
   await Promise.all([logIn(cluster, 'here'), logIn(cluster, 'both'), logIn(source, 'both')]);
   await cluster.write('auth/once/role/a/secret-id/destroy', { secret_id: 'destroyed' });
   await cluster.write('auth/once/role/a/custom-secret-id', { secret_id: 'local' });
-  expect(await importMount('auth/once', { overwrites: true })).toEqual([]);
+  const importReverted = async (more: Partial<MigrationContext> = {}) => {
+    await cluster.write('sys/forwarding/mounts/auth/once', { revert: true });
+    const findings = await importMount('auth/once', more);
+    await cluster.request('DELETE', 'sys/forwarding/mounts/auth/once');
+    return findings;
+  };
+  expect(await importReverted({ overwrites: true })).toEqual([]);
   for (const spent of ['late', 'here', 'both', 'destroyed'])
     await expect(logIn(cluster, spent)).rejects.toThrow(/invalid/);
   for (const valid of ['kept', 'local']) await logIn(cluster, valid);
   await cluster.request('DELETE', 'auth/once/role/a');
-  await importMount('auth/once');
+  await importReverted();
   await expect(logIn(cluster, 'here')).rejects.toThrow(/invalid/);
   await expect(switchMount('auth/once')).rejects.toThrow(/used up or destroyed here/);
 });

@@ -4,6 +4,7 @@ import { mfaEnforcementsPath } from '../login-mfa.ts';
 import { listNames } from '../migration.ts';
 import { getStringField } from '../migration-client.ts';
 import { type Mount, parseMounts } from '../mounts.ts';
+import { checkCertificateUrls, getHost } from './check-certificate-urls.ts';
 import { checkKeys } from './check-keys.ts';
 import { readRequired, runCheck, type StatusContext } from './migration-status.ts';
 
@@ -28,6 +29,8 @@ export async function checkMounts(context: StatusContext): Promise<void> {
     }
     for (const mount of target.filter(isIncluded))
       if (['jwt', 'oidc'].includes(mount.type)) await checkMount(context, mount, checkIssuer);
+      else if (mount.type === 'pki' && !status.forwarded_mounts.includes(mount.path))
+        await checkMount(context, mount, checkCertificateUrls);
   });
 }
 
@@ -82,7 +85,7 @@ async function checkRotations({ from, to, status }: StatusContext, mount: string
         target === undefined
           ? 'only the source Vault rotates this password'
           : 'the source Vault rotated this password after the import',
-      next: 'Import the mount again with --raw, or delete the role in the source Vault and create it in Lockstep.',
+      next: 'Before the switch, import the mount again with --raw. After it, delete the role in the source Vault, and create or take it over and rotate it in Lockstep.',
     });
   }
   for (const folder of ['config', 'static-roles'])
@@ -102,14 +105,13 @@ async function checkRotations({ from, to, status }: StatusContext, mount: string
 /** Reports a JWT or OIDC method that fetches its keys from the identity provider of a Vault at the source's address. */
 async function checkIssuer({ from, to, status }: StatusContext, mount: string): Promise<void> {
   const config = await to.request('GET', `${mount}config`);
-  const source = URL.parse(from.address.includes('://') ? from.address : `https://${from.address}`);
   const pairs = [config?.['jwks_pairs']].flat().filter(isObject);
   const url = [
     getStringField(config, 'oidc_discovery_url'),
     ...[config, ...pairs].map((pair) => getStringField(pair, 'jwks_url')),
   ]
     .map((text) => URL.parse(text))
-    .find((parsed) => parsed !== null && parsed.host === source?.host);
+    .find((parsed) => parsed !== null && parsed.host === getHost(from));
   if (url === undefined) return;
   status.findings.push({
     kind: 'in-use',

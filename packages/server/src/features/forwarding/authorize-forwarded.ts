@@ -48,7 +48,7 @@ export function authorizeForwardedRequest(
   const lease = leasePathPattern.exec(path)?.[1];
   if (lease !== undefined && (data['lease_id'] || lease) !== lease)
     throw new LockstepError('invalid-input', 'lease_id must be the lease that the path names');
-  if (vault.token === '')
+  if (to.as === 'cluster' && vault.token === '')
     throw new LockstepError(
       'failed-precondition',
       'forwarding to the source Vault needs a token for locally authenticated clients; set one in sys/forwarding',

@@ -15,6 +15,8 @@ import type { MountRouter } from '../../request/host-interfaces.ts';
 import { resolveMount } from '../../request/resolve-mount.ts';
 import { fetchFromSourceVault, forwardedRequestHeader } from './fetch-from-source-vault.ts';
 import { type ForwardingDestination, resolveForwardingDestination } from './destination.ts';
+import { findLocalPolicy } from './imported-policies.ts';
+import { rejectImportIntoSwitchedMount } from './mount-state.ts';
 import { recordForwardedWrite } from './journal.ts';
 import type { ForwardedRequestOrigin } from './forwarding-limiter.ts';
 import { migrationPollIntervalMs, writeAwaitingMigrationTimeoutMs } from './limits.ts';
@@ -43,7 +45,10 @@ export async function forwardRequest(
   { now, deadline, audited }: { readonly now: TimeMs; readonly deadline: number; readonly audited: RequestAuditWriter },
 ): Promise<ApiResponse | undefined> {
   const { host } = forwarding;
-  if (readSourceVaultConfig(host.state(clusterMounts.forwarding)) === undefined) return undefined;
+  if (readSourceVaultConfig(host.state(clusterMounts.forwarding)) === undefined) {
+    rejectImportIntoSwitchedMount(host, request, now);
+    return undefined;
+  }
   let destination = resolveForwardingDestination(host, request, now);
   const isLocalOnly = request.headerValues?.(noForwardingHeader).includes('true') === true;
   if (destination?.mount !== undefined && isLocalOnly) {
@@ -56,6 +61,7 @@ export async function forwardRequest(
   if (destination === undefined) {
     // Skip the token lookup on unauthenticated paths, so that logins still work while the source Vault is unreachable.
     if (!isPublic(host, request)) await forwarding.resolveToken(request, now);
+    rejectImportIntoSwitchedMount(host, request, now);
     if (!isLocalOnly) rejectUnmountOfForwardedMount(host, request, now);
     return undefined;
   }
@@ -111,7 +117,7 @@ async function send(
   const { vault } = destination;
   const usesOldToken =
     destination.as === 'caller' && destination.token === request.token && !isForwardedLogin(request, destination);
-  const token = usesOldToken ? await forwarding.bindings.enforce(vault, request) : destination.token;
+  const token = usesOldToken ? await authorizeOldToken(forwarding, request, destination, now) : destination.token;
   if (usesOldToken && token !== undefined && !unwrapPaths.test(request.path))
     await forwarding.recordTokenUse(request.remoteAddress, now);
   try {
@@ -126,6 +132,24 @@ async function send(
   } catch (error) {
     throw isWrite(request) ? toWriteError(error) : error;
   }
+}
+
+/**
+ * Returns the token to send for a client of the source Vault. That server still has a policy that was deleted here after its
+ * import, so the remaining policies of this cluster must also allow the request of a token that names one.
+ */
+async function authorizeOldToken(
+  forwarding: ForwardingLimitersAndCaches,
+  request: ApiRequest,
+  to: ForwardingDestination,
+  now: TimeMs,
+): Promise<Secret | undefined> {
+  const { host } = forwarding;
+  const policies = await forwarding.bindings.enforce(to.vault, request);
+  if (policies === undefined) return undefined;
+  if (policies.every((name) => findLocalPolicy(host, name).status !== 'deleted')) return request.token;
+  await forwarding.resolveToken(request, now);
+  return authorizeForwardedRequest(host, request, { to, now }).token;
 }
 
 function identifyClient(

@@ -34,18 +34,21 @@ import {
   migrationWritePauseSecondsDefault,
   migrationWritePauseSecondsMax,
 } from './limits.ts';
+import { buildRevertFacts, buildSwitchFacts, startStateTracking } from './mount-state.ts';
 import { createForwardingStatusRoute, startUsageRecords } from './source-usage.ts';
+
+type Host = Pick<StateReader, 'areExternalCallsAllowed' | 'state'>;
 
 const route = createRouteFactory<ForwardingFact>();
 const tokenLengthMax = 512;
 
 /** Returns the `sys/forwarding` routes, which configure the Vault to migrate from and its forwarded mounts. */
-export function forwardingRoutes(host: Pick<StateReader, 'areExternalCallsAllowed'>): Engine {
+export function forwardingRoutes(host: Host): Engine {
   return defineEngine<ForwardingFact>({
     kind: 'forwarding',
     description: 'request forwarding to the source Vault',
     facts: forwardingFacts,
-    routes: [...vaultRoutes(host), ...mountRoutes(), ...migrationJournalRoutes()],
+    routes: [...vaultRoutes(host), ...mountRoutes(host), ...migrationJournalRoutes()],
     due: expireHold,
     // These routes schedule no jobs that change external systems, so the jobs need not pause after a snapshot restore.
     isSelfContained: true,
@@ -55,7 +58,7 @@ export function forwardingRoutes(host: Pick<StateReader, 'areExternalCallsAllowe
   });
 }
 
-function vaultRoutes(host: Pick<StateReader, 'areExternalCallsAllowed'>): readonly Route<ForwardingFact>[] {
+function vaultRoutes(host: Host): readonly Route<ForwardingFact>[] {
   return [
     route({
       operation: 'read',
@@ -76,12 +79,15 @@ function vaultRoutes(host: Pick<StateReader, 'areExternalCallsAllowed'>): readon
       summary: 'Stop forwarding and stop accepting tokens of the source Vault',
       needsSudo: true,
       fields: {},
-      handle: () => ({ facts: [{ type: 'sourceVaultRemoved' }], reply: {} }),
+      handle: (call) => {
+        const paths = readForwardedMounts(call.state).map(({ path }) => path);
+        return { facts: [...buildSwitchFacts(host, call, paths), { type: 'sourceVaultRemoved' }], reply: {} };
+      },
     }),
   ];
 }
 
-function configureRoute(host: Pick<StateReader, 'areExternalCallsAllowed'>): Route<ForwardingFact> {
+function configureRoute(host: Host): Route<ForwardingFact> {
   return route({
     operation: 'write',
     path: 'forwarding',
@@ -120,14 +126,17 @@ function configureRoute(host: Pick<StateReader, 'areExternalCallsAllowed'>): Rou
         isTrusted: fields.honour_tokens,
       };
       await requireVault(vault, call.signal);
-      return { facts: [{ type: 'sourceVaultConfigured', ...vault }, ...startUsageRecords(call)], reply: {} };
+      return {
+        facts: [{ type: 'sourceVaultConfigured', ...vault }, ...startUsageRecords(call), ...startStateTracking(call)],
+        reply: {},
+      };
     },
   });
 }
 
 const mountPathField = textField({ description: 'Path of the mount, such as secret or auth/approle', required: true });
 
-function mountRoutes(): readonly Route<ForwardingFact>[] {
+function mountRoutes(host: Host): readonly Route<ForwardingFact>[] {
   return [
     route({
       operation: 'write',
@@ -136,6 +145,7 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
       needsSudo: true,
       fields: refuseNulls({
         path: mountPathField,
+        revert: booleanField({ description: 'Forward the mount even if it is switched', default: false }),
         hold: booleanField({ description: 'Hold writes while the mount is migrated', default: false }),
         hold_for: durationField({
           description: 'Maximum duration of the hold, after which writes are forwarded again',
@@ -152,7 +162,10 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
         if (readForwardedMounts(call.state).filter((other) => other.path !== mount).length >= forwardedMountsMax)
           throw new LockstepError('invalid-input', `at most ${forwardedMountsMax} mounts are forwarded`);
         return {
-          facts: [{ type: 'mountForwarded', path: mount, isHeld: fields.hold, heldUntilMs }],
+          facts: [
+            { type: 'mountForwarded', path: mount, isHeld: fields.hold, heldUntilMs },
+            ...buildRevertFacts(host, call, mount, fields.revert),
+          ],
           reply: fields.hold ? { data: { held_until: new Date(heldUntilMs).toISOString() } } : {},
         };
       },
@@ -169,11 +182,11 @@ function mountRoutes(): readonly Route<ForwardingFact>[] {
         }),
         cursor: textField({ description: 'Journal cursor; the request fails if a write was forwarded after it' }),
       }),
-      handle: ({ state }, fields) => {
+      handle: (call, fields) => {
         const mount = parseMountPath(fields.path);
-        if (fields.held_until !== undefined) requireHeld(state, mount, fields.held_until);
-        if (fields.cursor !== undefined) requireNoForwardedWritesSince(state, mount, fields.cursor);
-        return { facts: [{ type: 'mountMoved', path: mount }], reply: {} };
+        if (fields.held_until !== undefined) requireHeld(call.state, mount, fields.held_until);
+        if (fields.cursor !== undefined) requireNoForwardedWritesSince(call.state, mount, fields.cursor);
+        return { facts: [{ type: 'mountMoved', path: mount }, ...buildSwitchFacts(host, call, [mount])], reply: {} };
       },
     }),
   ];

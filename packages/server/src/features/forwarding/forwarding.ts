@@ -1,7 +1,6 @@
 import type { Token } from '@lockstep/auth/token/lookup';
 import { readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
 import type { TimeMs } from '@lockstep/contract/ids';
-import { readPolicy } from '@lockstep/policy/read-policy';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from '../../request/api-request.ts';
 import { findValidToken } from '../../request/authenticate.ts';
@@ -16,7 +15,7 @@ import { ForwardingLimiter } from './forwarding-limiter.ts';
 import { SourceVaultTokenCache } from './source-vault-tokens.ts';
 import { SourceVaultUseRecorder } from './source-usage.ts';
 import { TokenCidrEnforcer } from './token-bindings.ts';
-import { rootScope } from '../../request/scope.ts';
+import { findLocalPolicy, type LocalPolicy } from './imported-policies.ts';
 
 /** A node's in-memory forwarding state: concurrency limits and caches of the source Vault's tokens. */
 export class ForwardingLimitersAndCaches {
@@ -50,8 +49,8 @@ export class ForwardingLimitersAndCaches {
     const vault = readSourceVaultConfig(host.state(clusterMounts.forwarding));
     if (token === undefined || vault?.isTrusted !== true || !host.areExternalCallsAllowed()) return undefined;
     if (findValidToken(host, token, now) !== undefined) return undefined;
-    const hasPolicy = (name: string): boolean => readPolicy(host.state(rootScope.mounts.policy), name) !== undefined;
-    const found = await this.tokens.find(vault, token, { now, signal, address: remoteAddress, hasPolicy });
+    const findPolicy = (name: string): LocalPolicy => findLocalPolicy(host, name);
+    const found = await this.tokens.find(vault, token, { now, signal, address: remoteAddress, findPolicy });
     if (found !== undefined) await this.recordTokenUse(remoteAddress, now);
     return found;
   }

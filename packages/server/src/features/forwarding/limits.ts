@@ -47,3 +47,7 @@ export const tokenCidrCacheTtlMs = 60_000;
 export const sourceVaultUseIntervalMs = 60_000;
 /** Maximum uses in `sys/forwarding/status`. There is one for each mount that was ever forwarded. */
 export const listedSourceVaultUsesMax: number = 4 * forwardedMountsMax;
+/** Maximum import records in one response, about 100 KB. */
+export const importRecordsPerPageMax = 500;
+/** Maximum length of a source Vault's ID in an import record: a cluster ID and a namespace path. */
+export const importSourceLengthMax = 1_024;

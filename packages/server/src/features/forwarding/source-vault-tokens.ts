@@ -17,6 +17,7 @@ import {
   unauthenticatedForwardingQueueMax,
   cachedSourceVaultTokensMax,
 } from './limits.ts';
+import type { LocalPolicy } from './imported-policies.ts';
 import { ForwardingLimiter } from './forwarding-limiter.ts';
 import {
   parseSourceVaultEntity,
@@ -37,8 +38,7 @@ interface LookupContext {
   readonly now: TimeMs;
   readonly address: string;
   readonly signal: AbortSignal;
-  /** Whether this cluster has a policy of that name. */
-  readonly hasPolicy: (name: string) => boolean;
+  readonly findPolicy: (sourceName: string) => LocalPolicy;
 }
 
 /**
@@ -122,7 +122,7 @@ export class SourceVaultTokenCache {
   async #lookUp(
     vault: SourceVault,
     { presented, key }: { readonly presented: Secret; readonly key: string },
-    { now, signal, address, hasPolicy }: LookupContext,
+    { now, signal, address, findPolicy }: LookupContext,
   ): Promise<CachedLookup> {
     const headers = { 'x-vault-token': presented.reveal().toString() };
     const read = async (path: string) =>
@@ -138,8 +138,15 @@ export class SourceVaultTokenCache {
         // namespaces.
         if (data === undefined || getStringField(data, 'namespace_path') !== '')
           return { token: undefined, atMs, hasUseLimit: false };
-        const token = toLocalToken(data, key, now);
-        for (const name of token.policies) if (!hasPolicy(name)) await requireNoOldPolicy(vault, name, signal);
+        const names = parsePolicyNames(data);
+        for (const name of names)
+          if (findPolicy(name).status === 'missing') await requireNoOldPolicy(vault, name, signal);
+        const token = toLocalToken(
+          data,
+          key,
+          now,
+          names.map((name) => findPolicy(name).name),
+        );
         const hasUseLimit = Number(data['num_uses'] ?? 0) !== 0;
         const id = getStringField(data, 'entity_id');
         if (id === '') return { token, atMs, hasUseLimit };
@@ -216,8 +223,12 @@ function hashToken(presented: Secret): string {
  * Converts Vault's token lookup response to an in-memory token. Its policy names refer to this cluster's policies, and
  * `root` is dropped. Leases created with the token cannot outlive it.
  */
-function toLocalToken(data: { readonly [name: string]: unknown }, key: string, now: TimeMs): Token {
-  const policies = [...toStringList(data['policies']), ...toStringList(data['identity_policies'])];
+function toLocalToken(
+  data: { readonly [name: string]: unknown },
+  key: string,
+  now: TimeMs,
+  policies: readonly string[],
+): Token {
   // Vault reports a TTL of 0 both in a token's last second and for a token that never expires.
   const ttlSeconds = Math.max(Math.floor(Number(data['ttl'])) || 0, getStringField(data, 'expire_time') === '' ? 0 : 1);
   return {
@@ -242,6 +253,11 @@ function toLocalToken(data: { readonly [name: string]: unknown }, key: string, n
     renewedMs: 0,
     isReleased: false,
   };
+}
+
+/** Returns the policies in a token lookup response, including those of the token's identity. */
+export function parsePolicyNames(data: { readonly [name: string]: unknown }): readonly string[] {
+  return [...new Set([...toStringList(data['policies']), ...toStringList(data['identity_policies'])])];
 }
 
 export function parseBoundCidrs(data: { readonly [name: string]: unknown }): readonly string[] {

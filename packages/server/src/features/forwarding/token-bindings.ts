@@ -6,12 +6,18 @@ import type { SourceVault } from '@lockstep/engine-system/forwarding/facts.gener
 import type { ApiRequest } from '../../request/api-request.ts';
 import { fetchFromSourceVault } from './fetch-from-source-vault.ts';
 import { tokenCidrCacheTtlMs, cachedSourceVaultTokensMax } from './limits.ts';
-import { parseBoundCidrs, parseTokenLookupResponse } from './source-vault-tokens.ts';
+import { parseBoundCidrs, parsePolicyNames, parseTokenLookupResponse } from './source-vault-tokens.ts';
 
 /**
  * Paths that take a wrapping token. Such a token has no `bound_cidrs`, and `lookup-self` would consume its only use.
  */
 export const unwrapPaths: RegExp = /^(?:sys\/wrapping\/(?:unwrap|lookup|rewrap)|cubbyhole\/response)$/;
+
+interface TokenBinding {
+  readonly cidrs: readonly string[];
+  readonly policies: readonly string[];
+  readonly expiresMs: number;
+}
 
 /**
  * Checks the client's address against its token's `bound_cidrs` before a request is forwarded. The source Vault cannot
@@ -20,7 +26,7 @@ export const unwrapPaths: RegExp = /^(?:sys\/wrapping\/(?:unwrap|lookup|rewrap)|
  * Avoids `lookup-self` if possible, because that call counts against the token's use limit.
  */
 export class TokenCidrEnforcer {
-  readonly #cache = new Map<string, { readonly cidrs: readonly string[]; readonly expiresMs: number }>();
+  readonly #cache = new Map<string, TokenBinding>();
   readonly #nowMs: () => number;
 
   constructor(nowMs: () => number) {
@@ -28,27 +34,34 @@ export class TokenCidrEnforcer {
   }
 
   /**
-   * Checks the token's `bound_cidrs` and returns the token. Returns undefined if the token lookup is denied. The
+   * Checks the token's `bound_cidrs` and returns its policies. Returns undefined if the token lookup is denied. The
    * request is then forwarded without a token.
    *
    * @throws {LockstepError} `denied` if the token is bound to other addresses.
    */
-  async enforce(vault: SourceVault, { token, path, remoteAddress, signal }: ApiRequest): Promise<Secret | undefined> {
+  async enforce(
+    vault: SourceVault,
+    { token, path, remoteAddress, signal }: ApiRequest,
+  ): Promise<readonly string[] | undefined> {
     if (token === undefined) return undefined;
     const key = hash('sha256', token.reveal());
     let binding = this.#cache.get(key);
     if (binding === undefined || binding.expiresMs <= this.#nowMs()) {
       let data = await lookUp(vault, token, signal);
-      if (data === undefined && unwrapPaths.test(path)) return token;
+      if (data === undefined && unwrapPaths.test(path)) return [];
       data ??= await lookUpSelf(vault, token, signal);
       if (data === undefined) return undefined;
-      binding = { cidrs: parseBoundCidrs(data), expiresMs: this.#nowMs() + tokenCidrCacheTtlMs };
+      binding = {
+        cidrs: parseBoundCidrs(data),
+        policies: parsePolicyNames(data),
+        expiresMs: this.#nowMs() + tokenCidrCacheTtlMs,
+      };
       if (this.#cache.size >= cachedSourceVaultTokensMax) this.#cache.clear();
       this.#cache.set(key, binding);
     }
     if (binding.cidrs.length > 0 && !isAddressInCidrs(binding.cidrs, remoteAddress))
       throw new LockstepError('denied', 'permission denied');
-    return token;
+    return binding.policies;
   }
 }
 

@@ -1,0 +1,29 @@
+import { tmpdir } from 'node:os';
+import type { OpenBaoDevServer } from '@lockstep/test/support/source-vault.fixture';
+import { run } from '../program.ts';
+import type { ImportFinding } from './report.ts';
+
+/** Runs `lockstep import`. `text` has a line for each finding, with its kind, path and reason, or else the error. */
+export async function runImportCommand(
+  source: OpenBaoDevServer | undefined,
+  cluster: { readonly address: string; readonly token: string },
+  args: string,
+): Promise<{ readonly code: number; readonly text: string }> {
+  let [printed, errors] = ['', ''];
+  const code = await run(['import', ...args.split(' '), '--json'], {
+    print: (text) => (printed += text),
+    printError: (text) => (errors += text),
+    readStdin: async () => '',
+    promptHidden: undefined,
+    environment: {
+      VAULT_ADDR: source?.address,
+      VAULT_TOKEN: source?.rootToken,
+      LOCKSTEP_ADDR: cluster.address,
+      LOCKSTEP_TOKEN: cluster.token,
+    },
+    homeDirectory: tmpdir(),
+  });
+  const findings: readonly (ImportFinding & { problem?: string })[] = JSON.parse(printed || '{}').findings ?? [];
+  const lines = findings.map(({ kind, path, reason, problem }) => `${kind} ${path}: ${problem ?? reason}`);
+  return { code, text: printed === '' ? errors : lines.join('\n') };
+}

@@ -1,0 +1,53 @@
+import { forEachConcurrently, listNames, type MigrationContext, runImportStepAndReportFailure } from './migration.ts';
+import { getRecordPath, listRecords } from './records.ts';
+
+/** The collections outside the mounts. An object precedes those that it refers to. */
+const collections = [
+  'identity/mfa/login-enforcement',
+  'identity/group/name',
+  'identity/entity/name',
+  'auth/token/roles',
+  'sys/policies/acl',
+  'sys/policies/password',
+];
+
+/**
+ * Reports imported objects outside the mounts that the source Vault has deleted since. Only `--overwrite` deletes them
+ * here, because clients of this cluster may rely on them by now.
+ */
+export async function importSourceDeletions(migration: MigrationContext): Promise<void> {
+  for (const list of collections)
+    await runImportStepAndReportFailure(migration.report, list, () =>
+      forEachConcurrently(migration, listMissingFromSource(migration, list), {
+        pathOf: (path) => path,
+        move: (path) => importDeletion(migration, path),
+      }),
+    );
+}
+
+async function* listMissingFromSource({ from, to, sourceId }: MigrationContext, list: string): AsyncGenerator<string> {
+  let kept: ReadonlySet<string> | undefined;
+  for await (const { path, state, source } of listRecords(to, `${list}/`)) {
+    if (source !== sourceId || state === 'renamed') continue;
+    kept ??= new Set(await listNames(from, list));
+    if (!kept.has(path.slice(list.length + 1)) && (await from.request('GET', path)) === undefined) yield path;
+  }
+}
+
+async function importDeletion(migration: MigrationContext, path: string): Promise<void> {
+  const { to, report, isDryRun, overwrites, guardWrite = (_step, write) => write() } = migration;
+  const exists = (await to.request('GET', path)) !== undefined;
+  if (exists && !overwrites)
+    return report.addFinding(
+      path,
+      'differs',
+      `it was deleted in the source Vault; a full import with --overwrite deletes it here. To keep it, run: lockstep delete ${getRecordPath(path)}`,
+    );
+  if (exists) {
+    await guardWrite({ path, kind: 'delete', differences: [] }, async () => {
+      if (!isDryRun) await to.request('DELETE', path);
+    });
+    report.addFinding(path, 'deleted', 'it was deleted in the source Vault');
+  }
+  if (!isDryRun) await to.request('DELETE', getRecordPath(path));
+}
