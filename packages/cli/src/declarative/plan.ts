@@ -17,7 +17,7 @@ import { genericResourceHandler, kvSecretResourceHandler } from './kinds/objects
 import type { DeclaredResource } from './read-file.ts';
 import { listImpossibleChanges } from './impossible-changes.ts';
 import { type KeptResource, planPruning, type PruneOptions } from './prune/plan-pruning.ts';
-import { addDefaultPolicy } from './prune/undeclared.ts';
+import { addDefaultPolicy, requireReplaceableMount } from './prune/undeclared.ts';
 
 /** A planned change to one resource. */
 export interface PlanStep {
@@ -29,6 +29,8 @@ export interface PlanStep {
   readonly declared?: DeclaredResource;
   /** What a deletion removes besides the resource's settings. */
   readonly loses?: string | undefined;
+  /** True for a deletion whose loss the caller has accepted. */
+  readonly isIrreplaceable?: boolean;
   /** The reasons why the cluster cannot make this change. */
   readonly obstacles?: readonly string[];
 }
@@ -167,9 +169,13 @@ async function resolveDesiredState(
 }
 
 /** Creates, updates or deletes the step's resource. */
-export async function applyPlanStep(base: ApiClient, { namespace = '', path, declared }: PlanStep): Promise<void> {
+export async function applyPlanStep(base: ApiClient, step: PlanStep): Promise<void> {
+  const { namespace = '', path, declared, isIrreplaceable } = step;
   const api = base.inNamespace(namespace);
-  if (declared === undefined) return void (await api.call('delete', path));
+  if (declared === undefined) {
+    if (isIrreplaceable !== true) await requireReplaceableMount(api, path);
+    return void (await api.call('delete', path));
+  }
   const { read, write } = handlers[declared.kind];
   await withSourceLocation(declared, async () => {
     const current = await read(api, declared);

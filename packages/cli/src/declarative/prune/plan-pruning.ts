@@ -20,7 +20,7 @@ export interface KeptResource {
 }
 
 interface Pruning {
-  readonly deletions: readonly (Pick<UndeclaredResource, 'path' | 'loses'> & { readonly namespace: string })[];
+  readonly deletions: readonly (UndeclaredResource & { readonly namespace: string })[];
   readonly kept: readonly KeptResource[];
 }
 
@@ -68,7 +68,7 @@ async function planNamespace(api: ApiClient, declared: readonly DeclaredResource
   const undeclared = prunes ? [...entities, ...(await findUndeclaredResources(api, declared, types))] : [];
   const isDeleted = ({ path, isIrreplaceable }: UndeclaredResource): boolean =>
     !isIrreplaceable || accepted.has(namespace + path) || accepted.has(namespace + getFolder(path));
-  const deletions = undeclared.filter(isDeleted).map(({ path, loses }) => ({ namespace, path, loses }));
+  const deletions = undeclared.filter(isDeleted).map((resource) => ({ namespace, ...resource }));
   const deleted = new Set(deletions.map(({ path }) => path));
   const kept = new Map<string, KeptResource>();
   for (const { path, loses } of undeclared.filter((resource) => !isDeleted(resource)))

@@ -3,9 +3,10 @@ import { rootCertificates } from 'node:tls';
 import type { JsonObject } from '@lockstep/client/client';
 import { listMountTypes } from '@lockstep/test/support/mount-types.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { createApiClient } from '../../api.ts';
+import { type ApiClient, createApiClient } from '../../api.ts';
 import { resolveClientSettings } from '../../settings.ts';
 import { type ClusterFileHarness, openClusterFileHarness } from '../cluster-file.fixture.ts';
+import { applyPlanStep, buildPlan } from '../plan.ts';
 import { findUndeclaredResources } from './undeclared.ts';
 
 let cluster: ClusterFileHarness;
@@ -123,7 +124,7 @@ test('--prune keeps static roles, deletable transit keys, CRLs and KV secrets', 
     expect(out).toContain(`? ${path}\n`);
 });
 
-test('keeps the mounts and resources of an engine that declares nothing', async () => {
+function connect(): ApiClient {
   const { files, rootToken: token } = cluster.node;
   const ignore = (): void => undefined;
   const terminal = {
@@ -133,15 +134,32 @@ test('keeps the mounts and resources of an engine that declares nothing', async 
     promptHidden: undefined,
     homeDirectory: '',
   };
-  const api = createApiClient(
+  return createApiClient(
     resolveClientSettings({ address: files.http }, { ...terminal, environment: { VAULT_TOKEN: token } }),
   );
-  const common = { data: {}, hidden: new Set<string>(), place: '' };
+}
+const common = { data: {}, hidden: new Set<string>(), place: '' };
+
+test('keeps a mount that was filled after the plan, unless its loss is accepted', async () => {
+  await cluster.write('sys/mounts/late', { type: 'transit' });
+  const declared = [{ ...common, kind: 'mount', path: 'sys/mounts/declared', data: { type: 'kv' } }] as const;
+  const prune = async (acceptedLosses: readonly string[], beforeApplying?: () => Promise<unknown>): Promise<void> => {
+    const { steps } = await buildPlan(connect(), declared, { acceptedLosses });
+    await beforeApplying?.();
+    for (const step of steps) await applyPlanStep(connect(), step);
+  };
+  await expect(prune([], () => cluster.write('late/keys/a'))).rejects.toThrow('sys/mounts/late was kept');
+  expect(await exists('late/keys/a')).toBe(true);
+  await prune(['sys/mounts/late']);
+  expect(await exists('sys/mounts/late')).toBe(false);
+});
+
+test('keeps the mounts and resources of an engine that declares nothing', async () => {
   const declared = [
     { ...common, kind: 'mount', path: 'sys/auth/other' },
     { ...common, kind: 'object', path: 'auth/userpass-0/users/other' },
   ] as const;
-  const found = await findUndeclaredResources(api, declared, { auth: { userpass: {} } });
+  const found = await findUndeclaredResources(connect(), declared, { auth: { userpass: {} } });
   expect(found).toContainEqual(expect.objectContaining({ path: 'sys/auth/declared' }));
   expect(found.filter(({ path, isIrreplaceable }) => !isIrreplaceable || !path.startsWith('sys/auth/'))).toEqual([]);
 });

@@ -1,6 +1,8 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { defaultPolicyName, defaultPolicyText } from '@lockstep/policy/built-in';
 import { type ApiClient, getObjectField, getStringArrayField } from '../../api.ts';
+import { readEngineTypes } from '../../engine-types.ts';
+import { createLocalError } from '../../failure.ts';
 import { formatValue } from '../../output.ts';
 import { readIfExists } from '../kinds/resource-handler.ts';
 import { builtInPolicies, hasEntries, listResourceNames, listNonBuiltInMounts } from '../list-resources.ts';
@@ -64,6 +66,23 @@ export async function findUndeclaredResources(
       if (isUnused(resource.path)) found.push(resource);
   }
   return found;
+}
+
+/**
+ * Throws if `path` is a mount that now holds irreplaceable data. A client may have written to it since the plan was
+ * built, for example while `apply` waited for confirmation.
+ */
+export async function requireReplaceableMount(api: ApiClient, path: string): Promise<void> {
+  const table = (['sys/mounts', 'sys/auth'] as const).find((name) => path.startsWith(`${name}/`));
+  if (table === undefined) return;
+  const mounts = await listDescribedMounts(api, table, (await readEngineTypes(api)) ?? {});
+  const mount = mounts.find(({ entry }) => entry === path);
+  const { isIrreplaceable, loses } = mount === undefined ? noLoss : await findMountLoss(api, mount);
+  if (isIrreplaceable)
+    throw createLocalError(
+      `${api.namespace}${path} was kept, because deleting it now loses ${loses}`,
+      'Run apply again.',
+    );
 }
 
 /**
