@@ -7,8 +7,6 @@ import type { AuditLineFormat } from './line-format.ts';
 
 /** Identity of an authenticated caller, from the token lookup. The node's own requests have only the required fields. */
 export interface AuditedCaller extends Pick<Caller, 'accessor' | 'displayName' | 'policies'> {
-  /** Policies of the token's entity and groups. `policies` has only the token's own. */
-  readonly identityPolicies?: readonly string[] | undefined;
   readonly metadata?: AuthReply['metadata'];
   readonly tokenType?: AuthReply['tokenType'];
   /** Identity entity of the token. Empty if it has none. */
@@ -19,27 +17,47 @@ export interface AuditedCaller extends Pick<Caller, 'accessor' | 'displayName' |
   readonly login?: LoginRoleAndUser | undefined;
 }
 
-/**
- * Formats the `auth` object of a caller. As in Vault, it omits empty fields.
- *
- * @param given - The HMAC of the token, and the result of the policy check if there was one.
- */
-export function formatCallerAuth(
-  fingerprints: AuditHasher,
-  caller: AuditedCaller,
-  form: AuditLineFormat,
-  given: { readonly token: string | undefined; readonly isAllowed?: boolean | undefined },
-): JsonObject & { readonly accessor: string | undefined } {
-  const { policies, identityPolicies = [], metadata = {}, createdMs = 0 } = caller;
+/** The parts of a caller's `auth` object that differ between requests. `token` and `accessor` are in their logged form. */
+interface RequestAuth {
+  readonly token: string | undefined;
+  readonly accessor: string | undefined;
+  readonly isAllowed?: boolean | undefined;
+  /** Policies of the token's entity and groups. */
+  readonly identityPolicies?: readonly string[] | undefined;
+}
+
+/** The JSON members that depend only on the token. A token's requests pass the same caller, and so format them once. */
+const tokenMembers = new WeakMap<AuditedCaller, string>();
+
+/** Formats the `auth` object of a caller as JSON. As in Vault, it omits empty fields. */
+export function formatCallerAuth(fingerprints: AuditHasher, caller: AuditedCaller, given: RequestAuth): string {
+  let members = tokenMembers.get(caller);
+  if (members === undefined) {
+    members = JSON.stringify(formatTokenFields(fingerprints, caller)).slice(1);
+    tokenMembers.set(caller, members);
+  }
+  return `${JSON.stringify(formatRequestFields(caller.policies, given)).slice(0, -1)},${members}`;
+}
+
+function formatRequestFields(
+  policies: readonly string[],
+  { token, accessor, isAllowed, identityPolicies = [] }: RequestAuth,
+): JsonObject {
   const hasIdentityPolicies = identityPolicies.length > 0;
   return {
-    client_token: given.token,
-    accessor: formatAccessor(fingerprints, caller.accessor, form),
-    display_name: caller.displayName || undefined,
+    client_token: token,
+    accessor,
     policies: hasIdentityPolicies ? [...new Set([...policies, ...identityPolicies])].sort() : policies,
-    token_policies: policies,
     identity_policies: hasIdentityPolicies ? identityPolicies : undefined,
-    policy_results: given.isAllowed === undefined ? undefined : { allowed: given.isAllowed },
+    policy_results: isAllowed === undefined ? undefined : { allowed: isAllowed },
+  };
+}
+
+function formatTokenFields(fingerprints: AuditHasher, caller: AuditedCaller): JsonObject {
+  const { metadata = {}, createdMs = 0 } = caller;
+  return {
+    display_name: caller.displayName || undefined,
+    token_policies: caller.policies,
     metadata: formatMetadata(fingerprints, metadata),
     entity_id: caller.entityId || undefined,
     token_type: caller.tokenType,
@@ -60,8 +78,10 @@ export function formatIssuedAuth(fingerprints: AuditHasher, auth: AuthReply, for
   }
   const { displayName = '', tokenPolicies: policies = auth.policies, leaseDurationSeconds: ttlSeconds } = auth;
   const token = auth.clientToken === '' ? undefined : fingerprints.hashTextUncached(auth.clientToken);
+  const accessor = formatAccessor(fingerprints, auth.accessor, form);
   return {
-    ...formatCallerAuth(fingerprints, { ...auth, displayName, policies, ttlSeconds }, form, { token }),
+    ...formatRequestFields(policies, { token, accessor, identityPolicies: auth.identityPolicies }),
+    ...formatTokenFields(fingerprints, { ...auth, displayName, policies, ttlSeconds }),
     entity_created: auth.isEntityNew || undefined,
     num_uses: auth.numUses || undefined,
   };

@@ -36,6 +36,8 @@ export interface AuditedRequest {
   readonly token: Uint8Array | undefined;
   /** Whether the request passed the policy check or needs none. Undefined if it failed before that check. */
   readonly isAllowed?: boolean | undefined;
+  /** Policies of the caller's entity and groups. */
+  readonly identityPolicies?: readonly string[] | undefined;
   /** The mount that matched the path, if any. Its path is relative to the namespace. */
   readonly mount: { readonly type: string; readonly path: string; readonly accessor?: string | undefined } | undefined;
   /** Namespace of the request, to which `path` is relative. Undefined if the request failed before it was resolved. */
@@ -113,18 +115,16 @@ export class AuditEntryFormatter {
     this.#form = form;
     this.#isUnauthenticated = caller === undefined;
     this.#isList = request.operation === 'list' || request.operation === 'scan';
-    const { isAllowed } = request;
+    const { isAllowed, identityPolicies } = request;
     const token = request.token === undefined ? undefined : fingerprints.hashBytes(request.token);
-    const auth = caller === undefined ? undefined : formatCallerAuth(fingerprints, caller, form, { token, isAllowed });
-    if (auth === undefined) this.#auth = isAllowed === true ? publicRouteAuth : '';
-    else this.#auth = `"auth":${JSON.stringify(auth)},${this.#formatLogin(caller?.login)}`;
+    const accessor = formatAccessor(fingerprints, caller?.accessor ?? '', form);
+    if (caller === undefined) this.#auth = isAllowed === true ? publicRouteAuth : '';
+    else {
+      const auth = formatCallerAuth(fingerprints, caller, { token, accessor, isAllowed, identityPolicies });
+      this.#auth = `"auth":${auth},${this.#formatLogin(caller.login)}`;
+    }
     this.#mount = formatMount(request);
-    const client = {
-      client_id: caller?.entityId || undefined,
-      client_token: token,
-      client_token_accessor: auth?.accessor,
-    };
-    this.#request = this.#formatRequestMember(request, client);
+    this.#request = this.#formatRequestMember(request, { id: caller?.entityId || undefined, token, accessor });
   }
 
   /** @param refusal - The error of a request that was refused before its request entry was written. */
@@ -165,12 +165,17 @@ export class AuditEntryFormatter {
     return `"login":${JSON.stringify({ role: this.#sanitize(role), user: this.#sanitize(user) })},`;
   }
 
-  #formatRequestMember(request: AuditedRequest, client: JsonObject): string {
+  #formatRequestMember(
+    request: AuditedRequest,
+    client: Record<'id' | 'token' | 'accessor', string | undefined>,
+  ): string {
     const { operation, path, namespace, data = {} } = request;
     const head = JSON.stringify({
       id: request.id,
       operation: operation === 'write' ? 'update' : operation,
-      ...client,
+      client_id: client.id,
+      client_token: client.token,
+      client_token_accessor: client.accessor,
       namespace: {
         id: namespace?.id ?? rootNamespace,
         path: namespace?.path || undefined,

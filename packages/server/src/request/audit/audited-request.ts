@@ -70,6 +70,7 @@ export function toAuditedRequest(
     transport: request.transport,
     token: request.token?.reveal(),
     isAllowed: isAdmitted || access?.isAllowed,
+    identityPolicies: access?.identityPolicies,
     mount: describeMount(request.path, mount),
     wrapTtlSeconds: request.wrapTtl === undefined ? undefined : tryParseDuration(request.wrapTtl) || undefined,
     headers: selectHeaders(request, context.headers),
@@ -78,12 +79,16 @@ export function toAuditedRequest(
   };
 }
 
-export function toAuditedCaller({ token, identityPolicies }: CallerAccess): AuditedCaller {
-  return {
+const callersByToken = new WeakMap<Token, AuditedCaller>();
+
+/** Returns the same object for the same token record, which lets the formatter reuse its JSON. */
+export function toAuditedCaller({ token }: CallerAccess): AuditedCaller {
+  const cached = callersByToken.get(token);
+  if (cached !== undefined) return cached;
+  const caller: AuditedCaller = {
     accessor: token.accessor,
     displayName: token.displayName,
     policies: token.policies,
-    identityPolicies,
     metadata: getTokenMetadata(token),
     tokenType: isBatchToken(token) ? 'batch' : 'service',
     entityId: token.entityId,
@@ -91,6 +96,8 @@ export function toAuditedCaller({ token, identityPolicies }: CallerAccess): Audi
     createdMs: token.createdMs,
     login: getTokenRoleAndUser(token),
   };
+  callersByToken.set(token, caller);
+  return caller;
 }
 
 export function toAuditedReply(
