@@ -83,7 +83,7 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
   harnesses: ['benchmarks', 'test/faults', 'test/repository/new-engine.test.ts', 'test/simulator'],
   install: ['test/install'],
   kubernetes: ['test/kubernetes'],
-  rotation: ['test/rotation'],
+  rotation: ['packages/engine-pki/src/rotation/ten-years.test.ts', 'test/rotation'],
   mysql: ['packages/engine-database/src/mysql/mysql-server.test.ts'],
 };
 

@@ -87,3 +87,15 @@ tests:
         eval_time: 6m
         exp_samples:
           - { labels: '{alertname="LockstepDiskSpaceLow", instance="large"}', value: 1 }
+  - name: a blocked CA rotation and a missing signature raise alerts; a prepared successor does not
+    interval: 1m
+    input_series:
+      - { series: 'lockstep_pki_rotations{job="a", state="blocked"}', values: 1+0x61 }
+      - { series: 'lockstep_pki_rotations{job="b", state="awaiting-signature"}', values: 1+0x61 }
+      - { series: 'lockstep_pki_rotations{job="c", state="prepared"}', values: 1+0x61 }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 61m
+        exp_samples:
+          - { labels: '{alertname="LockstepCaRotationBlocked", job="a"}', value: 1 }
+          - { labels: '{alertname="LockstepCaAwaitsSignature", job="b"}', value: 1 }

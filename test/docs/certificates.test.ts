@@ -4,24 +4,25 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeEach, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 
-// Runs the commands of docs/engines/pki.md against one node.
+// Runs the commands of each page about certificates against a new node.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-docs-'));
 let node: RealNode;
-beforeAll(async () => {
+beforeEach(async () => {
   node = await openRealNode();
 }, 60_000);
-afterAll(async () => {
-  await node.close();
-  rmSync(directory, { recursive: true, force: true });
-});
+afterEach(() => node.close());
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-test('every command of docs/engines/pki.md does what the page says', { timeout: 240_000 }, async ({ skip }) => {
+test.for([
+  { page: 'docs/engines/pki.md', output: 'imported_issuers' },
+  { page: 'docs/engines/ca-rotation.md', output: 'to be revoked at' },
+])('every command of $page does what the page says', { timeout: 240_000 }, async ({ page, output }, { skip }) => {
   if (spawnSync('openssl', ['version']).status !== 0) skip('there is no openssl command');
-  const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs/engines/pki.md'), 'utf8'));
+  const script = extractShellScript(readFileSync(join(repositoryRoot, page), 'utf8'));
   // Pass the CLI path in a variable, because it may contain shell metacharacters.
   const command = 'lockstep() { node "$COMMAND_LINE" "$@"; }';
   const env = {
@@ -36,5 +37,5 @@ test('every command of docs/engines/pki.md does what the page says', { timeout: 
     // The output is safe to print: it can only contain a test token.
     throw new Error(`the page's commands failed: ${JSON.stringify(error, undefined, 2)}`);
   });
-  expect(stdout).toContain('imported_issuers');
+  expect(stdout).toContain(output);
 });

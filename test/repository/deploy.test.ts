@@ -230,7 +230,11 @@ it.each(['deploy/monitoring/alerts.yaml', 'deploy/monitoring/dashboard.json'])(
   (path) => {
     const code = listFilesByExtension(
       ['.ts'],
-      ['packages/server/src/telemetry/metrics', 'packages/server/src/features/usage'],
+      [
+        'packages/server/src/telemetry/metrics',
+        'packages/server/src/features/usage',
+        'packages/engine-pki/src/rotation',
+      ],
     )
       .map(read)
       .join('\n');

@@ -271,6 +271,14 @@ export interface PkiService {
   readonly listIssuers: (request?: PkiListIssuersRequest, options?: CallOptions) => Promise<Outcome<PkiListIssuersResponse>>;
   /** Returns a CA certificate and its chain. Requires no token. */
   readonly getIssuer: (request: PkiGetIssuerRequest, options?: CallOptions) => Promise<Outcome<PkiGetIssuerResponse>>;
+  /** Returns the roots that verifiers should trust. Requires no token. */
+  readonly getTrustBundle: (request?: PkiGetTrustBundleRequest, options?: CallOptions) => Promise<Outcome<PkiGetTrustBundleResponse>>;
+  /** Updates the settings of automatic CA rotation. Unset fields keep their values. */
+  readonly configureRotation: (request?: PkiConfigureRotationRequest, options?: CallOptions) => Promise<Outcome<PkiConfigureRotationResponse>>;
+  /** Returns the stage of the CA rotation, its next step and what delays it. */
+  readonly getRotation: (request?: PkiGetRotationRequest, options?: CallOptions) => Promise<Outcome<PkiGetRotationResponse>>;
+  /** Replaces a CA whose key is compromised, and revokes it after a grace period. */
+  readonly taintIssuer: (request: PkiTaintIssuerRequest, options?: CallOptions) => Promise<Outcome<PkiTaintIssuerResponse>>;
 }
 
 /** Issues OpenSSH certificates, which are not stored. `mount` is the engine's mount path and defaults to "ssh". */
@@ -2038,6 +2046,83 @@ export interface PkiGetIssuerResponse {
   readonly ca_chain: readonly string[];
   readonly issuer_id: string;
   readonly issuer_name: string;
+}
+
+export interface PkiGetTrustBundleRequest {
+  readonly mount?: string | undefined;
+}
+
+export interface PkiGetTrustBundleResponse {
+  /** The roots in PEM, oldest first. */
+  readonly certificates: readonly string[];
+  /** Increases with each change, also across a restore. */
+  readonly sequence: number;
+}
+
+export interface PkiConfigureRotationRequest {
+  readonly mount?: string | undefined;
+  readonly enabled?: boolean | undefined;
+  /** Lifetime of each new CA. */
+  readonly ttl?: string | undefined;
+  /** "self" for a root, the path of another PKI mount, or "external". */
+  readonly parent?: string | undefined;
+}
+
+export interface PkiConfigureRotationResponse {
+  readonly enabled: boolean;
+  readonly ttl: number;
+  readonly parent: string;
+}
+
+export interface PkiGetRotationRequest {
+  readonly mount?: string | undefined;
+}
+
+/** Times are in RFC 3339. A field that does not apply is empty. */
+export interface PkiGetRotationResponse {
+  /** "disabled", "active", "awaiting-signature" or "prepared". */
+  readonly stage: string;
+  readonly parent: string;
+  /** The default issuer. */
+  readonly issuer_id: string;
+  readonly issuer_expiration: string;
+  readonly next_issuer_id: string;
+  /** "prepare", "sign" or "activate". */
+  readonly next_step: string;
+  /** For "sign", the time at which issuance would stop. */
+  readonly next_step_time: string;
+  readonly delayed_by: string;
+  /** Why the rotation is blocked. */
+  readonly problem: string;
+  /** The CSR for the external CA, in PEM. */
+  readonly csr: string;
+  readonly retiring: readonly ScheduledIssuer[];
+  readonly tainted: readonly ScheduledIssuer[];
+}
+
+/**
+ * An issuer and the time (RFC 3339) of its deletion or revocation. The time is empty until a tainted issuer is
+ * replaced.
+ */
+export interface ScheduledIssuer {
+  readonly issuer_id: string;
+  readonly time: string;
+}
+
+export interface PkiTaintIssuerRequest {
+  readonly mount?: string | undefined;
+  /** Name or ID of the issuer, or "default". */
+  readonly issuer_ref: string;
+  /** Time between the replacement and the revocation. Defaults to ten minutes. */
+  readonly grace_period?: string | undefined;
+}
+
+export interface PkiTaintIssuerResponse {
+  /** The default issuer. It is still the tainted one if `problem` or `csr` is set. */
+  readonly issuer_id: string;
+  readonly problem: string;
+  readonly csr: string;
+  readonly tainted: readonly ScheduledIssuer[];
 }
 
 export interface SshSignKeyRequest {

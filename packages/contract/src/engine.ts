@@ -4,6 +4,7 @@ import type { FormHints } from './form-hints.ts';
 import type { TemplateIdentity } from './identity-template.ts';
 import type { LogIndex, MountId, NamespaceId, TimeMs } from './ids.ts';
 import type { ClusterView } from './cluster-view.ts';
+import type { DelegatedRequest, DelegationClient, ParentFact } from './delegation.ts';
 import type { EngineGauge } from './engine-gauge.ts';
 import type { LockstepError } from './errors.ts';
 import { oldestFactVersion } from './fact-version.ts';
@@ -137,6 +138,8 @@ export interface Decision<Fact> {
   readonly completionFacts?: readonly Fact[];
   /** Encoded facts of the identity mount that are recorded with `facts`. Only a token with an `entity_alias` has them. */
   readonly identityFacts?: readonly Uint8Array[];
+  /** Facts of a parent mount that are recorded with `facts`, which must not be empty. See `Call.delegation`. */
+  readonly parentFacts?: readonly ParentFact[];
   /** Continues a login that awaits a second factor. Only `sys/mfa/validate` sets it, together with `login`. */
   readonly mfaValidation?: MfaValidation;
   /** Requests a lease. The server creates it and adds it to the reply. */
@@ -273,6 +276,7 @@ export interface Call {
   /** The mount's namespace. The mount's full API path is `namespace.path + mount.path`. */
   readonly namespace: NamespaceView;
   readonly cluster: ClusterView;
+  readonly delegation: DelegationClient;
   readonly caller: Caller | undefined;
   /** The token that the caller sent. Used by endpoints that include the token in their response. */
   readonly presentedToken: Secret | undefined;
@@ -601,6 +605,11 @@ export interface EngineSpec<Fact> extends SecretDeclarations {
    * it throws. The timer is cleared when the returned facts are applied. To run again, the engine must set a new timer.
    */
   readonly due?: (call: Call, key: string) => Promise<Decision<Fact>>;
+  /**
+   * Handles a request from the mount with the accessor `child` (see `Call.delegation`). No policy applies, so the handler
+   * must refuse a child that an operator has not authorized. Only the decision's facts, events and data are used.
+   */
+  readonly handleDelegated?: (call: Call, request: DelegatedRequest, child: string) => Promise<Decision<Fact>>;
 }
 
 /** An engine whose facts are encoded as bytes. This lets the server handle all engines through one type. */
@@ -623,7 +632,7 @@ export type Engine = EngineSpec<Uint8Array>;
  * });
  */
 export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { readonly class?: EngineClass }): Engine {
-  const { renew, revoke, due, buildUnlockFact } = spec;
+  const { renew, revoke, due, handleDelegated, buildUnlockFact } = spec;
   const encode = (decision: Decision<Fact>): Decision<Uint8Array> => encodeDecision(decision, spec.facts);
   return {
     class: spec.class ?? 'secret',
@@ -651,6 +660,9 @@ export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { rea
     ...(renew === undefined ? {} : { renew: async (call, credential) => encode(await renew(call, credential)) }),
     ...(revoke === undefined ? {} : { revoke: async (call, credential) => encode(await revoke(call, credential)) }),
     ...(due === undefined ? {} : { due: async (call, key) => encode(await due(call, key)) }),
+    ...(handleDelegated === undefined
+      ? {}
+      : { handleDelegated: async (call, request, child) => encode(await handleDelegated(call, request, child)) }),
   };
 }
 

@@ -15,6 +15,7 @@ import {
   type Reply,
   type Route,
 } from './engine.ts';
+import { createMissingParentError, type DelegatedRequest, type DelegatedResponse } from './delegation.ts';
 import { LockstepError } from './errors.ts';
 import { newestFactVersion } from './fact-version.ts';
 import { neverRolledBack } from './rollback.ts';
@@ -33,6 +34,9 @@ import { type NamespaceView, rootNamespaceView } from './namespace-view.ts';
 
 export interface TryEngineOptions {
   readonly mountPath?: string;
+  readonly accessor?: string;
+  /** The other mounts of the namespace, by path without a final slash, for `Call.delegation`. */
+  readonly mounts?: ReadonlyMap<string, EngineHarness>;
   /** The mount's namespace. Defaults to the root namespace. */
   readonly namespace?: NamespaceView;
   readonly options?: { readonly [key: string]: string };
@@ -69,6 +73,7 @@ export interface HarnessLease extends IssuedLeaseOrToken {
 
 /** An engine that runs on in-memory state with a manual clock. See {@link tryEngine}. */
 export interface EngineHarness {
+  readonly engine: Engine;
   readonly state: MemoryState;
   /** Runs a request to completion. Rejects with the LockstepError that a client would receive. */
   readonly request: (operation: Operation, path: string, raw?: { readonly [name: string]: unknown }) => Promise<Reply>;
@@ -126,10 +131,25 @@ function buildMountView(options: TryEngineOptions): MountView {
     id: MountId('trial'),
     namespace: (options.namespace ?? rootNamespaceView).id,
     path: options.mountPath ?? 'trial/',
-    accessor: 'trial_00000000',
+    accessor: options.accessor ?? 'trial_00000000',
     options: options.options ?? {},
     defaultLeaseTtlSeconds: 768 * 3600,
     maxLeaseTtlSeconds: options.maxLeaseTtlSeconds ?? 768 * 3600,
+  };
+}
+
+async function sendToParent(
+  options: TryEngineOptions,
+  path: string,
+  request: DelegatedRequest,
+): Promise<DelegatedResponse> {
+  const parent = options.mounts?.get(path);
+  if (parent?.engine.handleDelegated === undefined) throw createMissingParentError(path);
+  const call = parent.call();
+  const { facts = [], reply } = await parent.engine.handleDelegated(call, request, buildMountView(options).accessor);
+  return {
+    data: (typeof reply === 'function' ? undefined : reply.data) ?? {},
+    facts: facts.map((fact) => ({ mount: MountId(path), factVersion: call.factVersion, fact })),
   };
 }
 
@@ -153,6 +173,7 @@ export function isExpectationMet(expect: Expectation, state: ReadableState): boo
 export function tryEngine(engine: Engine, options: TryEngineOptions): EngineHarness {
   const runner = new EngineRunner(engine, options);
   return {
+    engine,
     state: runner.state,
     decide: (operation, path, raw = {}) => runner.decide(operation, path, raw),
     call: (overrides = {}) => ({ ...runner.call(undefined), ...overrides }),
@@ -240,6 +261,8 @@ class EngineRunner {
     const results = this.state.transact(this.#index, (writable) =>
       facts.map((fact): JsonObject | undefined => this.#engine.apply(writable, fact, at)),
     );
+    for (const { mount, fact } of decision.parentFacts ?? [])
+      this.#options.mounts?.get(mount)?.record({ facts: [fact], reply: {} });
     const { reply } = decision;
     return { kind: 'applied', reply: typeof reply === 'function' ? reply(results) : reply };
   }
@@ -320,6 +343,10 @@ class EngineRunner {
       mount: buildMountView(this.#options),
       namespace: this.#options.namespace ?? rootNamespaceView,
       cluster: { ...harnessCluster, rollback: () => this.#rollback, ...this.#options.cluster },
+      delegation: {
+        findAccessor: (path) => this.#options.mounts?.get(path.replace(/\/$/, ''))?.call().mount.accessor,
+        send: (path, request) => sendToParent(this.#options, path.replace(/\/$/, ''), request),
+      },
       caller: caller ?? harnessCaller,
       presentedToken,
       factVersion: this.#options.factVersion ?? newestFactVersion,

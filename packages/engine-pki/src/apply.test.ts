@@ -25,6 +25,7 @@ const issuer: fc.Arbitrary<Issuer> = fc.record({
   mayNotSignCrls: fc.boolean(),
   mayNotSignOcsp: fc.boolean(),
   formerIssuerIds: fc.constant([]),
+  rotationStartMs: fc.constantFrom(0, 1),
   manualChain: fc.array(id, { maxLength: 2 }),
   revocationSignatureAlgorithm: fc.constant(''),
   revokedAtMs: fc.option(seconds, { nil: undefined }),

@@ -9,6 +9,7 @@ import { applyTidy, scheduleTidy } from './apply-tidy.ts';
 import type { CaFact, PkiSettingsFact } from './facts.ts';
 import * as key from './keys.ts';
 import { crlExpirySecondsDefault } from './limits.ts';
+import { applyRotationFact, wakeRotation } from './rotation/apply.ts';
 import {
   caKeyCodec,
   autoTidyCodec,
@@ -76,7 +77,13 @@ export function applyPkiFact(state: WritableState, fact: PkiFact, at: FactApplyC
     case 'acmeOrderDeleted':
     case 'acmeAccountsDeleted':
       return applyAcmeFact(state, fact, at);
+    case 'rotationConfigured':
+    case 'rotationAdvanced':
+    case 'delegationWritten':
+    case 'delegationDeleted':
+      return applyRotationFact(state, fact);
     default:
+      wakeRotation(state, at);
       return applyCaFact(state, fact);
   }
 }

@@ -37,7 +37,7 @@ import * as certificates from './certificates/read-certificates.ts';
 import { signCsr } from './certificates/sign-csr.ts';
 import { signVerbatim, signVerbatimFields } from './certificates/sign-verbatim.ts';
 import { type PkiFact, pkiFacts } from './facts.generated.ts';
-import { expiryScanStorageKey, tidyStatusKey } from './keys.ts';
+import { expiryScanStorageKey, rotationStorageKey, tidyStatusKey } from './keys.ts';
 import { resourceNameLengthMax } from './limits.ts';
 import { handleOcspPost, handleOcspGet, ocspPathFields } from './revocation/ocsp-responder.ts';
 import {
@@ -57,6 +57,10 @@ import { celRoutes } from './cel/cel-roles.ts';
 import { deleteRole, listRoles, readRole } from './roles/read-roles.ts';
 import { makeFieldsOptional, roleFields, unsupportedRoleFields } from './roles/role-fields.ts';
 import { patchRole, writeRole } from './roles/write-role.ts';
+import { runScheduledRotation } from './rotation/advance.ts';
+import { rotationRoutes } from './rotation/routes.ts';
+import { handleChildRequest } from './rotation/serve-child.ts';
+import { rotationGauge } from './rotation/status.ts';
 import * as configure from './settings/configure.ts';
 import { crlConfigFields, readCrlConfig, writeCrlConfig } from './settings/crl-config.ts';
 import * as tidy from './tidy/tidy.ts';
@@ -235,16 +239,20 @@ export const pki: Engine = defineEngine<PkiFact>({
     ...roleRoutes,
     ...celRoutes,
     ...configRoutes,
+    ...rotationRoutes,
     ...acmeRoutes,
     ...storedIssuerImportRoutes,
     importCertificatesRoute,
   ].map((row) => ({ ...row, handle: withRevocationEvents(withCrlRotation(row.handle)) })),
   apply: applyPkiFact,
-  gauges: certificateGauges,
+  gauges: [...certificateGauges, rotationGauge],
   revoke: withRevocationEvents(revokeLeasedCertificate),
   isSelfContained: true,
   externalSystem: (job) => (job.kind === 'due' && job.key.startsWith(authorizationPrefix) ? 'acme' : undefined),
+  handleDelegated: (call, request, child) => withRevocationEvents(handleChildRequest)(call, { ...request, child }),
   due: async (call, key) => {
+    if (key === rotationStorageKey)
+      return await withRevocationEvents(withCrlRotation(runScheduledRotation))(call, undefined);
     if (key === expiryScanStorageKey) return await scanExpiringCertificates(call);
     return await (key === tidyStatusKey
       ? withCrlRotation(tidy.runTidyStep)(call, undefined)

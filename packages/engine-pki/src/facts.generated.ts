@@ -219,6 +219,8 @@ export interface Issuer {
    * version 6.
    */
   readonly formerIssuerIds: readonly string[];
+  /** Time at which automatic rotation added the issuer, or 0 for any other issuer. Since fact version 6. */
+  readonly rotationStartMs: number;
 }
 export const issuerCodec: wire.MessageCodec<Issuer> = wire.message({
   name: wire.text(1),
@@ -234,6 +236,7 @@ export const issuerCodec: wire.MessageCodec<Issuer> = wire.message({
   revocationSignatureAlgorithm: wire.text(11),
   revokedAtMs: wire.optionalUint(12),
   formerIssuerIds: wire.repeatedText(13),
+  rotationStartMs: wire.uint(14),
 });
 
 export interface IssuerUpdated {
@@ -794,6 +797,150 @@ export const revocationImportedCodec: wire.MessageCodec<RevocationImported> = wi
   revokedAtMs: wire.uint(4),
 });
 
+/** Settings of automatic CA rotation. Stored at `config/rotation`. */
+export interface RotationConfig {
+  readonly isEnabled: boolean;
+  /** Lifetime of each successor. */
+  readonly ttlSeconds: number;
+  /** The signer of successors: `self`, `external`, or the path of another mount. */
+  readonly parent: string;
+}
+export const rotationConfigCodec: wire.MessageCodec<RotationConfig> = wire.message({
+  isEnabled: wire.bool(1),
+  ttlSeconds: wire.uint(2),
+  parent: wire.text(3),
+});
+
+export interface RotationSuccessor {
+  readonly keyId: string;
+  /** Empty until an external CA has signed `csr`. */
+  readonly issuerId: string;
+  /** The issuer that it replaces. */
+  readonly predecessorId: string;
+  /** DER-encoded CSR for an external CA. */
+  readonly csr: Uint8Array;
+}
+export const rotationSuccessorCodec: wire.MessageCodec<RotationSuccessor> = wire.message({
+  keyId: wire.text(1),
+  issuerId: wire.text(2),
+  predecessorId: wire.text(3),
+  csr: wire.bytes(4),
+});
+
+export interface RotationRetirement {
+  readonly issuerId: string;
+  /** Empty if the mount does not have the issuer's key. */
+  readonly keyId: string;
+  readonly notAfterMs: number;
+}
+export const rotationRetirementCodec: wire.MessageCodec<RotationRetirement> = wire.message({
+  issuerId: wire.text(1),
+  keyId: wire.text(2),
+  notAfterMs: wire.uint(3),
+});
+
+export interface RotationTaint {
+  readonly issuerId: string;
+  readonly graceSeconds: number;
+  /** Time at which the issuer is revoked. It is 0 until the issuer has been replaced. */
+  readonly revokeAtMs: number;
+}
+export const rotationTaintCodec: wire.MessageCodec<RotationTaint> = wire.message({
+  issuerId: wire.text(1),
+  graceSeconds: wire.uint(2),
+  revokeAtMs: wire.uint(3),
+});
+
+/** The state of automatic CA rotation. Stored at `rotation`. The current CA is always the default issuer. */
+export interface RotationProgress {
+  readonly next: RotationSuccessor | undefined;
+  /** The issuers that are deleted when they expire. */
+  readonly retirements: readonly RotationRetirement[];
+  /** The compromised issuers that are not revoked yet. */
+  readonly taints: readonly RotationTaint[];
+  /** Why the last attempt failed. Empty if it succeeded. */
+  readonly problem: string;
+  /** Time of the next attempt, or 0 if none is needed. */
+  readonly dueMs: number;
+}
+export const rotationProgressCodec: wire.MessageCodec<RotationProgress> = wire.message({
+  next: wire.embed(1, rotationSuccessorCodec),
+  retirements: wire.repeatedEmbed(2, rotationRetirementCodec),
+  taints: wire.repeatedEmbed(3, rotationTaintCodec),
+  problem: wire.text(4),
+  dueMs: wire.uint(5),
+});
+
+/**
+ * Allows another mount to obtain intermediate CA certificates. Stored at `delegation/<name>`. The field names are those
+ * of the API.
+ */
+export interface Delegation {
+  /** The child's path when the delegation was written. Only the accessor identifies the child. */
+  readonly mount: string;
+  readonly accessor: string;
+  /** In seconds. */
+  readonly max_ttl: number;
+  readonly common_name: string;
+  readonly ou: readonly string[];
+  readonly organization: readonly string[];
+  readonly country: readonly string[];
+  readonly locality: readonly string[];
+  readonly province: readonly string[];
+  /** Absent for no limit. */
+  readonly max_path_length: number | undefined;
+  readonly permitted_dns_domains: readonly string[];
+  readonly excluded_dns_domains: readonly string[];
+  readonly permitted_ip_ranges: readonly string[];
+  readonly excluded_ip_ranges: readonly string[];
+  readonly permitted_email_addresses: readonly string[];
+  readonly excluded_email_addresses: readonly string[];
+  readonly permitted_uri_domains: readonly string[];
+  readonly excluded_uri_domains: readonly string[];
+  readonly key_usage: readonly string[];
+  readonly ext_key_usage: readonly string[];
+  readonly ext_key_usage_oids: readonly string[];
+}
+export const delegationCodec: wire.MessageCodec<Delegation> = wire.message({
+  mount: wire.text(1),
+  accessor: wire.text(2),
+  max_ttl: wire.uint(3),
+  common_name: wire.text(4),
+  ou: wire.repeatedText(5),
+  organization: wire.repeatedText(6),
+  country: wire.repeatedText(7),
+  locality: wire.repeatedText(8),
+  province: wire.repeatedText(9),
+  max_path_length: wire.optionalUint(10),
+  permitted_dns_domains: wire.repeatedText(11),
+  excluded_dns_domains: wire.repeatedText(12),
+  permitted_ip_ranges: wire.repeatedText(13),
+  excluded_ip_ranges: wire.repeatedText(14),
+  permitted_email_addresses: wire.repeatedText(15),
+  excluded_email_addresses: wire.repeatedText(16),
+  permitted_uri_domains: wire.repeatedText(17),
+  excluded_uri_domains: wire.repeatedText(18),
+  key_usage: wire.repeatedText(19),
+  ext_key_usage: wire.repeatedText(20),
+  ext_key_usage_oids: wire.repeatedText(21),
+});
+
+export interface DelegationWritten {
+  readonly name: string;
+  readonly delegation: Delegation | undefined;
+}
+export const delegationWrittenCodec: wire.MessageCodec<DelegationWritten> = wire.message({
+  name: wire.text(1),
+  delegation: wire.embed(2, delegationCodec),
+});
+
+export interface DelegationDeleted {
+  readonly name: string;
+}
+export const delegationDeletedCodec: wire.MessageCodec<DelegationDeleted> = wire.message({
+  name: wire.text(1),
+});
+
 export type PkiFact =
   | ({ readonly type: 'roleWritten' } & RoleWritten)
   | ({ readonly type: 'roleDeleted' } & RoleDeleted)
@@ -827,7 +974,12 @@ export type PkiFact =
   | ({ readonly type: 'celRoleDeleted' } & CelRoleDeleted)
   | ({ readonly type: 'acmeAccountsDeleted' } & AcmeAccountsDeleted)
   | ({ readonly type: 'expiryScanChanged' } & ExpiryScan)
-  | ({ readonly type: 'revocationImported' } & RevocationImported);
+  | ({ readonly type: 'revocationImported' } & RevocationImported)
+  /** This and the following facts need fact version 6. */
+  | ({ readonly type: 'rotationConfigured' } & RotationConfig)
+  | ({ readonly type: 'rotationAdvanced' } & RotationProgress)
+  | ({ readonly type: 'delegationWritten' } & DelegationWritten)
+  | ({ readonly type: 'delegationDeleted' } & DelegationDeleted);
 export const pkiFacts: wire.Codec<PkiFact> = wire.createFactCodec({
   roleWritten: [1, roleWrittenCodec],
   roleDeleted: [2, roleDeletedCodec],
@@ -862,6 +1014,10 @@ export const pkiFacts: wire.Codec<PkiFact> = wire.createFactCodec({
   acmeAccountsDeleted: [32, acmeAccountsDeletedCodec],
   expiryScanChanged: [33, expiryScanCodec],
   revocationImported: [34, revocationImportedCodec],
+  rotationConfigured: [35, rotationConfigCodec],
+  rotationAdvanced: [36, rotationProgressCodec],
+  delegationWritten: [37, delegationWrittenCodec],
+  delegationDeleted: [38, delegationDeletedCodec],
 });
 
 /** An issued certificate, stored at `cert/<serial>`. */

@@ -29,3 +29,8 @@ export type CertificateRevoked = Extract<PkiFact, { type: 'certificateRevoked' }
 
 /** Records the progress of a tidy operation and the certificates deleted in this step. */
 export type TidyProgressFact = Extract<PkiFact, { type: 'tidyAdvanced' }>;
+
+export type RotationFact = Extract<
+  PkiFact,
+  { type: 'rotationConfigured' | 'rotationAdvanced' | 'delegationWritten' | 'delegationDeleted' }
+>;

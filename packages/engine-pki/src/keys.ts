@@ -33,6 +33,10 @@ export const tidyStatusKey = 'tidy';
  * job.
  */
 export const expiryScanStorageKey = 'expiry-scan';
+export const rotationConfigKey = 'config/rotation';
+/** Storage key of the progress of automatic CA rotation. It also identifies the scheduled job. */
+export const rotationStorageKey = 'rotation';
+export const delegationPrefix = 'delegation/';
 export const urlsConfigKey = 'config/urls';
 export const crlConfigKey = 'config/crl';
 

@@ -125,3 +125,21 @@ export const certificatesPerImportMax = 100;
 export const importedCrlNumberMax: number = 2 ** 32 - 1;
 /** Maximum length of a duration that is stored as written. The longest that Go formats has 25 characters. */
 export const durationTextLengthMax = 64;
+
+/** Shortest lifetime of a rotating CA. The leader looks for due steps once a second. */
+export const rotationTtlSecondsMin = 12;
+/** Shortest and longest interval at which rotation polls the parent mount, or repeats a failed step. */
+export const rotationIntervalMsMin = 1_000;
+export const rotationIntervalMsMax = 60_000;
+/** Delay after which the metrics report a rotation step as overdue. It exceeds any election or restart. */
+export const rotationOverdueMs: number = 5 * 60_000;
+/** Default time for which a compromised CA stays trusted after its replacement, so that clients can renew. */
+export const taintGraceSecondsDefault: number = 10 * 60;
+/** Maximum number of roles that are checked against the rotation's TTL. Longer certificates are shortened in any case. */
+export const rolesCheckedForRotationMax = 10_000;
+/** Maximum number of role names in a message. */
+export const rolesPerMessageMax = 10;
+/** Maximum number of delegations. Each request of a child scans them. */
+export const delegationsPerMountMax = 1_000;
+/** Maximum number of a parent's certificates that a child copies. */
+export const parentCertificatesMax = 64;

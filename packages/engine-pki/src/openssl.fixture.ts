@@ -7,11 +7,15 @@ import { onTestFinished } from 'vitest';
 import { createTestPkiMount, getReplyData, getStringField, type RawFields } from './pki-mount.fixture.ts';
 
 /** Runs openssl with space-separated arguments, in a temporary directory that contains `files`. Returns its output. */
-export function openssl(command: string, files: { readonly [name: string]: string } = {}): string {
+export function openssl(
+  command: string,
+  files: { readonly [name: string]: string | Uint8Array } = {},
+  encoding: BufferEncoding = 'utf8',
+): string {
   const cwd = mkdtempSync(join(tmpdir(), 'lockstep-openssl-'));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text);
-  return execFileSync('openssl', command.trim().split(' '), { cwd, encoding: 'utf8', stdio: 'pipe' });
+  return execFileSync('openssl', command.trim().split(' '), { cwd, encoding, stdio: 'pipe' });
 }
 
 const configureStringType = (mask: string): string => `[req]\ndistinguished_name=dn\nstring_mask=MASK:${mask}\n[dn]`;

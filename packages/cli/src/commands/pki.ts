@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { command, type SessionFactory } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
 import { printResponse, printKeys } from '../output.ts';
+import { buildRotationCommand } from './pki-rotation.ts';
 
 interface PkiOptions {
   readonly mount: string;
@@ -33,7 +34,15 @@ export function buildPkiCommand(connect: SessionFactory): Command {
     .addCommand(listCommand(connect, { name: 'list', summary: 'list serial numbers', path: 'certs' }))
     .addCommand(revoke(connect))
     .addCommand(pemCommand(connect, { name: 'crl', summary: 'print the revocation list (PEM)', path: 'crl/pem' }))
-    .addCommand(pemCommand(connect, { name: 'ca', summary: 'print the CA certificate (PEM)', path: 'ca/pem' }));
+    .addCommand(pemCommand(connect, { name: 'ca', summary: 'print the CA certificate (PEM)', path: 'ca/pem' }))
+    .addCommand(
+      pemCommand(connect, {
+        name: 'trust-bundle',
+        summary: 'print the roots to trust (PEM)',
+        path: 'trust-bundle/pem',
+      }),
+    )
+    .addCommand(buildRotationCommand(connect));
 }
 
 function pkiSubcommand(name: string, summary: string, examples: readonly string[] = []): Command {

@@ -6,6 +6,7 @@ import { formatIsoTime } from '../iso-time.ts';
 import { latestX509TimestampMs } from '../limits.ts';
 import type { ParsedIssuer } from '../issuers/load-issuer.ts';
 import type { Role } from '../facts.generated.ts';
+import { readRotationConfig } from '../rotation/records.ts';
 import type { ValidityParams } from './issue-fields.ts';
 
 export interface Validity {
@@ -31,7 +32,7 @@ export type ValidityContext = Pick<Call, 'now' | 'mount'>;
  * `leaf_not_after_behavior`.
  */
 export function computeLeafValidity(
-  call: ValidityContext,
+  call: ValidityContext & Pick<Call, 'state'>,
   role: Role,
   issuer: ParsedIssuer,
   requested: RequestedValidity,
@@ -52,8 +53,9 @@ export function computeLeafValidity(
   const isExplicit = fixed !== undefined || (requested.ttl ?? 0) !== 0 || role.ttl !== 0;
   // If neither the request nor the role sets a lifetime, shorten the certificate to the issuer's expiry instead of
   // rejecting the request.
+  const behavior = isExplicit ? getExpiryBehavior(call, issuer, desired.notAfterMs) : 'truncate';
   const end = withFieldNameInErrors(fixed === undefined ? 'ttl' : 'not_after', () =>
-    applyIssuerExpiry(desired.notAfterMs, issuer, isExplicit ? issuer.record.leafNotAfterBehavior : 'truncate'),
+    applyIssuerExpiry(desired.notAfterMs, issuer, behavior),
   );
   return checkValidityOrder({
     notBeforeMs: computeNotBefore(call, role, requested),
@@ -61,6 +63,13 @@ export function computeLeafValidity(
     warnings: [...desired.warnings, ...end.warnings],
     decidedMs: call.now,
   });
+}
+
+/** A rotating CA shortens a certificate instead of refusing it, so that a late rotation step does not stop issuance. */
+function getExpiryBehavior({ state }: Pick<Call, 'state'>, issuer: ParsedIssuer, notAfterMs: number): string {
+  const behavior = issuer.record.leafNotAfterBehavior;
+  const isRefused = behavior === 'err' && notAfterMs > issuer.certificate.notAfterMs;
+  return isRefused && readRotationConfig(state).isEnabled ? 'truncate' : behavior;
 }
 
 function computeNotBefore(call: ValidityContext, role: Role, { notBefore }: RequestedValidity): number {

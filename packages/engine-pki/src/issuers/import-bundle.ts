@@ -14,6 +14,7 @@ import { secretField } from '@lockstep/contract/secret-fields';
 import { defaultKeyIdStorageKey } from '../keys.ts';
 import { pemBundleLengthMax, issuersPerMountMax } from '../limits.ts';
 import type { CaKey, Issuer, PkiFact } from '../facts.generated.ts';
+import { checkSuccessorImport } from '../rotation/rules.ts';
 import {
   loadIssuersAndKeys,
   type IssuersAndKeys,
@@ -103,6 +104,7 @@ async function importBlocks(call: Call, blocks: readonly PemBlock[]): Promise<De
     resolveImportedIssuer(call, certificate, { before, availableKeys: held }),
   );
   const added = issuers.flatMap(({ id, added: record }) => (record === undefined ? [] : [{ id, record }]));
+  for (const { record } of added) checkSuccessorImport(call.state, record);
   const signer = issuers.find((issuer) => issuer.keyId !== '' && issuer.added !== undefined);
   // Link the imported keys to existing issuers that had no key.
   const existing = before.issuers.map((entry) => {

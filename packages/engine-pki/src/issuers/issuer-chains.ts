@@ -31,22 +31,27 @@ const parseKey = memoizeParser((bytes): Omit<CaKeyEntry, 'id'> => {
   return { record, publicKey: derivePublicKey(record.pkcs8, 'key') };
 });
 
-export async function loadIssuersAndKeys(state: ReadableState): Promise<IssuersAndKeys> {
+export async function loadIssuers(state: ReadableState): Promise<readonly IssuerEntry[]> {
   // Listings are not tracked. The counter makes the request run again if an issuer or key is added.
   state.version(caChangeCounterStorageKey);
   const issuerKeys = await state.keys({ prefix: issuerPrefix, limit: issuersPerMountMax });
-  const keyKeys = await state.keys({ prefix: caKeyPrefix, limit: issuersPerMountMax });
   const issuers = await mapYielding(issuerKeys, (key) => {
     const id = key.slice(issuerPrefix.length);
     const issuer = findIssuerById(state, id);
     return issuer === undefined ? [] : [{ id, issuer }];
   });
+  return issuers.flat();
+}
+
+export async function loadIssuersAndKeys(state: ReadableState): Promise<IssuersAndKeys> {
+  const issuers = await loadIssuers(state);
+  const keyKeys = await state.keys({ prefix: caKeyPrefix, limit: issuersPerMountMax });
   const keys = await mapYielding(keyKeys, (key) => {
     const id = key.slice(caKeyPrefix.length);
     const bytes = state.get(caKeyStorageKey(id));
     return bytes === undefined ? [] : [{ id, ...parseKey(bytes) }];
   });
-  return { issuers: issuers.flat(), keys: keys.flat() };
+  return { issuers, keys: keys.flat() };
 }
 
 export function checkIssuerAndKeyLimit(max: number, { issuers, keys }: Pick<IssuersAndKeys, 'issuers' | 'keys'>): void {
@@ -78,14 +83,15 @@ const isSameChain = (a: readonly Uint8Array[], b: readonly Uint8Array[]): boolea
 
 /**
  * Returns an issuer's ancestor certificates, nearest first. Includes all cross-signed parents, so a client that trusts
- * any of them can build a path.
+ * any of them can build a path. An issuer from automatic rotation gets only the path through the cross certificates,
+ * because cert-manager rejects a chain that branches.
  */
 export async function buildIssuerChain(
   entry: IssuerEntry,
   all: readonly IssuerEntry[],
   verified: Map<string, boolean> = new Map(),
 ): Promise<readonly Uint8Array[]> {
-  const { manualChain } = entry.issuer.record;
+  const { manualChain, rotationStartMs } = entry.issuer.record;
   if (manualChain.length > 0)
     return manualChain.slice(1).flatMap((id) => all.find((other) => other.id === id)?.issuer.record.certificate ?? []);
   const found: IssuerEntry[] = [entry];
@@ -98,7 +104,7 @@ export async function buildIssuerChain(
     const parents = isRoot
       ? others.filter((other) => hasSameSubjectAndKey(child, other))
       : await findParentIssuers(child, others, verified);
-    found.push(...parents.toSorted(compareRootsLast));
+    found.push(...parents.toSorted(compareRootsLast).slice(0, rotationStartMs > 0 ? 1 : undefined));
   }
   return found.slice(1, caChainLengthMax).map(({ issuer }) => issuer.record.certificate);
 }

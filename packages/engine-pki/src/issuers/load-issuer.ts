@@ -54,11 +54,17 @@ const encodeUrlExtensions = (urls: StoredUrls): Buffer => Buffer.concat(buildUrl
 
 export function parseIssuerRecord(record: Issuer): ParsedIssuer {
   const certificate = parseCertificate(record.certificate, 'issuer');
+  // The cross certificate takes the place of a rotated root. OpenSSL stops at a self-signed certificate that it does not trust.
+  const isCrossSigned =
+    record.rotationStartMs > 0 &&
+    record.manualChain.length === 0 &&
+    record.chain.length > 0 &&
+    isSelfIssued(certificate);
   return {
     record,
     certificate,
     pem: encodePem('CERTIFICATE', record.certificate),
-    chain: [record.certificate, ...record.chain].map((der) => ({
+    chain: (isCrossSigned ? record.chain : [record.certificate, ...record.chain]).map((der) => ({
       der,
       pem: encodePem('CERTIFICATE', der),
       isRoot: isSelfIssued(parseCertificate(der, 'issuer')),

@@ -19,7 +19,7 @@ export async function revokeIssuer(call: Call, { issuer_ref }: Required<IssuerPa
   return {
     facts: [
       { type: 'issuerUpdated', issuerId: id, issuer: revoked },
-      ...(parent === undefined ? [] : [buildRevocationFact(parent.id, issuer.certificate)]),
+      ...(parent === undefined ? [] : [buildCaRevocationFact(parent.id, issuer.certificate)]),
     ],
     reply: buildReplyWithWarnings(formatIssuer({ id, issuer: parseIssuerRecord(revoked) }), [
       ...(isSelfIssued(certificate) ? [selfSignedWarning] : parent === undefined ? [noParentWarning] : []),
@@ -28,7 +28,7 @@ export async function revokeIssuer(call: Call, { issuer_ref }: Required<IssuerPa
   };
 }
 
-function buildRevocationFact(issuerId: string, { serial, notAfterMs, der }: ParsedCertificate): PkiFact {
+export function buildCaRevocationFact(issuerId: string, { serial, notAfterMs, der }: ParsedCertificate): PkiFact {
   return { type: 'certificateRevoked', serial, issuerId, notAfterSeconds: notAfterMs / 1000, certificate: der };
 }
 

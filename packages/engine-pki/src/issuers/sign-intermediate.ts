@@ -125,7 +125,10 @@ export async function signIntermediate(
  * Defaults the path length to one less than the issuer's limit, if any. Throws if that limit is zero (RFC 5280
  * §4.2.1.9).
  */
-function inheritPathLength(values: SignIntermediateParams, { certificate }: ParsedIssuer): SignIntermediateParams {
+export function inheritPathLength(
+  values: SignIntermediateParams,
+  { certificate }: ParsedIssuer,
+): SignIntermediateParams {
   const { pathLength } = certificate;
   if (pathLength === undefined) return values;
   if (pathLength === 0)

@@ -34,13 +34,14 @@ export const issuerUpdateFields = {
 
 const usages: readonly string[] = ['read-only', 'issuing-certificates', 'crl-signing', 'ocsp-signing'];
 
-type Settings = Omit<Issuer, 'keyId' | 'certificate' | 'chain' | 'revokedAtMs' | 'formerIssuerIds'>;
+type Settings = Omit<Issuer, 'keyId' | 'certificate' | 'chain' | 'revokedAtMs' | 'formerIssuerIds' | 'rotationStartMs'>;
 const {
   keyId: _,
   certificate: __,
   chain: ___,
   revokedAtMs: ____,
   formerIssuerIds: _____,
+  rotationStartMs: ______,
   ...initialSettings
 } = issuerCodec.initial;
 const defaults: Settings = { ...initialSettings, leafNotAfterBehavior: 'err', mayIssue: true };

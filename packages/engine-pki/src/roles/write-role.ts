@@ -7,6 +7,7 @@ import { allowedSignatureHashBits } from '@lockstep/x509/sign-der';
 import { findIssuer } from '../issuers/load-issuer.ts';
 import { parseKeyType } from '../certificates/issue-certificate.ts';
 import { roleKey } from '../keys.ts';
+import { checkRoleForRotation } from '../rotation/rules.ts';
 import { parseOtherName } from './name-rules.ts';
 import { checkResourceName } from './resource-name.ts';
 import { type PkiFact, type Role, roleCodec } from '../facts.generated.ts';
@@ -70,6 +71,7 @@ function saveRole(call: Call, name: string, request: Role): Decision<PkiFact> {
     ...(role.issuer_ref !== 'default' && findIssuer(state, role.issuer_ref) === undefined
       ? [`issuer ${role.issuer_ref} does not exist yet: create it before using this role`]
       : []),
+    ...checkRoleForRotation(call, name, role),
   ];
   const reply = { data: formatRole(role) };
   return {

@@ -230,6 +230,8 @@ describe('without a token', () => {
       'read issuer/:issuer_ref/p7c',
       'read issuer/:issuer_ref/pem',
       'read ocsp/:req*',
+      'read trust-bundle',
+      'read trust-bundle/pem',
       'write ocsp',
     ]);
   });

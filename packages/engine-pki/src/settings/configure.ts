@@ -9,6 +9,8 @@ import { getMountUrls, requireIssuerOfField } from '../issuers/load-issuer.ts';
 import { clusterConfigKey, defaultIssuerStorageKey, defaultFollowsLatestIssuerStorageKey } from '../keys.ts';
 import { resourceNameLengthMax, uriLengthMax } from '../limits.ts';
 import { type ClusterAddress, clusterAddressCodec, type PkiFact, type StoredUrls } from '../facts.generated.ts';
+import { readRotationConfig } from '../rotation/records.ts';
+import { requireIssuerSpecificUrls } from '../rotation/rules.ts';
 import { mergeUrls, urlTemplatingField, urlFields } from './urls.ts';
 
 export type IssuersConfig = FieldValues<typeof issuersConfigFields>;
@@ -90,6 +92,7 @@ export function readUrlsConfig(call: Call): Decision<PkiFact> {
 /** Updates the URL lists present in the request. The change affects only new certificates. */
 export function writeUrlsConfig(call: Call, values: UrlsConfig): Decision<PkiFact> {
   const urls = mergeUrls(getMountUrls(call.state), values, values.enable_templating);
+  if (readRotationConfig(call.state).isEnabled) requireIssuerSpecificUrls(urls);
   return { facts: [{ type: 'urlsConfigured', urls }], reply: { data: formatUrls(urls) } };
 }
 

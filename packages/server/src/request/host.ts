@@ -35,6 +35,7 @@ import { HandlerQueue } from '../offload/handler-queue.ts';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { encodeTransaction, type FactRecord, type TransactionExpectation } from '../apply/transaction.ts';
 import { createClusterView } from './cluster-view.ts';
+import { createDelegationClient } from './delegation-client.ts';
 import type { Authorizer, EngineRunner } from './host-interfaces.ts';
 import type { HostFeatures } from './host-features.ts';
 import type { LoginFailureLog } from './login/login-failures.ts';
@@ -237,6 +238,7 @@ export class Host implements Authorizer, EngineRunner {
       mount: options.mount.view,
       namespace: scope,
       cluster: createClusterView(this, scope, this.#options.replicatedLog),
+      delegation: createDelegationClient(this, { mount: options.mount.view, scope, now: options.now, signal }),
       caller: options.caller,
       presentedToken: options.presentedToken,
       factVersion: this.factVersion,

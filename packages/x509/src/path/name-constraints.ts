@@ -48,6 +48,21 @@ export function satisfiesNameConstraints(name: GeneralName, subtrees: NameConstr
   return permitted.length === 0 || permitted.some(({ value }) => isWithin(value));
 }
 
+/** Reports whether the subtree `base` contains every name of `subtree`. */
+export function isWithinSubtree({ form, value }: GeneralName, base: GeneralName): boolean {
+  if (form !== base.form) return false;
+  if (value === base.value || base.value === '') return true;
+  if (form === forms.directory) return value.startsWith(base.value);
+  if (form === forms.ip) {
+    const size = value.length / 2;
+    const hasLongerMask = isInNetwork(value.slice(size), base.value.slice(size).repeat(2));
+    return hasLongerMask && isInNetwork(value.slice(0, size), base.value);
+  }
+  if (form !== forms.dns && form !== forms.email && form !== forms.uri) return false;
+  const host = form === forms.email ? value.slice(value.lastIndexOf('@') + 1) : value;
+  return matchesHost(host, base.value) || (form === forms.dns && host.endsWith(`.${base.value}`));
+}
+
 function createMatcher({ form, value }: GeneralName): ((base: string) => boolean) | undefined {
   if (form === forms.directory) return (base) => value.startsWith(base);
   if (form === forms.ip) return [4, 16].includes(value.length) ? (base) => isInNetwork(value, base) : undefined;

@@ -314,7 +314,8 @@ export class ScheduledJobWorker {
     const facts = (decision.facts ?? []).map((fact): FactRecord => ({ mount: id, factVersion, fact }));
     const expects = reads.takeForDecision(id, decision, true);
     const eventRecords = buildEventFacts(mount.view, decision.events, factVersion);
-    await host.recordFacts({ facts: [this.#buildDoneFact(due), ...facts, ...eventRecords], expects }, context.deadline);
+    const records = [this.#buildDoneFact(due), ...facts, ...eventRecords, ...(decision.parentFacts ?? [])];
+    await host.recordFacts({ facts: records, expects }, context.deadline);
     await runEffectSteps(host, { call, reads, decision, deadline: context.deadline });
     // Run the next step of a long job, such as a PKI tidy, without waiting for the periodic scan.
     const nextMs = getJobRunTime(host.state(internalMountId), due);

@@ -410,7 +410,7 @@ function buildTransaction({ admitted, decision, idempotency, hostChanges }: Tran
   return encodeTransaction({
     expects,
     restoredIndex: admitted.restoredIndex,
-    facts: [...facts, ...eventRecords, ...hostChanges.facts],
+    facts: [...facts, ...eventRecords, ...(decision.parentFacts ?? []), ...hostChanges.facts],
     // Skip the idempotency record in two cases:
     // - The request changes nothing. It is safe to repeat, and its reply may contain a token.
     // - The request was rejected. Replaying its empty reply would report success.

@@ -1,0 +1,134 @@
+// Brings a mount's issuers up to date with its rotation schedule. The timer and every rotation command end here.
+import type { Call, Decision } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { PkiFact, RotationRetirement } from '../facts.generated.ts';
+import { getDefaultKeyId } from '../issuers/ca-key.ts';
+import type { IssuerEntry } from '../issuers/issuer-chains.ts';
+import { caKeyStorageKey } from '../keys.ts';
+import { rotationIntervalMsMax, rotationIntervalMsMin } from '../limits.ts';
+import { loadRotationDraft, type RotationDraft } from './draft.ts';
+import { followParent } from './parent-mount.ts';
+import { isCompromised, planNextStep } from './plan.ts';
+import { adoptSignedSuccessor, checkRotation, prepareSuccessor } from './prepare.ts';
+import { hasParentMount } from './records.ts';
+import { revokeTaintedIssuers, startGracePeriods } from './taint.ts';
+
+export async function runScheduledRotation(call: Call): Promise<Decision<PkiFact>> {
+  const draft = await loadRotationDraft(call);
+  await advanceRotation(draft);
+  return { ...(await draft.decide()), reply: {} };
+}
+
+/**
+ * Takes the steps that are due, and sets the time of the next attempt. A step that fails does not prevent the others.
+ *
+ * @returns The errors of the steps. The first is also recorded as the rotation's problem.
+ */
+export async function advanceRotation(draft: RotationDraft): Promise<readonly LockstepError[]> {
+  const { isEnabled } = draft.config;
+  const errors: LockstepError[] = [];
+  const attempt = async (step: (draft: RotationDraft) => void | Promise<void>): Promise<void> => {
+    try {
+      await step(draft);
+    } catch (error) {
+      if (!(error instanceof LockstepError)) throw error;
+      errors.push(error);
+    }
+  };
+  if (isEnabled && hasParentMount(draft.config)) await attempt(followParent);
+  if (isEnabled) {
+    discardUnusableSuccessor(draft);
+    await attempt(adoptSignedSuccessor);
+    // A prepared successor is activated even if the parent has gone since.
+    await attempt(activateIfDue);
+    await attempt(prepareIfDue);
+    await attempt(activateIfDue);
+    retireExpiredIssuers(draft);
+  }
+  startGracePeriods(draft);
+  await attempt(revokeTaintedIssuers);
+  const problem = errors[0]?.message ?? '';
+  if (problem !== '' && draft.progress.problem === '') draft.publish('blocked', {});
+  draft.change({ problem, dueMs: await computeDueTime(draft, problem !== '') });
+  return errors;
+}
+
+/** Forgets a successor that is deleted, expired or compromised, or whose predecessor is no longer the default issuer. */
+export function discardUnusableSuccessor(draft: RotationDraft): void {
+  const { current, next, progress, call, config } = draft;
+  if (current !== undefined && current.issuer.record.keyId !== '') draft.scheduleRetirement(current);
+  if (progress.next === undefined) return;
+  const { issuerId, keyId, predecessorId } = progress.next;
+  const isUsable =
+    issuerId === ''
+      ? config.parent === 'external' && call.state.get(caKeyStorageKey(keyId)) !== undefined
+      : next !== undefined &&
+        next.issuer.record.mayIssue &&
+        next.issuer.certificate.notAfterMs > call.now &&
+        !isCompromised(draft, next);
+  // Without a default issuer, the successor is the mount's only way to issue.
+  if (isUsable && (current === undefined ? next !== undefined : current.id === predecessorId)) return;
+  draft.change({ next: undefined });
+  if (issuerId === '') draft.deleteUnusedKey(keyId);
+}
+
+async function prepareIfDue(draft: RotationDraft): Promise<void> {
+  // The check runs long before a successor is due, so that operators learn of a problem early.
+  await checkRotation(draft);
+  const { current, call } = draft;
+  if (draft.progress.next !== undefined && draft.next === undefined) return;
+  const plan = current === undefined ? undefined : await planNextStep(draft, current);
+  if (plan === undefined || (plan.nextStep === 'prepare' && plan.dueMs <= call.now)) await prepareSuccessor(draft);
+}
+
+async function activateIfDue(draft: RotationDraft): Promise<void> {
+  const { current, next, call } = draft;
+  if (next === undefined) return;
+  const plan = current === undefined ? undefined : await planNextStep(draft, current);
+  if (plan === undefined || (plan.nextStep === 'activate' && plan.dueMs <= call.now)) activateSuccessor(draft, next);
+}
+
+export function activateSuccessor(draft: RotationDraft, next: IssuerEntry): void {
+  const previous = draft.current;
+  if (previous === undefined || getDefaultKeyId(draft.call.state) === previous.issuer.record.keyId)
+    draft.record({ type: 'defaultKeySet', keyId: next.issuer.record.keyId });
+  draft.setCurrent(next.id);
+  draft.change({ next: undefined });
+  draft.publish('activate', { issuer_id: next.id, previous_issuer_id: previous?.id ?? '' });
+}
+
+/** Deletes the expired issuers that rotation has added or replaced, and their keys. */
+function retireExpiredIssuers(draft: RotationDraft): void {
+  const { retirements } = draft.progress;
+  const due = retirements.filter(
+    ({ issuerId, notAfterMs }) => notAfterMs <= draft.call.now && issuerId !== draft.current?.id,
+  );
+  for (const { issuerId } of due) draft.deleteIssuer(issuerId);
+  for (const { issuerId, keyId } of due.filter((retirement) => retirement.keyId !== '')) {
+    draft.deleteUnusedKey(keyId);
+    draft.publish('retire', { issuer_id: issuerId });
+  }
+  // The entry of an issuer that an operator has deleted is needed only to delete its key.
+  const isNeeded = ({ issuerId, keyId }: RotationRetirement): boolean =>
+    draft.find(issuerId) !== undefined || (keyId !== '' && draft.call.state.get(caKeyStorageKey(keyId)) !== undefined);
+  draft.change({ retirements: retirements.filter((retirement) => !due.includes(retirement) && isNeeded(retirement)) });
+}
+
+async function computeDueTime(draft: RotationDraft, hasFailed: boolean): Promise<number> {
+  const { call, config, current, progress } = draft;
+  const intervalMs = Math.min(Math.max(config.ttlSeconds * 50, rotationIntervalMsMin), rotationIntervalMsMax);
+  const isAwaitingSignature = progress.next?.issuerId === '';
+  const steps = [
+    ...(current === undefined || isAwaitingSignature ? [] : [(await planNextStep(draft, current)).dueMs]),
+    ...progress.retirements.filter(({ issuerId }) => issuerId !== current?.id).map(({ notAfterMs }) => notAfterMs),
+    ...(hasParentMount(config) ? [call.now + intervalMs] : []),
+  ];
+  const times = [
+    ...(config.isEnabled ? steps : []),
+    ...progress.taints.map(({ revokeAtMs }) => revokeAtMs).filter((ms) => ms > 0),
+  ];
+  if (hasFailed) return Math.min(call.now + intervalMs, ...times.filter((ms) => ms > call.now));
+  return times.length === 0
+    ? 0
+    : Math.min(...times.map((ms) => (ms > call.now ? ms : call.now + rotationIntervalMsMin)));
+}

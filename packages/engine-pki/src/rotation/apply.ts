@@ -1,0 +1,36 @@
+import type { FactApplyContext } from '@lockstep/contract/engine';
+import { assert } from '@lockstep/contract/errors';
+import type { WritableState } from '@lockstep/contract/state';
+import { delegationCodec, rotationConfigCodec, rotationProgressCodec } from '../facts.generated.ts';
+import type { RotationFact } from '../facts.ts';
+import { delegationPrefix, rotationConfigKey, rotationStorageKey } from '../keys.ts';
+
+export function applyRotationFact(state: WritableState, fact: RotationFact): undefined {
+  switch (fact.type) {
+    case 'rotationConfigured':
+      state.put(rotationConfigKey, rotationConfigCodec.encode(fact));
+      return undefined;
+    case 'rotationAdvanced':
+      state.put(rotationStorageKey, rotationProgressCodec.encode(fact));
+      state.wake(rotationStorageKey, fact.dueMs === 0 ? undefined : fact.dueMs);
+      return undefined;
+    case 'delegationWritten':
+      assert(fact.delegation !== undefined, 'the delegation must be present');
+      state.put(delegationPrefix + fact.name, delegationCodec.encode(fact.delegation));
+      return undefined;
+    case 'delegationDeleted':
+      state.delete(delegationPrefix + fact.name);
+      return undefined;
+    default:
+      fact satisfies never;
+      return undefined;
+  }
+}
+
+/**
+ * Makes rotation examine the issuers after any change to them, so that no other handler has to know about it. Rotation's
+ * own transactions end with `rotationAdvanced`, which sets the timer again.
+ */
+export function wakeRotation(state: WritableState, at: FactApplyContext): void {
+  if (state.get(rotationStorageKey) !== undefined) state.wake(rotationStorageKey, at.timeMs);
+}

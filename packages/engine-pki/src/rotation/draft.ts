@@ -1,0 +1,142 @@
+import type { DelegatedRequest, ParentFact } from '@lockstep/contract/delegation';
+import type { Call, Decision } from '@lockstep/contract/engine';
+import type { EngineEvent } from '@lockstep/contract/engine-event';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { JsonObject } from '@lockstep/contract/json';
+import { generateUuid } from '@lockstep/contract/uuid';
+import type { Issuer, PkiFact, RotationConfig, RotationProgress } from '../facts.generated.ts';
+import { buildIssuerDeletionFacts } from '../issuers/delete-issuers.ts';
+import { type IssuerEntry, loadIssuers } from '../issuers/issuer-chains.ts';
+import { findIssuer, parseIssuerRecord } from '../issuers/load-issuer.ts';
+import { caKeyStorageKey } from '../keys.ts';
+import { issuersPerMountMax } from '../limits.ts';
+import { readRotationConfig, readRotationProgress } from './records.ts';
+
+/** Loads a mount's issuers and rotation state. `config` replaces the stored settings. */
+export async function loadRotationDraft(
+  call: Call,
+  config: RotationConfig = readRotationConfig(call.state),
+): Promise<RotationDraft> {
+  return new RotationDraft(call, config, await loadIssuers(call.state));
+}
+
+/**
+ * A mount's issuers and rotation state, with the changes of one transaction. Each step sees the changes of the steps
+ * before it. A step does all that can fail before it changes the draft, so the draft can be recorded after an error.
+ */
+export class RotationDraft {
+  readonly call: Call;
+  readonly config: RotationConfig;
+  progress: RotationProgress;
+  readonly #stored: readonly IssuerEntry[];
+  readonly #issuers: Map<string, IssuerEntry>;
+  #currentId: string | undefined;
+  readonly #facts: PkiFact[] = [];
+  readonly #parentFacts: ParentFact[] = [];
+  readonly #events: EngineEvent[] = [];
+
+  constructor(call: Call, config: RotationConfig, issuers: readonly IssuerEntry[]) {
+    this.call = call;
+    this.config = config;
+    this.progress = readRotationProgress(call.state);
+    this.#stored = issuers;
+    this.#issuers = new Map(issuers.map((entry) => [entry.id, entry]));
+    this.#currentId = findIssuer(call.state, 'default')?.id;
+  }
+
+  get issuers(): readonly IssuerEntry[] {
+    return [...this.#issuers.values()];
+  }
+
+  /** The default issuer. */
+  get current(): IssuerEntry | undefined {
+    return this.find(this.#currentId ?? '');
+  }
+
+  /** The successor, once it is signed. */
+  get next(): IssuerEntry | undefined {
+    return this.find(this.progress.next?.issuerId ?? '');
+  }
+
+  find(id: string): IssuerEntry | undefined {
+    return this.#issuers.get(id);
+  }
+
+  change(progress: Partial<RotationProgress>): void {
+    this.progress = { ...this.progress, ...progress };
+  }
+
+  /** Throws unless the mount can take `count` more issuers. */
+  requireRoom(count: number): void {
+    if (this.#issuers.size + count > issuersPerMountMax)
+      throw new LockstepError('failed-precondition', `a mount has at most ${issuersPerMountMax} issuers; delete some`);
+  }
+
+  /** Adds an issuer, which is deleted when it expires. */
+  addIssuer(record: Issuer): IssuerEntry {
+    const entry = { id: generateUuid(this.call.random), issuer: parseIssuerRecord(record) };
+    this.#issuers.set(entry.id, entry);
+    this.#facts.push({ type: 'issuerAdded', issuerId: entry.id, issuer: record });
+    this.scheduleRetirement(entry);
+    return entry;
+  }
+
+  updateIssuer(id: string, changes: Partial<Issuer>): void {
+    const before = this.find(id);
+    if (before === undefined) return;
+    const record = { ...before.issuer.record, ...changes };
+    this.#issuers.set(id, { id, issuer: parseIssuerRecord(record) });
+    this.#facts.push({ type: 'issuerUpdated', issuerId: id, issuer: record });
+  }
+
+  deleteIssuer(id: string): void {
+    this.#issuers.delete(id);
+  }
+
+  /** Deletes a stored key, unless an issuer uses it. */
+  deleteUnusedKey(keyId: string): void {
+    if (keyId === '' || this.issuers.some(({ issuer }) => issuer.record.keyId === keyId)) return;
+    if (this.call.state.get(caKeyStorageKey(keyId)) !== undefined) this.#facts.push({ type: 'keyDeleted', keyId });
+  }
+
+  setCurrent(id: string): void {
+    this.#currentId = id;
+    this.#facts.push({ type: 'defaultIssuerSet', issuerId: id });
+  }
+
+  scheduleRetirement({ id, issuer: { record, certificate } }: IssuerEntry): void {
+    const others = this.progress.retirements.filter(({ issuerId }) => issuerId !== id);
+    this.change({
+      retirements: [...others, { issuerId: id, keyId: record.keyId, notAfterMs: certificate.notAfterMs }],
+    });
+  }
+
+  record(...facts: readonly PkiFact[]): void {
+    this.#facts.push(...facts);
+  }
+
+  /** Publishes the event `pki/rotation-<step>`. */
+  publish(step: string, metadata: { readonly [name: string]: string }): void {
+    this.#events.push({ type: `pki/rotation-${step}`, path: 'rotation', metadata });
+  }
+
+  /** Sends a request to the parent mount. The parent's facts are recorded with the draft. */
+  async sendToParent(request: DelegatedRequest): Promise<JsonObject> {
+    const { data, facts } = await this.call.delegation.send(this.config.parent, request);
+    this.#parentFacts.push(...facts);
+    return data;
+  }
+
+  /** Returns the changes. Chains are built here, when all issuers are known. */
+  async decide(): Promise<Omit<Decision<PkiFact>, 'reply'>> {
+    const deleted = this.#stored.filter(({ id }) => !this.#issuers.has(id));
+    const isChanged =
+      deleted.length > 0 || this.#facts.some(({ type }) => type === 'issuerAdded' || type === 'issuerUpdated');
+    const chains = isChanged ? await buildIssuerDeletionFacts(this.call, [...this.issuers, ...deleted], deleted) : [];
+    return {
+      facts: [...this.#facts, ...chains, { type: 'rotationAdvanced', ...this.progress }],
+      parentFacts: this.#parentFacts,
+      events: this.#events,
+    };
+  }
+}

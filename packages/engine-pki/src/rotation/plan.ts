@@ -1,0 +1,51 @@
+// Applies the rotation schedule to a mount's issuers.
+import { type Lifetime, planRotation, type RotationPlan } from '@lockstep/x509/rotation-schedule';
+import { findParentIssuers, type IssuerEntry } from '../issuers/issuer-chains.ts';
+import type { RotationDraft } from './draft.ts';
+import { isRoot } from './trust-bundle.ts';
+
+export interface MountPlan extends RotationPlan {
+  /** The time by which verifiers should have fetched a successor root, or 0 if there is none. */
+  readonly distributedMs: number;
+}
+
+/** Returns the next step for the default issuer `current`. A compromised issuer is replaced without any wait. */
+export async function planNextStep(draft: RotationDraft, current: IssuerEntry): Promise<MountPlan> {
+  const { call, next } = draft;
+  const lifetime = await getLifetime(draft, current);
+  const successor = next === undefined ? undefined : await getLifetime(draft, next);
+  if (next === undefined || successor === undefined) {
+    const plan = planRotation(lifetime, undefined, call.now);
+    return { ...plan, distributedMs: 0, ...(isCompromised(draft, current) ? { dueMs: call.now } : {}) };
+  }
+  // Verifiers could not fetch a new root while the cluster was lost, so its wait starts again after a restore.
+  const startMs = isRoot(next) ? Math.max(successor.startMs, call.cluster.rollback().timeMs) : successor.startMs;
+  // The schedule leaves a sixth of the lifetime, so this delays only a successor that was prepared late.
+  const delayMs = Math.floor(Math.min(getLength(lifetime), getLength(successor)) / 8);
+  const distributedMs = isRoot(next) ? startMs + delayMs : 0;
+  const plan = planRotation(lifetime, { ...successor, startMs, distributedMs }, call.now);
+  const urgency = isCompromised(draft, current) ? { dueMs: call.now, isDelayed: false } : {};
+  const { dueMs, ...rest } = { ...plan, ...urgency, distributedMs };
+  return {
+    ...rest,
+    dueMs: plan.nextStep === 'activate' ? Math.max(dueMs, next.issuer.certificate.notBeforeMs) : dueMs,
+  };
+}
+
+/** Returns an issuer's lifetime. An intermediate CA may outlive its parent, but is useless then. */
+export async function getLifetime(draft: RotationDraft, entry: IssuerEntry): Promise<Lifetime> {
+  const { record, certificate } = entry.issuer;
+  const parents = isRoot(entry) ? [] : await findParentIssuers(entry, draft.issuers);
+  const parentEndMs =
+    parents.length === 0 ? Infinity : Math.max(...parents.map(({ issuer }) => issuer.certificate.notAfterMs));
+  return {
+    startMs: record.rotationStartMs || certificate.notBeforeMs,
+    endMs: Math.min(certificate.notAfterMs, parentEndMs),
+  };
+}
+
+const getLength = ({ startMs, endMs }: Lifetime): number => Math.max(0, endMs - startMs);
+
+export function isCompromised({ progress }: RotationDraft, { id, issuer }: IssuerEntry): boolean {
+  return issuer.record.revokedAtMs !== undefined || progress.taints.some(({ issuerId }) => issuerId === id);
+}

@@ -1,0 +1,234 @@
+// Generates the key of a successor, and its certificate or CSR.
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { buildSingleElementSet, type Der, encode, printableString, sequence } from '@lockstep/x509/der';
+import { DerReader } from '@lockstep/x509/der-reader';
+import { buildAuthorityKeyIdentifier, buildSubjectKeyIdentifier } from '@lockstep/x509/extensions';
+import { getCommonName, parseNameAttributes } from '@lockstep/x509/format-name';
+import * as oids from '@lockstep/x509/oids';
+import type { ParsedCertificate } from '@lockstep/x509/parse-certificate';
+import { encodePem } from '@lockstep/x509/pem';
+import { computeKeyIdentifier } from '@lockstep/x509/public-key';
+import { generateSerial } from '@lockstep/x509/serials';
+import {
+  findSignatureAlgorithm,
+  selectSignatureAlgorithm,
+  type SignatureAlgorithm,
+  type SigningKey,
+} from '@lockstep/x509/sign-der';
+import { writeCertificateOffloaded } from '@lockstep/x509/sign-offloaded';
+import type { CertificateContent } from '@lockstep/x509/write-certificate';
+import { writeCsr } from '@lockstep/x509/write-csr';
+import type { Issuer } from '../facts.generated.ts';
+import { createCaKey, type ResolvedCaKey } from '../issuers/ca-key.ts';
+import { createIssuerRecord } from '../issuers/generate-root.ts';
+import type { IssuerEntry } from '../issuers/issuer-chains.ts';
+import { getIssuerSigningKey, getIssuerUrlExtensions } from '../issuers/load-issuer.ts';
+import { notBeforeBackdateSecondsDefault } from '../limits.ts';
+import type { RotationDraft } from './draft.ts';
+import { checkParent, requestCertificate } from './parent-mount.ts';
+import { hasParentMount } from './records.ts';
+import { findSharedUrlField, listExtensions, requireKeptConstraints } from './rules.ts';
+import { isRoot } from './trust-bundle.ts';
+
+/** Throws unless the settings and the parent allow a successor for the default issuer. Only a parent mount can sign a first CA. */
+export async function checkRotation(draft: RotationDraft): Promise<void> {
+  const { config, current } = draft;
+  if (current === undefined && !hasParentMount(config))
+    throw new LockstepError('failed-precondition', 'the mount has no default issuer; generate or import the first CA');
+  if (current?.issuer.record.keyId === '')
+    throw new LockstepError(
+      'failed-precondition',
+      'the mount has no key for its default issuer; select another in config/issuers',
+    );
+  if (current !== undefined && isRoot(current) !== (config.parent === 'self')) {
+    const rule = isRoot(current)
+      ? '"self", because the default issuer is a root'
+      : 'a mount or "external", because the default issuer is an intermediate CA';
+    throw new LockstepError('invalid-input', `parent must be ${rule}`, { field: 'parent' });
+  }
+  if (hasParentMount(config)) await checkParent(draft);
+}
+
+/** Adds a successor to the draft, or the CSR for one. {@link checkRotation} must have passed. */
+export async function prepareSuccessor(draft: RotationDraft): Promise<void> {
+  const { call, config, current } = draft;
+  draft.requireRoom(2);
+  const key = await createCaKey(call, { exported: 'internal', key_name: '', ...selectKeyType(current) });
+  const successor = { keyId: key.id, issuerId: '', predecessorId: current?.id ?? '', csr: new Uint8Array(0) };
+  if (config.parent === 'external' && current !== undefined) {
+    const { certificate } = current.issuer;
+    const csr = buildCsr(key, certificate.subject, copyExtensions(certificate));
+    draft.record(...key.facts);
+    draft.change({ next: { ...successor, csr } });
+    return draft.publish('csr', { key_id: key.id });
+  }
+  const { id } =
+    config.parent === 'self' && current !== undefined
+      ? await addRoot(draft, current, key)
+      : await addIntermediate(draft, key);
+  draft.change({ next: { ...successor, issuerId: id } });
+  draft.publish('prepare', { issuer_id: id });
+}
+
+/** Continues a rotation whose certificate an operator has imported from the external CA. */
+export function adoptSignedSuccessor(draft: RotationDraft): void {
+  const {
+    current,
+    progress: { next },
+    call,
+  } = draft;
+  if (current === undefined || next === undefined || next.issuerId !== '') return;
+  const [signed] = draft.issuers
+    .filter(
+      ({ issuer: { record, certificate } }) =>
+        record.keyId === next.keyId && record.revokedAtMs === undefined && certificate.notAfterMs > call.now,
+    )
+    .toSorted((a, b) => b.issuer.certificate.notAfterMs - a.issuer.certificate.notAfterMs);
+  if (signed === undefined) return;
+  requireKeptConstraints(current.issuer.certificate, listExtensions(signed.issuer.certificate), `issuer ${signed.id}`);
+  draft.updateIssuer(signed.id, inheritSettings(draft));
+  draft.scheduleRetirement(signed);
+  draft.change({ next: { ...next, issuerId: signed.id, csr: new Uint8Array(0) } });
+  draft.publish('prepare', { issuer_id: signed.id });
+}
+
+/** Selects the type of the current key. An imported RSA key may have a size that cannot be generated. */
+function selectKeyType(current: IssuerEntry | undefined): { readonly key_type: string; readonly key_bits: number } {
+  const { type, bits } = current?.issuer.certificate.publicKey ?? { type: 'ec', bits: 256 };
+  return { key_type: type, key_bits: type === 'rsa' ? ([2048, 3072].find((size) => size >= bits) ?? 4096) : bits };
+}
+
+function inheritSettings({ current, call }: RotationDraft): Partial<Issuer> {
+  if (current === undefined) return { rotationStartMs: call.now };
+  const { leafNotAfterBehavior, revocationSignatureAlgorithm, mayNotSignCrls, mayNotSignOcsp, urls } =
+    current.issuer.record;
+  return {
+    rotationStartMs: call.now,
+    leafNotAfterBehavior,
+    revocationSignatureAlgorithm,
+    mayNotSignCrls,
+    mayNotSignOcsp,
+    urls: urls !== undefined && findSharedUrlField(urls) === undefined ? urls : undefined,
+  };
+}
+
+function addSuccessor(draft: RotationDraft, key: ResolvedCaKey, certificate: Uint8Array): IssuerEntry {
+  draft.record(...key.facts);
+  return draft.addIssuer({
+    ...createIssuerRecord({ name: '', keyId: key.id, certificate }),
+    ...inheritSettings(draft),
+  });
+}
+
+async function addIntermediate(draft: RotationDraft, key: ResolvedCaKey): Promise<IssuerEntry> {
+  // The parent's delegation supplies the subject and the extensions.
+  const csr = encodePem('CERTIFICATE REQUEST', buildCsr(key, sequence(), []));
+  return addSuccessor(draft, key, await requestCertificate(draft, csr));
+}
+
+function buildCsr({ publicKey, signing }: ResolvedCaKey, subject: Der, extensions: readonly Der[]): Buffer {
+  return writeCsr({ subject, publicKey, extensions }, signing, selectSignatureAlgorithm(signing.record));
+}
+
+async function addRoot(draft: RotationDraft, current: IssuerEntry, key: ResolvedCaKey): Promise<IssuerEntry> {
+  const { call, config } = draft;
+  const { certificate } = current.issuer;
+  const keyId = computeKeyIdentifier(key.publicKey);
+  const subject = buildRootSubject(certificate.subject, keyId);
+  const nowMs = Math.floor(call.now / 1000) * 1000;
+  const content: CertificateContent = {
+    serial: generateSerial(call.random),
+    issuer: subject,
+    subject,
+    notBeforeMs: nowMs - notBeforeBackdateSecondsDefault * 1000,
+    notAfterMs: nowMs + config.ttlSeconds * 1000,
+    spki: key.publicKey.spki,
+    extensions: [...copyExtensions(certificate), buildSubjectKeyIdentifier(keyId), buildAuthorityKeyIdentifier(keyId)],
+  };
+  const signed = await writeCertificateOffloaded(call, content, key.signing, selectAlgorithm(certificate, key.signing));
+  const cross = await crossSign(call, current, content, keyId);
+  const root = addSuccessor(draft, key, signed);
+  storeCertificate(draft, root, root.id);
+  if (cross !== undefined)
+    storeCertificate(
+      draft,
+      draft.addIssuer(createIssuerRecord({ name: '', keyId: '', certificate: cross })),
+      current.id,
+    );
+  return root;
+}
+
+/** Signs the new root with the current one. Returns undefined if no verifier could use the result. */
+async function crossSign(
+  call: Call,
+  current: IssuerEntry,
+  root: CertificateContent,
+  keyId: Uint8Array,
+): Promise<Buffer | undefined> {
+  const { certificate, record, authorityKeyId } = current.issuer;
+  if (certificate.notAfterMs <= call.now || certificate.pathLength === 0 || !record.mayIssue) return undefined;
+  const serial = generateSerial(call.random);
+  const key = getIssuerSigningKey(call.state, current.issuer);
+  const content = {
+    ...root,
+    serial,
+    issuer: certificate.subject,
+    notAfterMs: Math.min(root.notAfterMs, certificate.notAfterMs),
+    extensions: [
+      // A root's name constraints do not apply to its own alternative names, but they apply to a cross certificate's.
+      ...copyExtensions(certificate, oids.subjectAltName),
+      buildSubjectKeyIdentifier(keyId),
+      authorityKeyId,
+      getIssuerUrlExtensions(call.state, current, serial),
+    ],
+  };
+  return await writeCertificateOffloaded(call, content, key, selectAlgorithm(certificate, key));
+}
+
+/**
+ * Returns the subject with a final serialNumber attribute that identifies the key. With the same subject, a cross
+ * certificate would look like a root to programs that compare only names.
+ */
+function buildRootSubject(subject: Uint8Array, keyId: Buffer): Buffer {
+  const names = new DerReader(subject, 'issuer').enter(0x30).readAll((from) => from.next(0x31).whole);
+  const [last, other] = parseNameAttributes(subject, 'issuer').at(-1) ?? [];
+  const hasSerial = last !== undefined && other === undefined && oids.serialNumber.equals(last.type);
+  const serial = buildSingleElementSet(sequence(oids.serialNumber, printableString(keyId.toString('hex', 0, 8))));
+  return encode(sequence(...(hasSerial ? names.slice(0, -1) : names), serial));
+}
+
+/** The extensions that identify a key or an issuer. Every other extension, and so every constraint, is inherited. */
+const uninheritedExtensions = [
+  oids.subjectKeyIdentifier,
+  oids.authorityKeyIdentifier,
+  oids.authorityInfoAccess,
+  oids.crlDistributionPoints,
+  oids.freshestCrl,
+];
+
+function copyExtensions({ extensions }: ParsedCertificate, ...omitted: readonly Buffer[]): readonly Der[] {
+  return extensions
+    .filter(({ id }) => ![...uninheritedExtensions, ...omitted].some((other) => other.equals(id)))
+    .map(({ der }) => der);
+}
+
+/** Keeps the hash and padding of an RSA root. Other keys have one algorithm. */
+function selectAlgorithm(current: ParsedCertificate, key: SigningKey): SignatureAlgorithm {
+  const algorithm = findSignatureAlgorithm(current.algorithm);
+  return algorithm?.type === 'rsa' && key.record.type === 'rsa' ? algorithm : selectSignatureAlgorithm(key.record);
+}
+
+function storeCertificate(draft: RotationDraft, { issuer }: IssuerEntry, issuerId: string): void {
+  const { serial, notAfterMs, der, subject } = issuer.certificate;
+  const names = [getCommonName(subject, 'issuer')].filter((name) => name !== '');
+  draft.record({
+    type: 'certificateIssued',
+    serial,
+    issuerId,
+    notAfterSeconds: notAfterMs / 1000,
+    certificate: der,
+    role: '-',
+    names,
+  });
+}

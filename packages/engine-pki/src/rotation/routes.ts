@@ -1,0 +1,26 @@
+import { createRouteFactory, type Route } from '@lockstep/contract/engine';
+import { pageFields } from '../certificates/list-page.ts';
+import type { PkiFact } from '../facts.generated.ts';
+import { activateRotation, activationFields, startRotation, taintFields, taintRotation } from './commands.ts';
+import { readRotationSettings, rotationConfigFields, writeRotationSettings } from './config.ts';
+import * as delegations from './delegations.ts';
+import { readRotationStatus } from './status.ts';
+import { readTrustBundle, readTrustBundlePem } from './trust-bundle.ts';
+
+const route = createRouteFactory<PkiFact>();
+
+// biome-ignore format: a table, one row for each route
+export const rotationRoutes: readonly Route<PkiFact>[] = [
+  route({ operation: 'read', path: 'config/rotation', summary: 'Read the automatic CA rotation configuration', fields: {}, handle: readRotationSettings }),
+  route({ operation: 'write', path: 'config/rotation', summary: 'Configure automatic CA rotation', fields: rotationConfigFields, handle: writeRotationSettings }),
+  route({ operation: 'read', path: 'rotation', summary: 'Read the stage of the CA rotation and its next step', fields: {}, handle: readRotationStatus }),
+  route({ operation: 'write', path: 'rotation/start', summary: 'Prepare the next CA now', fields: {}, handle: startRotation }),
+  route({ operation: 'write', path: 'rotation/activate', summary: 'Make the prepared CA the default issuer now', fields: activationFields, handle: activateRotation }),
+  route({ operation: 'write', path: 'rotation/taint', restrictedBy: ['issuer/:issuer_ref/revoke'], summary: 'Replace and revoke a CA whose key is compromised', fields: taintFields, isPriority: true, handle: taintRotation }),
+  route({ operation: 'read', path: 'trust-bundle', summary: 'Read the trusted roots and their sequence number', fields: {}, isPublic: true, handle: readTrustBundle }),
+  route({ operation: 'read', path: 'trust-bundle/pem', summary: 'Read the trusted roots in PEM', fields: {}, isPublic: true, handle: readTrustBundlePem }),
+  route({ operation: 'list', path: 'delegations', summary: 'List delegations', fields: pageFields, handle: delegations.listDelegations }),
+  route({ operation: 'read', path: 'delegations/:name', summary: 'Read a delegation', fields: delegations.delegationNameFields, handle: delegations.readDelegation }),
+  route({ operation: 'write', path: 'delegations/:name', restrictedBy: ['root/sign-intermediate'], summary: 'Allow another mount to obtain intermediate CA certificates', fields: delegations.delegationFields, form: { common: ['mount', 'common_name', 'max_ttl', 'permitted_dns_domains'] }, handle: delegations.writeDelegation }),
+  route({ operation: 'delete', path: 'delegations/:name', summary: 'Delete a delegation', fields: delegations.delegationNameFields, handle: delegations.deleteDelegation }),
+];

@@ -1,0 +1,104 @@
+// Reports the stage of a rotation, its next step and what delays it.
+import type { Call, Decision, Reply } from '@lockstep/contract/engine';
+import type { EngineGauge } from '@lockstep/contract/engine-gauge';
+import type { JsonObject } from '@lockstep/contract/json';
+import { encodePem } from '@lockstep/x509/pem';
+import { allowListHasWildcard, getAcmeConfig } from '../acme/acme-config.ts';
+import type { PkiFact, RotationConfig, RotationProgress } from '../facts.generated.ts';
+import { formatIsoTime } from '../iso-time.ts';
+import { buildReplyWithWarnings } from '../issuers/ca-certificate.ts';
+import { rotationOverdueMs } from '../limits.ts';
+import { loadRotationDraft, type RotationDraft } from './draft.ts';
+import { getLifetime, planNextStep } from './plan.ts';
+import { readRotationConfig, readRotationProgress } from './records.ts';
+import { describePinnedRoles, findUnfitRoles } from './rules.ts';
+import { isRoot } from './trust-bundle.ts';
+
+export async function readRotationStatus(call: Call): Promise<Decision<PkiFact>> {
+  return { reply: await buildStatusReply(await loadRotationDraft(call)) };
+}
+
+export async function buildStatusReply(draft: RotationDraft, warnings: readonly string[] = []): Promise<Reply> {
+  const { config, current, next, progress } = draft;
+  const stage = getStage(config, progress);
+  const data = {
+    stage,
+    parent: config.parent,
+    issuer_id: current?.id ?? '',
+    issuer_expiration: current === undefined ? '' : formatIsoTime(current.issuer.certificate.notAfterMs),
+    next_issuer_id: next?.id ?? '',
+    ...(await describeNextStep(draft, stage)),
+    problem: progress.problem,
+    csr:
+      stage === 'awaiting-signature' && progress.next !== undefined
+        ? encodePem('CERTIFICATE REQUEST', progress.next.csr)
+        : '',
+    retiring: progress.retirements
+      .filter(({ issuerId, keyId }) => keyId !== '' && issuerId !== current?.id && issuerId !== next?.id)
+      .map(({ issuerId, notAfterMs }) => ({ issuer_id: issuerId, time: formatIsoTime(notAfterMs) })),
+    tainted: progress.taints.map(({ issuerId, revokeAtMs }) => ({
+      issuer_id: issuerId,
+      time: revokeAtMs === 0 ? '' : formatIsoTime(revokeAtMs),
+    })),
+  };
+  return buildReplyWithWarnings(data, [...warnings, ...(await getRotationWarnings(draft))]);
+}
+
+type Stage = 'disabled' | 'active' | 'awaiting-signature' | 'prepared';
+
+function getStage({ isEnabled }: RotationConfig, { next }: RotationProgress): Stage {
+  if (!isEnabled) return 'disabled';
+  if (next === undefined) return 'active';
+  return next.issuerId === '' ? 'awaiting-signature' : 'prepared';
+}
+
+async function describeNextStep(draft: RotationDraft, stage: Stage): Promise<JsonObject> {
+  const { current } = draft;
+  if (stage === 'disabled' || current === undefined) return { next_step: '', next_step_time: '', delayed_by: '' };
+  if (stage === 'awaiting-signature') {
+    const delay = 'the external CA: have it sign csr, and write the certificate to intermediate/set-signed';
+    return {
+      next_step: 'sign',
+      next_step_time: formatIsoTime((await getLifetime(draft, current)).endMs),
+      delayed_by: delay,
+    };
+  }
+  const { nextStep, dueMs, isDelayed } = await planNextStep(draft, current);
+  const delay = isDelayed ? 'the time that verifiers need to fetch the new root from trust-bundle' : '';
+  return { next_step: nextStep, next_step_time: formatIsoTime(dueMs), delayed_by: delay };
+}
+
+/** Returns what could fail after a rotation, although rotation itself can proceed. */
+export async function getRotationWarnings({ call, config, current }: RotationDraft): Promise<readonly string[]> {
+  if (!config.isEnabled) return [];
+  const { pinned } = await findUnfitRoles(call, config.ttlSeconds);
+  const acme = getAcmeConfig(call.state);
+  const hasPathLimit = current !== undefined && isRoot(current) && current.issuer.certificate.pathLength !== undefined;
+  return [
+    ...(pinned.length > 0 ? [describePinnedRoles(pinned)] : []),
+    ...(acme.isEnabled && !allowListHasWildcard(acme.allowedIssuers)
+      ? ['allowed_issuers in config/acme lists issuers, so ACME may fail after a rotation; set it to "*"']
+      : []),
+    ...(hasPathLimit ? [pathLengthWarning] : []),
+  ];
+}
+
+const pathLengthWarning =
+  'the root has a max_path_length, which a chain with a cross certificate may exceed; every verifier must fetch trust-bundle before each activation';
+
+export const rotationGauge: EngineGauge = {
+  name: 'lockstep_pki_rotations',
+  help: 'PKI mounts with automatic CA rotation, by stage; a blocked or overdue one is counted only as such',
+  label: 'state',
+  read: (state, nowMs) => {
+    const progress = readRotationProgress(state);
+    const isOverdue = progress.dueMs > 0 && progress.dueMs + rotationOverdueMs < nowMs;
+    const own = isOverdue
+      ? 'overdue'
+      : progress.problem === ''
+        ? getStage(readRotationConfig(state), progress)
+        : 'blocked';
+    const states = ['active', 'awaiting-signature', 'prepared', 'blocked', 'overdue'];
+    return Promise.resolve(Object.fromEntries(states.map((name) => [name, Number(name === own)])));
+  },
+};

@@ -1,0 +1,91 @@
+// Ends the trust in a compromised key. Its issuers are replaced first, and revoked after a grace period.
+import { filterYielding } from '@lockstep/contract/work-budget';
+import { isIssuedBy } from '@lockstep/x509/parse-certificate';
+import { isSameKey } from '@lockstep/x509/public-key';
+import { findParentIssuers, type IssuerEntry } from '../issuers/issuer-chains.ts';
+import { buildCaRevocationFact } from '../issuers/revoke-issuer.ts';
+import type { RotationDraft } from './draft.ts';
+import { hasParentMount } from './records.ts';
+import { isRoot } from './trust-bundle.ts';
+
+/**
+ * Marks the issuers with the key of `compromised`. If it is a root, also marks the roots that have cross-signed it: a
+ * verifier that trusts them would still accept the key. A repeated call can only shorten the grace period.
+ */
+export async function taintIssuer(draft: RotationDraft, compromised: IssuerEntry, graceSeconds: number): Promise<void> {
+  const { now } = draft.call;
+  const found = new Map([[compromised.id, compromised]]);
+  for (const entry of found.values()) {
+    const twins = listIssuersOfKey(draft, entry);
+    for (const twin of twins) if (twin.issuer.record.keyId !== '') found.set(twin.id, twin);
+    if (!isRoot(entry)) continue;
+    for (const cross of twins.filter((twin) => !isRoot(twin) && twin.issuer.certificate.notAfterMs > now))
+      for (const signer of await findParentIssuers(cross, draft.issuers))
+        if (isRoot(signer) && signer.issuer.record.keyId !== '') found.set(signer.id, signer);
+  }
+  for (const { id, issuer } of found.values()) {
+    if (issuer.record.revokedAtMs !== undefined && id !== compromised.id) continue;
+    const before = draft.progress.taints.find(({ issuerId }) => issuerId === id);
+    const taint = {
+      issuerId: id,
+      graceSeconds: Math.min(graceSeconds, before?.graceSeconds ?? Infinity),
+      revokeAtMs: Math.min(now + graceSeconds * 1000, before?.revokeAtMs ?? 0),
+    };
+    draft.change({ taints: [...draft.progress.taints.filter((other) => other !== before), taint] });
+    if (before === undefined) draft.publish('taint', { issuer_id: id });
+  }
+}
+
+const listIssuersOfKey = (draft: RotationDraft, { issuer: { certificate } }: IssuerEntry): readonly IssuerEntry[] =>
+  draft.issuers.filter(({ issuer }) => isSameKey(issuer.certificate.publicKey, certificate.publicKey));
+
+/** Starts the grace period of each tainted issuer that has been replaced. The default issuer signs until it has a successor. */
+export function startGracePeriods(draft: RotationDraft): void {
+  const taints = draft.progress.taints
+    .filter(({ issuerId }) => draft.find(issuerId) !== undefined)
+    .map((taint) => {
+      if (taint.revokeAtMs > 0 || taint.issuerId === draft.current?.id) return taint;
+      draft.updateIssuer(taint.issuerId, { mayIssue: false });
+      return { ...taint, revokeAtMs: draft.call.now + taint.graceSeconds * 1000 };
+    });
+  draft.change({ taints });
+}
+
+/** Revokes the tainted issuers whose grace period has ended. They keep signing CRLs and OCSP responses. */
+export async function revokeTaintedIssuers(draft: RotationDraft): Promise<void> {
+  const { call, config } = draft;
+  const due = draft.progress.taints.filter(({ revokeAtMs }) => revokeAtMs > 0 && revokeAtMs <= call.now);
+  for (const taint of due) {
+    const entry = draft.find(taint.issuerId);
+    if (entry !== undefined) {
+      await revokeInMount(draft, entry);
+      // If this fails, the taint stays and the request is repeated.
+      if (hasParentMount(config) && !isRoot(entry)) {
+        const certificate = Buffer.from(entry.issuer.record.certificate).toString('base64');
+        await draft.sendToParent({ operation: 'write', path: 'delegation/revoke', data: { certificate } });
+      }
+    }
+    draft.change({ taints: draft.progress.taints.filter((other) => other !== taint) });
+  }
+}
+
+async function revokeInMount(draft: RotationDraft, entry: IssuerEntry): Promise<void> {
+  const { record, certificate } = entry.issuer;
+  const twins = listIssuersOfKey(draft, entry).filter((twin) => !isRoot(twin));
+  for (const twin of twins) {
+    const signer = (await findParentIssuers(twin, draft.issuers)).find(({ issuer }) => issuer.record.keyId !== '');
+    if (signer !== undefined) draft.record(buildCaRevocationFact(signer.id, twin.issuer.certificate));
+  }
+  // Remove the cross certificates for and by the key, so that no chain leads through it.
+  const crossCertificates = await filterYielding(
+    draft.issuers,
+    (other) =>
+      other.id !== entry.id &&
+      other.issuer.record.keyId === '' &&
+      (twins.includes(other) || isIssuedBy(other.issuer.certificate, certificate)),
+  );
+  for (const { id } of crossCertificates) draft.deleteIssuer(id);
+  if (record.revokedAtMs !== undefined) return;
+  draft.updateIssuer(entry.id, { mayIssue: false, revokedAtMs: draft.call.now });
+  draft.publish('revoke', { issuer_id: entry.id });
+}

@@ -1,0 +1,50 @@
+// The roots that verifiers of a mount's certificates should trust.
+import type { Call, Decision } from '@lockstep/contract/engine';
+import * as oids from '@lockstep/x509/oids';
+import { isSelfIssued, isSignedBy } from '@lockstep/x509/parse-certificate';
+import { decodeCrlConfig } from '../apply.ts';
+import { buildPemReply, emptyCertificateReply } from '../certificates/read-certificates.ts';
+import { replyIfModified } from '../conditional-read.ts';
+import type { PkiFact } from '../facts.generated.ts';
+import { type IssuerEntry, loadIssuers } from '../issuers/issuer-chains.ts';
+import { crlConfigKey } from '../keys.ts';
+
+export async function readTrustBundle(call: Call): Promise<Decision<PkiFact>> {
+  const { certificates, sequence } = await buildTrustBundle(call);
+  return { reply: { data: { certificates, sequence } } };
+}
+
+export async function readTrustBundlePem(call: Call): Promise<Decision<PkiFact>> {
+  const { certificates, sequence } = await buildTrustBundle(call);
+  if (certificates.length === 0) return { reply: emptyCertificateReply };
+  return replyIfModified(call, sequence, () => buildPemReply(certificates.join('\n')));
+}
+
+/**
+ * Returns the mount's roots that are neither expired nor revoked, oldest first. The sequence number is the time of the
+ * last possible change in milliseconds, so it also increases if a restore brings back an older bundle.
+ */
+async function buildTrustBundle(
+  call: Call,
+): Promise<{ readonly certificates: readonly string[]; readonly sequence: number }> {
+  const roots = (await loadIssuers(call.state))
+    .filter((entry) => isRoot(entry) && entry.issuer.record.revokedAtMs === undefined)
+    .map(({ issuer }) => issuer)
+    .toSorted((a, b) => a.certificate.notBeforeMs - b.certificate.notBeforeMs);
+  // Every change of the issuers rotates the CRLs.
+  const { changedAtMs } = decodeCrlConfig(call.state.get(crlConfigKey));
+  const expiries = roots.map(({ certificate }) => certificate.notAfterMs).filter((ms) => ms <= call.now);
+  return {
+    certificates: roots.filter(({ certificate }) => certificate.notAfterMs > call.now).map(({ pem }) => pem),
+    sequence: Math.max(changedAtMs, call.cluster.rollback().timeMs, ...expiries),
+  };
+}
+
+/** Reports whether an issuer is self-signed. Key identifiers decide most cases, also for unsupported signatures such as SHA-1. */
+export function isRoot({ issuer: { certificate } }: IssuerEntry): boolean {
+  if (!isSelfIssued(certificate)) return false;
+  const authority = certificate.extensions.find(({ id }) => oids.authorityKeyIdentifier.equals(id));
+  if (authority === undefined || Buffer.from(authority.der).includes(Buffer.from(certificate.subjectKeyId)))
+    return true;
+  return isSignedBy(certificate, certificate);
+}

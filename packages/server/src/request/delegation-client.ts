@@ -1,0 +1,93 @@
+import {
+  createMissingParentError,
+  type DelegatedRequest,
+  type DelegatedResponse,
+  type DelegationClient,
+} from '@lockstep/contract/delegation';
+import type { Call, MountView } from '@lockstep/contract/engine';
+import { assert } from '@lockstep/contract/errors';
+import type { TimeMs } from '@lockstep/contract/ids';
+import { generateUuid } from '@lockstep/contract/uuid';
+import { findMountByPath, type MountEntry } from '@lockstep/engine-system/mount-table';
+import { buildEventFacts } from '../apply/event-facts.ts';
+import { findEngine } from '../apply/mount-engines.ts';
+import type { ApiRequest, ApiResponse } from './api-request.ts';
+import type { Authorizer, EngineRunner } from './host-interfaces.ts';
+import type { Scope } from './scope.ts';
+
+type DelegationHost = Pick<EngineRunner, 'state' | 'createInternalCall'> &
+  Pick<Authorizer, 'audit'> & {
+    readonly toErrorResponse: (
+      error: unknown,
+      request: Pick<ApiRequest, 'requestId'>,
+    ) => ApiResponse & { readonly kind: 'error' };
+  };
+
+/** The call of the mount that sends the requests. */
+interface ChildCall extends Pick<Call, 'signal'> {
+  readonly mount: MountView;
+  readonly scope: Scope;
+  readonly now: TimeMs;
+}
+
+/** Returns the `Call.delegation` of a mount. It reaches only the mounts of the same namespace. */
+export function createDelegationClient(host: DelegationHost, child: ChildCall): DelegationClient {
+  return {
+    findAccessor: (path) => findMountAt(host, child.scope, path)?.view.accessor,
+    send: (path, request) => sendToParent(host, child, path, request),
+  };
+}
+
+function findMountAt(host: DelegationHost, scope: Scope, path: string): MountEntry | undefined {
+  const mountPath = path.replace(/\/?$/, '/');
+  const mount = findMountByPath(host.state(scope.mounts.system), mountPath);
+  return mount?.view.path === mountPath ? mount : undefined;
+}
+
+async function sendToParent(
+  host: DelegationHost,
+  child: ChildCall,
+  path: string,
+  request: DelegatedRequest,
+): Promise<DelegatedResponse> {
+  const parent = findMountAt(host, child.scope, path);
+  const engine = parent === undefined ? undefined : findEngine(parent);
+  const handle = engine?.handleDelegated;
+  if (parent === undefined || engine === undefined || handle === undefined) throw createMissingParentError(path);
+  const { view } = parent;
+  const call = host.createInternalCall(view, child.now, child.signal);
+  const decide = async (): Promise<DelegatedResponse> => {
+    const { facts = [], events, expects = [], reply } = await handle(call, request, child.mount.accessor);
+    assert(request.operation === 'write' || facts.length === 0, 'a delegated read must not record facts');
+    // The child's transaction carries only the expectations that follow from reads.
+    for (const { key } of expects) call.state.version(key);
+    const { factVersion } = call;
+    return {
+      data: (typeof reply === 'function' ? undefined : reply.data) ?? {},
+      facts: [
+        ...facts.map((fact) => ({ mount: view.id, factVersion, fact })),
+        ...buildEventFacts(view, events, factVersion),
+      ],
+    };
+  };
+  if (request.operation === 'read') return await decide();
+  const requestId = generateUuid(call.random);
+  const lines = host.audit.begin({
+    ...request,
+    path: view.path + request.path,
+    scope: child.scope,
+    token: undefined,
+    remoteAddress: '',
+    transport: 'autopilot',
+    requestId,
+  });
+  const caller = { accessor: '', displayName: `mount-${child.mount.accessor}`, policies: [] };
+  await lines.request({ caller, mount: { engine, view } });
+  const response = await decide().catch(async (error: unknown) => {
+    await lines.refusal(host.toErrorResponse(error, { requestId }));
+    throw error;
+  });
+  // The line precedes the commit, so that no recorded fact lacks one.
+  await lines.response({ data: response.data });
+  return response;
+}

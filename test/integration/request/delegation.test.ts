@@ -1,0 +1,51 @@
+// Checks requests between mounts on a real node, with a rotating CA below another mount.
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+
+type Fields = { readonly [name: string]: unknown };
+
+let node: RealNode;
+beforeAll(async () => {
+  node = await openRealNode();
+  await send('POST', 'sys/namespaces/shop');
+  for (const path of ['ca', 'child']) await send('POST', `shop/sys/mounts/${path}`, { type: 'pki' });
+  await send('POST', 'shop/ca/root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '720h' });
+  await send('POST', 'shop/ca/delegations/child', { mount: 'child', common_name: 'Child', max_ttl: '60h' });
+}, 60_000);
+afterAll(() => node.close());
+
+async function send(method: string, path: string, body?: Fields): Promise<Fields> {
+  const response = await node.call(method, path, body === undefined ? {} : { body });
+  if (response.status >= 300) throw new Error(response.text);
+  return { ...(response.body['data'] as Fields | undefined), warnings: response.body['warnings'] };
+}
+
+test("the parent's certificates are stored and audited, whether a request or the timer asks for them", async () => {
+  await send('POST', 'shop/child/config/rotation', { enabled: true, ttl: '60h', parent: 'ca' });
+  expect((await send('GET', 'shop/ca/certs?list=true'))['keys']).toHaveLength(2);
+  node.advance(31 * 3600_000);
+  await expect
+    .poll(() => send('GET', 'shop/child/rotation'), { timeout: 30_000 })
+    .toMatchObject({ stage: 'prepared', problem: '' });
+  expect((await send('GET', 'shop/ca/certs?list=true'))['keys']).toHaveLength(3);
+
+  const { accessor } = await send('GET', 'shop/sys/mounts/child');
+  const lines = node.audited.split('\n').filter((line) => line.includes('"ca/delegation/sign"'));
+  const request = { namespace: { path: 'shop/' }, mount_type: 'pki' };
+  expect(lines.map((line): unknown => JSON.parse(line))).toMatchObject(
+    ['request', 'response', 'request', 'response'].map((type) => ({
+      type,
+      request,
+      auth: { display_name: `mount-${String(accessor)}` },
+    })),
+  );
+}, 60_000);
+
+test('a mount reaches no parent in another namespace, and no client reaches the actions of a child', async () => {
+  await send('POST', 'sys/mounts/child', { type: 'pki' });
+  for (const parent of ['ca', 'shop/ca']) {
+    const { warnings } = await send('POST', 'child/config/rotation', { enabled: true, ttl: '60h', parent });
+    expect(warnings).toEqual([expect.stringContaining(`no mount at "${parent}"`)]);
+  }
+  expect((await node.call('POST', 'shop/ca/delegation/sign', { body: {} })).status).toBe(404);
+});
