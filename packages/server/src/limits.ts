@@ -264,6 +264,8 @@ export const queuedQueriesMax = 8;
 export const tenantAuditSearchesMax = 4;
 /** Maximum concurrent audit searches of a top-level namespace and its descendants. */
 export const auditSearchesPerTenantMax = 2;
+/** Maximum number of tenants that wait for a query of all members. It bounds the memory of their queues. */
+export const queryingTenantsMax = 64;
 /** Timeout for a search of audit files. Shorter than the request deadline. */
 export const auditSearchTimeoutMs = 20_000;
 /**

@@ -1,10 +1,10 @@
 import type { Reply } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, textField } from '@lockstep/contract/fields';
-import { rootNamespace } from '@lockstep/contract/ids';
 import { listLimitedGroups } from '../features/cleanup/backpressure.ts';
 import { formatFailedNode } from '../features/cluster/member-queries.ts';
 import { createNodeRouteFactory, type NodeCall, type NodeRoute } from '../request/node-route.ts';
+import { rootScope } from '../request/scope.ts';
 import { type NodeContext, requireNodeCanServeReads } from './node-context.ts';
 
 const route = createNodeRouteFactory<NodeContext>();
@@ -18,7 +18,7 @@ const bundledRoutes = ['audit', 'config/state/sanitized', 'host-info', 'loggers'
 /** The routes that read other nodes' local data through this node, for clients that reach only a load balancer. */
 // biome-ignore format: a table, one row for each route
 export const clusterDiagnosticRoutes: readonly NodeRoute<NodeContext>[] = [
-  route({ operation: 'read', path: 'diagnostics', summary: 'Read the health, certificates, load and last snapshot of all nodes', access: 'token', isPriority: true, fields: {}, handle: (node, _fields, call) => readDiagnostics(node, call) }),
+  route({ operation: 'read', path: 'diagnostics', restrictedBy: ['audit', 'seals'], summary: 'Read the health, certificates, load and last snapshot of all nodes', access: 'token', isPriority: true, fields: {}, handle: (node, _fields, call) => readDiagnostics(node, call) }),
   route({ operation: 'read', path: 'diagnostics/bundle/:node', restrictedBy: bundledRoutes, summary: "Read any node's status, metrics, configuration and latest log lines", access: 'sudo', fields: { node: nodeField }, handle: (node, values, call) => readBundle(node, values.node, call) }),
   route({ operation: 'read', path: 'login-failures', summary: 'Read the latest failed logins, with their reasons', access: 'sudo', namespaces: 'any', fields: { all_nodes: allNodesField }, handle: (node, values, call) => readLoginFailures(node, values.all_nodes, call) }),
 ];
@@ -62,11 +62,13 @@ async function readBundle(node: NodeContext, wanted: string, { request }: NodeCa
 
 /** The route needs `sudo`, because the reasons show which users and roles exist. */
 async function readLoginFailures(node: NodeContext, asksAllNodes: boolean, { request }: NodeCall): Promise<Reply> {
-  const namespace = request.scope?.id ?? rootNamespace;
+  const { id: namespace, ancestors } = request.scope ?? rootScope;
   const { name } = node.config.node;
   if (!asksAllNodes) return { data: { node: name, failures: node.host.loginFailures.listRecent(namespace) } };
   const { members } = node.consensus.status();
-  const outcomes = await node.diagnostics.loginFailures(members, () => ({ namespace }), request.signal);
+  // Use the queue of the top-level namespace, so that a tenant gains no turns by creating child namespaces.
+  const [, tenant = namespace] = ancestors;
+  const outcomes = await node.diagnostics.loginFailures(members, () => ({ namespace }), request.signal, tenant);
   const failures = outcomes
     .filter((outcome) => outcome.kind === 'failures')
     .flatMap((outcome) => outcome.failures.map((failure) => ({ ...failure, node: outcome.node.name })))

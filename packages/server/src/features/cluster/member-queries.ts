@@ -1,9 +1,9 @@
 import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
-import type { NodeId } from '@lockstep/contract/ids';
+import { type NamespaceId, type NodeId, rootNamespace } from '@lockstep/contract/ids';
 import type { AppLayerRequestOutcome, Consensus } from '@lockstep/core/port';
 import type { Member } from '@lockstep/core/raft/types';
 import { memberQueryPeerCheckIntervalMs, memberQueryResponseBytesMax } from '../../limits.ts';
-import { QueryQueue } from './query-queue.ts';
+import { TenantQueryQueues } from './query-queue.ts';
 
 /** The reason why a member gave no result. */
 export interface MemberRefusal {
@@ -20,12 +20,14 @@ export type QueryTarget = Pick<Member, 'node' | 'name'>;
  * Runs a query on each target, which may include this node, and returns the outcomes in the order of the targets.
  * `receivedAtMs` is the value of `performance.now()` when an outcome arrived.
  *
+ * @param tenant - The top-level namespace whose queue the query uses. By default, the root namespace.
  * @throws {LockstepError} `rate-limited` or `deadline-exceeded` if too many queries of the same topic are waiting.
  */
 export type MemberQuery<Request, Result> = <Target extends QueryTarget>(
   targets: readonly Target[],
   buildRequest: (target: Target) => Request,
   signal: AbortSignal | undefined,
+  tenant?: NamespaceId,
 ) => Promise<readonly ((Result | MemberRefusal) & { readonly node: Target; readonly receivedAtMs: number })[]>;
 
 interface QueryDefinition<Request, Result> {
@@ -69,10 +71,10 @@ export class MemberQueries {
         return this.#toRefusal(error);
       }
     };
-    // Run one query of a topic at a time, so that queries do not use up the limit on pending requests to peers.
-    const queue = new QueryQueue();
-    return async (targets, buildRequest, signal) =>
-      await queue.run(() => {
+    // Queue the queries of a topic, so that they do not use up the limit on pending requests to peers.
+    const queues = new TenantQueryQueues();
+    return async (targets, buildRequest, signal, tenant = rootNamespace) =>
+      await queues.run(tenant, () => {
         if (signal?.aborted === true)
           throw new LockstepError('deadline-exceeded', 'timed out waiting for other queries: try again');
         return Promise.all(
