@@ -159,6 +159,17 @@ describe('diagnosis through HAProxy alone', { timeout: 180_000 }, () => {
     expect((await lockstep(balancer, 'read -namespace=shop sys/diagnostics', token)).code).toBe(2);
   });
 
+  test('restores a snapshot although the address of the leader is unreachable', async () => {
+    const file = join(directory, 'second.snapshot');
+    await lockstep(balancer, `snapshot save ${file}`);
+    const leads = await Promise.all(nodes.map(async (node) => (await node.call('GET', 'sys/leader')).body['is_self']));
+    const refused = await lockstep(getNode(leads.indexOf(false) + 1).files.http, `snapshot restore ${file}`);
+    expect(refused.err).toMatch(/did not reach the leader.*Nothing was changed\. Run the command on the leader/s);
+    const { code, err } = await lockstep(balancer, `snapshot restore ${file}`);
+    expect(code, err).toBe(0);
+    for (const node of nodes) await waitUntil(async () => (await node.call('GET', 'sys/mounts')).status === 200);
+  });
+
   test('audits a query on the node that received it, and on no other', async () => {
     const countLines = (): readonly number[] => nodes.map(({ audited }) => audited.split('bundle/node-3').length - 1);
     expect((await getNode(1).call('GET', 'sys/diagnostics/bundle/node-3')).text).toContain('process_cpu');

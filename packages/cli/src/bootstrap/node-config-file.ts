@@ -1,8 +1,11 @@
+import { hostname } from 'node:os';
 import type { JsonObject } from '@lockstep/client/client';
 import { LockstepError } from '@lockstep/contract/errors';
-import { readConfigFile } from '@lockstep/server/node/config-file';
+import { isClusterFile, readConfigFile } from '@lockstep/server/node/config-file';
 import { isObject } from '../api.ts';
+import { listConfiguredAddresses } from '../debug/local-files.ts';
 import { createLocalError } from '../failure.ts';
+import { readClusterFileNodes, readNodeConfigFromClusterFile, readSettingsForHost } from './node-from-file.ts';
 
 /** Reads a node configuration in JSON or YAML, without validating its settings. Throws a local `CliError`. */
 export function readNodeConfigFile(file: string): JsonObject {
@@ -13,4 +16,46 @@ export function readNodeConfigFile(file: string): JsonObject {
     throw error instanceof LockstepError ? createLocalError(error.message) : error;
   }
   throw createLocalError(`${file} is not a valid configuration: it must be an object`);
+}
+
+/** What a diagnostic command knows from `--config` or `-f`. */
+export interface LocalFiles {
+  /** This machine's node configuration, and the file that it comes from. */
+  readonly node: { readonly file: string; readonly config: JsonObject } | undefined;
+  /** The API addresses of the nodes in the file. */
+  readonly addresses: readonly string[];
+}
+
+/**
+ * Reads the node configuration `config` or the cluster file `file`. Warns if the cluster file does not list this machine.
+ *
+ * @param options.nameOption - The command's option for `nodeName`, for messages.
+ */
+export function readLocalFiles(
+  options: { readonly [name in 'config' | 'file' | 'nodeName']: string | undefined } & { readonly nameOption: string },
+  warn: (text: string) => void,
+): LocalFiles {
+  const { config, file, nodeName, nameOption } = options;
+  const describe = (source: string, content: JsonObject): LocalFiles => ({
+    node: { file: source, config: content },
+    addresses: listConfiguredAddresses(content),
+  });
+  if (config !== undefined) return describe(config, readNodeConfigFile(config));
+  if (file === undefined) {
+    if (nodeName !== undefined) throw createLocalError(`${nameOption} needs a cluster file: add -f`);
+    return { node: undefined, addresses: [] };
+  }
+  const { addresses, hasHost } = readClusterFileNodes(file, hostname());
+  if (nodeName !== undefined || hasHost)
+    return describe(file, readNodeConfigFromClusterFile(file, nodeName, hostname()));
+  warn(
+    `${file} has no entry for hostname ${hostname()}, so no local files were checked. On a node, add ${nameOption}.\n`,
+  );
+  return { node: undefined, addresses };
+}
+
+/** Returns the settings that configure the seals, from a node configuration or a cluster file. */
+export function readSealSettings(file: string): JsonObject {
+  const { seal, dev } = isClusterFile(file) ? readSettingsForHost(file, hostname()) : readNodeConfigFile(file);
+  return { ...(dev === undefined ? {} : { dev }), ...(seal === undefined ? {} : { seal }) };
 }

@@ -55,6 +55,12 @@ export function readClusterFileNodes(
   return { addresses, hasHost: all.some((entry) => runsOnHost(entry, hostname)) };
 }
 
+/** Returns the settings that all nodes of a cluster file share, overridden by those of a node that runs on `hostname`. */
+export function readSettingsForHost(file: string, hostname: string): JsonObject {
+  const { all, common } = readClusterSection(file);
+  return { ...common, ...all.find((entry) => runsOnHost(entry, hostname))?.own };
+}
+
 interface NodeEntry {
   readonly name: string;
   readonly own: JsonObject;

@@ -1,7 +1,9 @@
 import { hostname, userInfo } from 'node:os';
+import { dirname, resolve } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
 import type { RecoveryConfigFileOrDirectory, RecoveryResult } from '@lockstep/server/node/recovery/recover-node';
 import type { Command } from 'commander';
+import { readNodeConfigFromClusterFile } from '../bootstrap/node-from-file.ts';
 import { command } from '../command.ts';
 import { CliError, createLocalError } from '../failure.ts';
 import { collectRepeatedOption } from '../option-values.ts';
@@ -11,6 +13,8 @@ import type { Terminal } from '../terminal.ts';
 
 interface RecoverCommandOptions extends GlobalOptions {
   readonly config?: string;
+  readonly file?: string;
+  readonly node?: string;
   readonly dir?: string;
   readonly surviving?: readonly string[];
   readonly allowFenced?: boolean;
@@ -21,9 +25,11 @@ interface RecoverCommandOptions extends GlobalOptions {
 /** Builds the `lockstep cluster recover` command, which works offline on a stopped node's data directory. */
 export function buildRecoverCommand(terminal: Terminal): Command {
   return command('recover', 'recover from a permanent loss of quorum by making this stopped node the only member', [
-    'lockstep cluster recover --config /etc/lockstep/node.json -dry-run',
+    'lockstep cluster recover -f /etc/lockstep/cluster.yaml -dry-run',
     'lockstep cluster recover --config /etc/lockstep/node.json -yes-lose-unreplicated-writes',
   ])
+    .option('-f, --file <file>', 'the cluster file')
+    .option('--node <name>', "this node's name in the cluster file (default: chosen by hostname)")
     .option('--config <file>', "the node's configuration")
     .option('--dir <directory>', "the node's data directory, if you have no configuration file")
     .option('--surviving <node>', 'another surviving node, by id or name; can be repeated', collectRepeatedOption)
@@ -87,10 +93,22 @@ function getUserName(): string {
   }
 }
 
-function parseTarget({ config, dir }: RecoverCommandOptions): RecoveryConfigFileOrDirectory {
-  if (config !== undefined && dir === undefined) return { configFile: config };
-  if (dir !== undefined && config === undefined) return { directory: dir };
-  throw createLocalError('one of --config and --dir must be given');
+function parseTarget({ config, file, node, dir }: RecoverCommandOptions): RecoveryConfigFileOrDirectory {
+  if (node !== undefined && file === undefined) throw createLocalError('--node needs a cluster file: add -f');
+  if ([config, file, dir].filter((option) => option !== undefined).length === 1) {
+    if (config !== undefined) return { configFile: config };
+    if (dir !== undefined) return { directory: dir };
+    if (file !== undefined) return { directory: readDataDirectory(file, node) };
+  }
+  throw createLocalError('one of -f, --config and --dir must be given');
+}
+
+/** Reads only `data_dir`, because the other settings may name files and variables that only the service can read. */
+function readDataDirectory(clusterFile: string, node: string | undefined): string {
+  const { data_dir: directory } = readNodeConfigFromClusterFile(clusterFile, node, hostname());
+  if (typeof directory !== 'string' || directory === '')
+    throw createLocalError(`${clusterFile}: data_dir must be a path`);
+  return resolve(dirname(clusterFile), directory);
 }
 
 function recoveryToJson(recovery: RecoveryResult): JsonObject {

@@ -111,6 +111,36 @@ describe('diagnostic commands', { timeout: 90_000 }, () => {
     expect(readFileSync(bundle).equals(before)).toBe(true);
   });
 
+  test('debug takes the cluster file, and omits its secrets and resources', async () => {
+    const [file, bundle] = [join(directory, 'cluster.yaml'), join(directory, 'from-cluster-file.tar.gz')];
+    const entries = nodes.map(({ files }) => [files.name, { http: { address: new URL(files.http).host } }]);
+    const seal = { type: 'transit', token: canary };
+    const cluster = { secret_file: 'secret', seal, nodes: Object.fromEntries(entries) };
+    writeFileSync(file, JSON.stringify({ cluster, policies: { [canary]: '' } }));
+    await runCli(['debug', `-output=${bundle}`, '-f', file, '-node-name=node-2']);
+    expect(JSON.parse(extract(bundle, 'local/config.json'))).toMatchObject({ node: { name: 'node-2' } });
+    expect(extract(bundle, '*')).not.toContain(canary);
+  });
+
+  test('doctor probes the members directly if its token may not read sys/diagnostics', async () => {
+    const policy = ['cluster/members', 'cluster/upgrade', 'seals', 'leases']
+      .map((path) => `path "sys/${path}" { capabilities = ["read", "sudo"] }`)
+      .join('\n');
+    await nodeAt(0).call('PUT', 'sys/policies/acl/doctor', { body: { policy } });
+    const token = (await runCli(['token', 'create', '-policy=doctor', '-field=token'])).trim();
+    const { output, exit } = startCli(['doctor'], { LOCKSTEP_TOKEN: token });
+    await exit;
+    expect(output.out).toMatch(/node-3 serves requests.*may not read sys\/diagnostics.*can be unsealed by/s);
+  });
+
+  test.each(['audit', 'seals'])('a policy that denies sys/%s also denies the routes with its data', async (path) => {
+    const policy = `path "sys/*" { capabilities = ["read", "sudo"] }\npath "sys/${path}" { capabilities = ["deny"] }`;
+    await nodeAt(0).call('PUT', `sys/policies/acl/no-${path}`, { body: { policy } });
+    const token = (await runCli(['token', 'create', `-policy=no-${path}`, '-field=token'])).trim();
+    for (const route of ['sys/diagnostics/bundle/node-2', 'sys/diagnostics'])
+      expect((await nodeAt(0).call('GET', route, { token })).status, route).toBe(403);
+  });
+
   test('a stopping node ends its monitors, and logs no error', async () => {
     const { output, exit } = startCli(['monitor', '-log-level=debug'], { LOCKSTEP_ADDR: nodeAt(2).files.http });
     await waitUntil(async () => output.out !== '');

@@ -1,12 +1,12 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { createTarArchive } from '@lockstep/storage/tar';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { createApiClient, readFileOrStdin } from '../api.ts';
-import { readNodeConfigFile } from '../bootstrap/node-config-file.ts';
+import { readLocalFiles } from '../bootstrap/node-config-file.ts';
 import { command, type CommandSession, type SessionFactory } from '../command.ts';
 import { collectSupportBundle } from '../debug/collect.ts';
-import { listConfiguredAddresses, sanitizeNodeConfig, extractRecentServerLogLines } from '../debug/local-files.ts';
+import { sanitizeNodeConfig, extractRecentServerLogLines } from '../debug/local-files.ts';
 import { checkCluster } from '../doctor/check-cluster.ts';
 import { diagnoseLocalFiles } from '../doctor/machine.ts';
 import { createLocalError, remoteErrorExitCode } from '../failure.ts';
@@ -17,6 +17,8 @@ interface Options {
   readonly output?: string;
   readonly node?: readonly string[];
   readonly config?: string;
+  readonly file?: string;
+  readonly nodeName?: string;
   readonly logFile?: string;
   readonly metricsTokenFile?: string;
 }
@@ -31,14 +33,19 @@ const requestTimeoutMsMax = 10_000;
 export function buildDebugCommand(connect: SessionFactory): Command {
   return command('debug', 'write a support bundle with the status, metrics and logs of all nodes, without secrets', [
     'lockstep debug',
-    'journalctl -u lockstep -o cat -n 20000 | lockstep debug -config=/etc/lockstep/node.json -log-file=- -metrics-token-file=metrics-token',
+    'journalctl -u lockstep -o cat -n 20000 | lockstep debug -f /etc/lockstep/cluster.yaml -log-file=- -metrics-token-file=metrics-token',
   ])
     .option('--output <file>', 'the archive to create (default: lockstep-debug-TIME.tar.gz)')
     .option('--node <url>', 'also collect from this node; repeatable', (url, urls?: readonly string[]) => [
       ...(urls ?? []),
       url,
     ])
-    .option('--config <file>', 'include this node configuration without its secrets, and collect from the nodes in it')
+    .option(
+      '-f, --file <file>',
+      "the cluster file: include this node's configuration without secrets, and collect from its nodes",
+    )
+    .option('--node-name <name>', "this node's name in the cluster file (default: chosen by hostname)")
+    .addOption(new Option('--config <file>', 'as -f, for a node configuration').conflicts(['file', 'nodeName']))
     .option('--log-file <file>', 'include the Lockstep log lines in this file, or - for stdin')
     .option('--metrics-token-file <file>', 'read metrics with this token, which works while sealed or without a quorum')
     .action(async (options: Options, self: Command) => {
@@ -57,19 +64,20 @@ async function writeSupportBundle(
   const now = new Date();
   const { output = `lockstep-debug-${now.toISOString().replaceAll(/:|\.\d+/g, '')}.tar.gz` } = options;
   if (existsSync(output)) throw createLocalError(`${output} already exists`, 'Choose another file with --output.');
-  const read = async (file: string | undefined): Promise<string | undefined> =>
-    file === undefined ? undefined : await readFileOrStdin(file, terminal.readStdin);
-  const config = options.config === undefined ? undefined : readNodeConfigFile(options.config);
+  const read = async (path: string | undefined): Promise<string | undefined> =>
+    path === undefined ? undefined : await readFileOrStdin(path, terminal.readStdin);
+  const { config, file, nodeName } = options;
+  const local = readLocalFiles({ config, file, nodeName, nameOption: '--node-name' }, terminal.printError);
   const [log, metricsToken] = [await read(options.logFile), await read(options.metricsTokenFile)];
-  const addresses = [...(options.node ?? []), ...listConfiguredAddresses(config ?? {})];
+  const addresses = [...(options.node ?? []), ...local.addresses];
   terminal.printError('Collecting from the cluster…\n');
   const [{ files, nodes, missing }, findings] = await Promise.all([
     collectSupportBundle(api, { addresses, metricsToken }),
     checkCluster(api, addresses),
   ]);
-  const localFindings = options.config === undefined ? [] : diagnoseLocalFiles(options.config, config ?? {});
+  const localFindings = local.node === undefined ? [] : diagnoseLocalFiles(local.node.file, local.node.config);
   files.set('doctor.json', formatJson([...findings, ...localFindings].map((finding) => ({ ...finding }))));
-  if (config !== undefined) files.set('local/config.json', formatJson(sanitizeNodeConfig(config)));
+  if (local.node !== undefined) files.set('local/config.json', formatJson(sanitizeNodeConfig(local.node.config)));
   if (log !== undefined) files.set('local/log.txt', extractRecentServerLogLines(log));
   const index = { time: now.toISOString(), nodes, files: [...files.keys()].toSorted(), missing };
   files.set('index.json', formatJson(index));
@@ -86,6 +94,6 @@ async function writeSupportBundle(
   if (missing.length > 0)
     terminal.printError(
       `${missing.length} items could not be collected; index.json gives the reasons.\n` +
-        'If the cluster is sealed or has no quorum, add --config or --node, --metrics-token-file and --log-file.\n',
+        'If the cluster is sealed or has no quorum, add -f, --config or --node, --metrics-token-file and --log-file.\n',
     );
 }

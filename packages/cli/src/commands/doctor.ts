@@ -1,16 +1,10 @@
-import { hostname } from 'node:os';
-import type { JsonObject } from '@lockstep/client/client';
 import { type Command, Option } from 'commander';
-import { readNodeConfigFile } from '../bootstrap/node-config-file.ts';
-import { readClusterFileNodes, readNodeConfigFromClusterFile } from '../bootstrap/node-from-file.ts';
+import { readLocalFiles } from '../bootstrap/node-config-file.ts';
 import { command, type SessionFactory } from '../command.ts';
-import { listConfiguredAddresses } from '../debug/local-files.ts';
 import { checkCluster } from '../doctor/check-cluster.ts';
 import type { DoctorFinding } from '../doctor/finding.ts';
 import { diagnoseLocalFiles } from '../doctor/machine.ts';
-import { createLocalError } from '../failure.ts';
 import { formatJson } from '../output.ts';
-import type { Terminal } from '../terminal.ts';
 
 const exitProblem = 2;
 
@@ -33,39 +27,16 @@ export function buildDoctorCommand(connect: SessionFactory): Command {
     )
     .option('--node <name>', "this node's name in the cluster file (default: chosen by hostname)")
     .addOption(new Option('--config <file>', 'as -f, for a node configuration').conflicts(['file', 'node']))
-    .action(async (options: DoctorOptions, self: Command) => {
+    .action(async ({ config, file, node: nodeName }: DoctorOptions, self: Command) => {
       const { api, format, terminal, exitWith } = connect(self);
-      const local = checkLocalFiles(options, terminal);
-      const findings = [...(await checkCluster(api, local.addresses)), ...local.findings];
+      const { node, addresses } = readLocalFiles({ config, file, nodeName, nameOption: '--node' }, terminal.printError);
+      const localFindings = node === undefined ? [] : diagnoseLocalFiles(node.file, node.config);
+      const findings = [...(await checkCluster(api, addresses)), ...localFindings];
       terminal.print(
         format === 'json' ? formatJson(findings.map((item) => ({ ...item }))) : findings.map(formatFinding).join(''),
       );
       if (findings.some(({ level }) => level === 'problem')) exitWith(exitProblem);
     });
-}
-
-interface LocalCheck {
-  readonly findings: readonly DoctorFinding[];
-  /** The API addresses of the nodes in the file. */
-  readonly addresses: readonly string[];
-}
-
-function checkLocalFiles({ config, file, node }: DoctorOptions, terminal: Terminal): LocalCheck {
-  const check = (source: string, content: JsonObject): LocalCheck => ({
-    findings: diagnoseLocalFiles(source, content),
-    addresses: listConfiguredAddresses(content),
-  });
-  if (config !== undefined) return check(config, readNodeConfigFile(config));
-  if (file === undefined) {
-    if (node !== undefined) throw createLocalError('--node needs a cluster file: add -f');
-    return { findings: [], addresses: [] };
-  }
-  const { addresses, hasHost } = readClusterFileNodes(file, hostname());
-  if (node !== undefined || hasHost) return check(file, readNodeConfigFromClusterFile(file, node, hostname()));
-  terminal.printError(
-    `${file} has no entry for hostname ${hostname()}, so no local files were checked. On a node, add --node.\n`,
-  );
-  return { findings: [], addresses };
 }
 
 function formatFinding({ level, message, fix }: DoctorFinding): string {

@@ -26,7 +26,7 @@ export function buildServerCommand(terminal: Terminal): Command {
     'lockstep server --config /etc/lockstep/node.json',
     'lockstep server --config /etc/lockstep/node.json --join-token-file /run/join-token',
     'lockstep server -f /etc/lockstep/cluster.yaml',
-    'lockstep server -f /etc/lockstep/cluster.yaml --print-config > /etc/lockstep/node.json',
+    'lockstep server -f /etc/lockstep/cluster.yaml --print-config',
   ])
     .option('--config <file>', "the node's configuration, in YAML or JSON")
     .option('-f, --file <file>', 'the cluster file; it is applied when the cluster first starts')

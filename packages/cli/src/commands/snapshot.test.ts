@@ -348,6 +348,7 @@ describe('restore', () => {
     writeFileSync(file, sample);
     const uploads: { readonly url: string | undefined; readonly isWhole: boolean }[] = [];
     const leader = await startStubNode((request, response) => {
+      if (request.url === '/v1/sys/leader') return sendJson(response, 200, leaderResponse());
       response.writeContinue();
       void buffer(request).then((body) => {
         uploads.push({ url: request.url, isWhole: body.equals(sample) });

@@ -3,7 +3,6 @@ import type { JsonObject } from '@lockstep/client/client';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { InspectedSnapshot } from '@lockstep/storage/snapshot-archive/inspect-snapshot';
 import type { Command } from 'commander';
-import type { ApiClient } from '../api.ts';
 import { command, connectToRootNamespace, type SessionFactory, type CommandSession } from '../command.ts';
 import { remoteErrorExitCode, createLocalError } from '../failure.ts';
 import { collectRepeatedOption, parseWholeNumber } from '../option-values.ts';
@@ -21,6 +20,7 @@ import {
 } from '../snapshots/snapshot-store.ts';
 import { type UnsealMethod, withRestoredNode } from '../snapshots/temporary-node.ts';
 import { startProgress } from '../snapshots/progress.ts';
+import { sendToLeader } from '../snapshots/send-to-leader.ts';
 import { restorePaths } from '../snapshots/restore-paths.ts';
 import type { Terminal } from '../terminal.ts';
 import { readFileChunks } from '../snapshots/read-file-chunks.ts';
@@ -73,7 +73,7 @@ function backup(connect: SessionFactory, terminal: Terminal): Command {
     'save a snapshot to a directory or bucket and delete the oldest ones; for scheduled backups',
     [
       'lockstep snapshot backup /backup/lockstep',
-      'lockstep snapshot backup -last=30 -test-restore=/etc/lockstep/node.json s3://backups/lockstep',
+      'lockstep snapshot backup -last=30 -test-restore=/etc/lockstep/cluster.yaml s3://backups/lockstep',
     ],
   )
     .argument('<location>', 'a folder, or s3://bucket/prefix')
@@ -139,10 +139,13 @@ function testCommand(terminal: Terminal): Command {
   const cmd = command(
     'test',
     'test a snapshot: restore it into a temporary node, and check that it unseals and serves requests',
-    ['lockstep snapshot test -config=/etc/lockstep/node.json backup.snapshot'],
+    ['lockstep snapshot test -config=/etc/lockstep/cluster.yaml backup.snapshot'],
   )
     .argument('<file>', fileArgument)
-    .requiredOption('--config <file>', 'a node configuration with an auto-unseal seal; key shares are not supported');
+    .requiredOption(
+      '--config <file>',
+      'a cluster file or node configuration with an auto-unseal seal; key shares are not supported',
+    );
   return addS3BucketOptions(cmd).action(
     async (location: string, options: S3BucketOptions & { readonly config: string }) => {
       await withSnapshotFile({ terminal, at: location, options }, async (file) => {
@@ -204,7 +207,7 @@ function restore(connect: SessionFactory): Command {
     )
     .option(
       '--config <file>',
-      'with --path: decrypt the snapshot with the seals in this node configuration instead of key shares',
+      'with --path: decrypt the snapshot with the seals in this cluster file or node configuration instead of key shares',
     )
     .option('--dry-run', 'with --path: only show what would be written')
     .option('--overwrite', 'with --path: replace unversioned values that have changed');
@@ -231,13 +234,14 @@ async function restoreFull(
   { force = false, verify = false }: RestoreOptions,
 ): Promise<void> {
   const headers = verify ? { 'X-Lockstep-Verified-Snapshot': await verifyFile(terminal, file) } : {};
-  const leader = await connectToLeader(api);
   const nextStep = 'waiting for the cluster to verify, copy and install the snapshot';
-  using progress = startProgress(terminal, 'uploading', { totalBytes: bytes, nextStep });
-  const response = await leader.upload(force ? `${snapshotApiPath}-force` : snapshotApiPath, {
-    bytes,
-    data: progress.count(readFileChunks(file)),
-    headers,
+  const response = await sendToLeader(api, async (node) => {
+    using progress = startProgress(terminal, 'uploading', { totalBytes: bytes, nextStep });
+    return await node.upload(force ? `${snapshotApiPath}-force` : snapshotApiPath, {
+      bytes,
+      data: progress.count(readFileChunks(file)),
+      headers,
+    });
   });
   const restored = response.data ?? {};
   if (format === 'json') terminal.print(formatJson(restored));
@@ -306,15 +310,6 @@ Only the snapshot's tokens and logins are valid now. To allow changes to externa
 const sealedHint = `
 Every node is sealed now. Unseal each with the keys of the cluster that the file was saved from: lockstep unseal.
 `;
-
-/**
- * Returns a client for the leader, which must run the restore. Falls back to the current node if no leader is known.
- */
-async function connectToLeader(api: ApiClient): Promise<ApiClient> {
-  const { data = {} } = await api.call('read', 'sys/leader');
-  const address = data['leader_address'];
-  return data['is_self'] === true || typeof address !== 'string' || address === '' ? api : api.at(address);
-}
 
 /** Returns a snapshot's metadata. Throws if the file is incomplete or invalid. */
 async function inspectFile(terminal: Terminal, file: string, location: string): Promise<JsonObject> {

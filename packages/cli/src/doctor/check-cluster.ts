@@ -1,6 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
-import type { ApiClient } from '../api.ts';
+import { type ApiClient, isObject } from '../api.ts';
 import { CliError } from '../failure.ts';
+import { formatValue } from '../output.ts';
 import { diagnoseCluster } from './cluster.ts';
 import { diagnoseMembers, listCertificateExpiries } from './diagnostics.ts';
 import { type DoctorFinding, createProblemFinding, createWarningFinding } from './finding.ts';
@@ -25,7 +26,7 @@ export async function checkCluster(api: ApiClient, addresses: readonly string[])
   let nodeFindings: readonly DoctorFinding[] | undefined;
   try {
     const members = await read('sys/cluster/members');
-    nodeFindings = await checkMembers(api, entry, probeDirectly);
+    nodeFindings = await checkMembers(api, entry, members, probeDirectly);
     return [
       ...nodeFindings,
       ...diagnoseCluster({
@@ -47,6 +48,7 @@ export async function checkCluster(api: ApiClient, addresses: readonly string[])
 async function checkMembers(
   api: ApiClient,
   entry: NodeProbeResult,
+  members: JsonObject,
   probeDirectly: () => Promise<readonly DoctorFinding[]>,
 ): Promise<readonly DoctorFinding[]> {
   try {
@@ -60,6 +62,7 @@ async function checkMembers(
       ...diagnoseMembers(data, now),
     ];
   } catch (error) {
+    if (error instanceof CliError && error.status === 403) return await probeMembers(api, members);
     if (!(error instanceof CliError) || error.status !== 404) throw error;
     const outdated = createWarningFinding(
       `the node runs an older build (${entry.version}), which can't report on the other nodes, snapshots or audit devices`,
@@ -67,4 +70,21 @@ async function checkMembers(
     );
     return [...(await probeDirectly()), outdated];
   }
+}
+
+/** Checks each member at its own address, for a token that may read `sys/cluster/members` but not `sys/diagnostics`. */
+async function probeMembers(api: ApiClient, { members }: JsonObject): Promise<readonly DoctorFinding[]> {
+  const probes = await Promise.all(
+    [members]
+      .flat()
+      .filter(isObject)
+      .map(({ name, api_address: address }) =>
+        probeNode(api, { name: formatValue(name), address: formatValue(address) }),
+      ),
+  );
+  const denied = createWarningFinding(
+    'the token may not read sys/diagnostics, so the nodes were probed directly, and their load, seals, audit devices, certificate reloads and snapshots were not checked',
+    'add to its policy: path "sys/diagnostics" { capabilities = ["read"] }',
+  );
+  return [...probes.flatMap((probe) => diagnoseNode(probe, new Date())), denied];
 }

@@ -53,3 +53,8 @@ test('names the mount that backpressure limits', () => {
   const backpressure = [{ kind: 'leases', mount: 'shop/database/', per_second: 8 }];
   expect(listFaults({ nodes: [healthy], backpressure })).toMatch(/^warning: .* new leases of shop\/database\//);
 });
+
+test('reports nothing as healthy if no member gave a result', () => {
+  const failed = [{ name: 'node-1', reason: 'error', error: 'why', disk: null }];
+  expect(diagnoseMembers({ nodes: [], failed_nodes: failed }, now)).toMatchObject([{ level: 'problem' }]);
+});

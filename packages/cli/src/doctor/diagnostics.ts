@@ -26,8 +26,7 @@ export function diagnoseMembers(diagnostics: JsonObject, now: Date): readonly Do
         'see "Expiry backlog" in docs/operations/monitoring.md',
       ),
     ),
-    auditFinding(nodes),
-    snapshotFinding(nodes, failed.length === 0, now),
+    ...(nodes.length === 0 ? [] : [auditFinding(nodes), snapshotFinding(nodes, failed.length === 0, now)]),
   ];
 }
 

@@ -7,7 +7,7 @@ import { Secret } from '@lockstep/contract/secret';
 import type { RunningNode } from '@lockstep/server/node/open-node';
 import { type ApiClient, createApiClient } from '../api.ts';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
-import { readNodeConfigFile } from '../bootstrap/node-config-file.ts';
+import { readSealSettings } from '../bootstrap/node-config-file.ts';
 import { formatValue } from '../output.ts';
 import { resolveClientSettings, type ClientSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
@@ -133,7 +133,7 @@ async function openTemporaryNode(folder: string, opener: UnsealMethod): Promise<
   const { readStartConfig } = await import('@lockstep/server/node/config');
   const { createLogger } = await import('@lockstep/server/telemetry/log');
   const { openNode } = await import('@lockstep/server/node/open-node');
-  const provided = opener.by === 'seals' ? readSeals(opener.configFile) : { seal: { type: 'shamir' } };
+  const provided = opener.by === 'seals' ? readSealSettings(opener.configFile) : { seal: { type: 'shamir' } };
   const { config, address } = await buildTemporaryConfig(folder, provided);
   // Keep the configuration in memory, because the auto-unseal settings may contain credentials. Relative paths are
   // still resolved against the original configuration file.
@@ -176,11 +176,6 @@ async function openTemporaryNode(folder: string, opener: UnsealMethod): Promise<
   } catch (cause) {
     throw cause instanceof LockstepError ? failed(cause) : cause;
   }
-}
-
-function readSeals(file: string): JsonObject {
-  const { seal, dev } = readNodeConfigFile(file);
-  return { ...(dev === undefined ? {} : { dev }), ...(seal === undefined ? {} : { seal }) };
 }
 
 async function buildTemporaryConfig(

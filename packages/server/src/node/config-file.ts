@@ -10,13 +10,7 @@ import { parseDocument } from 'yaml';
  * Messages never quote the file, which may contain secrets.
  */
 export function readConfigFile(file: string): unknown {
-  const text = readText(file);
-  // Skip the HCL check for YAML text. A YAML cluster file can embed HCL policies, and would be mistaken for a Vault
-  // configuration.
-  const hclNames = yamlKey.test(text) ? [] : [...text.matchAll(hclStatement)].map(([, name = '']) => name);
-  if (hclNames.length > 0) throw createVaultConfigError(`${file} is HCL`, hclNames);
-  const isJson = file.endsWith('.json') || (!/\.ya?ml$/.test(file) && text.trimStart().startsWith('{'));
-  const content = isJson ? parseJson(file, text) : parseYaml(file, text);
+  const content = parseFile(file);
   if (!isObject(content) || 'data_dir' in content) return content;
   if ('storage' in content || 'listener' in content)
     throw createVaultConfigError(`${file} is a Vault configuration`, Object.keys(content));
@@ -27,6 +21,27 @@ export function readConfigFile(file: string): unknown {
         `To validate it: lockstep config validate ${file} --node NAME`,
     );
   return content;
+}
+
+/** Reports whether a file is a cluster file. Returns false if it is unreadable or malformed. */
+export function isClusterFile(file: string): boolean {
+  try {
+    const content = parseFile(file);
+    return isObject(content) && 'cluster' in content && !('data_dir' in content);
+  } catch (error) {
+    if (error instanceof LockstepError) return false;
+    throw error;
+  }
+}
+
+function parseFile(file: string): unknown {
+  const text = readText(file);
+  // Skip the HCL check for YAML text. A YAML cluster file can embed HCL policies, and would be mistaken for a Vault
+  // configuration.
+  const hclNames = yamlKey.test(text) ? [] : [...text.matchAll(hclStatement)].map(([, name = '']) => name);
+  if (hclNames.length > 0) throw createVaultConfigError(`${file} is HCL`, hclNames);
+  const isJson = file.endsWith('.json') || (!/\.ya?ml$/.test(file) && text.trimStart().startsWith('{'));
+  return isJson ? parseJson(file, text) : parseYaml(file, text);
 }
 
 /** Matches a top-level key of a YAML mapping. */
