@@ -3,21 +3,24 @@ import { findCallerLockoutInPlan } from '../declarative/lockout/find-lockout.ts'
 import type { MigrationContext } from './migration.ts';
 import { ResponseError } from './migration-client.ts';
 
+type Guard = NonNullable<MigrationContext['guardWrite']>;
+
 /** The objects whose creation can take access away: a policy through its `deny` rules, and an MFA enforcement. */
 const restrictingPath = /^(?:sys\/policies\/acl|identity\/mfa\/login-enforcement)\//;
 
 /** Returns a guard that refuses a write if the lockout check of `lockstep apply` would. */
-export function createLockoutGuard(api: ApiClient): NonNullable<MigrationContext['guardWrite']> {
-  // Run one write at a time. Of two writes that are each harmless, the second can remove the caller's last access.
+export function createLockoutGuard(api: ApiClient): Guard {
+  const checkAndWrite: Guard = async (step, write) => {
+    const lockout = await findCallerLockoutInPlan(api, [step]);
+    if (lockout !== undefined)
+      throw new ResponseError(0, `${lockout}; import it as another administrator, or pass --force`);
+    await write();
+  };
   let turn: Promise<unknown> = Promise.resolve();
   return async (step, write) => {
-    if (step.kind === 'create' && !restrictingPath.test(step.path)) return await write();
-    const written = turn.then(async () => {
-      const lockout = await findCallerLockoutInPlan(api, [step]);
-      if (lockout !== undefined)
-        throw new ResponseError(0, `${lockout}; import it as another administrator, or pass --force`);
-      await write();
-    });
+    if (step.kind === 'create') return await (restrictingPath.test(step.path) ? checkAndWrite(step, write) : write());
+    // Run one change at a time. Of two that are each harmless, the second can remove the caller's last access.
+    const written = turn.then(() => checkAndWrite(step, write));
     turn = written.catch(() => undefined);
     await written;
   };
