@@ -288,6 +288,9 @@ importers:
       '@lockstep/otp':
         specifier: workspace:*
         version: link:../otp
+      '@lockstep/spiffe':
+        specifier: workspace:*
+        version: link:../spiffe
       '@lockstep/x509':
         specifier: workspace:*
         version: link:../x509
@@ -524,6 +527,22 @@ importers:
         specifier: 'catalog:'
         version: 2.17.0
 
+  packages/engine-spiffe:
+    dependencies:
+      '@lockstep/contract':
+        specifier: workspace:*
+        version: link:../contract
+      '@lockstep/spiffe':
+        specifier: workspace:*
+        version: link:../spiffe
+      '@lockstep/x509':
+        specifier: workspace:*
+        version: link:../x509
+    devDependencies:
+      jose:
+        specifier: 'catalog:'
+        version: 6.3.1
+
   packages/engine-ssh:
     dependencies:
       '@lockstep/contract':
@@ -661,6 +680,9 @@ importers:
       '@lockstep/engine-pki':
         specifier: workspace:*
         version: link:../engine-pki
+      '@lockstep/engine-spiffe':
+        specifier: workspace:*
+        version: link:../engine-spiffe
       '@lockstep/engine-ssh':
         specifier: workspace:*
         version: link:../engine-ssh
@@ -720,6 +742,18 @@ importers:
       '@aws-sdk/client-s3':
         specifier: 'catalog:'
         version: 3.1183.0
+
+  packages/spiffe:
+    dependencies:
+      '@lockstep/contract':
+        specifier: workspace:*
+        version: link:../contract
+      '@lockstep/net':
+        specifier: workspace:*
+        version: link:../net
+      '@lockstep/x509':
+        specifier: workspace:*
+        version: link:../x509
 
   packages/storage:
     dependencies:
@@ -819,6 +853,9 @@ importers:
       '@lockstep/server':
         specifier: workspace:*
         version: link:../packages/server
+      '@lockstep/spiffe':
+        specifier: workspace:*
+        version: link:../packages/spiffe
       '@lockstep/storage':
         specifier: workspace:*
         version: link:../packages/storage

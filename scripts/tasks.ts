@@ -60,6 +60,7 @@ export const systemTests: Tasks = {
     summary: "Run a cluster's life cycle on the packaged build (needs haproxy)",
   },
   clients: { file: 'test/compatibility/clients/main.ts', summary: 'Run real Vault clients' },
+  spiffe: { file: 'test/compatibility/spiffe/main.ts', summary: 'Use SVIDs with go-spiffe through root rotations' },
   differential: {
     file: 'test/compatibility/differential/main.ts',
     summary: 'Compare access decisions with OpenBao (needs bao)',

@@ -41,6 +41,8 @@ const samples: { readonly [path: string]: JsonObject } = {
   'auth/kubernetes/config': { kubernetes_host: 'https://127.0.0.1:1' },
   'auth/kubernetes/role': { bound_service_account_names: ['web'], bound_service_account_namespaces: ['shop'] },
   'auth/ldap/config': { bindpass: secret },
+  'auth/spiffe/config': { trust_domain: 'example.org', profile: 'local', mount: 'spiffe' },
+  'auth/spiffe/role': { workload_id_patterns: ['web'] },
   'auth/userpass/users': { password: secret },
   'database/config': {
     plugin_name: 'postgresql-database-plugin',
@@ -52,6 +54,9 @@ const samples: { readonly [path: string]: JsonObject } = {
   'identity/oidc/key': { allowed_client_ids: ['*'] },
   'identity/oidc/role': { key: 'sample' },
   'pki/roles': { ou: ['Sales, North'], key_type: 'ec' },
+  'spiffe/config': { trust_domain: 'example.org', jwt_signing_algorithm: 'ES256' },
+  'spiffe/federation': { profile: 'static', bundle: certificate },
+  'spiffe/role': { template: '/web' },
   'ssh/roles': { key_type: 'ca', allow_user_certificates: true },
 };
 /** Resources that need a database, generated IDs or a program. Other tests cover aliases and MFA. */

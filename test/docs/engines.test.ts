@@ -28,6 +28,9 @@ test.for([
   ['operations/namespaces.md', 'unlock_key'],
   ['reference/events.md', 'verified kv-v2/data-write shop/data/web/db'],
   ['engines/totp.md', 'otpauth://totp/Example:ada'],
+  ['engines/spiffe.md', 'URI:spiffe://example.org/host/web-1/orders'],
+  // This page uses the mount and the role of the previous one.
+  ['auth/spiffe.md', 'spiffe://example.org/billing'],
   ['operations/namespace-limits.md', '104857600'],
   ['operations/quotas.md', 'block_interval    300'],
   ['engines/ssh.md', 'Type: ssh-ed25519-cert-v01@openssh.com user certificate'],

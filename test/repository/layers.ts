@@ -24,9 +24,12 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   // One-time passwords.
   otp: [],
 
+  // SPIFFE IDs and trust bundles.
+  spiffe: ['contract', 'net', 'x509'],
+
   // The policy, auth, seal, audit and engine packages may import shared packages, but never each other.
   policy: ['contract', 'protos'],
-  auth: ['contract', 'net', 'otp', 'protos', 'x509'],
+  auth: ['contract', 'net', 'otp', 'protos', 'spiffe', 'x509'],
   seal: ['contract', 'net', 'protos', 'x509/untrusted-key'],
   audit: ['contract', 'net', 'protos', 'x509/untrusted-key'],
   // An engine needs a row of its own only if it imports more than this.
@@ -34,6 +37,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   'engine-pki': ['contract', 'protos', 'x509'],
   'engine-transit': ['contract', 'protos', 'x509'],
   'engine-ssh': ['contract', 'net', 'protos', 'x509'],
+  'engine-spiffe': ['contract', 'protos', 'spiffe', 'x509'],
   'engine-totp': ['contract', 'otp', 'protos'],
   'engine-database': ['contract', 'protos', 'database-plugin', 'net', 'x509'],
   // The database plugin interface, which third-party plugins also use.
@@ -102,6 +106,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'policy',
     'seal',
     'server',
+    'spiffe',
     'storage',
     'x509',
     'protos',

@@ -141,7 +141,8 @@ export function collectFactKinds(transactions: readonly Transaction[]): Readonly
   const found = new Set<string>();
   for (const { mount, fact } of transactions.flatMap((transaction) => transaction.facts)) {
     const system = mount === rootNamespaceMounts.system ? systemFacts.decode(fact) : undefined;
-    if (system?.type === 'mountEnabled') engines.set(system.id, system.kind);
+    if (system?.type === 'mountEnabled')
+      engines.set(system.id, system.path.startsWith('auth/') ? `auth/${system.kind}` : system.kind);
     found.add(`${engines.get(mount) ?? mount} ${readFactTypeNumber(fact)}`);
   }
   return found;

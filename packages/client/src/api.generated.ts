@@ -12,10 +12,10 @@ export interface TypedMethods {
   readonly token: TokenService;
   /**
    * Authenticates clients. No call requires a token. `mount` is the method's path under auth/ and defaults to
-   * "approle", "kubernetes", "jwt", "userpass", "cert", "ldap" or "aws". A login with an idempotency key is safe to
-   * retry: each key yields one valid token.  If login MFA applies, the response has `auth.mfa_requirement` instead of a
-   * token; continue with ValidateMfa. To log in with one call, send the metadata `x-vault-mfa: METHOD:PASSCODE`, where
-   * METHOD is the ID or name of the MFA method.
+   * "approle", "kubernetes", "jwt", "userpass", "cert", "ldap", "aws" or "spiffe". A login with an idempotency key is
+   * safe to retry: each key yields one valid token.  If login MFA applies, the response has `auth.mfa_requirement`
+   * instead of a token; continue with ValidateMfa. To log in with one call, send the metadata `x-vault-mfa:
+   * METHOD:PASSCODE`, where METHOD is the ID or name of the MFA method.
    */
   readonly login: LoginService;
   /**
@@ -32,6 +32,11 @@ export interface TypedMethods {
   readonly kv: KvService;
   /** Issues and revokes X.509 certificates. `mount` is the engine's mount path and defaults to "pki". */
   readonly pki: PkiService;
+  /**
+   * Mints SPIFFE identity documents (SVIDs). `mount` is the engine's mount path and defaults to "spiffe". The server
+   * stores no SVID, so every call is safe to retry.
+   */
+  readonly spiffe: SpiffeService;
   /** Issues OpenSSH certificates, which are not stored. `mount` is the engine's mount path and defaults to "ssh". */
   readonly ssh: SshService;
   /** Manages the members of the cluster. */
@@ -120,10 +125,10 @@ export interface TokenService {
 
 /**
  * Authenticates clients. No call requires a token. `mount` is the method's path under auth/ and defaults to "approle",
- * "kubernetes", "jwt", "userpass", "cert", "ldap" or "aws". A login with an idempotency key is safe to retry: each key
- * yields one valid token.  If login MFA applies, the response has `auth.mfa_requirement` instead of a token; continue
- * with ValidateMfa. To log in with one call, send the metadata `x-vault-mfa: METHOD:PASSCODE`, where METHOD is the ID
- * or name of the MFA method.
+ * "kubernetes", "jwt", "userpass", "cert", "ldap", "aws" or "spiffe". A login with an idempotency key is safe to retry:
+ * each key yields one valid token.  If login MFA applies, the response has `auth.mfa_requirement` instead of a token;
+ * continue with ValidateMfa. To log in with one call, send the metadata `x-vault-mfa: METHOD:PASSCODE`, where METHOD is
+ * the ID or name of the MFA method.
  */
 export interface LoginService {
   /** Logs in with an AppRole role ID and secret ID. */
@@ -140,6 +145,8 @@ export interface LoginService {
   readonly ldapLogin: (request: LdapLoginRequest, options?: CallOptions) => Promise<Outcome<LdapLoginResponse>>;
   /** Logs in with an sts:GetCallerIdentity request that is signed with AWS credentials. */
   readonly awsLogin: (request: AwsLoginRequest, options?: CallOptions) => Promise<Outcome<AwsLoginResponse>>;
+  /** Logs in with a JWT-SVID, or with the X.509-SVID that is the connection's TLS client certificate. */
+  readonly spiffeLogin: (request?: SpiffeLoginRequest, options?: CallOptions) => Promise<Outcome<SpiffeLoginResponse>>;
   /** Completes a login that returned an MFA requirement. Any node accepts the call. */
   readonly validateMfa: (request: LoginValidateMfaRequest, options?: CallOptions) => Promise<Outcome<LoginValidateMfaResponse>>;
 }
@@ -279,6 +286,21 @@ export interface PkiService {
   readonly getRotation: (request?: PkiGetRotationRequest, options?: CallOptions) => Promise<Outcome<PkiGetRotationResponse>>;
   /** Replaces a CA whose key is compromised, and revokes it after a grace period. */
   readonly taintIssuer: (request: PkiTaintIssuerRequest, options?: CallOptions) => Promise<Outcome<PkiTaintIssuerResponse>>;
+}
+
+/**
+ * Mints SPIFFE identity documents (SVIDs). `mount` is the engine's mount path and defaults to "spiffe". The server
+ * stores no SVID, so every call is safe to retry.
+ */
+export interface SpiffeService {
+  /** Mints an X.509-SVID for a public key. */
+  readonly mintX509Svid: (request: SpiffeMintX509SvidRequest, options?: CallOptions) => Promise<Outcome<SpiffeMintX509SvidResponse>>;
+  /** Mints up to 100 X.509-SVIDs. If one request is invalid, none is minted. */
+  readonly mintX509Svids: (request: SpiffeMintX509SvidsRequest, options?: CallOptions) => Promise<Outcome<SpiffeMintX509SvidsResponse>>;
+  /** Mints a JWT-SVID. */
+  readonly mintJwtSvid: (request: SpiffeMintJwtSvidRequest, options?: CallOptions) => Promise<Outcome<SpiffeMintJwtSvidResponse>>;
+  /** Returns the trust bundles of the mount's trust domain and of the federated ones. */
+  readonly getBundleMap: (request?: SpiffeGetBundleMapRequest, options?: CallOptions) => Promise<Outcome<SpiffeGetBundleMapResponse>>;
 }
 
 /** Issues OpenSSH certificates, which are not stored. `mount` is the engine's mount path and defaults to "ssh". */
@@ -1007,6 +1029,19 @@ export interface AwsLoginRequest {
 }
 
 export interface AwsLoginResponse {
+  readonly auth: Auth;
+  readonly warnings: readonly string[];
+}
+
+export interface SpiffeLoginRequest {
+  readonly mount?: string | undefined;
+  /** Role name. Defaults to the role with the most specific pattern that matches the SPIFFE ID. */
+  readonly role?: string | undefined;
+  /** JWT-SVID. Without one, the TLS client certificate is used. */
+  readonly jwt?: string | undefined;
+}
+
+export interface SpiffeLoginResponse {
   readonly auth: Auth;
   readonly warnings: readonly string[];
 }
@@ -2123,6 +2158,96 @@ export interface PkiTaintIssuerResponse {
   readonly problem: string;
   readonly csr: string;
   readonly tainted: readonly ScheduledIssuer[];
+}
+
+export interface SpiffeMintX509SvidRequest {
+  readonly mount?: string | undefined;
+  readonly role: string;
+  /** Certificate signing request in PEM. Only its public key is used. */
+  readonly csr?: string | undefined;
+  /** Public key in PEM, instead of `csr`. */
+  readonly public_key?: string | undefined;
+  /** Values of the role's {{workload.…}} placeholders. */
+  readonly workload?: { readonly [key: string]: string } | undefined;
+  /** Lifetime, if it should be shorter than the role's. */
+  readonly ttl?: string | undefined;
+}
+
+export interface SpiffeMintX509SvidResponse {
+  readonly spiffe_id: string;
+  /** The certificate in PEM. */
+  readonly certificate: string;
+  /** Serial number as colon-separated hex bytes. */
+  readonly serial_number: string;
+  /** Expiry time in Unix seconds. */
+  readonly expiration: number;
+  /** The trust domain's root certificates in PEM. */
+  readonly trust_bundle: string;
+  /** The trust bundle's sequence number. */
+  readonly sequence: number;
+  readonly warnings: readonly string[];
+}
+
+export interface SpiffeMintX509SvidsRequest {
+  readonly mount?: string | undefined;
+  readonly role: string;
+  /** From 1 to 100 requests. */
+  readonly requests?: readonly X509SvidInput[] | undefined;
+  /** Lifetime, if it should be shorter than the role's. */
+  readonly ttl?: string | undefined;
+}
+
+/** One request of a batch. The fields are those of MintX509SvidRequest. */
+export interface X509SvidInput {
+  readonly csr?: string | undefined;
+  readonly public_key?: string | undefined;
+  readonly workload?: { readonly [key: string]: string } | undefined;
+}
+
+export interface SpiffeMintX509SvidsResponse {
+  /** The SVIDs, in the order of the requests. */
+  readonly svids: readonly X509Svid[];
+  readonly trust_bundle: string;
+  readonly sequence: number;
+  readonly warnings: readonly string[];
+}
+
+/** One SVID of a batch. The fields are those of MintX509SvidResponse. */
+export interface X509Svid {
+  readonly spiffe_id: string;
+  readonly certificate: string;
+  readonly serial_number: string;
+  readonly expiration: number;
+}
+
+export interface SpiffeMintJwtSvidRequest {
+  readonly mount?: string | undefined;
+  readonly role: string;
+  /** The services that may accept the token. */
+  readonly audience: readonly string[];
+  /** Values of the role's {{workload.…}} placeholders. */
+  readonly workload?: { readonly [key: string]: string } | undefined;
+  /** Lifetime, if it should be shorter than the role's. */
+  readonly ttl?: string | undefined;
+}
+
+export interface SpiffeMintJwtSvidResponse {
+  readonly token: string;
+  readonly spiffe_id: string;
+  /** Expiry time in Unix seconds. */
+  readonly expiration: number;
+  /** The token's unique ID, if the role has `use_jti_claim`. */
+  readonly jti: string;
+  readonly warnings: readonly string[];
+}
+
+export interface SpiffeGetBundleMapRequest {
+  readonly mount?: string | undefined;
+}
+
+export interface SpiffeGetBundleMapResponse {
+  /** JSON object with a bundle in the SPIFFE format for each trust domain's name. */
+  readonly trust_domains: JsonObject;
 }
 
 export interface SshSignKeyRequest {

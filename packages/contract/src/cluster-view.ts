@@ -14,6 +14,11 @@ export interface ClusterView {
    * make the handler run again.
    */
   readonly loginMount: (accessor: string) => { readonly path: string; readonly kind: string } | undefined;
+  /**
+   * Returns the SPIFFE bundle, as JSON, that the secrets mount at `mountPath` in the call's namespace holds for a trust domain.
+   * The decision depends on the bundle being unchanged.
+   */
+  readonly findTrustBundle: (mountPath: string, trustDomain: string) => string | undefined;
   /** Reports whether the call's namespace has a child namespace with this name, ignoring case. */
   readonly hasChildNamespace: (name: string) => boolean;
   /** Returns whether `id` is an entity or a group of an ancestor of the call's namespace, or undefined if it is neither. */

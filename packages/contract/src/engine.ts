@@ -183,7 +183,14 @@ export interface LeaseGrant {
 /** The result of a successful login. */
 export interface LoginGrant {
   /** The client's permanent name in this auth method, used to find its entity. Undefined if it has none. */
-  readonly alias: { readonly name: string; readonly metadata: { readonly [key: string]: string } } | undefined;
+  readonly alias:
+    | {
+        readonly name: string;
+        readonly metadata: { readonly [key: string]: string };
+        /** Aliases are found ignoring case. If true, the login fails instead of using an alias that differs in case. */
+        readonly isCaseSensitive?: boolean;
+      }
+    | undefined;
   /** The client's group names, according to this auth method. */
   readonly groups: readonly string[];
   /**
@@ -247,6 +254,8 @@ export interface RequestNetworkOrigin {
   readonly certificate: Uint8Array | undefined;
   /** The CA certificates that the client presented, starting with its issuer. */
   readonly authorities?: readonly Uint8Array[];
+  /** The bearer token of the `Authorization` header, for a login with another system's token. */
+  readonly bearerToken?: Secret | undefined;
   /** The request's id in the audit log and the response. */
   readonly requestId?: string;
   /** The time in a valid HTTP `If-Modified-Since` header, in milliseconds since the Unix epoch. */
@@ -590,6 +599,13 @@ export interface EngineSpec<Fact> extends SecretDeclarations {
   readonly revoke?: (call: Call, credential: IssuedLeaseOrToken) => Promise<Decision<Fact>>;
   readonly gauges?: readonly EngineGauge[];
   /**
+   * Response fields that the audit log does not hash, in addition to the mount's `audit_non_hmac_response_keys`. Use it if
+   * the audit line is the only record of an issued credential.
+   */
+  readonly plainAuditFields?: readonly string[];
+  /** Returns the SPIFFE bundle that a mount holds for a trust domain, as JSON. See `ClusterView.findTrustBundle`. */
+  readonly findTrustBundle?: ((state: ReadableState, trustDomain: string) => string | undefined) | undefined;
+  /**
    * True if the engine implements `revoke` but never changes an external system. After a snapshot restore, Lockstep
    * pauses the effects and scheduled jobs of engines that implement `revoke`. This flag exempts the engine from that
    * pause.
@@ -644,6 +660,8 @@ export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { rea
     isSelfContained: spec.isSelfContained ?? spec.revoke === undefined,
     externalSystem: spec.externalSystem ?? (() => undefined),
     gauges: spec.gauges ?? [],
+    plainAuditFields: spec.plainAuditFields ?? [],
+    findTrustBundle: spec.findTrustBundle,
     secretFields: [
       ...new Set([...(spec.secretFields ?? []), ...spec.routes.flatMap(({ fields }) => listSecretFieldNames(fields))]),
     ],

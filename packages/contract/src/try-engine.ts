@@ -122,6 +122,7 @@ export const harnessCaller: Caller = {
 const harnessCluster: Omit<Call['cluster'], 'rollback'> = {
   address: () => 'https://lockstep.example.com',
   loginMount: (accessor) => ({ path: `auth/${accessor}/`, kind: 'userpass' }),
+  findTrustBundle: () => undefined,
   hasChildNamespace: () => false,
   findAncestorIdentity: () => undefined,
 };

@@ -68,6 +68,7 @@ export const accessCaIssuers: Buffer = oid('1.3.6.1.5.5.7.48.2');
 
 export const anyExtendedKeyUsage: Buffer = oid('2.5.29.37.0');
 export const clientAuth: Buffer = oid('1.3.6.1.5.5.7.3.2');
+export const serverAuth: Buffer = oid('1.3.6.1.5.5.7.3.1');
 export const ocspSigning: Buffer = oid('1.3.6.1.5.5.7.3.9');
 
 export const commonName: Buffer = oid('2.5.4.3');

@@ -17,16 +17,24 @@ export async function signDerOffloaded(
 ): Promise<Buffer> {
   if (algorithm.type !== 'rsa') return signDer(toBeSigned, key, algorithm);
   const bytes = encode(toBeSigned);
+  return encode(sequence(bytes, algorithm.der, bitString(await signBytesOffloaded(call, bytes, key, algorithm))));
+}
+
+/**
+ * Like `signBytes`, but signs in a worker thread.
+ *
+ * @throws {LockstepError} `rate-limited` if too many signatures are waiting.
+ */
+export function signBytesOffloaded(
+  call: Pick<Call, 'offload'>,
+  bytes: Uint8Array,
+  { key }: Pick<SigningKey, 'key'>,
+  { hash, isPss }: Pick<SignatureAlgorithm, 'hash' | 'isPss'>,
+): Promise<Uint8Array> {
   // Copy the bytes, because posting a pooled Buffer would clone the whole pool.
-  const argument: SigningTask = {
-    bytes: new Uint8Array(bytes),
-    key: key.key,
-    hash: algorithm.hash,
-    isPss: algorithm.isPss,
-  };
+  const argument: SigningTask = { bytes: new Uint8Array(bytes), key, hash, isPss };
   const module = new URL(import.meta.url);
-  const signature = await call.offload<Uint8Array>({ module, exportName: 'runSigningTask', argument, isShort: true });
-  return encode(sequence(bytes, algorithm.der, bitString(signature)));
+  return call.offload<Uint8Array>({ module, exportName: 'runSigningTask', argument, isShort: true });
 }
 
 /** Like `writeCertificate`, but signs as `signDerOffloaded` does. */

@@ -22,6 +22,8 @@ const nullableFields: Exceptions = {
     /(?:auth\/\w+\/(?:roles?|certs|users|config)\S* (?:num_uses|period|bound_cidrs|token_strictly_bind_ip)|alias\S* (?:custom_metadata|entity_id)|pki\/\S+ (?:certificate|pem_bundle|format|private_key_format|remove_roots_from_chain)|ssh\/config\/ca set_default|force_no_cache|sync|url_lease_id|rules|sha_256|otp|convergent_encryption|rewrap\S+ \w+)$/,
   'a reference has the field, but omits it from the document of a dev server':
     /(?:autopilot\/configuration \w+|lease-count\S+ \w+|(?:jwt|oidc)\/role\S+ (?:callback_mode|poll_interval|oauth2_metadata|oidc_disable_confirmation|token_policies_template_claims)|allow_token_displayname|static-roles\S+ (?:skip_import_rotation|password)|pkcs12_\w+)$/,
+  'Vault Enterprise has the field':
+    /(?:spiffe\/config (?!mount)\w+|spiffe\/role\/\{name\} (?!dns_names|allowed_workloads)\w+|spiffe\/login (?:role|type))$/,
   'a protocol defines the request, which stores no setting': /(?:acme\/\S+|callback|cluster\/(?:admit|gather)) \w+$/,
   'the key is checked before the fields, and the request stores no setting': /break-glass \w+$/,
   'the name stands for the whole body': /(?:\{path\} (?:value|secret)|wrap values|details|cel\/\S+ request)$/,

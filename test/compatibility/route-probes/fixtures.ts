@@ -50,7 +50,10 @@ const jwtFixture = {
   values: { ...jwtRole, token_ttl: 800, jwt_validation_pubkeys: '$keyB', jwt: '$jwtInOps', role: 'old' },
 } as const;
 
-/** Fixtures by engine type, with seed paths relative to the mount. An engine without an entry gets an empty mount. */
+/**
+ * Fixtures by mount path or engine type, with seed paths relative to the mount. An engine without an entry gets an empty
+ * mount.
+ */
 const engineFixtures: { readonly [type: string]: Omit<Fixture, 'paths'> } = {
   approle: {
     seed: [
@@ -77,6 +80,13 @@ const engineFixtures: { readonly [type: string]: Omit<Fixture, 'paths'> } = {
       ['POST role/old', podRole],
     ],
     values: { ...podRole, ...kubernetesApi, token_ttl: 800, pem_keys: '$keyA', jwt: '$podJwt', role: 'old' },
+  },
+  'auth/spiffe': {
+    seed: [
+      ['POST config', { trust_domain: 'example.org', profile: 'static', bundle: '$issuerCa' }],
+      ['POST role/old', { workload_id_patterns: 'a' }],
+    ],
+    values: { audience: 'b', workload_id_patterns: 'b' },
   },
   userpass: {
     seed: [['POST users/old', { password_hash: passwordHashes.first, ...tokenSettings }]],
@@ -121,6 +131,21 @@ const engineFixtures: { readonly [type: string]: Omit<Fixture, 'paths'> } = {
       [/config/, { expiry: '50h', ocsp_servers: 'http://127.0.0.1:1', path: 'http://127.0.0.1:1', safety_buffer: 900 }],
     ],
   },
+  spiffe: {
+    seed: [
+      ['POST config', { trust_domain: 'example.org', jwt_signing_algorithm: 'ES256' }],
+      ['POST role/old', { template: '/a' }],
+      ['POST federation/old', { profile: 'static', bundle: '$issuerCa' }],
+    ],
+    values: {
+      bundle_refresh_hint: 900,
+      template: '/b',
+      csr: '$csr',
+      audience: 'a',
+      profile: 'static',
+      bundle: '$issuerCa',
+    },
+  },
   ssh: {
     seed: [
       [
@@ -164,7 +189,7 @@ export const engineMounts: readonly { readonly type: string; readonly path: stri
 
 const fixtures: readonly Fixture[] = [
   ...engineMounts.map(({ type, path, sysPath }): Fixture => {
-    const { seed = [], ...rest } = engineFixtures[type] ?? {};
+    const { seed = [], ...rest } = engineFixtures[path] ?? engineFixtures[type] ?? {};
     const inMount = seed.map(([request, ...more]): SeedRequest => [request.replace(' ', ` ${path}/`), ...more]);
     return {
       ...rest,

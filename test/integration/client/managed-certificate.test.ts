@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers';
 import { connect, type TLSSocket } from 'node:tls';
 import { inspect, promisify } from 'node:util';
 import * as grpc from '@grpc/grpc-js';
-import { type Client, manageCertificate, type ManagedCertificate } from '@lockstep/client';
+import { type Client, manageCertificate, type ManagedCertificate, manageSvid } from '@lockstep/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { patience, CredentialRotationFixture } from './rotation.fixture.ts';
 
@@ -177,4 +177,20 @@ test('rejects if the first certificate is denied', async () => {
   const client = await cluster.logIn('unprivileged', 'path "other" { capabilities = ["read"] }');
   await expect(manageCertificate(client, { ...request, mount: 'closed' })).rejects.toMatchObject({ code: 'denied' });
   await client.logOut();
+});
+
+test('an SVID serves mutual TLS, and follows the roots of its trust domain', async () => {
+  await using resources = new AsyncDisposableStack();
+  await cluster.write('sys/mounts/spiffe', { type: 'spiffe' });
+  await cluster.write('spiffe/config', { trust_domain: 'example.org', jwt_signing_algorithm: 'ES256' });
+  await cluster.write('spiffe/role/web', { template: '/web', dns_names: 'web.internal' });
+  const manage = async (ttl: string): Promise<ManagedCertificate> =>
+    resources.adopt(await manageSvid(cluster.admin, { role: 'web', ttl }), (one) => one.close());
+  const [lasting, brief] = [await manage('5m'), await manage('2s')];
+  const peer = await getHttps(await serveHttps(resources, lasting), lasting.createAgent({ keepAlive: false }));
+  expect(new X509Certificate(Buffer.from(peer, 'base64')).subjectAltName).toContain('URI:spiffe://example.org/web');
+  await cluster.write('spiffe/rotation/taint', {});
+  const isReplaced = ({ ca, cert } = brief.tlsOptions()): boolean =>
+    ca !== lasting.tlsOptions().ca && new X509Certificate(cert).checkIssued(new X509Certificate(ca));
+  await expect.poll(() => isReplaced(), patience).toBe(true);
 });

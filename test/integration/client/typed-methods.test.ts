@@ -1,4 +1,4 @@
-import { X509Certificate } from 'node:crypto';
+import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { rootCertificates } from 'node:tls';
 import type { TypedMethods } from '@lockstep/client/api.generated';
 import { createAuthenticatedClient } from '@lockstep/client/authenticated-client';
@@ -121,6 +121,34 @@ describe('typed methods', { timeout: 60_000 }, () => {
     ];
     const results = await Promise.all(checks.map((check) => applied(client.transit.verify({ name, ...check }))));
     expect(results.map(({ valid }) => valid)).toEqual([true, false, true]);
+  });
+
+  test('SPIFFE: mints SVIDs, and logs in with one', async () => {
+    const setup = {
+      'spiffe/config': { trust_domain: 'example.org', jwt_signing_algorithm: 'ES256' },
+      'spiffe/role/any': { template: '/{{workload.name}}', allowed_workloads: '*' },
+      'auth/spiffe/config': { trust_domain: 'example.org', profile: 'local', mount: 'spiffe', audience: 'a' },
+      'auth/spiffe/role/all': { workload_id_patterns: '*' },
+    };
+    for (const [path, data] of Object.entries(setup)) requireApplied(await client.request('write', path, data));
+    const key = String(generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' }));
+    const [input, id] = [{ public_key: key, workload: { name: 'web' } }, 'spiffe://example.org/web'];
+    const { spiffe_id, sequence } = requireApplied(await client.spiffe.mintX509Svid({ role: 'any', ...input }));
+    expect(spiffe_id).toBe(id);
+    const { svids } = requireApplied(await client.spiffe.mintX509Svids({ role: 'any', requests: [input, input] }));
+    expect(svids.map(({ certificate }) => new X509Certificate(certificate).subjectAltName)).toEqual([
+      `URI:${id}`,
+      `URI:${id}`,
+    ]);
+    expect(requireApplied(await client.spiffe.getBundleMap()).trust_domains).toMatchObject({
+      'example.org': { spiffe_sequence: sequence },
+    });
+    const { token } = requireApplied(
+      await client.spiffe.mintJwtSvid({ role: 'any', audience: ['a'], workload: input.workload }),
+    );
+    expect(requireApplied(await client.login.spiffeLogin({ jwt: token })).auth?.metadata).toMatchObject({
+      spiffe_id: id,
+    });
   });
 
   test('SSH: issues and signs certificates', async () => {

@@ -196,6 +196,7 @@ describe('protos and routes', () => {
       // This RPC maps to a read route but has a side effect: it creates a database user.
       'DatabaseService.GetCredentials',
       'LeaseService.LookupLease',
+      ...['MintJwtSvid', 'MintX509Svid', 'MintX509Svids'].map((name) => `SpiffeService.${name}`),
       ...['IssueCertificate', 'SignKey'].map((name) => `SshService.${name}`),
       ...['Lookup', 'LookupAccessor'].map((name) => `TokenService.${name}`),
       ...['Decrypt', 'DecryptBatch', 'GenerateDataKey', 'GenerateHmac', 'Rewrap', 'Sign', 'Verify'].map(

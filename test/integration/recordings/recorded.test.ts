@@ -112,13 +112,20 @@ describe('the set of recordings', () => {
     'namespace',
   ];
   // KV version 1 shares the mount type and facts of `kv`.
-  const registeredKinds = Object.values(engines).flatMap(({ kind }) => (kind === 'kv-v1' ? [] : [kind]));
+  const registeredKinds = Object.values(engines).flatMap(({ class: engineClass, kind }) =>
+    kind === 'kv-v1' ? [] : [engineClass === 'auth' ? `auth/${kind}` : kind],
+  );
   const kinds = [...builtInKinds, ...registeredKinds];
   /** The proto packages that are not named after the kind. */
-  const protoPackages: { readonly [kind: string]: string } = { sys: 'system', event: 'webhook', oidc: 'jwt' };
+  const protoPackages: { readonly [kind: string]: string } = {
+    sys: 'system',
+    event: 'webhook',
+    'auth/oidc': 'jwt',
+    'auth/spiffe': 'spiffeauth',
+  };
   const listFactNumbers = (kind: string): readonly string[] =>
     Object.entries(readProtoLock())
-      .filter(([name]) => name.startsWith(`lockstep.facts.${protoPackages[kind] ?? kind}.v1.`))
+      .filter(([name]) => name.startsWith(`lockstep.facts.${protoPackages[kind] ?? kind.replace('auth/', '')}.v1.`))
       .flatMap(([, members]) => members.flatMap((member) => /^oneof fact: .* = (\d+)$/.exec(member)?.[1] ?? []));
   const transactions = async (): Promise<Awaited<ReturnType<typeof decodeLogTransactions>>> => {
     const each = recordings.map((folder) => {

@@ -36,6 +36,12 @@ export function resolveLoginEntity(options: {
   const metadata = toMetadataPairs(login.alias.metadata);
   const aliases = ignoreConflicts(state, 'any login may update the metadata, and a new owner changes the entity too');
   const existing = findAliasByName(state, { mountAccessor, name, isGroupAlias: false }, aliases);
+  if (login.alias.isCaseSensitive === true && existing !== undefined && existing.name !== name)
+    throw new LoginFailedError(
+      'denied',
+      'permission denied',
+      `the name differs only in case from the alias ${existing.id}`,
+    );
   const entityId = existing?.ownerId ?? generateUuid(random);
   const facts: IdentityFact[] = [];
   if (existing === undefined)

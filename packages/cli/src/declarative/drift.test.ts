@@ -63,6 +63,8 @@ const objects: { readonly [path: string]: JsonObject } = {
   'auth/kubernetes/config': { kubernetes_host: 'https://127.0.0.1:1', kubernetes_ca_cert: certificate },
   'auth/kubernetes/role/a': { bound_service_account_names: 'a', bound_service_account_namespaces: 'a', audience: 'a' },
   'auth/ldap/config': { userdn: 'dc=test' },
+  'auth/spiffe/config': { trust_domain: 'example.org', profile: 'local', mount: 'spiffe' },
+  'auth/spiffe/role/a': { workload_id_patterns: 'web/*' },
   'auth/token/roles/bound': { token_bound_cidrs: '127.0.0.0/8', token_num_uses: 3 },
   'auth/userpass/users/a': { password: 'a' },
   'database/config/a': {
@@ -77,6 +79,10 @@ const objects: { readonly [path: string]: JsonObject } = {
   'pki/cel/roles/a': { cel_program: { expression: "'denied'" } },
   'pki/roles/ec': { key_type: 'ec', max_ttl: '1h' },
   'pki/roles/any': { key_type: 'any', key_usage: [] },
+  'spiffe/role/a': { template: '/web' },
+  'spiffe/federation/other.org': { profile: 'static', bundle: certificate },
+  // It is applied before the role, which needs it.
+  'spiffe/config': { trust_domain: 'example.org' },
   'ssh/roles/a': { key_type: 'ca', allow_user_certificates: true, default_extensions: { 'permit-pty': '' } },
   'ssh/roles/otp': { key_type: 'otp', default_user: 'a', cidr_list: '127.0.0.0/8' },
   'sys/events/webhooks/a': { url: 'https://127.0.0.1:1/', path: 'none', secret: `whsec_${'a'.repeat(32)}` },
@@ -141,6 +147,9 @@ test.each([
   ['database/config/a', 'username_template', 'admin{{random 20}}'],
   ['database/roles/a', 'revocation_statements', ['SELECT 1']],
   ['identity/oidc/key/a', 'allowed_client_ids', ['*']],
+  ['auth/spiffe/config', 'audience', ['any']],
+  ['auth/spiffe/role/a', 'token_policies', ['admin']],
+  ['spiffe/role/a', 'dns_names', ['admin.example.org']],
   ['ssh/roles/a', 'allowed_users', '*'],
   ['ssh/roles/a', 'default_extensions', { 'permit-pty': '', 'permit-port-forwarding': '' }],
 ])('finds and reverts a change of %s in %s', async (path, field, value) => {

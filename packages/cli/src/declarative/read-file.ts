@@ -236,7 +236,10 @@ function sortByDependency(
 ): readonly DeclaredResource[] {
   const objects = bySection.objects ?? [];
   const identities = (bySection.identity ?? []).toSorted((a, b) => a.path.localeCompare(b.path));
-  const isConfiguration = ({ path }: DeclaredResource): boolean => path.includes('/config/');
+  const paths = new Set(objects.map(({ path }) => path));
+  // The `config` of an object, such as a transit key, follows that object.
+  const isConfiguration = ({ path }: DeclaredResource): boolean =>
+    path.includes('/config/') || (path.endsWith('/config') && !paths.has(path.slice(0, -'/config'.length)));
   return [
     ...(bySection.mounts ?? []),
     ...(bySection.auth ?? []),

@@ -98,7 +98,8 @@ export async function ensureTargetMount(migration: MigrationContext, mount: Moun
     ? normalizeAuthType(type) in importableObjectsByAuthType
     : ['kv', 'transit', 'totp'].includes(type) || type in importableObjectsByEngineType;
   if (!isKnown) {
-    report.addFinding(path, 'cannot-move', `Lockstep has no engine "${type}": leave the mount forwarded`);
+    const reason = type === 'spiffe' ? 'SPIFFE mounts cannot be imported' : `Lockstep has no engine "${type}"`;
+    report.addFinding(path, 'cannot-move', `${reason}: leave the mount forwarded`);
     return false;
   }
   const target = (await listTargetMounts(migration)).get(path);

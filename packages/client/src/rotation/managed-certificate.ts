@@ -73,7 +73,7 @@ export async function manageCertificate(
   return new ManagedCertificate(source, identity, trustBundle);
 }
 
-interface CertificateSource extends BackgroundOptions {
+export interface CertificateSource extends BackgroundOptions {
   readonly description: string;
   readonly issue: (options: { readonly signal?: AbortSignal }) => Promise<Identity>;
   readonly readTrustBundle: (options: { readonly signal?: AbortSignal }) => Promise<string>;

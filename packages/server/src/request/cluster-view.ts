@@ -1,10 +1,11 @@
 import type { ClusterView } from '@lockstep/contract/cluster-view';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { tokenMountRecord } from '@lockstep/engine-system/built-in-mounts';
-import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
+import { findMountByPath, getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
 import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
 import { findChildIgnoringCase } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { readEntity, readGroup } from '@lockstep/auth/identity/read-identity';
+import { findEngine } from '../apply/mount-engines.ts';
 import type { StateReader } from './host-interfaces.ts';
 import type { ReplicatedLog } from './replicated-log.ts';
 import type { Scope } from './scope.ts';
@@ -29,6 +30,12 @@ export function createClusterView(
         (mount) => mount.accessor === accessor && getMountClass(mount) === 'auth',
       );
       return found === undefined ? undefined : { path: found.path, kind: found.kind };
+    },
+    findTrustBundle: (mountPath, trustDomain) => {
+      const path = mountPath.replace(/\/$/, '');
+      const mount = findMountByPath(host.state(scope.mounts.system), path);
+      if (mount?.view.path !== `${path}/`) return undefined;
+      return findEngine(mount)?.findTrustBundle?.(host.state(mount.view.id), trustDomain);
     },
     hasChildNamespace: (name) =>
       findChildIgnoringCase(host.state(clusterMounts.namespace), scope.id, name) !== undefined,

@@ -1,8 +1,8 @@
-import { parseDuration } from '@lockstep/contract/duration';
+import { resolveClaimPlaceholder } from '@lockstep/contract/claim-placeholder';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
-import { emptyIdentity, parseIdentityTemplate, type TemplateIdentity } from '@lockstep/contract/identity-template';
-import type { Json, JsonObject } from '@lockstep/contract/json';
+import { emptyIdentity, type TemplateIdentity } from '@lockstep/contract/identity-template';
+import type { JsonObject } from '@lockstep/contract/json';
 import { chargeWorkBudget } from '@lockstep/contract/work-budget';
 
 /** Claims that a template must not set. */
@@ -25,7 +25,7 @@ export function renderClaims(
   if (template.split('{{').length !== template.split('}}').length)
     throw new LockstepError('invalid-input', 'error parsing template: unbalanced templating characters');
   const filled = template.replaceAll(/\{\{(.*?)\}\}/gs, (_all, name: string) => {
-    const json = JSON.stringify(resolvePlaceholder(name.trim(), { identity, nowMs }));
+    const json = JSON.stringify(resolveClaimPlaceholder(name.trim(), { identity, nowMs }));
     chargeWorkBudget('expanding identity templates', 50 * json.length);
     return json;
   });
@@ -47,29 +47,4 @@ function parseClaims(text: string): JsonObject {
     // Invalid JSON is reported by the error below.
   }
   throw fieldError('template', 'must be a JSON object in which each {{…}} placeholder is a complete value');
-}
-
-/** Resolves one placeholder. As in Vault, a missing value becomes an empty string, list or object. */
-function resolvePlaceholder(
-  name: string,
-  { identity, nowMs }: { readonly identity: TemplateIdentity; readonly nowMs: number },
-): Json {
-  const [, sign, duration = ''] = /^time\.now(?:\.(plus|minus)\.(.+))?$/.exec(name) ?? [undefined, 'none'];
-  if (sign !== 'none') {
-    const shift = sign === undefined ? 0 : parseDuration('template', duration);
-    return Math.floor(nowMs / 1000) + (sign === 'minus' ? -shift : shift);
-  }
-  if (name === 'identity.entity.groups.ids') return identity.groups.map(({ id }) => id);
-  if (name === 'identity.entity.groups.names') return identity.groups.map((group) => group.name);
-  if (name === 'identity.entity.metadata') return Object.fromEntries(identity.entity?.metadata ?? []);
-  const [, accessor, kind] = /^identity\.entity\.aliases\.([^.]+)\.(metadata|custom_metadata)$/.exec(name) ?? [];
-  if (kind !== undefined) {
-    const alias = identity.entity?.aliases.find(({ mountAccessor }) => mountAccessor === accessor);
-    return Object.fromEntries((kind === 'metadata' ? alias?.metadata : alias?.customMetadata) ?? []);
-  }
-  const refuse = (rule: string): never => {
-    throw fieldError('template', rule);
-  };
-  const [lookup] = (parseIdentityTemplate(`{{${name}}}`, refuse) ?? []).filter((part) => typeof part === 'function');
-  return lookup?.(identity) ?? '';
 }

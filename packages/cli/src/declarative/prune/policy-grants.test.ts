@@ -21,6 +21,7 @@ const requiredFields: { readonly [prefix: string]: JsonObject } = {
   'auth/kubernetes/role': { bound_service_account_names: 'a', bound_service_account_namespaces: 'a' },
   'auth/ldap/config': { url: 'ldaps://127.0.0.1:1', userdn: 'dc=test' },
   'auth/oidc/role': { user_claim: 'sub', role_type: 'jwt', bound_subject: 'a' },
+  'auth/spiffe/role': { workload_id_patterns: 'a' },
   'auth/userpass/users': { password: 'a' },
 };
 const getRequiredFields = (path: string): JsonObject =>

@@ -46,6 +46,8 @@ const fillings: { readonly [mount: string]: readonly Filling[] } = {
   ],
   'auth/ldap': [{ config: { url: 'ldaps://127.0.0.1:1', binddn: 'cn=a', bindpass: 'a', userdn: 'dc=test' } }],
   'auth/oidc': jwtFillings,
+  // The mount holds only public keys.
+  'auth/spiffe': [],
   'auth/userpass': [{ 'users/a': { password: 'a' } }],
   'mounts/database': [{ 'config/a': connection }],
   'mounts/kv-v1': [{ 'folder/a': { a: 'b' } }],
@@ -57,6 +59,7 @@ const fillings: { readonly [mount: string]: readonly Filling[] } = {
     { 'keys/generate/internal': { key_type: 'ec' } },
     { 'issuers/import/cert': { pem_bundle: certificate } },
   ],
+  'mounts/spiffe': [{ config: { trust_domain: 'example.org', jwt_signing_algorithm: 'ES256' } }],
   'mounts/ssh': [{ 'config/ca': { key_type: 'ed25519' } }],
   'mounts/totp': [{ 'keys/a': totpKey }],
   'mounts/transit': [{ 'keys/a': {} }],
@@ -68,8 +71,7 @@ const engines = [
 const exists = async (path: string): Promise<boolean> => (await cluster.node.call('GET', path)).status === 200;
 
 test.each(engines)('--prune keeps a filled mount of $type, and deletes an empty one', async ({ table, type }) => {
-  const cases = fillings[`${table}/${type}`] ?? [];
-  expect(cases, 'add this engine to the fillings').not.toEqual([]);
+  const cases = fillings[`${table}/${type}`] ?? expect.fail('add this engine to the fillings');
   // LDAP returns a configuration even if none was written, so its mounts are always kept.
   const empty = type === 'ldap' ? [] : [`sys/${table}/empty-${type}`];
   for (const path of empty) await cluster.write(path, { type });

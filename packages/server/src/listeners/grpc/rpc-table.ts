@@ -37,12 +37,14 @@ const pki = createMountedRoutes('{mount=pki}', 'pki');
 const database = createMountedRoutes('{mount=database}', 'database');
 const transit = createMountedRoutes('{mount=transit}', 'transit');
 const ssh = createMountedRoutes('{mount=ssh}', 'ssh');
+const spiffe = createMountedRoutes('{mount=spiffe}', 'spiffe');
 const approle = createMountedRoutes('auth/{mount=approle}', 'approle');
 const kubernetes = createMountedRoutes('auth/{mount=kubernetes}', 'kubernetes');
 const jwt = createMountedRoutes('auth/{mount=jwt}', 'jwt', 'oidc');
 const userpass = createMountedRoutes('auth/{mount=userpass}', 'userpass');
 const cert = createMountedRoutes('auth/{mount=cert}', 'cert');
 const aws = createMountedRoutes('auth/{mount=aws}', 'aws');
+const spiffeAuth = createMountedRoutes('auth/{mount=spiffe}', 'spiffe');
 const ldap = createMountedRoutes('auth/{mount=ldap}', 'ldap');
 
 /** The route of every typed RPC. `SysService.Call`, the snapshot streams and the health service have none. */
@@ -182,6 +184,7 @@ export const rpcTable: { readonly [service: string]: { readonly [method: string]
     CertificateLogin: cert('write', 'login'),
     LdapLogin: ldap('write', 'login/{username}'),
     AwsLogin: aws('write', 'login'),
+    SpiffeLogin: spiffeAuth('write', 'login'),
     ValidateMfa: { operation: 'write', path: 'sys/mfa/validate' },
   },
   'lockstep.auth.v1.AuthRoleService': {
@@ -236,6 +239,12 @@ export const rpcTable: { readonly [service: string]: { readonly [method: string]
     ConfigureKey: transit('write', 'keys/{name}/config'),
     RotateKey: transit('write', 'keys/{name}/rotate'),
     DeleteKey: transit('delete', 'keys/{name}'),
+  },
+  'lockstep.spiffe.v1.SpiffeService': {
+    MintX509Svid: spiffe('write', 'role/{role}/mintx509'),
+    MintX509Svids: spiffe('write', 'role/{role}/mintx509'),
+    MintJwtSvid: spiffe('write', 'role/{role}/mintjwt'),
+    GetBundleMap: spiffe('read', 'trust_bundle/map'),
   },
   'lockstep.ssh.v1.SshService': {
     SignKey: ssh('write', 'sign/{role}'),

@@ -12,7 +12,7 @@ import { isBatchToken } from '@lockstep/auth/token/batch-token';
 import type { Token } from '@lockstep/auth/token/lookup';
 import { getTokenMetadata, getTokenRoleAndUser } from '@lockstep/auth/token/token-metadata';
 import { tryParseDuration } from '@lockstep/contract/duration';
-import type { MountView, Reply } from '@lockstep/contract/engine';
+import type { Engine, MountView, Reply } from '@lockstep/contract/engine';
 import type { Fields } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { isListOperation } from '@lockstep/contract/operation';
@@ -34,7 +34,7 @@ export type AuditableRequest = Pick<
 };
 
 export interface AuditedMount {
-  readonly engine: SecretDeclarations & { readonly kind: string };
+  readonly engine: SecretDeclarations & Pick<Engine, 'kind' | 'plainAuditFields'>;
   readonly view: Pick<MountView, 'path' | 'auditNonHmacKeys'> & { readonly accessor?: string };
 }
 
@@ -142,7 +142,8 @@ function selectNonHmacKeys(
   if (mount === undefined) return undefined;
   const { engine, view } = mount;
   if (engine.hasSecretBodies === true && part !== 'list') return { engine, keys: [] };
-  return { engine, keys: view.auditNonHmacKeys?.[part === 'request' ? 'request' : 'response'] ?? [] };
+  if (part === 'request') return { engine, keys: view.auditNonHmacKeys?.request ?? [] };
+  return { engine, keys: [...(engine.plainAuditFields ?? []), ...(view.auditNonHmacKeys?.response ?? [])] };
 }
 
 /** The headers that Vault logs without configuration. */

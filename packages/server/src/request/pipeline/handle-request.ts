@@ -355,18 +355,21 @@ function findIdempotencyRecord(
     body: [
       JSON.stringify(request.readExactData?.() ?? request.data),
       ...(request.headerValues?.(mfaHeader) ?? []),
-      ...listOtherInputs(request, admitted.route).map((bytes) => Buffer.from(bytes).toString('base64')),
+      ...listOtherInputs(request, admitted).map((bytes) => Buffer.from(bytes).toString('base64')),
     ].join('\n'),
   });
   return { key, ...readIdempotencyRecord(host.state(internalMountId), key, admitted.call.now) };
 }
 
-/** Returns a request's raw body, and the client certificate if the route may identify the client by it. */
+/** Returns a request's raw body, and the client certificate and bearer token if the route may identify the client by them. */
 function listOtherInputs(
   { rawBody, clientCertificate }: ApiRequest,
-  { isPublic }: AdmittedRequest['route'],
+  { route, caller, call }: AdmittedRequest,
 ): readonly Uint8Array[] {
-  return [rawBody, isPublic ? clientCertificate?.() : undefined].filter((bytes) => bytes !== undefined);
+  const bearerToken = caller === undefined ? call.from?.bearerToken?.reveal() : undefined;
+  return [rawBody, route.isPublic ? clientCertificate?.() : undefined, bearerToken].filter(
+    (bytes) => bytes !== undefined,
+  );
 }
 
 // Rebuilds the original reply for an idempotent retry. The handler must not run again, because the state has changed.

@@ -172,6 +172,7 @@ function buildOrigin({
   sentPath,
   transport,
   headerValues,
+  token,
 }: ApiRequest): RequestNetworkOrigin {
   return {
     address: remoteAddress,
@@ -180,6 +181,9 @@ function buildOrigin({
     get modifiedSinceMs() {
       const [date = ''] = transport === 'http' ? (headerValues?.('if-modified-since') ?? []) : [];
       return /^\w{3}, \d\d \w{3} \d{4} [\d:]{8} (?:GMT|UTC)$/.test(date) ? Date.parse(date) || undefined : undefined;
+    },
+    get bearerToken() {
+      return /^bearer /i.test(headerValues?.('authorization')?.[0] ?? '') ? token : undefined;
     },
     get certificate() {
       return clientCertificate?.();

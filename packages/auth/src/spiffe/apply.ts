@@ -1,0 +1,23 @@
+import { emptyValue, type WritableState } from '@lockstep/contract/state';
+import { roleStorageKey } from '../roles/role-name.ts';
+import { configCodec, roleCodec, type SpiffeauthFact } from './facts.generated.ts';
+import { configStorageKey, roleChangeMarkerStorageKey } from './keys.ts';
+
+export function applySpiffeAuthFact(state: WritableState, fact: SpiffeauthFact): undefined {
+  switch (fact.type) {
+    case 'configWritten':
+      state.put(configStorageKey, configCodec.encode(fact));
+      state.wake(configStorageKey, fact.source?.refreshMs || undefined);
+      return undefined;
+    case 'roleWritten':
+      state.put(roleStorageKey(fact.name), roleCodec.encode(fact));
+      state.put(roleChangeMarkerStorageKey, emptyValue);
+      return undefined;
+    case 'roleDeleted':
+      state.delete(roleStorageKey(fact.name));
+      state.put(roleChangeMarkerStorageKey, emptyValue);
+      return undefined;
+    default:
+      return fact satisfies never;
+  }
+}

@@ -1,0 +1,90 @@
+// The mount's trust domain, and the source of its bundle.
+import type { Call, Decision } from '@lockstep/contract/engine';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { type FieldValues, ignoreEmpty, listField, refuseNull, textField } from '@lockstep/contract/fields';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
+import { parseBundle, type TrustBundle } from '@lockstep/spiffe/bundle';
+import {
+  bundleProfiles,
+  bundleSourceFields,
+  formatBundleSource,
+  refreshBundleSource,
+  updateBundleSource,
+} from '@lockstep/spiffe/bundle-source';
+import { trustDomainField } from '@lockstep/spiffe/spiffe-id';
+import { type Config, configCodec, type SpiffeauthFact } from './facts.generated.ts';
+import { configStorageKey } from './keys.ts';
+import { audiencesMax } from './limits.ts';
+
+export const configFields = {
+  trust_domain: trustDomainField(
+    ignoreEmpty(textField({ description: 'Trust domain whose SVIDs may log in; required at first' })),
+  ),
+  profile: ignoreEmpty(
+    textField({
+      description: 'How the trust bundle is obtained; required at first',
+      oneOf: ['local', ...bundleProfiles],
+    }),
+  ),
+  mount: refuseNull(
+    textField({ description: 'Path of a SPIFFE secrets mount in this namespace, for the profile local' }),
+  ),
+  audience: listField({
+    description: 'Accepted audiences of JWT-SVIDs; an empty list refuses all JWT-SVIDs',
+    max: audiencesMax,
+  }),
+  ...bundleSourceFields,
+};
+
+const decodeConfig = memoizeParser((bytes) => configCodec.decode(bytes));
+
+export function findConfig(state: ReadableState): Config | undefined {
+  const stored = state.get(configStorageKey);
+  return stored === undefined ? undefined : decodeConfig(stored);
+}
+
+/** Updates the given settings, and fetches the bundle. As in Vault, an empty request only fetches it again. */
+export async function writeConfig(
+  call: Call,
+  fields: FieldValues<typeof configFields>,
+): Promise<Decision<SpiffeauthFact>> {
+  const before = findConfig(call.state);
+  const trustDomain = fields.trust_domain ?? before?.trustDomain;
+  const profile = fields.profile ?? before?.source?.profile;
+  if (trustDomain === undefined) throw fieldError('trust_domain', 'is required');
+  if (profile === undefined) throw fieldError('profile', 'is required');
+  // Another domain must not inherit the previous one's bundle or endpoint.
+  const kept = trustDomain === before?.trustDomain ? before.source : undefined;
+  const mount = fields.mount ?? (profile === 'local' ? (before?.mount ?? '') : '');
+  if (profile === 'local' && mount === '') throw fieldError('mount', 'is required for the profile local');
+  if (profile !== 'local' && mount !== '') throw fieldError('mount', `does not apply to the profile ${profile}`);
+  const source = await updateBundleSource(call, trustDomain, kept, { ...fields, profile });
+  const config = { trustDomain, audiences: fields.audience ?? before?.audiences ?? [], source, mount };
+  // The secrets mount may be configured later, as when a cluster file is applied.
+  const isMissing = mount !== '' && call.cluster.findTrustBundle(mount, trustDomain) === undefined;
+  const warnings = [`Logins fail until a SPIFFE secrets mount at "${mount}" has a bundle for ${trustDomain}.`];
+  return { facts: [{ type: 'configWritten', ...config }], reply: isMissing ? { warnings } : {} };
+}
+
+export function readConfig(call: Call): Decision<SpiffeauthFact> {
+  const config = findConfig(call.state);
+  if (config?.source === undefined) throw new LockstepError('not-found', '');
+  const { trustDomain, audiences, mount, source } = config;
+  return { reply: { data: { trust_domain: trustDomain, audience: audiences, mount, ...formatBundleSource(source) } } };
+}
+
+export async function refreshBundle(call: Call): Promise<Decision<SpiffeauthFact>> {
+  const config = findConfig(call.state);
+  if (config?.source === undefined || config.source.endpointUrl === '') return { reply: {} };
+  const source = await refreshBundleSource(call, config.trustDomain, config.source);
+  return { facts: [{ type: 'configWritten', ...config, source }], reply: {} };
+}
+
+/** Returns the current bundle of the trust domain, or undefined if there is none yet. */
+export function findBundle(call: Call, { mount, trustDomain, source }: Config): TrustBundle | undefined {
+  const text = mount === '' ? source?.bundle : call.cluster.findTrustBundle(mount, trustDomain);
+  if (text === undefined || text === '') return undefined;
+  const cache = call.keep('bundle', (): { text?: string; bundle?: TrustBundle } => ({}));
+  if (cache.text !== text) Object.assign(cache, { bundle: parseBundle(text, 'bundle'), text });
+  return cache.bundle;
+}

@@ -1,0 +1,107 @@
+import { caseInsensitiveField, trimmedField } from '@lockstep/contract/canonical';
+import type { Call, Decision, IssuedLeaseOrToken, LoginGrant } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { type FieldValues, refuseNull, textField } from '@lockstep/contract/fields';
+import { LoginFailedError } from '@lockstep/contract/login-failure';
+import { secretField } from '@lockstep/contract/secret-fields';
+import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
+import { parseSpiffeId, type SpiffeId } from '@lockstep/spiffe/spiffe-id';
+import { verifyX509Svid } from '@lockstep/spiffe/x509-svid';
+import * as oids from '@lockstep/x509/oids';
+import { nameLengthMax } from '../identity/limits.ts';
+import { tokenLengthMax } from '../signed-token/limits.ts';
+import { findBundle, findConfig } from './config.ts';
+import type { Role, SpiffeauthFact } from './facts.generated.ts';
+import { verifyJwtSvid } from './jwt-svid.ts';
+import { findRoleForWorkload, spiffeRoles } from './roles.ts';
+import { matchesPattern } from './workload-patterns.ts';
+
+export const loginFields = {
+  role: caseInsensitiveField(
+    textField({ description: 'Role name; defaults to the role with the most specific matching pattern', default: '' }),
+  ),
+  type: textField({
+    description: 'Kind of SVID; auto prefers a JWT-SVID',
+    oneOf: ['auto', 'cert', 'jwt'],
+    default: 'auto',
+  }),
+  jwt: refuseNull(
+    secretField(
+      trimmedField(
+        textField({
+          description: 'JWT-SVID; defaults to the bearer token of the Authorization header',
+          default: '',
+          max: tokenLengthMax,
+        }),
+      ),
+    ),
+  ),
+};
+
+/** Authenticates an SVID. It is checked against the current bundle at each login, not at the TLS handshake. */
+export async function logIn(call: Call, fields: FieldValues<typeof loginFields>): Promise<Decision<SpiffeauthFact>> {
+  const id = await verifySvid(call, fields);
+  call.noteLogin({ user: id.uri });
+  if (id.uri.length > nameLengthMax) throw createLoginError(`the SPIFFE ID is longer than ${nameLengthMax} characters`);
+  const role =
+    fields.role === '' ? await findRoleForWorkload(call, id.workloadId) : spiffeRoles.find(call.state, fields.role);
+  if (role === undefined)
+    throw createLoginError(fields.role === '' ? 'no role matches the SPIFFE ID' : 'the role is unknown');
+  call.noteLogin({ role: role.name });
+  if (!isAllowed(role, id)) throw createLoginError("the role's workload_id_patterns do not match the SPIFFE ID");
+  return { reply: {}, login: buildGrant(role, id) };
+}
+
+async function verifySvid(call: Call, { type, jwt: given }: FieldValues<typeof loginFields>): Promise<SpiffeId> {
+  const jwt = type === 'cert' ? '' : given || (call.from?.bearerToken?.revealText() ?? '');
+  const certificate = type === 'jwt' || jwt !== '' ? undefined : call.from?.certificate;
+  if (jwt === '' && certificate === undefined)
+    throw new LockstepError(
+      'invalid-input',
+      `the request has no SVID of type ${type}; send a JWT-SVID in jwt, or an X.509-SVID as the TLS client certificate`,
+    );
+  const config = findConfig(call.state);
+  const bundle = config === undefined ? undefined : findBundle(call, config);
+  if (config === undefined || bundle === undefined)
+    throw createLoginError('the mount has no trust bundle; read its config');
+  const required = { trustDomain: config.trustDomain, bundle, nowMs: call.now };
+  try {
+    return certificate === undefined
+      ? await verifyJwtSvid(jwt, { ...required, audiences: config.audiences })
+      : verifyX509Svid([certificate, ...(call.from?.authorities ?? [])], { ...required, purpose: oids.clientAuth });
+  } catch (error) {
+    throw error instanceof LockstepError ? createLoginError(error.message) : error;
+  }
+}
+
+const createLoginError = (reason: string): LockstepError =>
+  new LoginFailedError('invalid-input', 'invalid SVID or role', reason);
+
+const isAllowed = (role: Role, { workloadId }: SpiffeId): boolean =>
+  role.workloadIdPatterns.some((pattern) => matchesPattern(pattern, workloadId));
+
+/** Renews a token with the role's current settings, if the mount and the role still accept its SPIFFE ID. */
+export async function renewLogin(call: Call, { payload }: IssuedLeaseOrToken): Promise<Decision<SpiffeauthFact>> {
+  const [name = '', uri = ''] = Buffer.from(payload).toString().split('\n');
+  const [role, id] = [spiffeRoles.find(call.state, name), parseSpiffeId(uri)];
+  if (
+    role === undefined ||
+    id === undefined ||
+    id.trustDomain !== findConfig(call.state)?.trustDomain ||
+    !isAllowed(role, id)
+  )
+    throw new LockstepError('failed-precondition', `role "${name}" no longer accepts ${uri}; log in again`);
+  return { reply: {}, login: buildGrant(role, id) };
+}
+
+function buildGrant(role: Role, { uri, trustDomain }: SpiffeId): LoginGrant {
+  const metadata = { spiffe_id: uri, trust_domain: trustDomain };
+  return {
+    alias: { name: uri, metadata, isCaseSensitive: true },
+    groups: [],
+    displayName: role.displayName || role.name,
+    metadata: { ...metadata, role: role.name },
+    tokenSettings: parseStoredTokenSettings(role.tokenSettings),
+    payload: Buffer.from(`${role.name}\n${uri}`),
+  };
+}

@@ -1,0 +1,34 @@
+import { emptyValue, type WritableState } from '@lockstep/contract/state';
+import { configCodec, federationCodec, issuerSetCodec, roleCodec, type SpiffeFact } from './facts.generated.ts';
+import { configKey, federationAddedKey, federationKey, issuersKey, roleKey } from './keys.ts';
+
+export function applySpiffeFact(state: WritableState, fact: SpiffeFact): undefined {
+  switch (fact.type) {
+    case 'configWritten':
+      state.put(configKey, configCodec.encode(fact));
+      return undefined;
+    case 'issuersChanged':
+      state.put(issuersKey, issuerSetCodec.encode(fact));
+      state.wake(issuersKey, fact.dueMs);
+      return undefined;
+    case 'roleWritten':
+      state.put(roleKey(fact.name), roleCodec.encode(fact));
+      return undefined;
+    case 'roleDeleted':
+      state.delete(roleKey(fact.name));
+      return undefined;
+    case 'federationWritten': {
+      const key = federationKey(fact.trustDomain);
+      if (state.get(key) === undefined) state.put(federationAddedKey, emptyValue);
+      state.put(key, federationCodec.encode(fact));
+      state.wake(key, fact.source?.refreshMs || undefined);
+      return undefined;
+    }
+    case 'federationDeleted':
+      state.delete(federationKey(fact.trustDomain));
+      state.wake(federationKey(fact.trustDomain), undefined);
+      return undefined;
+    default:
+      return fact satisfies never;
+  }
+}

@@ -1,0 +1,120 @@
+import type { Call, Decision } from '@lockstep/contract/engine';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { booleanField, durationField, type FieldValues, ignoreEmpty, textField } from '@lockstep/contract/fields';
+import { trustDomainField } from '@lockstep/spiffe/spiffe-id';
+import type { Config, SpiffeFact } from './facts.generated.ts';
+import { generateIssuer, jwtKeySpecs } from './issuer.ts';
+import { keyLifetimeSecondsMax, keyLifetimeSecondsMin, retiredIssuersMax } from './limits.ts';
+import { findConfig, requireIssuers } from './records.ts';
+import { buildIssuersFact, plan } from './rotation.ts';
+
+const defaults = { keyLifetimeSeconds: 86_400, refreshHintSeconds: 3_600, jwtAlgorithm: 'RS256' };
+
+export const configFields = {
+  trust_domain: trustDomainField(
+    ignoreEmpty(
+      textField({ description: 'Trust domain, such as example.org; required at first', immutable: 'always' }),
+    ),
+  ),
+  key_lifetime: durationField({
+    description: 'How long each root CA and JWT key signs before it is replaced',
+    creationDefault: { value: defaults.keyLifetimeSeconds },
+  }),
+  bundle_refresh_hint: durationField({
+    description: 'How often verifiers should fetch the trust bundle; at most a tenth of key_lifetime',
+    creationDefault: { value: defaults.refreshHintSeconds },
+  }),
+  jwt_issuer_url: textField({ description: "Base URL of the iss claim; defaults to the cluster's address" }),
+  jwt_signing_algorithm: textField({
+    description: 'Signature algorithm of JWT-SVIDs',
+    oneOf: Object.keys(jwtKeySpecs),
+    creationDefault: { value: defaults.jwtAlgorithm },
+  }),
+  jwt_oidc_compatibility_mode: booleanField({ description: 'Refuse JWT-SVIDs whose ID is longer than OIDC allows' }),
+};
+
+/** Creates the trust domain with its first issuer, or updates the given settings. */
+export async function writeConfig(call: Call, fields: FieldValues<typeof configFields>): Promise<Decision<SpiffeFact>> {
+  const before = findConfig(call.state);
+  const config = mergeConfig(call, before, fields);
+  validateConfig(config, before);
+  const written: SpiffeFact = { type: 'configWritten', ...config };
+  if (before === undefined) {
+    const slots = { active: await generateIssuer(call, config), next: undefined, retired: [] };
+    return { facts: [written, buildIssuersFact(call, config, slots, 0)], reply: {} };
+  }
+  const issuers = requireIssuers(call.state);
+  if (config.keyLifetimeSeconds === before.keyLifetimeSeconds && config.jwtAlgorithm === before.jwtAlgorithm)
+    return { facts: [written, buildIssuersFact(call, config, issuers, issuers.sequence)], reply: {} };
+  if (issuers.retired.length >= retiredIssuersMax)
+    throw new LockstepError(
+      'failed-precondition',
+      `the trust bundle has ${retiredIssuersMax} retired issuers; change the key settings after one has expired`,
+    );
+  // A prepared issuer has signed nothing, so it can be replaced. Verifiers still follow the previous refresh hint.
+  const refreshHintSeconds = Math.max(config.refreshHintSeconds, before.refreshHintSeconds);
+  const slots = { ...issuers, next: await generateIssuer(call, { ...config, refreshHintSeconds }) };
+  const time = new Date(plan(call, config, slots).dueMs).toISOString();
+  return {
+    facts: [written, buildIssuersFact(call, config, slots, issuers.sequence)],
+    reply: { warnings: [`An issuer with the new key settings is published now, and signs from ${time}.`] },
+  };
+}
+
+function mergeConfig(call: Call, before: Config | undefined, fields: FieldValues<typeof configFields>): Config {
+  return {
+    trustDomain: fields.trust_domain ?? before?.trustDomain ?? '',
+    keyLifetimeSeconds: (fields.key_lifetime ?? before?.keyLifetimeSeconds) || defaults.keyLifetimeSeconds,
+    refreshHintSeconds: (fields.bundle_refresh_hint ?? before?.refreshHintSeconds) || defaults.refreshHintSeconds,
+    jwtIssuerUrl: fields.jwt_issuer_url ?? before?.jwtIssuerUrl ?? '',
+    defaultIssuerUrl: before?.defaultIssuerUrl ?? call.cluster.address(),
+    jwtAlgorithm: fields.jwt_signing_algorithm ?? before?.jwtAlgorithm ?? defaults.jwtAlgorithm,
+    isOidcCompatible: fields.jwt_oidc_compatibility_mode ?? before?.isOidcCompatible ?? false,
+  };
+}
+
+function validateConfig(config: Config, before: Config | undefined): void {
+  const { trustDomain, keyLifetimeSeconds, refreshHintSeconds, jwtIssuerUrl } = config;
+  if (trustDomain === '') throw fieldError('trust_domain', 'is required');
+  if (before !== undefined && trustDomain !== before.trustDomain)
+    throw fieldError(
+      'trust_domain',
+      `cannot change from ${before.trustDomain}; enable another mount for ${trustDomain}`,
+    );
+  if (keyLifetimeSeconds < keyLifetimeSecondsMin || keyLifetimeSeconds > keyLifetimeSecondsMax)
+    throw fieldError('key_lifetime', `must be from ${keyLifetimeSecondsMin} seconds to ten years`);
+  if (10 * refreshHintSeconds > keyLifetimeSeconds)
+    throw fieldError(
+      'bundle_refresh_hint',
+      `must be at most ${Math.floor(keyLifetimeSeconds / 10)}s, a tenth of key_lifetime`,
+    );
+  if (
+    jwtIssuerUrl !== '' &&
+    !(/^https?:\/\/[^\s/?#@]+(?:\/[^\s?#]*)?$/.test(jwtIssuerUrl) && URL.canParse(jwtIssuerUrl))
+  )
+    throw fieldError('jwt_issuer_url', 'must be a URL such as https://lockstep.example.com:8200, without a query');
+}
+
+export function readConfig(call: Call): Decision<SpiffeFact> {
+  const config = findConfig(call.state);
+  if (config === undefined) throw new LockstepError('not-found', '');
+  const data = {
+    trust_domain: config.trustDomain,
+    key_lifetime: config.keyLifetimeSeconds,
+    bundle_refresh_hint: config.refreshHintSeconds,
+    jwt_issuer_url: config.jwtIssuerUrl,
+    jwt_signing_algorithm: config.jwtAlgorithm,
+    jwt_oidc_compatibility_mode: config.isOidcCompatible,
+  };
+  return { reply: { data } };
+}
+
+/**
+ * Returns the `iss` claim, which is also the base URL of OIDC discovery. A configured URL with a path replaces `/v1` and the
+ * namespace, so that a proxy can publish the documents elsewhere.
+ */
+export function getIssuerUrl({ namespace, mount }: Pick<Call, 'namespace' | 'mount'>, config: Config): string {
+  const base = (config.jwtIssuerUrl || config.defaultIssuerUrl).replace(/\/$/, '');
+  const hasPath = base.split('/').length > 3;
+  return `${base}/${hasPath ? '' : `v1/${namespace.path}`}${mount.path.slice(0, -1)}`;
+}

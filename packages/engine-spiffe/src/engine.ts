@@ -1,0 +1,72 @@
+// Routes of the SPIFFE secrets engine. A mount is one trust domain.
+import { createRouteFactory, defineEngine, type Engine, type Route } from '@lockstep/contract/engine';
+import { listPage, listPageFields } from '@lockstep/contract/list-page';
+import { buildDeletion } from '@lockstep/contract/read-set';
+import { applySpiffeFact } from './apply.ts';
+import { configFields, readConfig, writeConfig } from './config.ts';
+import { type SpiffeFact, spiffeFacts } from './facts.generated.ts';
+import {
+  domainFields,
+  federationFields,
+  findTrustBundle,
+  readBundleMap,
+  readFederation,
+  refreshFederation,
+  writeFederation,
+} from './federation.ts';
+import { federationKey, federationPrefix, issuersKey, roleKey, rolePrefix } from './keys.ts';
+import { listedMax } from './limits.ts';
+import { mintJwt, mintJwtFields, mintX509, mintX509Fields } from './mint.ts';
+import { readRole, roleFields, roleNameFields, writeRole } from './roles.ts';
+import { listIssuerDetails, readRotation, rotateIssuers, taintIssuers } from './rotation.ts';
+import { readOidcConfiguration, readOidcKeys, readPemBundle, readWebBundle } from './trust-bundle.ts';
+
+const route = createRouteFactory<SpiffeFact>();
+
+const createListRoute = (path: string, prefix: string, summary: string): Route<SpiffeFact> =>
+  route({
+    operation: 'list',
+    path,
+    summary,
+    fields: listPageFields,
+    handle: async (call, page) => ({ reply: { data: { keys: await listPage(call.state, prefix, page, listedMax) } } }),
+  });
+
+// biome-ignore format: a table, one row for each route
+const routes: readonly Route<SpiffeFact>[] = [
+  route({ operation: 'write', path: 'config', summary: 'Configure the trust domain', fields: configFields, form: { update: 'merge', common: ['trust_domain', 'key_lifetime', 'bundle_refresh_hint'] }, handle: writeConfig }),
+  route({ operation: 'read', path: 'config', summary: 'Read the configuration', fields: {}, handle: readConfig }),
+  createListRoute('role', rolePrefix, 'List roles'),
+  route({ operation: 'write', path: 'role/:name', summary: 'Create or update a role', fields: roleFields, form: { noun: 'role', update: 'merge', common: ['template', 'ttl'] }, exists: (call, { name }) => call.state.get(roleKey(name)) !== undefined, handle: writeRole }),
+  route({ operation: 'read', path: 'role/:name', summary: 'Read a role', fields: roleNameFields, handle: readRole }),
+  route({ operation: 'delete', path: 'role/:name', summary: 'Delete a role', fields: roleNameFields, handle: (_call, { name }) => buildDeletion([{ type: 'roleDeleted', name }]) }),
+  route({ operation: 'write', path: 'role/:name/mintx509', summary: 'Mint an X.509-SVID, or a batch of them', fields: mintX509Fields, allowedWhenDiskFull: true, handle: mintX509 }),
+  route({ operation: 'write', path: 'role/:name/mintjwt', summary: 'Mint a JWT-SVID', fields: mintJwtFields, allowedWhenDiskFull: true, handle: mintJwt }),
+  route({ operation: 'read', path: 'trust_bundle/web', summary: 'Read the trust bundle in the SPIFFE format', fields: {}, isPublic: true, handle: readWebBundle }),
+  route({ operation: 'read', path: 'trust_bundle/pem', summary: 'Read the root certificates in PEM', fields: {}, isPublic: true, handle: readPemBundle }),
+  route({ operation: 'read', path: 'trust_bundle/map', summary: 'Read the bundles of this trust domain and the federated ones', fields: {}, handle: readBundleMap }),
+  route({ operation: 'read', path: '.well-known/openid-configuration', summary: 'Read the OIDC discovery document', fields: {}, isPublic: true, handle: readOidcConfiguration }),
+  route({ operation: 'read', path: '.well-known/keys', summary: 'Read the public keys that verify JWT-SVIDs', fields: {}, isPublic: true, handle: readOidcKeys }),
+  route({ operation: 'list', path: 'issuers', summary: 'List the issuers in the trust bundle', fields: {}, handle: listIssuerDetails }),
+  route({ operation: 'read', path: 'rotation', summary: 'Read the stage and the next step of key rotation', fields: {}, handle: readRotation }),
+  route({ operation: 'write', path: 'rotation/taint', summary: 'Replace all keys at once, which invalidates every SVID', fields: {}, needsSudo: true, allowedWhenDiskFull: true, isPriority: true, handle: taintIssuers }),
+  createListRoute('federation', federationPrefix, 'List federated trust domains'),
+  route({ operation: 'write', path: 'federation/:domain', summary: 'Federate with a trust domain, and fetch its bundle', fields: federationFields, form: { noun: 'federated domain', update: 'merge', common: ['profile', 'endpoint_url'] }, needsMainThread: true, exists: (call, { domain }) => call.state.get(federationKey(domain)) !== undefined, handle: writeFederation }),
+  route({ operation: 'read', path: 'federation/:domain', summary: 'Read the settings and the state of a federation', fields: domainFields, handle: readFederation }),
+  route({ operation: 'delete', path: 'federation/:domain', summary: 'Stop trusting a federated domain', fields: domainFields, handle: (_call, { domain }) => buildDeletion([{ type: 'federationDeleted', trustDomain: domain }]) }),
+];
+
+export const spiffe: Engine = defineEngine<SpiffeFact>({
+  kind: 'spiffe',
+  since: 6,
+  description: 'SPIFFE identities for workloads',
+  isWorkerSafe: true,
+  irreplaceableLists: { issuers: 'private keys' },
+  plainAuditFields: ['spiffe_id', 'serial_number', 'jti'],
+  findTrustBundle,
+  facts: spiffeFacts,
+  routes,
+  apply: applySpiffeFact,
+  due: (call, key) => (key === issuersKey ? rotateIssuers(call) : refreshFederation(call, key)),
+  externalSystem: (job) => (job.kind === 'due' && job.key !== issuersKey ? job.key : undefined),
+});

@@ -1,0 +1,102 @@
+// Keeps the bundles of other trust domains (SPIFFE Federation). Each is stored and served under its own domain, and never merged
+// with the mount's roots, so another domain's CA cannot sign for this one.
+import type { Call, Decision } from '@lockstep/contract/engine';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { type FieldValues, ignoreEmpty, refuseNulls, textField } from '@lockstep/contract/fields';
+import type { ReadableState } from '@lockstep/contract/state';
+import { mapYielding } from '@lockstep/contract/work-budget';
+import { formatBundle } from '@lockstep/spiffe/bundle';
+import {
+  bundleProfiles,
+  bundleSourceFields,
+  formatBundleSource,
+  refreshBundleSource,
+  updateBundleSource,
+} from '@lockstep/spiffe/bundle-source';
+import type { BundleSource } from '@lockstep/spiffe/bundle-source.generated';
+import { trustDomainField } from '@lockstep/spiffe/spiffe-id';
+import { federationCodec, type SpiffeFact } from './facts.generated.ts';
+import { federationAddedKey, federationKey, federationPrefix } from './keys.ts';
+import { federationsMax } from './limits.ts';
+import { findConfig, requireConfig } from './records.ts';
+import { formatOwnBundle, loadOwnBundle } from './trust-bundle.ts';
+
+const defaultProfile = 'https_web_bundle';
+
+export const domainFields = {
+  domain: trustDomainField(textField({ description: 'The other trust domain', required: true })),
+};
+
+export const federationFields = refuseNulls({
+  ...domainFields,
+  profile: ignoreEmpty(
+    textField({
+      description: 'How the bundle is obtained',
+      oneOf: bundleProfiles,
+      creationDefault: { value: defaultProfile },
+    }),
+  ),
+  ...bundleSourceFields,
+});
+
+function findSource(state: ReadableState, domain: string): BundleSource | undefined {
+  const stored = state.get(federationKey(domain));
+  return stored === undefined ? undefined : federationCodec.decode(stored).source;
+}
+
+async function listDomains(state: ReadableState): Promise<readonly string[]> {
+  const keys = await state.keys({ prefix: federationPrefix, limit: federationsMax });
+  return keys.map((key) => key.slice(federationPrefix.length));
+}
+
+export async function writeFederation(
+  call: Call,
+  fields: FieldValues<typeof federationFields>,
+): Promise<Decision<SpiffeFact>> {
+  const { domain } = fields;
+  if (domain === requireConfig(call.state).trustDomain)
+    throw fieldError('domain', "must not be the mount's own trust domain");
+  const before = findSource(call.state, domain);
+  if (before === undefined) {
+    call.state.version(federationAddedKey);
+    if ((await listDomains(call.state)).length >= federationsMax)
+      throw new LockstepError(
+        'failed-precondition',
+        `a mount can federate with at most ${federationsMax} trust domains`,
+      );
+  }
+  const profile = fields.profile ?? before?.profile ?? defaultProfile;
+  const source = await updateBundleSource(call, domain, before, { ...fields, profile });
+  return { facts: [{ type: 'federationWritten', trustDomain: domain, source }], reply: {} };
+}
+
+export function readFederation(call: Call, { domain }: { readonly domain: string }): Decision<SpiffeFact> {
+  const source = findSource(call.state, domain);
+  if (source === undefined) throw new LockstepError('not-found', '');
+  return { reply: { data: formatBundleSource(source) } };
+}
+
+/** Handles the timer at `key`. */
+export async function refreshFederation(call: Call, key: string): Promise<Decision<SpiffeFact>> {
+  const trustDomain = key.slice(federationPrefix.length);
+  const before = findSource(call.state, trustDomain);
+  if (before === undefined || before.endpointUrl === '') return { reply: {} };
+  const source = await refreshBundleSource(call, trustDomain, before);
+  return { facts: [{ type: 'federationWritten', trustDomain, source }], reply: {} };
+}
+
+/** Returns the mount's bundle and the federated ones as a bundle map (SPIFFE Trust Domain and Bundle §5). */
+export async function readBundleMap(call: Call): Promise<Decision<SpiffeFact>> {
+  const federated = await mapYielding(await listDomains(call.state), (domain) => {
+    const bundle = findSource(call.state, domain)?.bundle ?? '';
+    return bundle === '' ? [] : [[domain, JSON.parse(bundle)]];
+  });
+  const own = [requireConfig(call.state).trustDomain, formatOwnBundle(call)];
+  return { reply: { data: { trust_domains: Object.fromEntries([own, ...federated.flat()]) } } };
+}
+
+/** Returns the mount's own bundle or a federated one as JSON, for the SPIFFE auth method. */
+export function findTrustBundle(state: ReadableState, trustDomain: string): string | undefined {
+  if (trustDomain === findConfig(state)?.trustDomain) return JSON.stringify(formatBundle(loadOwnBundle(state)));
+  return findSource(state, trustDomain)?.bundle || undefined;
+}

@@ -1,0 +1,197 @@
+// Mints SVIDs. Nothing is recorded, so every node and request worker can mint, and the audit line is the only record.
+import type { Call, Decision } from '@lockstep/contract/engine';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import {
+  durationField,
+  type FieldValues,
+  listField,
+  mapField,
+  objectListField,
+  refuseNull,
+  refuseNulls,
+  textField,
+} from '@lockstep/contract/fields';
+import { emptyIdentity } from '@lockstep/contract/identity-template';
+import type { JsonObject } from '@lockstep/contract/json';
+import { generateUuid } from '@lockstep/contract/uuid';
+import { mapYielding } from '@lockstep/contract/work-budget';
+import { DerReader } from '@lockstep/x509/der-reader';
+import { csrBytesMax, csrPemLengthMax } from '@lockstep/x509/limits';
+import { decodePem, encodePem } from '@lockstep/x509/pem';
+import { importPublicKey, type PublicKey, readPublicKey } from '@lockstep/x509/public-key';
+import { formatSerial, generateSerial } from '@lockstep/x509/serials';
+import { verifyCsr } from '@lockstep/x509/verify-csr';
+import { renderClaims } from './claims-template.ts';
+import { getIssuerUrl } from './config.ts';
+import type { Config, SpiffeFact } from './facts.generated.ts';
+import { roundDownToSecond, signJwtSvid, signX509Svid } from './issuer.ts';
+import { audiencesMax, backdateMs, batchSizeMax, oidcSubjectLengthMax } from './limits.ts';
+import { type Issuers, requireConfig, requireIssuers } from './records.ts';
+import { findRole, roleNameFields } from './roles.ts';
+import { formatRootsPem, getSequence } from './trust-bundle.ts';
+import { type ParsedRole, parseWorkload, renderDnsNames, renderSpiffeId } from './workload-names.ts';
+
+const commonFields = {
+  ...roleNameFields,
+  ttl: refuseNull(durationField({ description: "Lifetime, if it should be shorter than the role's", default: 0 })),
+};
+const workload = refuseNull(
+  mapField({
+    description: "Values of the role's {{workload.…}} placeholders",
+    default: {},
+    valueMax: 256,
+  }),
+);
+const itemFields = refuseNulls({
+  csr: textField({
+    description: 'CSR in PEM; only its public key is used',
+    default: '',
+    display: 'multiline',
+    max: csrPemLengthMax,
+  }),
+  public_key: textField({ description: 'Public key in PEM, instead of csr', default: '', display: 'multiline' }),
+  workload,
+});
+
+export const mintX509Fields = {
+  ...commonFields,
+  ...itemFields,
+  requests: {
+    ...refuseNull(
+      objectListField({
+        description: 'A batch: objects with csr or public_key, and workload',
+        max: batchSizeMax,
+        item: itemFields,
+      }),
+    ),
+    itemFields,
+  },
+};
+
+export const mintJwtFields = {
+  ...commonFields,
+  audience: listField({
+    description: 'The aud claim: the services that may accept the token',
+    required: true,
+    max: audiencesMax,
+    elementMax: 512,
+  }),
+  workload,
+};
+
+/** What all SVIDs of one request share. */
+interface MintTerms {
+  readonly config: Config;
+  readonly role: ParsedRole;
+  readonly issuers: Issuers;
+  readonly expiresMs: number;
+  readonly warnings: readonly string[];
+}
+
+function resolveTerms(call: Call, { name, ttl }: FieldValues<typeof commonFields>): MintTerms {
+  const config = requireConfig(call.state);
+  const role = findRole(call.state, name);
+  if (role === undefined) throw new LockstepError('invalid-input', `role "${name}" does not exist`);
+  const issuers = requireIssuers(call.state);
+  const wantedSeconds = ttl || role.ttlSeconds;
+  const issuerSeconds = (issuers.active.endMs - roundDownToSecond(call.now)) / 1000;
+  if (issuerSeconds <= 0)
+    throw new LockstepError('unavailable', 'the issuer has expired and is being replaced; try again');
+  const seconds = Math.min(wantedSeconds, role.ttlSeconds, call.mount.maxLeaseTtlSeconds, issuerSeconds);
+  const limit =
+    seconds === issuerSeconds
+      ? "the issuer's expiry"
+      : seconds === role.ttlSeconds
+        ? "the role's ttl"
+        : "the mount's max_lease_ttl";
+  const warnings = seconds < wantedSeconds ? [`The TTL is limited to ${seconds}s by ${limit}.`] : [];
+  return { config, role, issuers, expiresMs: roundDownToSecond(call.now) + 1000 * seconds, warnings };
+}
+
+/** Mints one X.509-SVID, or a batch. If one request of a batch is invalid, none is returned. */
+export async function mintX509(call: Call, fields: FieldValues<typeof mintX509Fields>): Promise<Decision<SpiffeFact>> {
+  const terms = resolveTerms(call, fields);
+  const svids =
+    fields.requests.length === 0
+      ? mintCertificate(call, terms, fields)
+      : { svids: await mintBatch(call, terms, fields) };
+  const data = { ...svids, trust_bundle: formatRootsPem(terms.issuers), sequence: getSequence(call, terms.issuers) };
+  return { reply: { data, warnings: terms.warnings }, isUntracked: true };
+}
+
+function mintBatch(
+  call: Call,
+  terms: MintTerms,
+  fields: FieldValues<typeof mintX509Fields>,
+): Promise<readonly JsonObject[]> {
+  if (fields.csr !== '' || fields.public_key !== '' || Object.keys(fields.workload).length > 0)
+    throw fieldError('requests', 'cannot be combined with csr, public_key or workload; set them in each request');
+  return mapYielding(fields.requests.entries(), ([index, item]) => {
+    try {
+      return mintCertificate(call, terms, item);
+    } catch (cause) {
+      if (!(cause instanceof LockstepError)) throw cause;
+      throw fieldError('requests', `has an invalid object at index ${index}: ${cause.message}`, { cause });
+    }
+  });
+}
+
+function mintCertificate(call: Call, terms: MintTerms, item: FieldValues<typeof itemFields>): JsonObject {
+  const { config, role, issuers, expiresMs } = terms;
+  const values = { identity: call.caller?.identity ?? emptyIdentity, workload: parseWorkload(role, item.workload) };
+  const spiffeId = renderSpiffeId(role, config.trustDomain, values);
+  const serial = generateSerial(call.random);
+  const der = signX509Svid(issuers.active, {
+    serial,
+    spiffeId,
+    dnsNames: renderDnsNames(role, values),
+    publicKey: parsePublicKey(item),
+    notBeforeMs: call.now - backdateMs,
+    notAfterMs: expiresMs,
+  });
+  return {
+    spiffe_id: spiffeId,
+    certificate: encodePem('CERTIFICATE', der),
+    serial_number: formatSerial(serial.toString('hex')),
+    expiration: expiresMs / 1000,
+  };
+}
+
+/** Returns the request's key. The subject and extensions of a CSR are ignored, so it cannot choose its ID (CVE-2021-27098). */
+function parsePublicKey({ csr, public_key: pem }: FieldValues<typeof itemFields>): PublicKey {
+  if ((csr === '') === (pem === '')) throw fieldError('csr', 'or public_key is required, but not both');
+  if (csr !== '') return verifyCsr(csr).publicKey;
+  const field = 'public_key';
+  const reader = new DerReader(decodePem(pem, { field, labels: ['PUBLIC KEY'], bytesMax: csrBytesMax }), field);
+  const key = readPublicKey(reader, field);
+  reader.finish();
+  importPublicKey(key, field);
+  return key;
+}
+
+export async function mintJwt(call: Call, fields: FieldValues<typeof mintJwtFields>): Promise<Decision<SpiffeFact>> {
+  const [audience, ...otherAudiences] = fields.audience;
+  if (audience === undefined) throw fieldError('audience', 'is required');
+  const { config, role, issuers, expiresMs, warnings } = resolveTerms(call, fields);
+  const values = { identity: call.caller?.identity ?? emptyIdentity, workload: parseWorkload(role, fields.workload) };
+  const spiffeId = renderSpiffeId(role, config.trustDomain, values);
+  if (config.isOidcCompatible && spiffeId.length > oidcSubjectLengthMax)
+    throw new LockstepError(
+      'invalid-input',
+      `the SPIFFE ID has ${spiffeId.length} characters, and jwt_oidc_compatibility_mode allows ${oidcSubjectLengthMax}`,
+    );
+  const jti = role.hasJtiClaim ? { jti: generateUuid(call.random) } : {};
+  const entityId = call.caller?.entityId ?? '';
+  const token = await signJwtSvid(call, issuers.active, {
+    ...renderClaims(role.claims, values, call.now),
+    iss: getIssuerUrl(call, config),
+    sub: spiffeId,
+    aud: otherAudiences.length === 0 ? audience : fields.audience,
+    iat: Math.floor(call.now / 1000),
+    exp: expiresMs / 1000,
+    ...jti,
+    ...(entityId === '' ? {} : { vault: { entity: { id: entityId } } }),
+  });
+  const data = { token, spiffe_id: spiffeId, expiration: expiresMs / 1000, ...jti };
+  return { reply: { data, warnings }, isSecret: true, isUntracked: true };
+}

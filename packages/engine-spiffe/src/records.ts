@@ -1,0 +1,39 @@
+// Reads the mount's configuration and issuers.
+import { assert, LockstepError } from '@lockstep/contract/errors';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
+import { type Config, configCodec, type Issuer, type IssuerSet, issuerSetCodec } from './facts.generated.ts';
+import { configKey, issuersKey } from './keys.ts';
+
+/** The issuers of a configured mount, which always has an active one. */
+export type Issuers = IssuerSet & { readonly active: Issuer };
+
+const decodeConfig = memoizeParser((bytes) => configCodec.decode(bytes));
+const decodeIssuers = memoizeParser((bytes): Issuers => {
+  const { active, ...rest } = issuerSetCodec.decode(bytes);
+  assert(active !== undefined, 'a SPIFFE mount has no active issuer');
+  return { ...rest, active };
+});
+
+export function findConfig(state: ReadableState): Config | undefined {
+  const stored = state.get(configKey);
+  return stored === undefined ? undefined : decodeConfig(stored);
+}
+
+export const requireConfig = (state: ReadableState): Config => findConfig(state) ?? throwNotConfigured();
+
+export const requireIssuers = (state: ReadableState): Issuers =>
+  decodeIssuers(state.get(issuersKey) ?? throwNotConfigured());
+
+/** Returns the issuers in the trust bundle, oldest first. */
+export const listIssuers = ({ retired, active, next }: Issuers): readonly Issuer[] => [
+  ...retired,
+  active,
+  ...(next === undefined ? [] : [next]),
+];
+
+function throwNotConfigured(): never {
+  throw new LockstepError(
+    'failed-precondition',
+    "the mount has no trust domain; write trust_domain to the mount's config",
+  );
+}

@@ -1,0 +1,112 @@
+import { lowerCaseField } from '@lockstep/contract/canonical';
+import type { Call, Decision } from '@lockstep/contract/engine';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import {
+  booleanField,
+  durationField,
+  type FieldValues,
+  ignoreEmpty,
+  listField,
+  refuseNull,
+  textField,
+} from '@lockstep/contract/fields';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
+import { computeLeafTtlSecondsMax } from '@lockstep/x509/rotation-schedule';
+import { type Role, roleCodec, type SpiffeFact } from './facts.generated.ts';
+import { getIssuerTtlSeconds } from './issuer.ts';
+import { roleKey } from './keys.ts';
+import { allowedWorkloadsMax, dnsNamesMax, roleNameLengthMax, templateLengthMax } from './limits.ts';
+import { listPlaceholders } from './placeholders.ts';
+import { requireConfig } from './records.ts';
+import { type ParsedRole, parseRole, validateRoleNames } from './workload-names.ts';
+
+const defaultTtlSeconds = 300;
+
+export const roleNameFields = {
+  name: lowerCaseField(textField({ description: "The role's name", required: true, max: roleNameLengthMax })),
+};
+
+export const roleFields = {
+  ...roleNameFields,
+  template: ignoreEmpty(
+    textField({
+      description:
+        'The SPIFFE ID, or JSON claims with the ID in "sub"; may have {{identity.…}} and {{workload.…}} placeholders',
+      display: 'multiline',
+      max: templateLengthMax,
+    }),
+  ),
+  ttl: durationField({ description: 'Lifetime of the SVIDs', creationDefault: { value: defaultTtlSeconds } }),
+  use_jti_claim: booleanField({ description: 'Give each JWT-SVID a unique jti claim' }),
+  dns_names: refuseNull(
+    listField({ description: 'DNS names of the X.509-SVIDs; may have placeholders', max: dnsNamesMax }),
+  ),
+  allowed_workloads: refuseNull(
+    listField({
+      description:
+        'Workloads that the caller may name, with * wildcards; several values of one workload are joined by "/"',
+      max: allowedWorkloadsMax,
+      elementMax: 256,
+    }),
+  ),
+};
+
+const decodeRole = memoizeParser((bytes) => parseRole(roleCodec.decode(bytes)));
+
+export function findRole(state: ReadableState, name: string): ParsedRole | undefined {
+  const stored = state.get(roleKey(name));
+  return stored === undefined ? undefined : decodeRole(stored);
+}
+
+/** Creates a role, or updates the given fields of an existing one. */
+export function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Decision<SpiffeFact> {
+  if (!/^\w(?:[\w.-]*\w)?$/.test(fields.name))
+    throw fieldError(
+      'name',
+      'must be ascii letters, digits, "_", "-" and ".", and must not start or end with "-" or "."',
+    );
+  const config = requireConfig(call.state);
+  const role = mergeRole(findRole(call.state, fields.name), fields);
+  if (role.template === '') throw fieldError('template', 'is required');
+  const ttlSecondsMax = computeLeafTtlSecondsMax(getIssuerTtlSeconds(config));
+  if (role.ttlSeconds > ttlSecondsMax)
+    throw fieldError(
+      'ttl',
+      `must be at most ${ttlSecondsMax}s, two thirds of key_lifetime; lower it or raise key_lifetime`,
+    );
+  const parsed = parseRole(role);
+  validateRoleNames(parsed, config.trustDomain);
+  const namesCaller = listPlaceholders(parsed.claims.subject).some((name) => name.startsWith('identity.'));
+  const warnings = [
+    'The SPIFFE ID has no {{identity.…}} placeholder, so each caller of this role can mint for every allowed workload.',
+  ];
+  return {
+    facts: [{ type: 'roleWritten', ...role }],
+    reply: namesCaller || role.allowedWorkloads.length === 0 ? {} : { warnings },
+  };
+}
+
+function mergeRole(before: Role | undefined, fields: FieldValues<typeof roleFields>): Role {
+  return {
+    name: fields.name,
+    template: fields.template ?? before?.template ?? '',
+    ttlSeconds: (fields.ttl ?? before?.ttlSeconds) || defaultTtlSeconds,
+    hasJtiClaim: fields.use_jti_claim ?? before?.hasJtiClaim ?? false,
+    dnsNames: fields.dns_names ?? before?.dnsNames ?? [],
+    allowedWorkloads: fields.allowed_workloads ?? before?.allowedWorkloads ?? [],
+  };
+}
+
+export function readRole(call: Call, { name }: { readonly name: string }): Decision<SpiffeFact> {
+  const role = findRole(call.state, name);
+  if (role === undefined) throw new LockstepError('not-found', '');
+  const data = {
+    name,
+    template: role.template,
+    ttl: role.ttlSeconds,
+    use_jti_claim: role.hasJtiClaim,
+    dns_names: role.dnsNames,
+    allowed_workloads: role.allowedWorkloads,
+  };
+  return { reply: { data } };
+}

@@ -1,0 +1,135 @@
+import { X509Certificate } from 'node:crypto';
+import type { Call, Decision } from '@lockstep/contract/engine';
+import type { JsonObject } from '@lockstep/contract/json';
+import { ReadSet } from '@lockstep/contract/read-set';
+import type { EngineHarness } from '@lockstep/contract/try-engine';
+import { decodeProtectedHeader } from 'jose';
+import { expect, test } from 'vitest';
+import { spiffe } from './engine.ts';
+import { issuersKey } from './keys.ts';
+import { mintCertificate, mintToken, openMount, type PublishedBundle, readBundle } from './mount.fixture.ts';
+import { listIssuers, requireIssuers } from './records.ts';
+
+const hourMs = 3_600_000;
+
+async function pass(mount: EngineHarness, hours: number): Promise<void> {
+  mount.advance(hours * hourMs);
+  await mount.runDue();
+}
+
+const runTimer = async (call: Call): Promise<Decision<Uint8Array>> =>
+  (await spiffe.due?.(call, issuersKey)) ?? { reply: {} };
+
+const readStage = async (mount: EngineHarness): Promise<unknown> =>
+  (await mount.request('read', 'rotation')).data?.['stage'];
+
+function isTrusted(svid: X509Certificate, { keys }: PublishedBundle): boolean {
+  return keys
+    .flatMap(({ x5c = [] }) => x5c.map((der) => new X509Certificate(Buffer.from(der, 'base64'))))
+    .some((root) => svid.checkIssued(root) && svid.verify(root.publicKey) && svid.validToDate <= root.validToDate);
+}
+
+test.each<[JsonObject, string]>([
+  [{ trust_domain: 'other.org' }, 'cannot change'],
+  [{ trust_domain: 'Example.org/a' }, 'must be a name'],
+  [{ key_lifetime: '5s' }, 'key_lifetime must be from 10 seconds'],
+  [{ key_lifetime: '1h' }, 'bundle_refresh_hint must be at most 360s'],
+  [{ jwt_issuer_url: 'example.org' }, 'must be a URL'],
+])('refuses the configuration %j', async (config, message) => {
+  await expect((await openMount()).request('write', 'config', config)).rejects.toThrow(message);
+});
+
+test('for ten years with restores, each SVID has its full TTL and is trusted from three refreshes earlier until it expires', async () => {
+  // The refresh hint, one step, is the largest that this key_lifetime allows. The TTL is the largest in whole steps.
+  const [stepHours, ttlSteps] = [876, 6];
+  const mount = await openMount(
+    { key_lifetime: '8760h', bundle_refresh_hint: `${stepHours}h` },
+    { maxLeaseTtlSeconds: 1e9 },
+  );
+  await mount.request('write', 'role/web', { ttl: `${ttlSteps * stepHours}h` });
+  const history = [];
+  for (let step = 0; step < 100; step++) {
+    const [bundle, svid] = [await readBundle(mount), await mintCertificate(mount)];
+    expect(svid.validToDate.getTime() - mount.nowMs()).toBe(ttlSteps * stepHours * hourMs);
+    history.push({ bundle, svid, kid: decodeProtectedHeader(await mintToken(mount)).kid });
+    if (step % 17 === 16) mount.markRollback();
+    mount.advance(stepHours * hourMs - (step % 17 === 16 ? 1 : 0));
+    await mount.runDue();
+  }
+  for (const [step, { svid, kid }] of history.entries())
+    for (const { bundle } of [history[Math.max(0, step - 3)], history[step + ttlSteps - 1]].filter(
+      (one) => one !== undefined,
+    ))
+      expect([step, isTrusted(svid, bundle), bundle.keys.some((key) => key.kid === kid)]).toEqual([step, true, true]);
+  expect(new Set(history.map(({ kid }) => kid)).size).toBe(10);
+  expect(Math.max(...history.map(({ bundle }) => bundle.keys.length))).toBe(4);
+});
+
+test('two leaders that take the same step leave one successor, and activation deletes the old keys', async () => {
+  const mount = await openMount();
+  for (const hours of [24, 8]) {
+    mount.advance(hours * hourMs);
+    const [reads, call] = [new ReadSet(), mount.call()];
+    const late = await runTimer({ ...call, state: reads.track(call.mount.id, call.state) });
+    await mount.runDue();
+    expect(mount.record({ ...late, expects: reads.takeForDecision(call.mount.id, late) }).kind).toBe('conflict');
+    const { keys } = await readBundle(mount);
+    // A timer can also run again after its step was recorded.
+    mount.record(await runTimer(mount.call()));
+    expect((await readBundle(mount)).keys).toEqual(keys);
+    expect(keys).toHaveLength(4);
+  }
+  const hasKeys = listIssuers(requireIssuers(mount.state.readable)).map(
+    ({ caKey, jwtKey }) => caKey.reveal().length + jwtKey.reveal().length > 0,
+  );
+  expect(hasKeys).toEqual([false, true]);
+});
+
+test('after a restore, the sequence jumps forward and a successor waits for verifiers', async () => {
+  const mount = await openMount();
+  await pass(mount, 24);
+  mount.advance(7.5 * hourMs);
+  mount.markRollback();
+  expect((await readBundle(mount)).spiffe_sequence).toBe(mount.nowMs());
+  await pass(mount, 2.9);
+  expect((await mount.request('read', 'rotation')).data).toMatchObject({
+    stage: 'prepared',
+    delayed_by: expect.stringContaining('verifiers'),
+  });
+  await pass(mount, 0.1);
+  expect(await readStage(mount)).toBe('active');
+});
+
+test.each([0, 24])('recovers from an outage that began after %i hours and outlasted every issuer', async (hours) => {
+  const mount = await openMount();
+  await pass(mount, hours);
+  mount.advance(100 * hourMs);
+  await expect(mintCertificate(mount)).rejects.toMatchObject({ code: 'unavailable' });
+  await mount.runDue();
+  const bundle = await readBundle(mount);
+  expect([isTrusted(await mintCertificate(mount), bundle), bundle.keys.length]).toEqual([true, 2]);
+});
+
+test('publishes a key with a new algorithm before it signs', async () => {
+  const mount = await openMount();
+  const { warnings } = await mount.request('write', 'config', { jwt_signing_algorithm: 'ES384' });
+  expect(warnings?.[0]).toContain('signs from 2026-01-01T16:00:00.000Z');
+  expect(decodeProtectedHeader(await mintToken(mount)).alg).toBe('ES256');
+  const { keys } = await readBundle(mount);
+  await pass(mount, 16);
+  expect(decodeProtectedHeader(await mintToken(mount))).toMatchObject({ alg: 'ES384', kid: keys.at(-1)?.kid });
+});
+
+test('taint removes every earlier key from the bundle', async () => {
+  const mount = await openMount();
+  await pass(mount, 24);
+  const [before, svid] = [await readBundle(mount), await mintCertificate(mount)];
+  await mount.request('write', 'rotation/taint');
+  const after = await readBundle(mount);
+  expect(after.spiffe_sequence).toBeGreaterThan(before.spiffe_sequence);
+  expect([isTrusted(svid, after), isTrusted(await mintCertificate(mount), after), after.keys.length]).toEqual([
+    false,
+    true,
+    2,
+  ]);
+});

@@ -1,0 +1,77 @@
+// Publishes the mount's public keys: as a SPIFFE bundle, in PEM, and for OpenID Connect.
+import type { Call, Decision, Reply } from '@lockstep/contract/engine';
+import type { JsonObject } from '@lockstep/contract/json';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
+import { formatBundle, formatJwk, parseRoot, type TrustBundle } from '@lockstep/spiffe/bundle';
+import { encodePem } from '@lockstep/x509/pem';
+import { loadStoredPublicKey } from '@lockstep/x509/stored-key';
+import { getIssuerUrl } from './config.ts';
+import type { SpiffeFact } from './facts.generated.ts';
+import { type Issuers, listIssuers, requireConfig, requireIssuers } from './records.ts';
+
+const loadRoot = memoizeParser((der) => parseRoot(der, 'issuer'));
+const loadJwtPublicKey = memoizeParser(loadStoredPublicKey);
+
+/** Returns the bundle's sequence number. A restore raises it above every number that was published before. */
+export const getSequence = ({ cluster }: Pick<Call, 'cluster'>, { sequence }: Issuers): number =>
+  Math.max(sequence, cluster.rollback().timeMs);
+
+/** Returns the bundle of the mount's own trust domain, in the SPIFFE format. */
+export function formatOwnBundle(call: Pick<Call, 'state' | 'cluster'>): JsonObject {
+  return formatBundle({ ...loadOwnBundle(call.state), sequence: getSequence(call, requireIssuers(call.state)) });
+}
+
+export function loadOwnBundle(state: ReadableState): TrustBundle {
+  const issuers = requireIssuers(state);
+  return {
+    roots: listIssuers(issuers).map(({ certificate }) => loadRoot(certificate)),
+    jwtKeys: listIssuers(issuers).map(({ jwtKeyId, jwtPublicKey }) => ({
+      id: jwtKeyId,
+      key: loadJwtPublicKey(jwtPublicKey),
+    })),
+    sequence: issuers.sequence,
+    refreshHintSeconds: requireConfig(state).refreshHintSeconds,
+  };
+}
+
+export const formatRootsPem = (issuers: Issuers): string =>
+  listIssuers(issuers)
+    .map(({ certificate }) => `${encodePem('CERTIFICATE', certificate)}\n`)
+    .join('');
+
+export const readWebBundle = (call: Call): Decision<SpiffeFact> => ({ reply: buildJsonReply(formatOwnBundle(call)) });
+
+export function readPemBundle(call: Call): Decision<SpiffeFact> {
+  const body = Buffer.from(formatRootsPem(requireIssuers(call.state)));
+  return { reply: { raw: { contentType: 'application/pem-certificate-chain', body } } };
+}
+
+/** Returns the provider metadata (OpenID Connect Discovery 1.0 §3). */
+export function readOidcConfiguration(call: Call): Decision<SpiffeFact> {
+  const issuer = getIssuerUrl(call, requireConfig(call.state));
+  const algorithms = listIssuers(requireIssuers(call.state)).map(({ jwtAlgorithm }) => jwtAlgorithm);
+  const metadata = {
+    issuer,
+    jwks_uri: `${issuer}/.well-known/keys`,
+    response_types_supported: ['id_token'],
+    subject_types_supported: ['public'],
+    id_token_signing_alg_values_supported: [...new Set(algorithms)],
+  };
+  return { reply: buildJsonReply(metadata) };
+}
+
+/** Returns the JWT keys with `"use": "sig"`, because OIDC clients ignore the keys of a SPIFFE bundle. */
+export function readOidcKeys(call: Call): Decision<SpiffeFact> {
+  const keys = listIssuers(requireIssuers(call.state)).map(({ jwtKeyId, jwtAlgorithm, jwtPublicKey }) => ({
+    use: 'sig',
+    kid: jwtKeyId,
+    alg: jwtAlgorithm,
+    ...formatJwk(loadJwtPublicKey(jwtPublicKey)),
+  }));
+  const headers = { 'cache-control': `max-age=${requireConfig(call.state).refreshHintSeconds}` };
+  return { reply: { ...buildJsonReply({ keys }), http: { status: 200, headers } } };
+}
+
+const buildJsonReply = (body: JsonObject): Reply => ({
+  raw: { contentType: 'application/json', body: Buffer.from(JSON.stringify(body)) },
+});

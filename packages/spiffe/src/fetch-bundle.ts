@@ -1,0 +1,103 @@
+// The client of a bundle endpoint (SPIFFE Federation §5).
+import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { sendRequest } from '@lockstep/net/http-client';
+import { parseIp } from '@lockstep/net/ip-address';
+import { upgradeToTls } from '@lockstep/net/upgrade-to-tls';
+import * as oids from '@lockstep/x509/oids';
+import { parseBundle, parsePemBundle, type TrustBundle } from './bundle.ts';
+import type { BundleSource } from './bundle-source.generated.ts';
+import { bundleBytesMax, chainLengthMax, fetchTimeoutMs, redirectsMax } from './limits.ts';
+import { verifyX509Svid } from './x509-svid.ts';
+
+export type FetchCall = Pick<Call, 'network' | 'now' | 'signal'>;
+
+/**
+ * Fetches a trust domain's bundle. Each redirect is subject to the same address rules and authentication as the first URL.
+ *
+ * @throws {LockstepError} `unavailable` if there is no valid response, and `invalid-input` if the bundle or the endpoint's
+ * SVID is invalid.
+ */
+export async function fetchBundle(call: FetchCall, trustDomain: string, source: BundleSource): Promise<TrustBundle> {
+  const signal = AbortSignal.any([call.signal, AbortSignal.timeout(fetchTimeoutMs)]);
+  let url = new URL(source.endpointUrl);
+  for (let redirects = 0; redirects <= redirectsMax; redirects++) {
+    const { status, headers, body } = await get(
+      { network: call.network, now: call.now, signal },
+      url,
+      trustDomain,
+      source,
+    );
+    if (status === 200)
+      return (source.profile === 'https_web_pem' ? parsePemBundle : parseBundle)(body.toString(), 'the response');
+    if (![301, 302, 303, 307, 308].includes(status))
+      throw new LockstepError('unavailable', `${url.host} returned status ${status}`);
+    const target = parseEndpointUrl(String(headers['location'] ?? ''), url);
+    if (target === undefined)
+      throw new LockstepError('unavailable', `${url.host} redirects to a URL that is not https`);
+    url = target;
+  }
+  throw new LockstepError('unavailable', `the endpoint redirects more than ${redirectsMax} times`);
+}
+
+/** Returns undefined unless `text` is an HTTPS URL without credentials (SPIFFE Federation §5.2.1.1). */
+export function parseEndpointUrl(text: string, base?: URL): URL | undefined {
+  const url = URL.parse(text, base?.href);
+  return url?.protocol === 'https:' && url.username === '' && url.password === '' ? url : undefined;
+}
+
+async function get(
+  call: FetchCall,
+  url: URL,
+  trustDomain: string,
+  source: BundleSource,
+): ReturnType<typeof sendRequest> {
+  const { network, signal } = call;
+  const request = { method: 'GET', signal, responseBytesMax: bundleBytesMax };
+  let socket: TLSSocket | undefined;
+  try {
+    if (source.profile !== 'https_spiffe_bundle')
+      return await sendRequest(url, { ...request, network, ca: source.endpointCa || undefined });
+    socket = await connectUnverified(call, url);
+    const bundle = parseBundle(source.bundle, 'bundle');
+    const { uri } = verifyX509Svid(readChain(socket), {
+      trustDomain,
+      bundle,
+      purpose: oids.serverAuth,
+      nowMs: call.now,
+    });
+    if (uri !== source.endpointSpiffeId)
+      throw new LockstepError('invalid-input', `the endpoint is ${uri}, not ${source.endpointSpiffeId}`);
+    return await sendRequest(url, { ...request, socket });
+  } catch (cause) {
+    if (cause instanceof LockstepError) throw cause;
+    throw new LockstepError('unavailable', `no valid response from ${url.host}: ${describeFailure(cause)}`, { cause });
+  } finally {
+    socket?.destroy();
+  }
+}
+
+/** Opens a TLS connection without Web PKI verification. The caller must verify the peer's SVID before it sends anything. */
+async function connectUnverified({ network, signal }: FetchCall, url: URL): Promise<TLSSocket> {
+  const host = url.hostname.replace(/^\[|\]$/g, '');
+  const socket = await network.connect({ host, port: Number(url.port || 443) }, signal);
+  const serverName = parseIp(host) === undefined ? { servername: host } : {};
+  return await upgradeToTls(socket, { rejectUnauthorized: false, ...serverName }, signal);
+}
+
+function readChain(socket: TLSSocket): readonly Uint8Array[] {
+  const chain: Uint8Array[] = [];
+  let current: Partial<DetailedPeerCertificate> | undefined = socket.getPeerCertificate(true);
+  while (current?.raw !== undefined && chain.length < chainLengthMax) {
+    chain.push(current.raw);
+    current = current.issuerCertificate === current ? undefined : current.issuerCertificate;
+  }
+  return chain;
+}
+
+/** Prefers an error's code, because a message can contain the address that a name resolves to. */
+function describeFailure(cause: unknown): string {
+  if (!(cause instanceof Error)) return 'unknown error';
+  return 'code' in cause && typeof cause.code === 'string' ? cause.code : cause.message;
+}
