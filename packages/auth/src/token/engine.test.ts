@@ -153,7 +153,7 @@ describe('create rejects', () => {
     [{ policies: ['ｒoot'] }, 'invalid-input: policies must be ascii letters'],
     [{ policies: ['root\u0000'] }, 'invalid-input: policies must not contain a NUL'],
     [{ policies: 5 }, 'invalid-input: child policies must be subset of parent'],
-    [{ policies: true }, 'invalid-input: policies must be a list'],
+    [{ policies: { a: 'b' } }, 'invalid-input: policies must be a list'],
     [{ id: 'mine' }, 'invalid-input: root or sudo privileges required to specify token id'],
     [{ no_parent: true }, 'invalid-input: root or sudo privileges required to create orphan token'],
     [{ period: '1h' }, 'invalid-input: root or sudo privileges required to create periodic token'],
