@@ -53,6 +53,7 @@ describe('the alias of a certificate', () => {
   it.each<[string | undefined, readonly string[], RegExp]>([
     [undefined, ['spiffe://example.org/web'], /^spiffe:\/\/example\.org\/web$/],
     ['web', ['spiffe://example.org/web'], /^web$/],
+    [undefined, ['admin'], /^([0-9A-F]{2}:){31}[0-9A-F]{2}$/],
     [undefined, ['spiffe://example.org/a', 'spiffe://example.org/b'], /^([0-9A-F]{2}:){31}[0-9A-F]{2}$/],
   ])('with the common name %s and the URIs %j matches %s', async (commonName, uris, name) => {
     const names = buildSubjectAltName({ dns: [], emails: [], ips: [], others: [], uris }, { isSubjectEmpty: true });

@@ -179,7 +179,9 @@ function buildGrant(
 /** Returns a name that outlasts the certificate: its common name, or else its only URI, such as a SPIFFE ID. */
 function getAliasName({ commonName, uris }: CertificateNames): string | undefined {
   if (commonName !== '') return commonName;
-  return uris.length === 1 ? uris.find((uri) => uri !== '' && uri.length <= nameLengthMax) : undefined;
+  // A URI without a scheme, such as `admin`, would select the entity of a certificate with that common name.
+  const isAbsolute = (uri: string): boolean => /^[a-z][a-z\d+.-]*:/i.test(uri);
+  return uris.length === 1 ? uris.find((uri) => isAbsolute(uri) && uri.length <= nameLengthMax) : undefined;
 }
 
 const formatColonHex = (hex = ''): string => hex.replaceAll(/(..)(?=.)/g, '$1:');
