@@ -119,7 +119,7 @@ export async function finishRootRotation(call: Call, name: string): Promise<Deci
  * one may overwrite the password of a later rotation. If `written`, the password that this request set, is no longer
  * the newest, sets the newest one again.
  */
-async function restoreNewerPassword(
+export async function restoreNewerPassword(
   call: Call,
   connection: Connection,
   written: Uint8Array,
@@ -143,7 +143,8 @@ function setPassword(call: Call, database: Database, connection: Connection, pas
   return database.changeUser({ username, credential, statements: connection.rootRotationStatements }, call.signal);
 }
 
-async function canLogIn(call: Call, connection: Connection): Promise<boolean> {
+/** Reports whether a new session can log in with the connection's current password. Throws if that is unknown. */
+export async function canLogIn(call: Call, connection: Connection): Promise<boolean> {
   try {
     await withTemporaryDatabase(call, connection, (database) => database.verify(call.signal));
     return true;

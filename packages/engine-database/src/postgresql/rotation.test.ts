@@ -228,6 +228,46 @@ describe("a static role for the connection's own account", () => {
     await server.logIn('rejected', 'old');
   });
 
+  // A connection pooler with its own list of passwords behaves so.
+  test('keeps the old password if the database accepts the change, but logins still need the old one', async () => {
+    const { proxy, url } = await openProxy();
+    const engine = await setUpOwn('pooled', { connection_url: url });
+    const commentOut = async (piece: Buffer): Promise<Buffer> =>
+      Buffer.from(piece.toString('latin1').replace('ALTER ROLE', '-- ER ROLE'), 'latin1');
+    proxy.arm({ at: 1, containing: 'ALTER ROLE', when: 'request', run: commentOut });
+    await expect(engine.writeStaticRole('pooled')).rejects.toThrow('first rotation is incomplete');
+    await expectWorkingConnection(engine);
+  });
+
+  test('keeps the new password if a later statement fails and the test login is interrupted', async () => {
+    const { proxy, url } = await openProxy();
+    const engine = await setUpOwn('partial', { connection_url: url });
+    const interruptLogin = async (piece: Buffer): Promise<Buffer> => {
+      proxy.arm({ at: 1, containing: 'user\0partial', when: 'request', run: loseResponse });
+      return piece;
+    };
+    proxy.arm({ at: 1, containing: '1/0', when: 'request', run: interruptLogin });
+    const fields = { rotation_statements: [alter, 'COMMIT', 'SELECT 1/0'] };
+    await expect(engine.writeStaticRole('partial', fields)).rejects.toThrow('first rotation is incomplete');
+    await expectWorkingConnection(engine);
+  });
+
+  test.for(['kept', 'removed'])('restores the newest password after a delayed rotation; role %s', async (user) => {
+    const { proxy, url } = await openProxy();
+    const engine = await setUpOwn(user, { connection_url: url });
+    await engine.writeStaticRole(user);
+    const overtake = async (piece: Buffer): Promise<Buffer> => {
+      if (user === 'removed') await engine.request('delete', 'static-roles/fixed');
+      const path = user === 'removed' ? 'rotate-root/db' : 'rotate-role/fixed';
+      await engine.request('write', path);
+      await engine.request('write', path);
+      return piece;
+    };
+    proxy.arm({ at: 1, containing: 'ALTER ROLE', when: 'request', run: overtake });
+    await engine.request('write', 'rotate-role/fixed');
+    await expectWorkingConnection(engine);
+  });
+
   test('is refused if the connection rotates the password itself', async () => {
     const engine = await setUpOwn('periodic', { rotation_period: '24h' });
     await expect(engine.writeStaticRole('periodic')).rejects.toThrow('its own rotation_period');

@@ -5,7 +5,8 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { readStringSetting } from '../connections/detail-fields.ts';
 import { findConnection, requireConnection } from '../connections/find-connection.ts';
-import { hasEscapedLogin, requireRotatableRootPassword } from '../connections/rotate-root.ts';
+import { withTemporaryDatabase } from '../connections/open-databases.ts';
+import { canLogIn, hasEscapedLogin, requireRotatableRootPassword } from '../connections/rotate-root.ts';
 import type { Connection, DatabaseFact, StaticRole } from '../facts.generated.ts';
 import { hasAutomaticRotation } from '../rotations/rotation-plan.ts';
 
@@ -70,4 +71,32 @@ export function requireOrdinaryRole(call: Call, { name, connection }: StaticRole
       'invalid-input',
       `"${name}" manages the administrator of "${connection}"; delete the role first`,
     );
+}
+
+/**
+ * Checks that the connection works with a new password, before its old one is discarded. A database can accept a password
+ * that logins do not use, for example behind a connection pooler with its own list of passwords.
+ *
+ * @throws {LockstepError} `unavailable` if it does not. The rotation then stays pending, and both passwords are kept.
+ */
+export async function requireAdministratorLogin(
+  call: Call,
+  connection: Connection,
+  password: Uint8Array,
+): Promise<void> {
+  try {
+    await withTemporaryDatabase(call, { ...connection, password }, (database) => database.verify(call.signal));
+  } catch (error) {
+    if (!(error instanceof LockstepError)) throw error;
+    throw new LockstepError('unavailable', `the connection cannot log in with the new password: ${error.message}`);
+  }
+}
+
+/** Reports whether the role's pending password may be the only one with which its connection can log in. */
+export async function mayNeedPendingPassword(
+  call: Call,
+  role: Pick<StaticRole, 'name' | 'connection'>,
+): Promise<boolean> {
+  const connection = findConnection(call.state, role.connection);
+  return connection?.staticRole === role.name && !(await canLogIn(call, connection).catch(() => false));
 }

@@ -5,6 +5,7 @@ import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { prefixErrorMessage, withDatabase } from '../connections/open-databases.ts';
 import type { DatabaseFact, StaticRole } from '../facts.generated.ts';
 import { getNextRotationMs } from '../rotations/rotation-plan.ts';
+import { mayNeedPendingPassword } from './administrator-role.ts';
 import { finishStaticRoleRotation, generateNextCredential } from './rotate.ts';
 import { testLogin } from './login-check.ts';
 
@@ -38,17 +39,18 @@ export async function createStaticRoleForAccount(
   return {
     facts: [{ type: 'staticRoleWritten', ...role, next }],
     reply: {},
-    effect: (during) => finishFirstRotation(during, role.name),
+    effect: (during) => finishFirstRotation(during, role),
   };
 }
 
-async function finishFirstRotation(call: Call, name: string): Promise<Decision<DatabaseFact>> {
+async function finishFirstRotation(call: Call, role: StaticRole): Promise<Decision<DatabaseFact>> {
+  const { name } = role;
   try {
     return await finishStaticRoleRotation(call, name);
   } catch (error) {
     // If it is unknown whether the database changed the password, keep the role: it may hold the only copy of the new
     // password.
-    if (!(error instanceof LockstepError) || error.code === 'unavailable')
+    if (!(error instanceof LockstepError) || error.code === 'unavailable' || (await mayNeedPendingPassword(call, role)))
       throw prefixErrorMessage(error, 'the role was created, but its first rotation is incomplete and will be retried');
     const refusal = new LockstepError(error.code, `error setting credentials: ${error.message}`);
     return {

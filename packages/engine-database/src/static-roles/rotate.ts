@@ -1,9 +1,10 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { usesAdministrator } from './administrator-role.ts';
+import { requireAdministratorLogin, usesAdministrator } from './administrator-role.ts';
 import { LockstepError } from '@lockstep/contract/errors';
 import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { isRejectedByDatabase } from '../connections/is-rejection.ts';
 import { prefixErrorMessage, withDatabase } from '../connections/open-databases.ts';
+import { restoreNewerPassword } from '../connections/rotate-root.ts';
 import { generateCredential } from '../credentials/generate-credential.ts';
 import { requireDatabaseKind } from '../databases.ts';
 import type { DatabaseFact, StaticCredential, StaticRole } from '../facts.generated.ts';
@@ -117,7 +118,9 @@ export async function finishStaticRoleRotation(call: Call, name: string): Promis
       'failed-precondition',
       `"${name}" now manages the administrator of "${connection.name}", and a rotation would lock the connection out; write the role again to allow it`,
     );
+  const isAdministrator = connection.staticRole === name;
   const warnings = await setCredential(call, role, next);
+  if (isAdministrator) await requireAdministratorLogin(call, connection, next.secret);
   const rotateAtMs = getNextRotationMs(role, call.now);
   return {
     facts: [{ type: 'staticCredentialChanged', role: name, rotation: next.rotation, rotateAtMs }],
@@ -127,7 +130,10 @@ export async function finishStaticRoleRotation(call: Call, name: string): Promis
     ],
     reply: {},
     effect: async (during) => {
-      await restoreNewerCredential(during, name, next);
+      // The connection has the administrator's newest password, even if the role was deleted in the meantime.
+      const rootRotationStatements = role.rotationStatements;
+      if (isAdministrator) await restoreNewerPassword(during, { ...connection, rootRotationStatements }, next.secret);
+      else await restoreNewerCredential(during, name, next);
       return { reply: warnings.length === 0 ? {} : { warnings } };
     },
   };
@@ -139,12 +145,12 @@ export async function finishStaticRoleRotation(call: Call, name: string): Promis
  * no longer the newest, sets the newest one again.
  */
 async function restoreNewerCredential(call: Call, name: string, written: StaticCredential): Promise<void> {
-  let last = written;
+  let { rotation } = written;
   for (let attempt = 0; attempt < overwrittenPasswordRestoreAttemptsMax; attempt++) {
     const role = findStaticRole(call.state, name);
     const newest = [role?.next, role?.current].find((credential) => credential?.username === written.username);
-    if (role === undefined || newest === undefined || newest.rotation === last.rotation) return;
-    await setCredential(call, role, newest, last);
-    last = newest;
+    if (role === undefined || newest === undefined || newest.rotation === rotation) return;
+    await setCredential(call, role, newest);
+    rotation = newest.rotation;
   }
 }

@@ -13,19 +13,11 @@ import { testLogin } from './login-check.ts';
 /**
  * Sets a static role's credential in the database and verifies it. Safe to repeat.
  *
- * @param stale - An older credential that the account may have again, after a race between rotations.
  * @returns Warnings for the operator.
  * @throws {LockstepError} If the credential must not replace the current one yet.
  */
-export async function setCredential(
-  call: Call,
-  role: StaticRole,
-  next: StaticCredential,
-  stale?: StaticCredential,
-): Promise<readonly string[]> {
-  const stored = requireConnectionForRole(call, role);
-  const connection =
-    stored.staticRole === role.name && stale !== undefined ? { ...stored, nextPassword: stale.secret } : stored;
+export async function setCredential(call: Call, role: StaticRole, next: StaticCredential): Promise<readonly string[]> {
+  const connection = requireConnectionForRole(call, role);
   const { credential } = buildCredentialFromSecret(role.credentialType, new Secret(Buffer.from(next.secret)));
   const change = { username: next.username, credential, statements: role.rotationStatements };
   return await withDatabase(call, connection, async (database) => {
