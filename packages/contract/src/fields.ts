@@ -242,6 +242,11 @@ interface ListOptions {
   readonly max?: number;
   /** The maximum length of one element, in characters. */
   readonly elementMax?: number;
+  /**
+   * The result for a list such as `[""]`, which an unset variable in a script produces. Set it if an empty list grants
+   * more than others do. Without it, such a list is empty.
+   */
+  readonly ifAllBlank?: 'refuse' | readonly string[];
 }
 function parseList(options: ListOptions): (name: string, raw: unknown) => readonly string[] {
   const max = options.max ?? listLengthMax;
@@ -249,7 +254,11 @@ function parseList(options: ListOptions): (name: string, raw: unknown) => readon
   return (name, raw) => {
     const parts = splitList(name, raw);
     if (parts.length > max) return throwFieldError(name, `must have at most ${max} elements`);
-    return parts.map((part: unknown) => element(name, part ?? '').trim()).filter((part) => part !== '');
+    const elements = parts.map((part: unknown) => element(name, part ?? '').trim()).filter((part) => part !== '');
+    if (elements.length > 0 || parts.length === 0) return elements;
+    return options.ifAllBlank === 'refuse'
+      ? throwFieldError(name, 'must not have only blank elements; send an empty list if you mean none')
+      : (options.ifAllBlank ?? []);
   };
 }
 function splitList(name: string, raw: unknown): readonly unknown[] {

@@ -47,7 +47,10 @@ export const tokenSettingFields = {
     description: 'Maximum number of requests per token; 0 is unlimited',
     max: 2 ** 31 - 1,
   }),
-  token_bound_cidrs: listField({ description: 'CIDR blocks that a token may be used from; empty allows any address' }),
+  token_bound_cidrs: listField({
+    ifAllBlank: 'refuse',
+    description: 'CIDR blocks that a token may be used from; empty allows any address',
+  }),
   token_no_default_policy: booleanField({ description: 'Do not attach the `default` policy' }),
   token_type: textField({
     description: "Token type: service, batch, or default to use the mount's setting",

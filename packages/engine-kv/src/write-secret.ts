@@ -55,7 +55,8 @@ function parseCas(options: JsonObject): number | undefined {
   if (Object.keys(options).some((name) => name !== 'cas'))
     throw new LockstepError('invalid-input', 'options may contain only cas');
   const given = options['cas'];
-  return given === undefined || given === null ? undefined : casField.parse('options.cas', given);
+  // As in Vault, an empty value is 0, so it cannot turn a conditional write into one that overwrites the secret.
+  return given === undefined ? undefined : casField.parse('options.cas', given === null || given === '' ? 0 : given);
 }
 
 /** Validates a write's check-and-set (`cas`) value. Reads the current version only if there is one to compare. */

@@ -11,7 +11,8 @@ let node: RealNode;
 
 beforeAll(async () => {
   node = await openRealNode();
-  for (const type of ['userpass', 'approle', 'jwt', 'kubernetes']) await send('POST', `sys/auth/${type}`, { type });
+  for (const type of ['userpass', 'approle', 'cert', 'jwt', 'kubernetes'])
+    await send('POST', `sys/auth/${type}`, { type });
   for (const type of ['kv-v2', 'pki', 'ssh']) await send('POST', `sys/mounts/${type}`, { type });
   await send('POST', user, { password: 'a' });
 });
@@ -108,6 +109,39 @@ describe('null', () => {
     const token = String((await send('POST', 'auth/token/create', { policies: ['tested'] }))['client_token']);
     expect((await node.call('POST', user, { token, body })).status).toBe(status);
   });
+});
+
+describe.each([[['']], [[null]], [' '], [',']])('the list %j, which has only blank elements,', (blank) => {
+  test("gives a new token only the default policy, instead of its parent's", async () => {
+    expect(await send('POST', 'auth/token/create', { policies: blank })).toMatchObject({ policies: ['default'] });
+  });
+
+  // OpenBao refuses a blank CIDR block. It stores a blank name, which then matches no login.
+  test.each([
+    [user, 'token_bound_cidrs'],
+    [user, 'bound_cidrs'],
+    ['auth/token/roles/a', 'bound_cidrs'],
+    ['auth/approle/role/a', 'secret_id_bound_cidrs'],
+    ['auth/approle/role/a', 'bound_cidr_list'],
+    ['auth/approle/role/a/secret-id', 'cidr_list'],
+    ['auth/approle/role/a/secret-id', 'token_bound_cidrs'],
+    ['auth/cert/certs/a', 'allowed_common_names'],
+    ['auth/cert/certs/a', 'required_extensions'],
+    ['auth/jwt/role/a', 'bound_audiences'],
+    ['auth/jwt/config', 'jwt_supported_algs'],
+    ['auth/kubernetes/config', 'pem_keys'],
+    ['pki/roles/a', 'allowed_ip_sans_cidr'],
+    ['pki/config/acme', 'challenge_permitted_ip_ranges'],
+  ])('does not lift the restriction %s %s', async (path, name) => {
+    const { text } = await node.call('POST', path, { body: { [name]: blank } });
+    expect(text).toContain(`${name} must not have only blank elements`);
+  });
+});
+
+test.each([null, ''])('takes a check-and-set version of %j as 0', async (cas) => {
+  const body = { data: { a: 1 }, options: { cas } };
+  await send('POST', `kv-v2/data/cas-${cas}`, body);
+  expect((await node.call('POST', `kv-v2/data/cas-${cas}`, { body })).text).toContain('did not match');
 });
 
 test('generates the client ID of an identity token role if it is empty', async () => {

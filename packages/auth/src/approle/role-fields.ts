@@ -26,10 +26,10 @@ export const roleFields = {
     description: 'Require a secret ID at login; defaults to true',
     creationDefault: { value: true },
   }),
-  secret_id_bound_cidrs: listField({ description: 'CIDR blocks from which logins are allowed' }),
+  secret_id_bound_cidrs: listField({ ifAllBlank: 'refuse', description: 'CIDR blocks from which logins are allowed' }),
   bound_cidr_list: aliasField(
     'secret_id_bound_cidrs',
-    listField({ description: 'Deprecated alias of secret_id_bound_cidrs' }),
+    listField({ ifAllBlank: 'refuse', description: 'Deprecated alias of secret_id_bound_cidrs' }),
   ),
   secret_id_num_uses: integerField({
     description: 'Maximum logins per secret ID; 0 means unlimited',

@@ -27,8 +27,16 @@ export const secretIdFields = {
     initial: [],
     parse: parseMetadata,
   } satisfies FieldSpec<readonly MetadataPair[]>,
-  cidr_list: listField({ description: 'CIDR blocks from which this secret ID may log in', default: [] }),
-  token_bound_cidrs: listField({ description: 'CIDR blocks from which issued tokens may be used', default: [] }),
+  cidr_list: listField({
+    ifAllBlank: 'refuse',
+    description: 'CIDR blocks from which this secret ID may log in',
+    default: [],
+  }),
+  token_bound_cidrs: listField({
+    ifAllBlank: 'refuse',
+    description: 'CIDR blocks from which issued tokens may be used',
+    default: [],
+  }),
   num_uses: integerField({
     description: "Maximum number of logins; defaults to the role's secret_id_num_uses",
     max: secretIdUsesMax,

@@ -36,7 +36,11 @@ import {
 export const certRoles: RoleReader<TrustedCertificate> = createRoleReader(trustedCertificateCodec);
 
 const allowedNamesField = (label: string): FieldSpec<readonly string[] | undefined> =>
-  listField({ description: `${label} to allow, with * wildcards; an empty list allows all`, max: allowedNamesMax });
+  listField({
+    ifAllBlank: 'refuse',
+    description: `${label} to allow, with * wildcards; an empty list allows all`,
+    max: allowedNamesMax,
+  });
 
 export const certRoleFields = {
   ...tokenSettingFields,
@@ -57,6 +61,7 @@ export const certRoleFields = {
   allowed_organizations: allowedNamesField('Organizations'),
   allowed_organizational_units: allowedNamesField('Organizational units'),
   required_extensions: listField({
+    ifAllBlank: 'refuse',
     description: 'Required certificate extensions, as oid:value or hex:oid:bytes, with * wildcards',
     max: extensionsPerRoleMax,
   }),

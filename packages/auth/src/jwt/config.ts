@@ -60,6 +60,7 @@ export const configFields = {
     default: [],
   }),
   jwt_supported_algs: listField({
+    ifAllBlank: 'refuse',
     description: 'Allowed signature algorithms; defaults to all supported asymmetric algorithms',
     default: [],
   }),

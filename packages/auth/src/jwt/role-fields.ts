@@ -37,6 +37,7 @@ export const roleFields = {
     creationDefault: { value: 'oidc' },
   }),
   bound_audiences: listField({
+    ifAllBlank: 'refuse',
     description: 'Allowed audiences; the aud claim must contain one of them',
     max: valuesPerRoleFieldMax,
   }),

@@ -47,6 +47,7 @@ export const configFields = {
     ),
   ),
   pem_keys: listField({
+    ifAllBlank: 'refuse',
     display: 'multiline',
     description: 'Public keys in PEM, one of which must have signed each token',
     default: [],

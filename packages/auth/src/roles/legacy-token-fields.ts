@@ -27,7 +27,10 @@ export const legacyTokenFields = {
   max_ttl: aliasField('token_max_ttl', durationField({ description: 'Deprecated alias of token_max_ttl' })),
   period: aliasField('token_period', durationField({ description: 'Deprecated alias of token_period' })),
   num_uses: aliasField('token_num_uses', integerField({ description: 'Deprecated alias of token_num_uses' })),
-  bound_cidrs: aliasField('token_bound_cidrs', listField({ description: 'Deprecated alias of token_bound_cidrs' })),
+  bound_cidrs: aliasField(
+    'token_bound_cidrs',
+    listField({ ifAllBlank: 'refuse', description: 'Deprecated alias of token_bound_cidrs' }),
+  ),
 };
 type OldValues = Partial<FieldValues<typeof legacyTokenFields>>;
 

@@ -20,6 +20,7 @@ export const createTokenFields = {
     grantsPolicies: 'names',
     description: "Token policies; defaults to the caller's",
     default: [],
+    ifAllBlank: ['default'],
   }),
   meta: mapField({ description: 'Metadata, shown in the audit log', default: {} }),
   no_parent: booleanField({ description: 'Create an orphan token (root or sudo)', default: false }),

@@ -43,7 +43,10 @@ export const tokenRoleFields = {
     'token_explicit_max_ttl',
     durationField({ description: 'Deprecated: use token_explicit_max_ttl' }),
   ),
-  bound_cidrs: aliasField('token_bound_cidrs', listField({ description: 'Deprecated: use token_bound_cidrs' })),
+  bound_cidrs: aliasField(
+    'token_bound_cidrs',
+    listField({ ifAllBlank: 'refuse', description: 'Deprecated: use token_bound_cidrs' }),
+  ),
   ...tokenSettings,
   token_type: { ...tokenSettings.token_type, creationDefault: { value: 'default-service' }, emptyValue: '' },
 };

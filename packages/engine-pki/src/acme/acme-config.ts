@@ -61,11 +61,13 @@ export const acmeConfigFields = {
   }),
   challenge_networks: refuseNull(
     listField({
+      ifAllBlank: 'refuse',
       description:
         'networks that challenge validation may connect to; empty allows all but loopback and link-local addresses',
     }),
   ),
   challenge_permitted_ip_ranges: listField({
+    ifAllBlank: 'refuse',
     description:
       "Vault's form of challenge_networks, which also takes single addresses; if both are set, both must allow an address",
   }),

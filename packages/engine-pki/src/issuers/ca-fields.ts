@@ -74,7 +74,11 @@ const constraintFields = {
   }),
   permitted_dns_domains: list('name constraint: permitted DNS domains'),
   excluded_dns_domains: list('name constraint: excluded DNS domains'),
-  permitted_ip_ranges: list('name constraint: permitted IP ranges'),
+  permitted_ip_ranges: listField({
+    default: [],
+    ifAllBlank: 'refuse',
+    description: 'name constraint: permitted IP ranges',
+  }),
   excluded_ip_ranges: list('name constraint: excluded IP ranges'),
   permitted_email_addresses: list('name constraint: permitted email addresses or domains'),
   excluded_email_addresses: list('name constraint: excluded email addresses or domains'),

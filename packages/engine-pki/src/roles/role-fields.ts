@@ -42,7 +42,11 @@ export const roleFields: { readonly [K in keyof Role]: FieldSpec<Role[K]> } = {
   allow_any_name: offByDefault('allow any hostname'),
   enforce_hostnames: onByDefault('require the common name and DNS SANs to be hostnames, wildcards or email addresses'),
   allow_ip_sans: onByDefault('allow IP SANs'),
-  allowed_ip_sans_cidr: list('allowed networks for IP SANs; empty allows all'),
+  allowed_ip_sans_cidr: listField({
+    default: [],
+    ifAllBlank: 'refuse',
+    description: 'allowed networks for IP SANs; empty allows all',
+  }),
   allowed_uri_sans: list('glob patterns of allowed URI SANs; empty allows none'),
   allowed_other_sans: list('<oid>;UTF8:<pattern>, or * for all; empty allows none'),
   allowed_serial_numbers: list("patterns of the subject's serialNumber; empty allows none"),

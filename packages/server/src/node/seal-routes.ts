@@ -33,11 +33,13 @@ const initFields = {
   ),
   recovery_threshold: shareCount('Recovery shares needed'),
   pgp_keys: listField({
+    ifAllBlank: 'refuse',
     description: 'Base64-encoded PGP public keys that encrypt the shares, one per share',
     max: 255,
     elementMax: pgpKeyCharsMax,
   }),
   recovery_pgp_keys: listField({
+    ifAllBlank: 'refuse',
     description: 'Base64-encoded PGP public keys that encrypt the recovery shares, one per share',
     max: 255,
     elementMax: pgpKeyCharsMax,

@@ -18,6 +18,7 @@ const rekeyFields = {
     default: false,
   }),
   pgp_keys: listField({
+    ifAllBlank: 'refuse',
     description: 'Base64-encoded PGP public keys that encrypt the shares, one per share',
     max: 255,
     elementMax: pgpKeyCharsMax,
