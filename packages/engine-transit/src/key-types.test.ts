@@ -208,7 +208,6 @@ test.each([
   ['with padding', `302e020100300506032b657004220420${seed}0000`],
   ['with its public key (RFC 5958)', `3051020101300506032b657004220420${seed}812100${point}`],
   ['as NSS exports it', `3042020100301406072a8648ce3d020106092b06010401da470f01042730250201010420${seed}`],
-  ['as an ECPrivateKey', `302c0201010420${seed}a00506032b6570`],
 ])('imports an Ed25519 key %s', async (_form, der) => {
   const name = randomBytes(8).toString('hex');
   await importKey(name, 'ed25519', hex(der));

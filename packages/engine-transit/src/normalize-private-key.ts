@@ -17,26 +17,14 @@ export function normalizePrivateKey(der: Uint8Array): Uint8Array {
   const outer = new DerReader(der, 'key');
   const element = outer.next(0x30);
   const key = outer.inside(element);
-  if (key.optional(0x02) === undefined) return element.whole;
-  if (key.peek === 0x04) {
-    const seed = key.any().content;
-    return isEd25519Curve(key.optional(0xa0)?.content) ? encodeEd25519Key(seed) : element.whole;
-  }
-  if (key.peek !== 0x30) return element.whole;
+  if (key.optional(0x02) === undefined || key.peek !== 0x30) return element.whole;
   const algorithm = key.enter(0x30);
   const algorithmOid = algorithm.next(0x06).whole;
   const inner = key.next(0x04).content;
   if (oid(rsaPssOid).equals(algorithmOid)) return inner;
-  if (!isEd25519Curve(algorithm.optional(0x06)?.whole)) return element.whole;
+  const curve = algorithm.optional(0x06)?.whole;
+  if (curve === undefined || !ed25519Curves.some((known) => known.equals(curve))) return element.whole;
   const ecKey = new DerReader(inner, 'key').enter(0x30);
   ecKey.next(0x02);
-  return encodeEd25519Key(ecKey.next(0x04).content);
-}
-
-function isEd25519Curve(encodedOid: Uint8Array | undefined): boolean {
-  return encodedOid !== undefined && ed25519Curves.some((curve) => curve.equals(encodedOid));
-}
-
-function encodeEd25519Key(seed: Uint8Array): Buffer {
-  return encode(sequence(integer(0), sequence(oid(ed25519Oid)), octetString(octetString(seed))));
+  return encode(sequence(integer(0), sequence(oid(ed25519Oid)), octetString(ecKey.next(0x04).whole)));
 }
