@@ -200,6 +200,9 @@ describe('a token in a path', () => {
     ['auth/token/create/web', 'auth/token/create/web'],
   ])('is fingerprinted: %s', (path, audited) => {
     expect(format({ path }, caller).request.path).toBe(audited);
+    const wrapped = { token: 'wrapping', accessor: '', ttlSeconds: 60, createdMs: 0, path };
+    const { response } = format({}, caller, { kind: 'succeeded', data: undefined, auth: undefined, wrapped });
+    expect(response.wrap_info.creation_path).toBe(audited);
     const error = `not-found: no handler for route "${path}". route entry not found.`;
     expect(format({}, caller, { kind: 'refused', error }).error).toBe(error.replace(path, audited));
   });

@@ -147,8 +147,10 @@ export class AuditEntryFormatter {
     // A warning can quote the names of unknown fields, so only a client that has proven its identity gets them logged.
     if (warnings.length > 0 && (!this.#isUnauthenticated || auth !== undefined))
       members += `"warnings":${JSON.stringify(warnings.map((text) => this.#sanitize(text)))},`;
-    if (wrapped !== undefined)
-      members += `"wrap_info":${JSON.stringify(formatWrapInfo(fingerprints, wrapped, this.#form))},`;
+    if (wrapped !== undefined) {
+      const info = formatWrapInfo(fingerprints, { ...wrapped, path: this.#sanitize(wrapped.path) }, this.#form);
+      members += `"wrap_info":${JSON.stringify(info)},`;
+    }
     const identity = login === undefined ? this.#auth : this.#formatLoginAuth(login, issued);
     return `${identity}${this.#request},"response":{${members.slice(0, -1)}}`;
   }
