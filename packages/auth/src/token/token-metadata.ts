@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
 import type { IssuedToken, MetaPair } from './facts.generated.ts';
-import { metaKeyLengthMax, metaKeysMax, metaValueLengthMax } from './limits.ts';
+import { displayNameLengthMax, metaKeyLengthMax, metaKeysMax, metaValueLengthMax } from './limits.ts';
 
 export function getTokenMetadata(token: IssuedToken): { readonly [key: string]: string } {
   return Object.fromEntries(token.meta.map(({ key, value }) => [key, value]));
@@ -11,7 +11,10 @@ export function getTokenMetadata(token: IssuedToken): { readonly [key: string]: 
  * Returns the role and user for which a token was issued, or empty strings. Ignores the metadata that a client can
  * choose: that of a token that it created, and that of a secret ID.
  */
-export function getTokenRoleAndUser({ loginMount, role, path, displayName, meta }: IssuedToken): LoginRoleAndUser {
+export function getTokenRoleAndUser(
+  token: Pick<IssuedToken, 'loginMount' | 'role' | 'path' | 'displayName' | 'meta'>,
+): LoginRoleAndUser {
+  const { loginMount, role, path, displayName, meta } = token;
   if (loginMount === '') return { role, user: '' };
   const get = (name: string): string | undefined => meta.find(({ key }) => key === name)?.value;
   // The display name is the mount's path, then a hyphen and the auth method's name for the client. AppRole has no name.
@@ -20,12 +23,13 @@ export function getTokenRoleAndUser({ loginMount, role, path, displayName, meta 
     mountLength++;
   const name = displayName.slice(mountLength + 1);
   if (name === '') return { role: get('role_name') ?? '', user: '' };
-  const [certificate, account] = [get('cert_name'), get('service_account_name')];
-  if (certificate !== undefined) return { role: certificate, user: get('common_name') ?? '' };
-  return {
-    role: get('role') ?? '',
-    user: account === undefined ? name : `${get('service_account_namespace')}/${account}`,
-  };
+  // A JWT role can map claims to any key except `role`, so a key alone does not identify the auth method.
+  const loginRole = get('role');
+  if (loginRole === undefined) return { role: get('cert_name') ?? '', user: get('common_name') ?? name };
+  const account = [get('service_account_namespace'), get('service_account_name')];
+  const isKubernetes =
+    displayName === `${displayName.slice(0, mountLength)}-${account.join('-')}`.slice(0, displayNameLengthMax);
+  return { role: loginRole, user: isKubernetes ? account.join('/') : name };
 }
 
 /** Converts token metadata to entries sorted by key. Throws if the metadata exceeds the size limits. */
