@@ -20,6 +20,8 @@ export interface AuditQuery {
   readonly path?: string | undefined;
   /** `write` matches both `create` and `update`. */
   readonly operation?: string | undefined;
+  /** Also matches `create`. With `update`, this is the form of `write` that a member with an earlier build accepts. */
+  readonly includesCreate?: boolean | undefined;
   /** Token accessor as it appears in the audit log: `hmac-sha256:…`. */
   readonly accessor?: string | undefined;
   readonly entity?: string | undefined;
@@ -147,7 +149,7 @@ function createFilter(query: AuditQuery): (action: AuditedAction) => boolean {
     throw fieldError('outcome', `must be one of ${auditOutcomes.join(', ')}`);
   if (remoteAddress !== undefined) requireCidr('remote_address', remoteAddress);
   const exact = exactFilters.filter((name) => query[name] !== undefined);
-  const operations = operation === 'write' ? ['create', 'update'] : [operation];
+  const operations = operation === 'write' || query.includesCreate === true ? ['create', 'update'] : [operation];
   const path = query.path === undefined ? undefined : compilePathPattern(query.path);
   const names = (query.namespace ?? '').split('/').filter((name) => name !== '');
   const namespace = names.map((name) => `${name}/`).join('');

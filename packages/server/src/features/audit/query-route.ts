@@ -104,7 +104,8 @@ function buildQuery(call: Call, input: FieldValues<typeof fields>): Query {
     namespace: emptyToUndefined(input.namespace),
     path: emptyToUndefined(input.path)?.replace(/^\/+/, ''),
     // An earlier build logs and finds every write as `update`.
-    operation: operation === 'write' && call.factVersion < 6 ? 'update' : operation,
+    operation: operation === 'write' ? 'update' : operation,
+    includesCreate: operation === 'write',
     accessor: emptyToUndefined(input.accessor),
     entity: emptyToUndefined(input.entity_id),
     displayName: emptyToUndefined(input.display_name),
