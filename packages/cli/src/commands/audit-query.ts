@@ -200,9 +200,9 @@ function formatMatch(found: AuditMatch): string {
   return `${stripControlCharacters(`${origin}  ${client} (${address})  ${operation.padEnd(6)}  ${path}  ${outcome}${reason}`)}\n`;
 }
 
-/** Replaces control characters, because untrusted paths and errors may contain terminal escape sequences. */
+/** Replaces control and format characters, with which an untrusted name or path could alter or reorder the line. */
 function stripControlCharacters(text: string): string {
-  return text.replaceAll(/\p{Cc}/gu, ' ');
+  return text.replaceAll(/[\p{Cc}\p{Cf}]/gu, ' ');
 }
 
 /** Runs `read` and converts file system errors to one-line CLI failures. */

@@ -19,7 +19,13 @@ beforeAll(async () => {
   [older, newer] = [join(folder, 'audit.log.1.gz'), join(folder, 'audit.log')];
   await writeRun('r1', [
     { id: 'a', path: 'secret/data/web/db', operation: 'read', who: 'ann', entity: 'e1', role: 'web' },
-    { id: 'b', path: 'secret/data/mail', operation: 'update', who: 'bob', error: 'permission-denied: no\u001b[2J' },
+    {
+      id: 'b',
+      path: 'secret/data/mail',
+      operation: 'update',
+      who: 'bob',
+      error: 'permission-denied: no\u001b[2J\u202eon',
+    },
   ]);
   writeFileSync(older, gzipSync(readFileSync(newer)));
   rmSync(newer);
@@ -169,7 +175,7 @@ test('filters requests by each option', async () => {
 test('prints each request once, with its outcome and without control characters', async () => {
   expect((await audit('query', older, newer)).out.split('\n')).toEqual([
     '2026-03-01T00:00:00.000Z  ann user=ann role=web (10.0.0.1)  read    secret/data/web/db  succeeded',
-    '2026-03-01T00:00:00.000Z  bob (10.0.0.1)  update  secret/data/mail  refused: permission-denied: no [2J',
+    '2026-03-01T00:00:00.000Z  bob (10.0.0.1)  update  secret/data/mail  refused: permission-denied: no [2J on',
     '2026-03-01T05:00:00.000Z  bob (10.0.0.1)  delete  secret/data/web/db  unknown',
     '',
   ]);
