@@ -87,6 +87,14 @@ async function lockstep(
   };
 }
 
+test("uses the last value of a repeated option in Vault's commands, and prefers -ns, as Vault does", async () => {
+  respond = () => reply({ a: 'first', b: 'last' });
+  const line = `read -address=http://127.0.0.1:1 -address=http://${node.address} -field=a -field=b secret/a`;
+  expect(await lockstep(line)).toMatchObject({ code: 0, out: expect.stringMatching(/^last/) });
+  respond = () => error('denied', 'no');
+  expect((await lockstep('read -ns=short -namespace=long a')).err).toContain('Namespace: short/');
+});
+
 describe('usage errors exit with 1 and send no request', () => {
   test.each<[string, string]>([
     ['nonsense', "unknown command 'nonsense'"],
@@ -115,11 +123,10 @@ describe('usage errors exit with 1 and send no request', () => {
     ['dev --nodes 10', 'nodes must be from 1 to 9'],
     ['server', 'specify a node configuration with --config'],
     ['server --config /nowhere', 'the node did not start: cannot read /nowhere: ENOENT'],
-    ['read --address http://127.0.0.1:1 a --address http://127.0.0.1:2', '--address can be given only once'],
-    ['kv get -version=1 -version=2 secret/a', '--version can be given only once'],
+    ['server -config=a.yaml -config=b.yaml', '--config can be given only once'],
     ['server -f a.yaml --file b.yaml', '--file can be given only once'],
-    ['read -ns=a -namespace=b c', 'cannot be used with'],
     ['config validate /nowhere', 'cannot read /nowhere: ENOENT'],
+    ['config validate -f /dev/null', 'is not a regular file'],
     ['config validate /dev/null', 'it must be an object'],
     ['dev --dir /dev/null/x', 'the cluster did not start: ENOTDIR'],
   ])(

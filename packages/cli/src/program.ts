@@ -78,7 +78,7 @@ function buildProgram(terminal: Terminal, exitWith: (code: number) => void): Com
     )
     .addOption(new Option('--client-key <file>', 'its private key (LOCKSTEP_CLIENT_KEY, VAULT_CLIENT_KEY)'))
     .addOption(new Option('--namespace <path>', 'the namespace (LOCKSTEP_NAMESPACE, BAO_NAMESPACE, VAULT_NAMESPACE)'))
-    .addOption(new Option('--ns <path>', 'short for --namespace').conflicts('namespace'))
+    .addOption(new Option('--ns <path>', 'short for --namespace'))
     .addOption(
       new Option('--tls-skip-verify', "don't check the node's certificate (LOCKSTEP_SKIP_VERIFY, VAULT_SKIP_VERIFY)"),
     )
@@ -174,9 +174,17 @@ function configureCommand(cmd: Command, terminal: Terminal): void {
     .configureOutput({ writeOut: terminal.print, writeErr: terminal.printError })
     .showHelpAfterError(`(see lockstep ${getCommandPath(cmd)}--help)`)
     .configureHelp({ showGlobalOptions: true });
-  for (const option of cmd.options) if (!isRepeatable(option)) rejectSecondValue(cmd, option);
+  if (!vaultCommandPath.test(getCommandPath(cmd)))
+    for (const option of cmd.options) if (!isRepeatable(option)) rejectSecondValue(cmd, option);
   for (const inner of cmd.commands) configureCommand(inner, terminal);
 }
+
+/**
+ * Matches the program itself, which has the global options, and the client commands of Vault's CLI. There the last
+ * value of an option counts, so that a caller can override the options of a shell alias or a wrapper script.
+ */
+const vaultCommandPath =
+  /^$|^(read|write|patch|list|delete|unwrap|login|monitor|kv|token|lease|secrets|namespace|audit enable|auth (enable|tune)) /;
 
 /** An option collects its values if it is variadic, or if its parser takes the previous value. */
 function isRepeatable({ variadic, parseArg, argChoices }: Option): boolean {

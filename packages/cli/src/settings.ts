@@ -61,7 +61,7 @@ export function resolveClientSettings(options: GlobalOptions, terminal: Terminal
 /** Returns the namespace that an option or variable names, as it was given. */
 export function findNamespaceSetting(options: GlobalOptions, { environment }: Terminal): string | undefined {
   const { LOCKSTEP_NAMESPACE, BAO_NAMESPACE, VAULT_NAMESPACE } = environment;
-  return options.namespace ?? options.ns ?? (LOCKSTEP_NAMESPACE || BAO_NAMESPACE || VAULT_NAMESPACE || undefined);
+  return options.ns ?? options.namespace ?? (LOCKSTEP_NAMESPACE || BAO_NAMESPACE || VAULT_NAMESPACE || undefined);
 }
 
 export function resolveOutputFormat(options: GlobalOptions, terminal: Terminal): OutputFormat {

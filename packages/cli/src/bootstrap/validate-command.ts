@@ -48,6 +48,9 @@ export function buildValidateCommand(terminal: Terminal): Command {
 
 async function validateClusterFiles(options: ValidateOptions, { environment }: Terminal): Promise<Findings> {
   const files = listClusterFiles(options);
+  // The checks read each file several times, so they would miss the `cluster` section of a pipe.
+  const pipe = files.find((path) => !statSync(path).isFile());
+  if (pipe !== undefined) throw createLocalError(`${pipe} is not a regular file`, 'Save its content to a file first.');
   const declared = readClusterFileForPlan(files, environment);
   const { validateResources } = await import('./validate-resources.ts');
   const { hasClusterSection, validateClusterSection } = await import('./validate-nodes.ts');
