@@ -35,7 +35,7 @@ export async function listResourceNames(api: ApiClient, folder: string): Promise
 const pageSize = 1_000;
 
 /** Lists the names and subfolders under a path. Returns an empty list if the path is missing or cannot be listed. */
-async function listFolderEntries(api: ApiClient, folder: string): Promise<readonly string[]> {
+export async function listFolderEntries(api: ApiClient, folder: string): Promise<readonly string[]> {
   const names = new Set<string>();
   for (let after = ''; ; ) {
     const page = await listPage(api, folder, { after, limit: pageSize });

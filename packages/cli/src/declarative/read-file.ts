@@ -234,7 +234,9 @@ function isSection(name: string): name is Section {
 function sortByDependency(
   bySection: { readonly [S in ResourceSection]?: readonly DeclaredResource[] },
 ): readonly DeclaredResource[] {
-  const objects = bySection.objects ?? [];
+  // A PKI mount's ACME configuration and URL templates need its cluster path, and an identity token role needs its key.
+  const isRequired = ({ path }: DeclaredResource): boolean => /\/config\/cluster$|^identity\/oidc\/key\//.test(path);
+  const objects = (bySection.objects ?? []).toSorted((a, b) => Number(isRequired(b)) - Number(isRequired(a)));
   const identities = (bySection.identity ?? []).toSorted((a, b) => a.path.localeCompare(b.path));
   const paths = new Set(objects.map(({ path }) => path));
   // The `config` of an object, such as a transit key, follows that object.

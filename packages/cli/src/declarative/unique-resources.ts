@@ -15,7 +15,8 @@ export function requireUniqueResources(resources: readonly DeclaredResource[]): 
 /** The server ignores the letter case in the names of policies, identities, and the roles and users of auth methods. */
 const caseInsensitivePath = /^(?:sys\/policies\/acl|identity\/(?:entity|group)\/name|auth(?!\/token\/))\//;
 
-function normalizePath(given: string): string {
+/** Returns the same path for every spelling of a resource. */
+export function normalizePath(given: string): string {
   const path = given.replace(/^sys\/policy\//, 'sys/policies/acl/');
   return caseInsensitivePath.test(path) ? path.replace(/[^/]+$/, (name) => name.toLowerCase()) : path;
 }

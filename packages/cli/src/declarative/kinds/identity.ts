@@ -91,10 +91,13 @@ async function resolveNames(
   return names;
 }
 
-/** Finds a member's name in the client's namespace, or as `../NAME` in the ancestors that the caller may read. */
+/**
+ * Finds a member's name in the client's namespace, or as `../NAME` in the ancestors that the caller may read. Returns
+ * undefined for a name that would compare equal to another member's, because of surrounding spaces or a leading `../`.
+ */
 export async function findName(api: ApiClient, kind: MemberKind, id: string): Promise<string | undefined> {
   const name = (await readIfExists(api, `identity/${kind}/id/${id}`))?.['name'];
-  if (typeof name === 'string') return name;
+  if (typeof name === 'string') return name === name.trim() && !name.startsWith('../') ? name : undefined;
   if (api.namespace === '') return undefined;
   const inherited = await findName(api.inNamespace('..'), kind, id).catch((error: unknown) => {
     if (error instanceof CliError && error.status === 403) return undefined;

@@ -2,7 +2,7 @@ import type { JsonObject } from '@lockstep/client/client';
 import type { ApiClient } from '../../api.ts';
 import { readEngineTypes } from '../../engine-types.ts';
 import type { DeclaredResource } from '../read-file.ts';
-import { findUndeclaredGrants } from './policy-grants.ts';
+import { entityFolder, findUndeclaredGrants, type NamedMember } from './policy-grants.ts';
 import { findUndeclaredResources, getFolder, type UndeclaredResource } from './undeclared.ts';
 
 export interface PruneOptions {
@@ -55,47 +55,72 @@ interface Scope {
   /** Undefined for an older server. */
   readonly types: JsonObject | undefined;
   readonly accepted: ReadonlySet<string>;
-  /** The names and IDs of this namespace's entities that the file lists as group members. */
-  readonly members: readonly string[];
+  /** This namespace's entities and groups that the file lists as group members. */
+  readonly members: readonly NamedMember[];
 }
 
 async function planNamespace(api: ApiClient, declared: readonly DeclaredResource[], scope: Scope): Promise<Pruning> {
   const { namespace, prunes, types, accepted, members } = scope;
   const grants = types === undefined ? [] : await findUndeclaredGrants(api, declared, { types, members });
   const entities = grants.flatMap(({ path, loses }) =>
-    loses === undefined ? [] : { path, loses, isIrreplaceable: true },
+    loses === undefined ? [] : { path, collection: entityFolder, loses, isIrreplaceable: true },
   );
   const undeclared = prunes ? [...entities, ...(await findUndeclaredResources(api, declared, types))] : [];
-  const isDeleted = ({ path, isIrreplaceable }: UndeclaredResource): boolean =>
-    !isIrreplaceable || accepted.has(namespace + path) || accepted.has(namespace + getFolder(path));
+  const reasons = new Map(grants.map(({ path, reason }) => [path, reason]));
+  for (const { path } of [...grants, ...undeclared])
+    if (!isAddressable(path)) reasons.set(path, 'its name is not valid in a path');
+  const isDeleted = ({ path, collection, isIrreplaceable }: UndeclaredResource): boolean =>
+    reasons.get(path) === undefined &&
+    (!isIrreplaceable || accepted.has(namespace + path) || accepted.has(namespace + collection));
   const deletions = undeclared.filter(isDeleted).map((resource) => ({ namespace, ...resource }));
   const deleted = new Set(deletions.map(({ path }) => path));
   const kept = new Map<string, KeptResource>();
   for (const { path, loses } of undeclared.filter((resource) => !isDeleted(resource)))
-    kept.set(path, { namespace, path, reason: `deleting it loses ${loses}`, grantsPolicies: false });
-  for (const { path, mount, reason } of grants) {
+    kept.set(path, {
+      namespace,
+      path,
+      reason: reasons.get(path) ?? `deleting it loses ${loses}`,
+      grantsPolicies: false,
+    });
+  for (const { path, mount } of grants) {
     if (deleted.has(path) || deleted.has(`sys/${mount}`)) continue;
     const fallback = prunes ? `the file does not manage ${getFolder(path)}` : 'its namespace has no prune: true';
-    kept.set(path, { namespace, path, reason: reason ?? kept.get(path)?.reason ?? fallback, grantsPolicies: true });
+    const reason = reasons.get(path) ?? kept.get(path)?.reason ?? fallback;
+    kept.set(path, { namespace, path, reason, grantsPolicies: true });
   }
   return { deletions, kept: [...kept.values()] };
 }
 
-/** Returns the entities that declared groups list as members, by the namespace that each leading `../` selects. */
-function listNamedMembers(declared: readonly DeclaredResource[]): ReadonlyMap<string, readonly string[]> {
+/** Returns false if a request to the path would fail or reach another resource, as for a group named `ops/`. */
+function isAddressable(path: string): boolean {
+  return path.split('/').every((segment) => !['', '.', '..'].includes(segment));
+}
+
+const memberFields = [
+  ['entity', 'members'],
+  ['entity', 'member_entity_ids'],
+  ['group', 'member_groups'],
+  ['group', 'member_group_ids'],
+] as const;
+
+/** Returns the members that declared groups list, by the namespace that each leading `../` selects. */
+function listNamedMembers(declared: readonly DeclaredResource[]): ReadonlyMap<string, readonly NamedMember[]> {
   const members = declared
     .filter(({ kind }) => kind === 'identity')
     .flatMap(({ namespace = '', data }) =>
-      [data['members'], data['member_entity_ids']]
-        .flat()
-        .filter((reference) => typeof reference === 'string')
-        .flatMap((reference) => resolveMember(namespace, reference)),
+      memberFields.flatMap(([kind, field]) =>
+        [data[field]]
+          .flat()
+          .filter((reference) => typeof reference === 'string')
+          .flatMap((reference) => resolveMember(namespace, reference))
+          .map((member) => ({ kind, ...member })),
+      ),
     );
-  const groups = Map.groupBy(members, ({ namespace }) => namespace);
-  return new Map([...groups].map(([namespace, items]) => [namespace, [...new Set(items.map(({ name }) => name))]]));
+  const unique = new Map(members.map((member) => [JSON.stringify(member), member]));
+  return Map.groupBy(unique.values(), ({ namespace }) => namespace);
 }
 
-/** Returns nothing for an entity above the namespace in which the file is applied. */
+/** Returns nothing for a member above the namespace in which the file is applied. */
 function resolveMember(namespace: string, name: string): readonly { namespace: string; name: string }[] {
   if (!name.startsWith('../')) return [{ namespace, name }];
   return namespace === '' ? [] : resolveMember(namespace.replace(/[^/]+\/$/, ''), name.slice('../'.length));

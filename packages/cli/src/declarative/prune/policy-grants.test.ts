@@ -124,7 +124,8 @@ describe.each(['', 'team/'])('in the namespace "%s"', (namespace) => {
     expect((await cluster.lockstep('apply', file)).code).toBe(0);
     const identityUses = await prepareIdentityUses(namespace);
     const before = await drift(file);
-    expect(before.filter((path) => path.startsWith(namespace))).toEqual([]);
+    // LDAP returns a configuration even if none was written.
+    expect(before.filter((path) => path.startsWith(namespace))).toEqual([`${namespace}auth/ldap/config`]);
     const routes = await listGrantingRoutes();
     expect(routes.length).toBeGreaterThan(20);
     const expected: string[] = [];
@@ -142,7 +143,7 @@ describe.each(['', 'team/'])('in the namespace "%s"', (namespace) => {
       expected.push(namespace + reported);
     }
     expect(new Set(expected).size).toBe(routes.length);
-    expect((await drift(file)).toSorted()).toEqual([...before, ...expected].toSorted());
+    expect((await drift(file)).toSorted()).toEqual([...new Set([...before, ...expected])].toSorted());
   });
 });
 
@@ -209,5 +210,96 @@ describe('in a namespace of its own', () => {
       (await drift({ namespaces: { own } })).filter((path) => path.startsWith('own/'));
     expect(await listOwn(file)).toEqual(['own/identity/group/name/ops']);
     expect([await listOwn({}), await listOwn({ ...file, prune: false })]).toEqual([[], []]);
+  });
+});
+
+describe('in a new namespace', () => {
+  const open = async (name: string) => {
+    await cluster.write(`sys/namespaces/${name}`);
+    return {
+      write: (path: string, body?: JsonObject) => cluster.write(`${name}/${path}`, body),
+      /** Returns the first line of each entry of the plan. */
+      run: async (line: string, file: object): Promise<readonly string[]> => {
+        const { code, out, err } = await cluster.lockstep(`${line} --ns ${name}`, file);
+        expect(code, err).toBe(0);
+        return out.match(/^[-+~?] .*/gm) ?? [];
+      },
+    };
+  };
+
+  test('reports an undeclared configuration, which decides who may use the declared roles', async () => {
+    const { write, run } = await open('trust');
+    const role = { ...getRequiredFields('auth/kubernetes/role'), token_policies: ['admin'] };
+    const file = { auth: { k8s: { type: 'kubernetes' } }, objects: { 'auth/k8s/role/a': role } };
+    await run('apply', file);
+    expect(await run('plan --prune', file)).toEqual([]);
+    await write('auth/k8s/config', { kubernetes_host: 'https://127.0.0.1:1', kubernetes_ca_cert: rootCertificates[0] });
+    expect(await run('plan --prune', file)).toEqual(['? auth/k8s/config']);
+  });
+
+  test('reports and keeps the identities that a path cannot name', async () => {
+    const { write, run } = await open('names');
+    const file = { identity: { 'groups/ops': {}, 'entities/ops': {} } };
+    await run('apply', file);
+    const names = ['..', '/ops', 'ops/'];
+    for (const name of names)
+      for (const kind of ['entity', 'group']) await write(`identity/${kind}`, { name, ...admin });
+    expect((await run('apply --prune --yes --accept-loss identity/entity/name', file)).toSorted()).toEqual(
+      ['entity', 'group'].flatMap((kind) => names.map((name) => `? identity/${kind}/name/${name}`)),
+    );
+  });
+
+  test.each(['mia ', ' mia'])('reports a member that was replaced by the entity "%s"', async (name) => {
+    const { write, run } = await open(`spaces-${name.indexOf(' ')}`);
+    const file = { identity: { 'entities/mia': {}, 'groups/ops': { ...admin, members: ['mia'] } } };
+    await run('apply', file);
+    const { id } = await write('identity/entity', { name });
+    await write('identity/group/name/ops', { member_entity_ids: [formatValue(id)] });
+    expect(await run('apply', file)).toEqual(['~ identity/group/name/ops']);
+  });
+
+  test('keeps a group that a declared group lists as a member', async () => {
+    const { write, run } = await open('nested');
+    for (const name of ['Team', 'other']) await write(`identity/group/name/${name}`);
+    const file = { identity: { 'groups/ops': { ...admin, member_groups: ['Team'] } } };
+    await run('apply', file);
+    expect(await run('apply --prune --yes', file)).toEqual([
+      '? identity/group/name/Team',
+      '- identity/group/name/other',
+    ]);
+  });
+
+  test('--accept-loss names one resource or a collection, and not a prefix', async () => {
+    const { write, run } = await open('prefixes');
+    for (const name of ['a', 'a/b']) await write('identity/entity', { name, ...admin });
+    await write('sys/mounts/team/keys', { type: 'transit' });
+    await write('team/keys/keys/a');
+    const listDeleted = async (...paths: readonly string[]) => {
+      const line = `plan --prune ${paths.map((path) => `--accept-loss ${path}`).join(' ')}`;
+      return (await run(line, { mounts: { apps: { type: 'kv' } } })).filter((entry) => entry.startsWith('-'));
+    };
+    expect(await listDeleted('identity/entity/name/a', 'sys/mounts/team', '/')).toEqual(['- identity/entity/name/a']);
+    expect(await listDeleted('sys/mounts')).toEqual(['- sys/mounts/team/keys']);
+  });
+
+  test('does not delete a policy or mount that the file declares by another path', async () => {
+    const { write, run } = await open('aliases');
+    await write('sys/mounts/tuned', { type: 'transit' });
+    const policy = 'path "a" { capabilities = ["read"] }';
+    await write('sys/policies/acl/web', { policy });
+    const objects = { 'sys/policy/web': { policy }, 'sys/mounts/tuned/tune': { description: 'a' } };
+    const file = { mounts: { apps: { type: 'kv' } }, policies: { other: policy }, objects };
+    expect((await run('plan --prune', file)).filter((entry) => entry.startsWith('-'))).toEqual([]);
+  });
+
+  test('creates a resource after the one that it requires, in any order of declaration', async () => {
+    const { run } = await open('order');
+    const objects = {
+      'identity/oidc/role/a': { key: 'a' },
+      'identity/oidc/key/a': {},
+      'pki/config/acme': { enabled: true },
+      'pki/config/cluster': { path: 'https://127.0.0.1:1/v1/pki' },
+    };
+    expect(await run('apply', { mounts: { pki: { type: 'pki' } }, objects })).toHaveLength(5);
   });
 });

@@ -3,8 +3,7 @@ import { type ApiClient, getStringArrayField } from '../../api.ts';
 import { CliError } from '../../failure.ts';
 import { isIdentityId } from '../kinds/identity.ts';
 import { readIfExists } from '../kinds/resource-handler.ts';
-import { listEntitiesWithPolicies, listResourceNames } from '../list-resources.ts';
-import { parseNames } from '../lockout/planned-state.ts';
+import { listEntitiesWithPolicies, listFolderEntries } from '../list-resources.ts';
 import type { DeclaredResource } from '../read-file.ts';
 import { getNestedObject } from '../writable-paths.ts';
 import { createDeclarationTest, listDescribedMounts } from './undeclared.ts';
@@ -20,31 +19,41 @@ interface UndeclaredGrant {
   readonly loses?: string;
 }
 
-const entityFolder = 'identity/entity/name';
+/** An entity or group that a declared group lists as a member. */
+export interface NamedMember {
+  readonly kind: 'entity' | 'group';
+  /** Its name or ID. */
+  readonly name: string;
+}
+
+export const entityFolder = 'identity/entity/name';
 
 /**
  * Finds the undeclared resources of one namespace that can grant a policy, also in collections that the file does not
- * use: the roles, users and mappings of auth methods, token roles, groups, and entities. An entity counts only if it has
- * policies or is among the `members` of a declared group. The comparison of declared resources finds all other grants.
+ * use: the roles, users, mappings and configurations of auth methods, token roles, groups, and entities. An entity counts
+ * only if it has policies or is among the `members`. The comparison of declared resources finds all other grants.
  */
 export async function findUndeclaredGrants(
   api: ApiClient,
   declared: readonly DeclaredResource[],
-  { types, members }: { readonly types: JsonObject; readonly members: readonly string[] },
+  { types, members }: { readonly types: JsonObject; readonly members: readonly NamedMember[] },
 ): Promise<readonly UndeclaredGrant[]> {
   // Under `objects`, the omitted fields and the aliases of an entity or group are not compared.
   const compared = declared.filter(({ kind, path }) => kind === 'identity' || !path.startsWith('identity/'));
   const isCompared = createDeclarationTest(compared);
-  const undeclaredMembers = members.filter((name) => !isCompared(`${entityFolder}/${name}`));
+  const undeclaredMembers = members.filter(({ kind, name }) => !isCompared(`identity/${kind}/name/${name}`));
   const found = [
     await reportDenial('sys/auth', async () => await findInAuthMounts(api, types)),
     await listCollection(api, 'auth/token/roles'),
     await listCollection(api, 'identity/group/name'),
-    await reportDenial('identity/entity/with-policies', async () => await findEntities(api, undeclaredMembers)),
+    await reportDenial('identity/entity/with-policies', async () => await findEntities(api)),
+    await findMembers(api, undeclaredMembers),
   ].flat();
-  const listed = new Set(found.map(({ path }) => path));
+  // A member replaces an earlier entry with the same path.
+  const byPath = new Map(found.map((grant) => [grant.path, grant]));
+  const listed = new Set(byPath.keys());
   const [isDeclared, isNamed] = [createDeclarationTest(compared, listed), createDeclarationTest(declared, listed)];
-  return found
+  return [...byPath.values()]
     .filter(({ path }) => !isDeclared(path))
     .map((grant) => (isNamed(grant.path) ? { path: grant.path, reason: 'it is not under identity' } : grant));
 }
@@ -55,16 +64,10 @@ async function findInAuthMounts(api: ApiClient, types: JsonObject): Promise<read
     const grants = getNestedObject(engine, 'policyGrants');
     for (const folder of getStringArrayField(grants, 'collections'))
       found.push((await listCollection(api, `${mount}/${folder}`)).map((grant) => ({ ...grant, mount })));
-    const configurations = getNestedObject(grants, 'configurations');
-    for (const name of Object.keys(configurations)) {
+    for (const name of getStringArrayField(grants, 'configurations')) {
       const path = `${mount}/${name}`;
-      const find = async (): Promise<readonly UndeclaredGrant[]> => {
-        const current = (await readIfExists(api, path)) ?? {};
-        const isGranting = getStringArrayField(configurations, name).some(
-          (field) => parseNames(current[field]).length > 0,
-        );
-        return isGranting ? [{ path, mount, reason: 'configurations are not pruned' }] : [];
-      };
+      const find = async (): Promise<readonly UndeclaredGrant[]> =>
+        (await readIfExists(api, path)) === undefined ? [] : [{ path, mount, reason: 'configurations are not pruned' }];
       found.push(await reportDenial(path, find));
     }
   }
@@ -73,22 +76,29 @@ async function findInAuthMounts(api: ApiClient, types: JsonObject): Promise<read
 
 async function listCollection(api: ApiClient, folder: string): Promise<readonly UndeclaredGrant[]> {
   return await reportDenial(folder, async () =>
-    (await listResourceNames(api, folder)).map((name) => ({ path: `${folder}/${name}` })),
+    // The name of a group may end with a slash.
+    (await listFolderEntries(api, folder)).map((name) => ({ path: `${folder}/${name}` })),
   );
 }
 
-async function findEntities(api: ApiClient, members: readonly string[]): Promise<readonly UndeclaredGrant[]> {
-  const found = new Map<string, UndeclaredGrant>();
-  for (const name of await listEntitiesWithPolicies(api))
-    found.set(name, { path: `${entityFolder}/${name}`, loses: 'its ID, aliases and MFA secrets' });
-  // A new alias of a member would receive the group's policies.
-  for (const member of members) {
-    const { name } =
-      (await readIfExists(api, `identity/entity/${isIdentityId(member) ? 'id' : 'name'}/${member}`)) ?? {};
-    if (typeof name === 'string')
-      found.set(name, { path: `${entityFolder}/${name}`, reason: 'a declared group lists it as a member' });
+async function findEntities(api: ApiClient): Promise<readonly UndeclaredGrant[]> {
+  const names = await listEntitiesWithPolicies(api);
+  return names.map((name) => ({ path: `${entityFolder}/${name}`, loses: 'its ID, aliases and MFA secrets' }));
+}
+
+/** A new alias of a member would receive the group's policies. Deleting a member would make the file invalid. */
+async function findMembers(api: ApiClient, members: readonly NamedMember[]): Promise<readonly UndeclaredGrant[]> {
+  const found: UndeclaredGrant[] = [];
+  for (const { kind, name: reference } of members) {
+    const path = `identity/${kind}/${isIdentityId(reference) ? 'id' : 'name'}/${reference}`;
+    const find = async (): Promise<readonly UndeclaredGrant[]> => {
+      const { name } = (await readIfExists(api, path)) ?? {};
+      const reason = 'a declared group lists it as a member';
+      return typeof name === 'string' ? [{ path: `identity/${kind}/name/${name}`, reason }] : [];
+    };
+    found.push(...(await reportDenial(path, find)));
   }
-  return [...found.values()];
+  return found;
 }
 
 /** Reports a path that the caller may not read as a finding, so that it neither hides a grant nor stops `apply`. */

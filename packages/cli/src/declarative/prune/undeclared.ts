@@ -8,17 +8,20 @@ import { readIfExists } from '../kinds/resource-handler.ts';
 import { builtInPolicies, hasEntries, listResourceNames, listNonBuiltInMounts } from '../list-resources.ts';
 import { isSameResource } from '../lockout/planned-state.ts';
 import type { DeclaredResource } from '../read-file.ts';
+import { normalizePath } from '../unique-resources.ts';
 import { getNestedObject } from '../writable-paths.ts';
 
 export interface UndeclaredResource {
   readonly path: string;
+  /** The path that lists it. A resource's name may contain slashes. */
+  readonly collection: string;
   /** What a deletion removes besides the resource's settings. */
   readonly loses?: string | undefined;
   /** True if declaring the resource again would not restore what it `loses`. */
   readonly isIrreplaceable: boolean;
 }
 
-type Loss = Omit<UndeclaredResource, 'path'>;
+type Loss = Omit<UndeclaredResource, 'path' | 'collection'>;
 const noLoss: Loss = { isIrreplaceable: false };
 
 /** The collections of built-in mounts that are pruned. Namespaces, their limits and MFA methods are not among them. */
@@ -53,13 +56,14 @@ export async function findUndeclaredResources(
   const usedFolders = new Set(declared.flatMap(({ path }) => listFoldersAndSelf(path)));
   // A mount, or a role with paths of its own, is in use if the file declares a resource inside it.
   const isUnused = (path: string): boolean =>
-    !isDeclared(path) && !usedFolders.has(path.replace(/^sys\/(?:mounts\/|(?=auth\/))/, ''));
+    !isDeclared(path) && !usedFolders.has(path) && !usedFolders.has(path.replace(/^sys\/(?:mounts\/|(?=auth\/))/, ''));
   const folders = new Set(declared.flatMap((item) => getManagedFolder(item)));
   const found: UndeclaredResource[] = [];
   for (const folder of [...folders].toSorted((a, b) => deletionOrder(a) - deletionOrder(b))) {
     if (folder === 'sys/mounts' || folder === 'sys/auth') {
       for (const mount of types === undefined ? [] : await listDescribedMounts(api, folder, types))
-        if (isUnused(mount.entry)) found.push({ path: mount.entry, ...(await findMountLoss(api, mount)) });
+        if (isUnused(mount.entry))
+          found.push({ path: mount.entry, collection: folder, ...(await findMountLoss(api, mount)) });
       continue;
     }
     for (const resource of await listCollection(api, folder, types ?? {}))
@@ -97,7 +101,7 @@ export function createDeclarationTest(
   // The server stores the names of policies, users and some roles in lower case, and ignores the case of identities.
   const paths = new Set(
     declared.flatMap(({ path }) =>
-      listed.has(path) ? path : [path, path.replace(/[^/]+$/, (name) => name.toLowerCase())],
+      listed.has(path) ? path : [path, normalizePath(path), path.replace(/[^/]+$/, (name) => name.toLowerCase())],
     ),
   );
   return (path) => paths.has(path) || (/^identity\/(entity|group)\//.test(path) && paths.has(path.toLowerCase()));
@@ -148,6 +152,7 @@ async function listCollection(
   if (folder === 'sys/audit')
     return Object.keys(await listNonBuiltInMounts(api, folder)).map((name) => ({
       path: `${folder}/${name}`,
+      collection: folder,
       loses: 'its future audit lines',
       isIrreplaceable: false,
     }));
@@ -156,7 +161,7 @@ async function listCollection(
   if (loss === undefined) return [];
   return (await listResourceNames(api, folder))
     .filter((name) => folder !== 'sys/policies/acl' || !builtInPolicies.has(name))
-    .map((name) => ({ path: `${folder}/${name}`, ...loss }));
+    .map((name) => ({ path: `${folder}/${name}`, collection: folder, ...loss }));
 }
 
 /**

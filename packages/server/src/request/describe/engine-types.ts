@@ -36,19 +36,18 @@ function listSecretConfigurations({ routes }: Engine): readonly string[] {
 }
 
 /**
- * Describes the resources that have a field with `grantsPolicies`: the paths of collections, such as `role`, and those
- * fields for each path without a parameter, such as `config`.
+ * Returns the paths of the collections, such as `role`, and of the configurations that have a field with `grantsPolicies`.
+ * An auth method's connection to its identity provider counts too, because it decides who may use every role.
  */
-function listPolicyGrants({ routes }: Engine): JsonObject {
+function listPolicyGrants(engine: Engine): JsonObject {
   const collections = new Set<string>();
-  const configurations: { [path: string]: readonly string[] } = {};
-  for (const { path, fields } of routes) {
-    const names = Object.keys(fields).filter((name) => fields[name]?.grantsPolicies !== undefined);
-    if (names.length === 0) continue;
+  const configurations = new Set(engine.class === 'auth' ? listSecretConfigurations(engine) : []);
+  for (const { path, fields } of engine.routes) {
+    if (Object.values(fields).every((field) => field.grantsPolicies === undefined)) continue;
     if (path.includes('/:')) collections.add(path.slice(0, path.indexOf('/:')));
-    else configurations[path] = names;
+    else configurations.add(path);
   }
-  return { collections: [...collections], configurations };
+  return { collections: [...collections], configurations: [...configurations] };
 }
 
 /** Describes an auth method's `login` route for `lockstep login`. Returns undefined if it has none. */
