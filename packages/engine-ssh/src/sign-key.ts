@@ -188,7 +188,7 @@ function resolveOptions(request: StringMap, role: Role, which: 'critical' | 'ext
     throw new LockstepError('invalid-input', `there may be at most ${certificateOptionsMax} ${which}`);
   const list = isCritical ? role.allowedCriticalOptions : role.allowedExtensions;
   // As in Vault, an empty allowlist permits all critical options but forbids all extensions.
-  if (list.trim() === '*' || (isCritical && list.trim() === '')) return request;
+  if (list.trim() === '*' || (isCritical && list === '')) return request;
   const allowed = new Set(splitCommaList(list));
   const refused = names.filter((name) => !allowed.has(name));
   if (refused.length > 0)

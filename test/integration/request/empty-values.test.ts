@@ -159,6 +159,15 @@ test.each(['', '\n'])('returns an imported SSH public key that ends in %j as wri
   expect(stored['public_key']).toBe(publicKey);
 });
 
+test('allows no critical option if allowed_critical_options is blank', async () => {
+  await send('DELETE', 'ssh/config/ca');
+  const { public_key } = await send('POST', 'ssh/config/ca', { key_type: 'ssh-ed25519' });
+  const role = { key_type: 'ca', allow_user_certificates: true, allowed_users: 'a', allowed_critical_options: ' ' };
+  await send('POST', 'ssh/roles/a', role);
+  const body = { public_key, valid_principals: 'a', critical_options: { 'force-command': 'ls' } };
+  expect((await node.call('POST', 'ssh/sign/a', { body })).text).toContain('not on allowed list');
+});
+
 test('keeps the final slash of oidc_discovery_url', async ({ onTestFinished }) => {
   const { variables, close } = await startFakeJwtIssuer(Date.now());
   onTestFinished(close);
