@@ -2175,7 +2175,7 @@ export interface SpiffeMintX509SvidRequest {
 
 export interface SpiffeMintX509SvidResponse {
   readonly spiffe_id: string;
-  /** The certificate in PEM. */
+  /** The certificate in PEM, followed by its intermediate CAs if the mount has a parent. */
   readonly certificate: string;
   /** Serial number as colon-separated hex bytes. */
   readonly serial_number: string;

@@ -1,10 +1,18 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, durationField, type FieldValues, ignoreEmpty, textField } from '@lockstep/contract/fields';
+import {
+  booleanField,
+  durationField,
+  type FieldValues,
+  ignoreEmpty,
+  refuseNull,
+  textField,
+} from '@lockstep/contract/fields';
 import { trustDomainField } from '@lockstep/spiffe/spiffe-id';
 import type { Config, SpiffeFact } from './facts.generated.ts';
-import { generateIssuer, jwtKeySpecs } from './issuer.ts';
+import { jwtKeySpecs } from './issuer.ts';
 import { keyLifetimeSecondsMax, keyLifetimeSecondsMin, retiredIssuersMax } from './limits.ts';
+import { createIssuer } from './parent.ts';
 import { findConfig, requireIssuers } from './records.ts';
 import { buildIssuersFact, plan } from './rotation.ts';
 
@@ -16,8 +24,15 @@ export const configFields = {
       textField({ description: 'Trust domain, such as example.org; required at first', immutable: 'always' }),
     ),
   ),
+  parent: refuseNull(
+    textField({
+      description: 'Path of the PKI mount that signs the CAs, or self for self-signed roots',
+      creationDefault: { value: 'self' },
+      immutable: 'always',
+    }),
+  ),
   key_lifetime: durationField({
-    description: 'How long each root CA and JWT key signs before it is replaced',
+    description: 'How long each CA and JWT key signs before it is replaced',
     creationDefault: { value: defaults.keyLifetimeSeconds },
   }),
   bundle_refresh_hint: durationField({
@@ -40,12 +55,13 @@ export async function writeConfig(call: Call, fields: FieldValues<typeof configF
   validateConfig(config, before);
   const written: SpiffeFact = { type: 'configWritten', ...config };
   if (before === undefined) {
-    const slots = { active: await generateIssuer(call, config), next: undefined, retired: [] };
-    return { facts: [written, buildIssuersFact(call, config, slots, 0)], reply: {} };
+    const { issuer, parentRoots, parentFacts } = await createIssuer(call, config);
+    const slots = { active: issuer, next: undefined, retired: [], parentRoots };
+    return { facts: [written, buildIssuersFact(call, config, slots, undefined)], parentFacts, reply: {} };
   }
   const issuers = requireIssuers(call.state);
   if (config.keyLifetimeSeconds === before.keyLifetimeSeconds && config.jwtAlgorithm === before.jwtAlgorithm)
-    return { facts: [written, buildIssuersFact(call, config, issuers, issuers.sequence)], reply: {} };
+    return { facts: [written, buildIssuersFact(call, config, issuers, issuers)], reply: {} };
   if (issuers.retired.length >= retiredIssuersMax)
     throw new LockstepError(
       'failed-precondition',
@@ -53,10 +69,12 @@ export async function writeConfig(call: Call, fields: FieldValues<typeof configF
     );
   // A prepared issuer has signed nothing, so it can be replaced. Verifiers still follow the previous refresh hint.
   const refreshHintSeconds = Math.max(config.refreshHintSeconds, before.refreshHintSeconds);
-  const slots = { ...issuers, next: await generateIssuer(call, { ...config, refreshHintSeconds }) };
+  const { issuer, parentRoots, parentFacts } = await createIssuer(call, { ...config, refreshHintSeconds });
+  const slots = { ...issuers, next: issuer, parentRoots };
   const time = new Date(plan(call, config, slots).dueMs).toISOString();
   return {
-    facts: [written, buildIssuersFact(call, config, slots, issuers.sequence)],
+    facts: [written, buildIssuersFact(call, config, slots, issuers)],
+    parentFacts,
     reply: { warnings: [`An issuer with the new key settings is published now, and signs from ${time}.`] },
   };
 }
@@ -64,6 +82,7 @@ export async function writeConfig(call: Call, fields: FieldValues<typeof configF
 function mergeConfig(call: Call, before: Config | undefined, fields: FieldValues<typeof configFields>): Config {
   return {
     trustDomain: fields.trust_domain ?? before?.trustDomain ?? '',
+    parent: (fields.parent ?? before?.parent ?? '').replace(/^self$/, ''),
     keyLifetimeSeconds: (fields.key_lifetime ?? before?.keyLifetimeSeconds) || defaults.keyLifetimeSeconds,
     refreshHintSeconds: (fields.bundle_refresh_hint ?? before?.refreshHintSeconds) || defaults.refreshHintSeconds,
     jwtIssuerUrl: fields.jwt_issuer_url ?? before?.jwtIssuerUrl ?? '',
@@ -81,6 +100,8 @@ function validateConfig(config: Config, before: Config | undefined): void {
       'trust_domain',
       `cannot change from ${before.trustDomain}; enable another mount for ${trustDomain}`,
     );
+  if (before !== undefined && config.parent !== before.parent)
+    throw fieldError('parent', 'cannot change, because it determines the roots; enable another mount');
   if (keyLifetimeSeconds < keyLifetimeSecondsMin || keyLifetimeSeconds > keyLifetimeSecondsMax)
     throw fieldError('key_lifetime', `must be from ${keyLifetimeSecondsMin} seconds to ten years`);
   if (10 * refreshHintSeconds > keyLifetimeSeconds)
@@ -100,6 +121,7 @@ export function readConfig(call: Call): Decision<SpiffeFact> {
   if (config === undefined) throw new LockstepError('not-found', '');
   const data = {
     trust_domain: config.trustDomain,
+    parent: config.parent || 'self',
     key_lifetime: config.keyLifetimeSeconds,
     bundle_refresh_hint: config.refreshHintSeconds,
     jwt_issuer_url: config.jwtIssuerUrl,

@@ -13,6 +13,8 @@ export interface Config {
   readonly defaultIssuerUrl: string;
   readonly jwtAlgorithm: string;
   readonly isOidcCompatible: boolean;
+  /** The path of the PKI mount that signs the CAs. Empty if they are self-signed. */
+  readonly parent: string;
 }
 export const configCodec: wire.MessageCodec<Config> = wire.message({
   trustDomain: wire.text(1),
@@ -22,9 +24,10 @@ export const configCodec: wire.MessageCodec<Config> = wire.message({
   defaultIssuerUrl: wire.text(5),
   jwtAlgorithm: wire.text(6),
   isOidcCompatible: wire.bool(7),
+  parent: wire.text(8),
 });
 
-/** A root CA and a JWT signing key, which are published, activated and retired together. */
+/** A CA and a JWT signing key, which are published, activated and retired together. */
 export interface Issuer {
   /** DER. */
   readonly certificate: Uint8Array;
@@ -40,6 +43,8 @@ export interface Issuer {
   readonly endMs: number;
   /** The time by which verifiers should have fetched a bundle with this issuer. */
   readonly distributedMs: number;
+  /** The parent's CA certificates in DER, from the signer to the root. Empty for a self-signed CA. */
+  readonly chain: readonly Uint8Array[];
 }
 export const issuerCodec: wire.MessageCodec<Issuer> = wire.message({
   certificate: wire.bytes(1),
@@ -51,6 +56,7 @@ export const issuerCodec: wire.MessageCodec<Issuer> = wire.message({
   startMs: wire.uint(7),
   endMs: wire.uint(8),
   distributedMs: wire.uint(9),
+  chain: wire.repeatedBytes(10),
 });
 
 /** The issuers in the trust bundle. */
@@ -61,6 +67,10 @@ export interface IssuerSet {
   readonly sequence: number;
   /** The time of the next change. */
   readonly dueMs: number;
+  /** The parent's roots in DER. If there are any, they are the roots of the trust domain. */
+  readonly parentRoots: readonly Uint8Array[];
+  /** The reason why the last check of the parent or the last step failed. */
+  readonly problem: string;
 }
 export const issuerSetCodec: wire.MessageCodec<IssuerSet> = wire.message({
   active: wire.embed(1, issuerCodec),
@@ -68,6 +78,8 @@ export const issuerSetCodec: wire.MessageCodec<IssuerSet> = wire.message({
   retired: wire.repeatedEmbed(3, issuerCodec),
   sequence: wire.uint(4),
   dueMs: wire.uint(5),
+  parentRoots: wire.repeatedBytes(6),
+  problem: wire.text(7),
 });
 
 export interface Role {

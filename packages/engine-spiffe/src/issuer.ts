@@ -3,6 +3,7 @@ import { type KeyObject, sign } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import { Secret } from '@lockstep/contract/secret';
+import { memoizeParser } from '@lockstep/contract/state';
 import { spiffeScheme } from '@lockstep/spiffe/spiffe-id';
 import { encode, sequence } from '@lockstep/x509/der';
 import {
@@ -26,7 +27,7 @@ import { signBytesOffloaded } from '@lockstep/x509/sign-offloaded';
 import { loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import { buildSubjectName } from '@lockstep/x509/subject';
 import { writeCertificate } from '@lockstep/x509/write-certificate';
-import { memoizeParser } from '@lockstep/contract/state';
+import { writeCsr } from '@lockstep/x509/write-csr';
 import type { Config, Issuer } from './facts.generated.ts';
 import { backdateMs, refreshIntervalsBeforeUse } from './limits.ts';
 
@@ -76,6 +77,7 @@ export async function generateIssuer(call: Pick<Call, 'random' | 'offload' | 'no
     jwtAlgorithm: config.jwtAlgorithm,
     jwtPublicKey: jwt.publicKey.spki,
     jwtKey: new Secret(jwt.pkcs8),
+    chain: [],
     startMs: call.now,
     endMs,
     distributedMs: call.now + refreshIntervalsBeforeUse * 1000 * config.refreshHintSeconds,
@@ -87,6 +89,13 @@ const loadJwtKey = memoizeParser((pkcs8): KeyObject => loadStoredPrivateKey(pkcs
 export const parseIssuerCertificate: (der: Uint8Array) => ParsedCertificate = memoizeParser((der) =>
   parseCertificate(der, 'issuer'),
 );
+
+/** Returns a CSR for the CA's key, in DER. */
+export function writeIssuerCsr({ certificate, caKey }: Issuer): Buffer {
+  const { subject, publicKey } = parseIssuerCertificate(certificate);
+  const key = loadCaKey(caKey.reveal());
+  return writeCsr({ subject, publicKey, extensions: [] }, key, selectSignatureAlgorithm(key.record));
+}
 
 const leafKeyUsage = parseLeafKeyUsage(['DigitalSignature', 'KeyEncipherment', 'KeyAgreement']);
 const leafExtendedKeyUsage = buildExtendedKeyUsage({

@@ -26,6 +26,7 @@ import { getIssuerUrl } from './config.ts';
 import type { Config, SpiffeFact } from './facts.generated.ts';
 import { roundDownToSecond, signJwtSvid, signX509Svid } from './issuer.ts';
 import { audiencesMax, backdateMs, batchSizeMax, oidcSubjectLengthMax } from './limits.ts';
+import { requirePermittedDnsNames } from './parent.ts';
 import { type Issuers, requireConfig, requireIssuers } from './records.ts';
 import { findRole, roleNameFields } from './roles.ts';
 import { formatRootsPem, getSequence } from './trust-bundle.ts';
@@ -96,7 +97,10 @@ function resolveTerms(call: Call, { name, ttl }: FieldValues<typeof commonFields
   const wantedSeconds = ttl || role.ttlSeconds;
   const issuerSeconds = (issuers.active.endMs - roundDownToSecond(call.now)) / 1000;
   if (issuerSeconds <= 0)
-    throw new LockstepError('unavailable', 'the issuer has expired and is being replaced; try again');
+    throw new LockstepError(
+      'unavailable',
+      "the issuer has expired; try again, and read the mount's rotation if this persists",
+    );
   const seconds = Math.min(wantedSeconds, role.ttlSeconds, call.mount.maxLeaseTtlSeconds, issuerSeconds);
   const limit =
     seconds === issuerSeconds
@@ -140,18 +144,22 @@ function mintCertificate(call: Call, terms: MintTerms, item: FieldValues<typeof 
   const { config, role, issuers, expiresMs } = terms;
   const values = { identity: call.caller?.identity ?? emptyIdentity, workload: parseWorkload(role, item.workload) };
   const spiffeId = renderSpiffeId(role, config.trustDomain, values);
+  const dnsNames = renderDnsNames(role, values);
+  requirePermittedDnsNames(issuers.active, dnsNames);
   const serial = generateSerial(call.random);
   const der = signX509Svid(issuers.active, {
     serial,
     spiffeId,
-    dnsNames: renderDnsNames(role, values),
+    dnsNames,
     publicKey: parsePublicKey(item),
     notBeforeMs: call.now - backdateMs,
     notAfterMs: expiresMs,
   });
+  // The last certificate of the path is the root, which verifiers have.
+  const chain = [der, issuers.active.certificate, ...issuers.active.chain].slice(0, -1);
   return {
     spiffe_id: spiffeId,
-    certificate: encodePem('CERTIFICATE', der),
+    certificate: chain.map((certificate) => encodePem('CERTIFICATE', certificate)).join('\n'),
     serial_number: formatSerial(serial.toString('hex')),
     expiration: expiresMs / 1000,
   };

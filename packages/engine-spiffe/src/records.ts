@@ -7,6 +7,9 @@ import { configKey, issuersKey } from './keys.ts';
 /** The issuers of a configured mount, which always has an active one. */
 export type Issuers = IssuerSet & { readonly active: Issuer };
 
+/** The part of {@link Issuers} that determines the trust bundle. */
+export type IssuerSlots = Pick<Issuers, 'active' | 'next' | 'retired' | 'parentRoots'>;
+
 const decodeConfig = memoizeParser((bytes) => configCodec.decode(bytes));
 const decodeIssuers = memoizeParser((bytes): Issuers => {
   const { active, ...rest } = issuerSetCodec.decode(bytes);
@@ -25,11 +28,15 @@ export const requireIssuers = (state: ReadableState): Issuers =>
   decodeIssuers(state.get(issuersKey) ?? throwNotConfigured());
 
 /** Returns the issuers in the trust bundle, oldest first. */
-export const listIssuers = ({ retired, active, next }: Issuers): readonly Issuer[] => [
+export const listIssuers = ({ retired, active, next }: IssuerSlots): readonly Issuer[] => [
   ...retired,
   active,
   ...(next === undefined ? [] : [next]),
 ];
+
+/** Returns the root certificates of the trust domain, in DER. */
+export const listRoots = (slots: IssuerSlots): readonly Uint8Array[] =>
+  slots.parentRoots.length > 0 ? slots.parentRoots : listIssuers(slots).map(({ certificate }) => certificate);
 
 function throwNotConfigured(): never {
   throw new LockstepError(

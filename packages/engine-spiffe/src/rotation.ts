@@ -1,31 +1,44 @@
 // Replaces the mount's issuer on the schedule of `x509/rotation-schedule.ts`. One fact holds all issuers, so a step is either
 // recorded whole or repeated.
+import { isDeepStrictEqual } from 'node:util';
+import type { ParentFact } from '@lockstep/contract/delegation';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import { planRotation, type RotationPlan } from '@lockstep/x509/rotation-schedule';
 import { formatSerial } from '@lockstep/x509/serials';
 import type { Config, Issuer, SpiffeFact } from './facts.generated.ts';
-import { generateIssuer, parseIssuerCertificate } from './issuer.ts';
+import { parseIssuerCertificate } from './issuer.ts';
 import { issuersKey } from './keys.ts';
-import { refreshIntervalsBeforeUse } from './limits.ts';
-import { type Issuers, listIssuers, requireConfig, requireIssuers } from './records.ts';
+import { parentCheckSecondsMax, refreshIntervalsBeforeUse } from './limits.ts';
+import { createIssuer, followParent, revokeAtParent } from './parent.ts';
+import { type IssuerSlots, type Issuers, listIssuers, listRoots, requireConfig, requireIssuers } from './records.ts';
 
-type IssuerSlots = Pick<Issuers, 'active' | 'next' | 'retired'>;
-
-/** Takes every step that is due. After an outage, that can be several. */
+/** Takes every step that is due. After an outage, that can be several. A step that the parent refuses is tried again later. */
 export async function rotateIssuers(call: Call): Promise<Decision<SpiffeFact>> {
   const config = requireConfig(call.state);
   const before = requireIssuers(call.state);
+  const parentFacts: ParentFact[] = [];
   let slots: IssuerSlots = before;
+  let problem = '';
+  const noteProblem = (error: unknown): undefined => {
+    if (config.parent === '' || !(error instanceof LockstepError)) throw error;
+    problem ||= error.message;
+    return undefined;
+  };
+  if (config.parent !== '') slots = (await followParent(call, config, slots).catch(noteProblem)) ?? slots;
   for (let step = plan(call, config, slots); step.dueMs <= call.now; step = plan(call, config, slots)) {
     const { active, next, retired } = slots;
-    slots =
-      step.nextStep === 'prepare' || next === undefined
-        ? { active, next: await generateIssuer(call, config), retired }
-        : { active: next, next: undefined, retired: [...retired, removePrivateKeys(active)] };
+    if (step.nextStep === 'activate' && next !== undefined) {
+      slots = { ...slots, active: next, next: undefined, retired: [...retired, removePrivateKeys(active)] };
+      continue;
+    }
+    const created = await createIssuer(call, config, active).catch(noteProblem);
+    if (created === undefined) break;
+    slots = { ...slots, next: created.issuer, parentRoots: created.parentRoots };
+    parentFacts.push(...created.parentFacts);
   }
-  return { facts: [buildIssuersFact(call, config, slots, before.sequence)], reply: {} };
+  return { facts: [buildIssuersFact(call, config, { ...slots, problem }, before)], parentFacts, reply: {} };
 }
 
 const removePrivateKeys = (issuer: Issuer): Issuer => ({
@@ -45,28 +58,41 @@ export function plan(call: Pick<Call, 'now' | 'cluster'>, config: Config, { acti
 export function buildIssuersFact(
   call: Pick<Call, 'now' | 'cluster'>,
   config: Config,
-  slots: IssuerSlots,
-  previousSequence: number,
+  { problem = '', ...given }: IssuerSlots & { readonly problem?: string },
+  before: Issuers | undefined,
 ): SpiffeFact {
-  const retired = slots.retired.filter(({ endMs }) => endMs > call.now);
-  return {
-    type: 'issuersChanged',
-    active: slots.active,
-    next: slots.next,
-    retired,
-    // The sequence follows the clock, so that it does not repeat after a restore.
-    sequence: Math.max(previousSequence + 1, call.now + 1),
-    dueMs: Math.min(plan(call, config, slots).dueMs, ...retired.map(({ endMs }) => endMs)),
-  };
+  const { active, next, parentRoots } = given;
+  const slots = { active, next, parentRoots, retired: given.retired.filter(({ endMs }) => endMs > call.now) };
+  const stepMs = plan(call, config, slots).dueMs;
+  const checkMs = call.now + 1000 * Math.min(config.refreshHintSeconds, parentCheckSecondsMax);
+  const times = [
+    ...(problem !== '' && stepMs <= call.now ? [] : [stepMs]),
+    ...(config.parent === '' ? [] : [checkMs]),
+    ...slots.retired.map(({ endMs }) => endMs),
+  ];
+  // The sequence follows the clock, so that it does not repeat after a restore.
+  const isUnchanged = before !== undefined && isDeepStrictEqual(listPublicKeys(before), listPublicKeys(slots));
+  const sequence = isUnchanged ? before.sequence : Math.max(before?.sequence ?? 0, call.now) + 1;
+  return { type: 'issuersChanged', ...slots, problem, sequence, dueMs: Math.min(...times) };
 }
 
-/** Replaces all issuers with a new one at once. Every SVID that was minted before stops verifying. */
+const listPublicKeys = (slots: IssuerSlots): readonly string[] => [
+  ...listRoots(slots).map((der) => Buffer.from(der).toString('base64')),
+  ...listIssuers(slots).map(({ jwtKeyId }) => jwtKeyId),
+];
+
+/** Replaces all issuers with a new one at once. Without a parent, every SVID that was minted before stops verifying. */
 export async function taintIssuers(call: Call): Promise<Decision<SpiffeFact>> {
   const config = requireConfig(call.state);
-  const slots = { active: await generateIssuer(call, config), next: undefined, retired: [] };
+  const before = requireIssuers(call.state);
+  const { issuer, parentRoots, parentFacts } = await createIssuer(call, config);
+  const warnings = [
+    `The old CAs are revoked in "${config.parent}", but SPIFFE verifiers ignore CRLs. To end their trust in the old CAs, taint the parent's root too.`,
+  ];
   return {
-    facts: [buildIssuersFact(call, config, slots, requireIssuers(call.state).sequence)],
-    reply: { data: { active_issuer: getIssuerName(slots.active) } },
+    facts: [buildIssuersFact(call, config, { active: issuer, next: undefined, retired: [], parentRoots }, before)],
+    parentFacts: [...parentFacts, ...(await revokeAtParent(call, config, listIssuers(before)))],
+    reply: { data: { active_issuer: getIssuerName(issuer) }, ...(config.parent === '' ? {} : { warnings }) },
   };
 }
 
@@ -78,6 +104,7 @@ export function readRotation(call: Call): Decision<SpiffeFact> {
     next_step: nextStep,
     next_step_time: new Date(dueMs).toISOString(),
     delayed_by: isDelayed ? 'verifiers need time to fetch the new bundle' : '',
+    problem: issuers.problem,
     active_issuer: getIssuerName(issuers.active),
     next_issuer: issuers.next === undefined ? '' : getIssuerName(issuers.next),
   };

@@ -7,7 +7,7 @@ import { encodePem } from '@lockstep/x509/pem';
 import { loadStoredPublicKey } from '@lockstep/x509/stored-key';
 import { getIssuerUrl } from './config.ts';
 import type { SpiffeFact } from './facts.generated.ts';
-import { type Issuers, listIssuers, requireConfig, requireIssuers } from './records.ts';
+import { type Issuers, listIssuers, listRoots, requireConfig, requireIssuers } from './records.ts';
 
 const loadRoot = memoizeParser((der) => parseRoot(der, 'issuer'));
 const loadJwtPublicKey = memoizeParser(loadStoredPublicKey);
@@ -24,7 +24,7 @@ export function formatOwnBundle(call: Pick<Call, 'state' | 'cluster'>): JsonObje
 export function loadOwnBundle(state: ReadableState): TrustBundle {
   const issuers = requireIssuers(state);
   return {
-    roots: listIssuers(issuers).map(({ certificate }) => loadRoot(certificate)),
+    roots: listRoots(issuers).map(loadRoot),
     jwtKeys: listIssuers(issuers).map(({ jwtKeyId, jwtPublicKey }) => ({
       id: jwtKeyId,
       key: loadJwtPublicKey(jwtPublicKey),
@@ -35,8 +35,8 @@ export function loadOwnBundle(state: ReadableState): TrustBundle {
 }
 
 export const formatRootsPem = (issuers: Issuers): string =>
-  listIssuers(issuers)
-    .map(({ certificate }) => `${encodePem('CERTIFICATE', certificate)}\n`)
+  listRoots(issuers)
+    .map((der) => `${encodePem('CERTIFICATE', der)}\n`)
     .join('');
 
 export const readWebBundle = (call: Call): Decision<SpiffeFact> => ({ reply: buildJsonReply(formatOwnBundle(call)) });

@@ -1,33 +1,52 @@
 // npm run test:system -- spiffe: checks the SPIFFE engine and login against go-spiffe, and keeps two Go programs in mutual TLS
-// while the root rotates twice.
-import { spawn } from 'node:child_process';
+// while the CAs rotate: in a mount with its own roots, and in one below a PKI mount.
+import { type SpawnOptions, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { openRealNode } from '../../support/real-node.fixture.ts';
 import { clientInstallDirectory, createGoInstallation, installClient } from '../clients/runner/install.ts';
 
-/** Deadline of each Go program. The second rotation is due after 47 seconds. */
-const programTimeoutMs = 120_000;
+/** Deadline of each Go program. An issuer below the parent's second root becomes active after at most 110 seconds. */
+const programTimeoutMs = 240_000;
+// On a busy machine, generating an RSA key could use up the seconds for which a successor is published.
+const config = {
+  trust_domain: 'example.org',
+  key_lifetime: '20s',
+  bundle_refresh_hint: '1s',
+  jwt_signing_algorithm: 'ES256',
+};
+const role = { template: '/{{workload.name}}', allowed_workloads: '*', ttl: '10s' };
 const setup = {
   'sys/mounts/spiffe': { type: 'spiffe' },
-  'spiffe/config': { trust_domain: 'example.org', key_lifetime: '20s', bundle_refresh_hint: '1s' },
-  'spiffe/role/any': { template: '/{{workload.name}}', allowed_workloads: '*', ttl: '10s' },
+  // The checks read the bundle once, so their mount must not rotate meanwhile.
+  'spiffe/config': { trust_domain: 'example.org' },
+  'spiffe/role/any': { ...role, ttl: '5m' },
+  'sys/mounts/own': { type: 'spiffe' },
+  'own/config': config,
+  'own/role/any': role,
+  'sys/mounts/pki': { type: 'pki' },
+  'pki/root/generate/internal': { common_name: 'Root', key_type: 'ec', ttl: '120s' },
+  'pki/config/rotation': { enabled: true, ttl: '120s' },
+  'sys/mounts/child': { type: 'spiffe' },
+  'pki/delegations/child': { mount: 'child', common_name: 'Workloads', max_ttl: '40s' },
+  'child/config': { ...config, parent: 'pki' },
+  'child/role/any': role,
 };
 
 await installClient(createGoInstallation('go-spiffe'));
 const node = await openRealNode({ hasTls: true });
 const program = join(clientInstallDirectory, 'go-spiffe', 'checks');
-const options = {
-  env: { LOCKSTEP_ADDR: node.files.http, LOCKSTEP_CACERT: node.caFile, LOCKSTEP_TOKEN: node.rootToken },
+const getOptions = (mount: string): SpawnOptions => ({
+  env: { LOCKSTEP_ADDR: node.files.http, LOCKSTEP_CACERT: node.caFile, LOCKSTEP_TOKEN: node.rootToken, MOUNT: mount },
   timeout: programTimeoutMs,
-};
+});
 try {
   for (const [path, body] of Object.entries(setup)) {
     const { status, text } = await node.call('POST', path, { body });
     if (status >= 300) throw new Error(`${path}: ${text}`);
   }
-  const results = [await run('checks'), await runConversation()];
+  const results = await Promise.all([run('spiffe', 'checks'), runConversation('own'), runConversation('child')]);
   const failed = results.filter((isPassed) => !isPassed).length;
   console.log(`${results.length - failed} passed, ${failed} failed`);
   process.exitCode = failed === 0 ? 0 : 1;
@@ -35,16 +54,16 @@ try {
   await node.close();
 }
 
-async function run(...args: readonly string[]): Promise<boolean> {
-  const [status] = await once(spawn(program, args, { ...options, stdio: 'inherit' }), 'exit');
+async function run(mount: string, ...args: readonly string[]): Promise<boolean> {
+  const [status] = await once(spawn(program, args, { ...getOptions(mount), stdio: 'inherit' }), 'exit');
   return status === 0;
 }
 
-async function runConversation(): Promise<boolean> {
-  const server = spawn(program, ['server'], { ...options, stdio: ['ignore', 'pipe', 'inherit'] });
+async function runConversation(mount: string): Promise<boolean> {
+  const server = spawn(program, ['server'], { ...getOptions(mount), stdio: ['ignore', 'pipe', 'inherit'] });
   try {
     const { value: address } = await createInterface(server.stdout)[Symbol.asyncIterator]().next();
-    return typeof address === 'string' && (await run('client', address));
+    return typeof address === 'string' && (await run(mount, 'client', address));
   } finally {
     server.kill();
   }

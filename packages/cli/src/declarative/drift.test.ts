@@ -281,3 +281,17 @@ test("keeps a policy's option for slashes, and ignores the slash that a quota's 
   expect(await lockstep('drift', file)).toEqual(noDrift);
   expect(await read('sys/policies/acl/ci')).toMatchObject({ allow_slashes_in_identity_templates: true });
 });
+
+test('applies a SPIFFE mount below a PKI mount, whatever the order of its objects', async () => {
+  const file = {
+    mounts: { 'fleet-root': { type: 'pki' }, fleet: { type: 'spiffe' } },
+    pki: { 'fleet-root': { common_name: 'Fleet', key_type: 'ec', ttl: '700h' } },
+    objects: {
+      'fleet/role/a': { template: '/a' },
+      'fleet/config': { trust_domain: 'example.org', parent: 'fleet-root', jwt_signing_algorithm: 'ES256' },
+      'fleet-root/delegations/a': { mount: 'fleet', common_name: 'Workloads', max_ttl: '48h' },
+    },
+  };
+  expect(await lockstep('apply', file)).toMatchObject({ code: 0 });
+  expect(await lockstep('drift', file)).toEqual(noDrift);
+});

@@ -239,16 +239,22 @@ function sortByDependency(
   const objects = (bySection.objects ?? []).toSorted((a, b) => Number(isRequired(b)) - Number(isRequired(a)));
   const identities = (bySection.identity ?? []).toSorted((a, b) => a.path.localeCompare(b.path));
   const paths = new Set(objects.map(({ path }) => path));
-  // The `config` of an object, such as a transit key, follows that object.
-  const isConfiguration = ({ path }: DeclaredResource): boolean =>
-    path.includes('/config/') || (path.endsWith('/config') && !paths.has(path.slice(0, -'/config'.length)));
+  const isConfiguration = ({ path }: DeclaredResource): boolean => path.includes('/config/');
+  // A mount's `config` may need a parent's delegation, and its roles may need the `config`. That of an object, such as a
+  // transit key, follows the object.
+  const rank = ({ path }: DeclaredResource): number =>
+    path.includes('/delegations/')
+      ? 0
+      : path.endsWith('/config') && !paths.has(path.slice(0, -'/config'.length))
+        ? 1
+        : 2;
   return [
     ...(bySection.mounts ?? []),
     ...(bySection.auth ?? []),
     ...(bySection.policies ?? []),
     ...objects.filter(isConfiguration),
     ...sortTopologically(bySection.pki ?? [], ({ issuer }) => [issuer], 'issuer chain'),
-    ...objects.filter((item) => !isConfiguration(item)),
+    ...objects.filter((item) => !isConfiguration(item)).toSorted((a, b) => rank(a) - rank(b)),
     ...sortTopologically(identities, listMemberGroupPaths, 'membership'),
     ...['mfa-method', 'mfa-enforcement'].flatMap((kind) => (bySection.mfa ?? []).filter((item) => item.kind === kind)),
     ...(bySection.audit ?? []),

@@ -38,7 +38,8 @@ type fields = map[string]any
 var (
 	domain    = spiffeid.RequireTrustDomainFromString("example.org")
 	api       = os.Getenv("LOCKSTEP_ADDR") + "/v1/"
-	bundleURL = api + "spiffe/trust_bundle/web"
+	mount     = os.Getenv("MOUNT")
+	bundleURL = api + mount + "/trust_bundle/web"
 	apiRoots  = x509.NewCertPool()
 	apiClient = newClient()
 )
@@ -60,10 +61,11 @@ func checkSVIDs() {
 	bundle := get(federation.FetchBundle(context.Background(), domain, bundleURL, federation.WithWebPKIRoots(apiRoots)))
 	_, hasSequence := bundle.SequenceNumber()
 	hint, _ := bundle.RefreshHint()
-	check("go-spiffe reads the bundle endpoint", hasSequence && hint == time.Second)
+	check("go-spiffe reads the bundle endpoint", hasSequence && hint == time.Hour)
 	for _, key := range []crypto.Signer{newKey(), get(rsa.GenerateKey(rand.Reader, 2048))} {
 		id, _, err := x509svid.Verify(mint("web", key).Certificates, bundle)
-		check(fmt.Sprintf("go-spiffe verifies an X.509-SVID with a %T", key), err == nil && id == workload("web"))
+		must(err)
+		check(fmt.Sprintf("go-spiffe verifies an X.509-SVID with a %T", key), id == workload("web"))
 	}
 	var minted struct{ Token string }
 	call("POST", "spiffe/role/any/mintjwt", fields{"audience": "api", "workload": fields{"name": "web"}}, &minted)
@@ -143,28 +145,40 @@ func serve() {
 	}
 }
 
-// Connects repeatedly, until both sides have used three roots. Any failed handshake ends the program.
+// Connects repeatedly, until both sides have used three CAs and two roots. Any failed handshake ends the program.
 func converse(address string) {
 	s := newSource("client")
 	config := tlsconfig.MTLSClientConfig(s, s.bundles, tlsconfig.AuthorizeID(workload("server")))
-	ownRoots, peerRoots, handshakes := map[string]bool{}, map[string]bool{}, 0
-	for ; len(ownRoots) < 3 || len(peerRoots) < 3; handshakes++ {
-		ownRoots[s.svid.Load().Certificates[0].Issuer.String()] = true
+	own, peer, handshakes := newSigners(), newSigners(), 0
+	for ; !own.hasRotated() || !peer.hasRotated(); handshakes++ {
+		own.add(s.svid.Load().Certificates)
 		connection := get(tls.Dial("tcp", address, config))
 		// In TLS 1.3, only a read shows that the server accepted the client's certificate.
 		get(connection.Write([]byte{1}))
 		get(io.ReadFull(connection, make([]byte, 1)))
-		peerRoots[connection.ConnectionState().PeerCertificates[0].Issuer.String()] = true
+		peer.add(connection.ConnectionState().PeerCertificates)
 		must(connection.Close())
 		time.Sleep(20 * time.Millisecond)
 	}
-	fmt.Printf("ok   mutual TLS through two root rotations, with %d handshakes\n", handshakes)
+	fmt.Printf("ok   %s: %d mutual TLS handshakes with %d CAs and %d roots\n", mount, handshakes, len(peer.cas), len(peer.roots))
 }
+
+// signers holds the key identifiers of the CAs that signed a workload's SVIDs, and of their roots.
+type signers struct{ cas, roots map[string]bool }
+
+func newSigners() signers { return signers{map[string]bool{}, map[string]bool{}} }
+
+func (s signers) add(chain []*x509.Certificate) {
+	s.cas[string(chain[0].AuthorityKeyId)] = true
+	s.roots[string(chain[len(chain)-1].AuthorityKeyId)] = true
+}
+
+func (s signers) hasRotated() bool { return len(s.cas) >= 3 && len(s.roots) >= 2 }
 
 func mint(name string, key crypto.Signer) *x509svid.SVID {
 	csr := encode("CERTIFICATE REQUEST", get(x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, key)))
 	var minted struct{ Certificate string }
-	call("POST", "spiffe/role/any/mintx509", fields{"csr": csr, "workload": fields{"name": name}}, &minted)
+	call("POST", mount+"/role/any/mintx509", fields{"csr": csr, "workload": fields{"name": name}}, &minted)
 	return get(x509svid.Parse([]byte(minted.Certificate), []byte(encode("PRIVATE KEY", get(x509.MarshalPKCS8PrivateKey(key))))))
 }
 

@@ -1,0 +1,139 @@
+// A SPIFFE mount below a PKI mount, on a manual clock.
+import { generateKeyPairSync, randomBytes, X509Certificate } from 'node:crypto';
+import type { Engine } from '@lockstep/contract/engine';
+import type { JsonObject } from '@lockstep/contract/json';
+import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
+import { pki, spiffe } from '@lockstep/server/engines';
+import { runOpenssl } from '@lockstep/x509/csr.fixture';
+import { expect, test } from 'vitest';
+
+const publicKey = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' });
+const config = { trust_domain: 'example.org', parent: 'pki', jwt_signing_algorithm: 'ES256' };
+
+/** Returns a root that rotates and lives for six days, and an unconfigured SPIFFE mount with a delegation. */
+async function openMounts(delegation: JsonObject = {}, isRotating = true) {
+  const mounts = new Map<string, EngineHarness>();
+  const open = (engine: Engine): EngineHarness => {
+    const mount = tryEngine(engine, {
+      random: randomBytes,
+      mountPath: `${engine.kind}/`,
+      accessor: engine.kind,
+      mounts,
+    });
+    mounts.set(engine.kind, mount);
+    return mount;
+  };
+  const [parent, child] = [open(pki), open(spiffe)];
+  await parent.request('write', 'root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '144h' });
+  if (isRotating) await parent.request('write', 'config/rotation', { enabled: true, ttl: '144h' });
+  await parent.request('write', 'delegations/spiffe', {
+    mount: 'spiffe',
+    common_name: 'Workloads',
+    max_ttl: '48h',
+    ...delegation,
+  });
+  const pass = async (minutes: number): Promise<void> => {
+    for (const mount of mounts.values()) mount.advance(minutes * 60_000);
+    for (const mount of mounts.values()) await mount.runDue();
+  };
+  return { parent, child, pass };
+}
+
+async function configure(child: EngineHarness, role: JsonObject = {}): Promise<void> {
+  await child.request('write', 'config', config);
+  await child.request('write', 'role/web', { template: '/web', ttl: '16h', ...role });
+}
+
+async function mint(child: EngineHarness): Promise<{ chain: string; roots: string; seconds: number }> {
+  const { data = {} } = await child.request('write', 'role/web/mintx509', { public_key: publicKey });
+  const seconds = Number(data['expiration']) - child.nowMs() / 1000;
+  return { chain: data['certificate'] as string, roots: data['trust_bundle'] as string, seconds };
+}
+
+function isValid(child: EngineHarness, chain: string, roots: string): boolean {
+  const args = `verify -no-CApath -no-CAstore -purpose sslclient -attime ${child.nowMs() / 1000} -CAfile roots -untrusted chain chain`;
+  return runOpenssl(args.split(' '), { chain, roots }).status === 0;
+}
+
+const readProblem = async (child: EngineHarness): Promise<unknown> =>
+  (await child.request('read', 'rotation')).data?.['problem'];
+
+test.each<[JsonObject, string]>([
+  [{ max_ttl: '47h' }, 'key_lifetime must be at most half'],
+  [{ permitted_uri_domains: 'other.org' }, 'would not verify'],
+  [{ ext_key_usage: 'ServerAuth' }, 'would not verify'],
+])('refuses a parent with the delegation %j, and stores nothing', async (delegation, message) => {
+  const { child } = await openMounts(delegation);
+  await expect(configure(child)).rejects.toThrow(message);
+  expect(child.state.size).toBe(0);
+});
+
+test("refuses another parent, and a DNS name outside the parent's constraints", async () => {
+  const { child } = await openMounts({ permitted_dns_domains: 'example.org' });
+  await configure(child, { dns_names: 'web.example.org,web.other.org' });
+  await expect(mint(child)).rejects.toThrow('"web.other.org"');
+  await expect(child.request('write', 'config', { parent: 'self' })).rejects.toThrow('parent cannot change');
+});
+
+test('SVIDs keep their TTL, and verify with an earlier bundle, while both CAs rotate', async () => {
+  const { child, pass } = await openMounts();
+  await configure(child);
+  const history = [await mint(child)];
+  while (history.length < 36) {
+    await pass(4 * 60);
+    history.push(await mint(child));
+  }
+  expect(new Set(history.map(({ seconds }) => seconds))).toEqual(new Set([16 * 3600]));
+  const issuers = history.map(({ chain }) => new X509Certificate(chain.slice(chain.lastIndexOf('-----BEGIN'))));
+  expect([new Set(issuers.map((ca) => ca.serialNumber)).size, new Set(issuers.map((ca) => ca.issuer)).size]).toEqual([
+    6, 2,
+  ]);
+  for (const [at, issuer] of issuers.entries()) {
+    const roots = history[Math.max(0, at - 1)]?.roots.match(/-----BEGIN[^-]+-----[^-]+-----END[^-]+-----/g) ?? [];
+    expect([at, roots.some((root) => issuer.verify(new X509Certificate(root).publicKey))]).toEqual([at, true]);
+  }
+  expect(isValid(child, history.at(-1)?.chain ?? '', history.at(-2)?.roots ?? '')).toBe(true);
+});
+
+test('reports a missing delegation within a minute, keeps minting, and recovers', async () => {
+  const { parent, child, pass } = await openMounts();
+  await configure(child);
+  await parent.request('delete', 'delegations/spiffe');
+  await pass(1);
+  expect(await readProblem(child)).toContain('no delegation');
+  await pass(40 * 60);
+  const { chain, roots } = await mint(child);
+  expect(isValid(child, chain, roots)).toBe(true);
+  await parent.request('write', 'delegations/spiffe', { mount: 'spiffe', common_name: 'Workloads', max_ttl: '48h' });
+  await pass(1);
+  expect((await child.request('read', 'rotation')).data).toMatchObject({ problem: '', stage: 'prepared' });
+});
+
+test('reports a parent that expires', async () => {
+  const { child, pass } = await openMounts({}, false);
+  await configure(child);
+  for (let day = 0; day < 5; day++) await pass(24 * 60);
+  await pass(12 * 60);
+  expect(await readProblem(child)).toContain('rotate the parent');
+});
+
+test("leaves a tainted root within the parent's grace period", async () => {
+  const { parent, child, pass } = await openMounts();
+  await configure(child);
+  await pass(60);
+  const before = await mint(child);
+  await parent.request('write', 'rotation/taint', { issuer_ref: 'default', grace_period: '30m' });
+  for (const minutes of [1, 20]) await pass(minutes);
+  const during = await mint(child);
+  await pass(10);
+  const { roots } = await mint(child);
+  expect([isValid(child, before.chain, roots), isValid(child, during.chain, roots)]).toEqual([false, true]);
+});
+
+test("taint revokes the mount's CA at the parent, and warns that this is not enough", async () => {
+  const { parent, child } = await openMounts();
+  await configure(child);
+  const serial = (await child.request('read', 'rotation')).data?.['active_issuer'];
+  expect((await child.request('write', 'rotation/taint')).warnings?.[0]).toContain("taint the parent's root");
+  expect((await parent.request('list', 'certs/revoked')).data?.['keys']).toEqual([serial]);
+});
