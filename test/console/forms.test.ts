@@ -53,6 +53,7 @@ const samples: { readonly [path: string]: JsonObject } = {
   'database/roles': { db_name: 'sample', creation_statements: ['CREATE ROLE "{{name}}";\nGRANT a, b TO "{{name}}"'] },
   'identity/oidc/key': { allowed_client_ids: ['*'] },
   'identity/oidc/role': { key: 'sample' },
+  'pki/delegations': { mount: 'spiffe', common_name: 'Workloads', max_ttl: '48h' },
   'pki/roles': { ou: ['Sales, North'], key_type: 'ec' },
   'spiffe/config': { trust_domain: 'example.org', jwt_signing_algorithm: 'ES256' },
   'spiffe/federation': { profile: 'static', bundle: certificate },

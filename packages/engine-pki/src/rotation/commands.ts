@@ -22,12 +22,12 @@ export async function startRotation(call: Call): Promise<Decision<PkiFact>> {
 }
 
 export type ActivationParams = FieldValues<typeof activationFields>;
-export const activationFields = {
+export const activationFields = refuseNulls({
   force: booleanField({
     default: false,
     description: 'activate a new root early although its predecessor has a max_path_length',
   }),
-};
+});
 
 /** Makes the prepared successor the default issuer. */
 export async function activateRotation(call: Call, { force }: ActivationParams): Promise<Decision<PkiFact>> {
