@@ -277,6 +277,15 @@ test('plan hides declared secrets with any name, before and after their mount ex
   }
 });
 
+test('export declares a key that has only default settings', async () => {
+  await node.call('POST', 'sys/mounts/plain-keys', { body: { type: 'transit' } });
+  await node.call('POST', 'plain-keys/keys/a', { body: {} });
+  const { out } = await lockstep('export');
+  expect(parse(out).objects['plain-keys/keys/a']).toEqual({});
+  expect((await lockstep('drift', out)).out).toBe('Nothing differs.\n');
+  await node.call('DELETE', 'sys/mounts/plain-keys');
+});
+
 test('plan shows a declared field that is only named like a secret', async () => {
   expect((await lockstep('plan', 'objects: { identity/oidc/role/a: { key: signing } }')).out).toContain('signing');
 });

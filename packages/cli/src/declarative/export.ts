@@ -217,8 +217,8 @@ async function exportObjects(api: ApiClient): Promise<JsonObject> {
       );
       const emptied = Object.keys(pickChangedFields(current, defaults)).map((field) => [field, current[field]]);
       const fields = withoutSecrets({ ...data, ...Object.fromEntries(emptied) }, path);
-      // A role or user without settings still allows logins.
-      if (Object.keys(fields).length > 0 || (isFolder && /^(auth|identity)\//.test(folder))) all.push([name, fields]);
+      // A role, user or key exists even if all its settings are defaults.
+      if (Object.keys(fields).length > 0 || isFolder) all.push([name, fields]);
     }
   }
   return Object.fromEntries(all);

@@ -1,5 +1,6 @@
 import { compareMount } from './compare-mount.ts';
 import { type MigrationContext, runImportStepAndReportFailure } from './migration.ts';
+import { reportMoveAfterSwitch } from './mount-origins.ts';
 import { listSourceMounts, listTargetMounts, type Mount, reportSwitchedMount } from './mounts.ts';
 import { readMountState } from './records.ts';
 
@@ -16,6 +17,7 @@ export async function forwardMountsToSourceVault(migration: MigrationContext, on
       if (state === 'switched') return reportSwitchedMount(migration, mount.path, only !== undefined);
       // Another write would end the hold of a running switch.
       if (state === 'forwarded' || state === 'reverted') return report.count('forwarded mounts', 'same');
+      if (only === undefined && (await reportMoveAfterSwitch(migration, mount))) return;
       if (local.has(mount.path) && (await reportHiddenData(migration, mount))) return;
       if (!isDryRun) await to.request('POST', getForwardingPath(mount.path), {});
       report.count('forwarded mounts', 'moved');

@@ -70,19 +70,44 @@ async function importEntity(
     };
     await importAlias(
       migration,
-      getAliasPath('entity', alias),
+      { kind: 'entity', ownerPath: path, alias, accessor },
       known.has(`${accessor} ${desired.name}`) ? undefined : create,
     );
   }
 }
 
-/** Records an alias. `create` is set if the target lacks it, and is called unless the alias was deleted here. */
+interface AliasImport {
+  readonly kind: 'entity' | 'group';
+  readonly ownerPath: string;
+  /** The alias in the source. */
+  readonly alias: JsonObject;
+  /** The target's accessor of the alias's auth method. */
+  readonly accessor: string;
+}
+
+/**
+ * Records an alias. `create` is set if its owner here lacks it, and is called unless the alias was deleted here. An imported
+ * alias that has another owner here, for example after a rename in the source, moves only with `--overwrite`.
+ */
 async function importAlias(
   migration: MigrationContext,
-  path: string,
+  { kind, ownerPath, alias, accessor }: AliasImport,
   create: (() => Promise<unknown>) | undefined,
 ): Promise<void> {
+  const { to, report, overwrites } = migration;
+  const path = getAliasPath(kind, alias);
   const state = await readObjectState(migration, path);
+  if (create !== undefined && state === 'imported') {
+    const name = getStringField(alias, 'name');
+    const criteria = { alias_name: name, alias_mount_accessor: accessor };
+    const owner = getStringField(await to.request('POST', `identity/lookup/${kind}`, criteria), 'name');
+    if (owner !== '') {
+      if (!overwrites)
+        return report.addFinding(ownerPath, 'differs', `its alias "${name}" belongs to ${owner}; --overwrite moves it`);
+      report.addFinding(ownerPath, 'widens', `with --overwrite, it takes the alias "${name}" from ${owner}`);
+      return void (await create());
+    }
+  }
   if (create === undefined || !reportLocalDeletion(migration, path, state))
     await recordImport(migration, { path, state }, create);
 }
@@ -144,7 +169,11 @@ async function importGroupAlias(migration: MigrationContext, path: string, alias
   const target = (await to.request('GET', path)) ?? {};
   const create = () => to.request('POST', 'identity/group-alias', { name, mount_accessor, canonical_id: target['id'] });
   const isMissing = getStringField(getObjectField(target, 'alias'), 'name') === '';
-  await importAlias(migration, getAliasPath('group', alias), isMissing ? create : undefined);
+  await importAlias(
+    migration,
+    { kind: 'group', ownerPath: path, alias, accessor: mount_accessor },
+    isMissing ? create : undefined,
+  );
 }
 
 /** Maps source ids to target ids by name, omitting members that were deleted here. The id of any other missing member is empty. */

@@ -39,6 +39,11 @@ export async function importLoginMfa(migration: MigrationContext): Promise<void>
   });
 }
 
+/** Reports whether a path is that of a copy of an ancestor's enforcement. The source has no object at such a path. */
+export function isInheritedEnforcement(path: string): boolean {
+  return path.startsWith(`${mfaEnforcementsPath}/`) && /\.ancestor-\d+$/.test(path);
+}
+
 /**
  * Creates an enforcement for the auth types that an ancestor's enforcement lists, but that the ancestor has not mounted.
  * The ancestor's copy must omit those types, although they apply to its descendants in the source.

@@ -4,6 +4,7 @@ import { importIssuers, importTransitKeys } from './keys.ts';
 import { importableObjectsByAuthType, importableObjectsByEngineType, normalizeAuthType } from './kinds.ts';
 import { importKvSecrets } from './kv-secrets.ts';
 import { type MigrationContext, runImportStepAndReportFailure } from './migration.ts';
+import { recordMountOrigin, reportMoveAfterSwitch } from './mount-origins.ts';
 import { importObjects } from './objects.ts';
 import { openRawMountCopier } from './raw/mount-copier.ts';
 import { getStringField } from './migration-client.ts';
@@ -52,6 +53,7 @@ export async function importMounts(migration: MigrationContext, only: string | u
       const state = await readMountState(to, mount.path);
       if (state === 'switched') return reportSwitchedMount(migration, mount.path, only !== undefined);
       if (state === 'reverted' && only === undefined) return reportRevertedMount(migration, mount.path);
+      if (only === undefined && (await reportMoveAfterSwitch(migration, mount))) return;
       await copyMount(migration, mount);
     });
 }
@@ -108,6 +110,7 @@ export async function ensureTargetMount(migration: MigrationContext, mount: Moun
     return false;
   }
   if (!isDryRun) await advanceMountState(to, path, 'copied');
+  await recordMountOrigin(migration, mount);
   if (target !== undefined) return true;
   // A switched mount that does not exist was disabled or moved here.
   if ((await readMountState(to, path)) === 'switched') return false;

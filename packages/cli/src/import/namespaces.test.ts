@@ -104,7 +104,7 @@ test("keeps an ancestor's MFA enforcement for an auth type that only a namespace
   await call('DELETE', 'sys/auth/userpass');
   const login = 'shop/auth/userpass/login/ann';
   expect(getAt(await call('POST', login, { password: 'old' }), 'auth.mfa_requirement')).toBeTruthy();
-  await runImport([]);
+  await runImport(['--overwrite']);
   const { body } = await node.call('POST', login, { body: { password: 'new' } });
   expect(getAt(body, 'auth.mfa_requirement')).toBeTruthy();
 });

@@ -8,7 +8,7 @@ import { importMounts } from './mounts.ts';
 import { importObjects, writeObjectToTarget } from './objects.ts';
 import { importPolicies } from './policies.ts';
 import { applyPolicyRenames } from './policy-renames.ts';
-import { importSourceDeletions } from './source-deletions.ts';
+import { importSourceDeletions, reportRemovedMounts, reportRemovedNamespaces } from './source-deletions.ts';
 import { reportSkippedSettings } from './skipped-settings.ts';
 
 /** Imports the policies, mounts, token roles, identities and login MFA of one namespace, without its child namespaces. */
@@ -21,6 +21,7 @@ export async function importAll(migration: MigrationContext): Promise<void> {
   await importIdentity(migration);
   await importLoginMfa(migration);
   await importSourceDeletions(migration);
+  await reportRemovedMounts(migration);
   await reportSkippedSettings(migration);
 }
 
@@ -47,6 +48,7 @@ export async function importChildNamespaces(migration: MigrationContext): Promis
       }
     });
   }
+  await reportRemovedNamespaces(migration);
 }
 
 /** Reports the source's child namespaces, whose requests cannot be forwarded. */
@@ -56,6 +58,17 @@ export async function reportUnforwardedNamespaces(migration: MigrationContext): 
       name,
       'cannot-move',
       'requests in a namespace are not forwarded: import it before its clients change the address',
+    );
+}
+
+/** Reports the source's child namespaces, which a switch of their parent's mounts does not include. */
+export async function reportUnswitchedNamespaces(migration: MigrationContext): Promise<void> {
+  const { report, sourceNamespace = '' } = migration;
+  for (const [name] of await listChildNamespaces(migration))
+    report.addFinding(
+      name,
+      'skipped',
+      `a namespace needs its own switch, with --from-namespace ${sourceNamespace}${name.slice(0, -1)}; until then, an import restores what you delete in its mounts`,
     );
 }
 

@@ -27,14 +27,15 @@ export async function advanceMountState(
  * - `none`: the object was not imported.
  * - `unknown`: an earlier version, which kept no records, may have imported it.
  * - `pending`: an import was interrupted while it created the object.
+ * - `renamed`: the source's policy of this name has another name here.
  * - `untracked`: such an object has no record, because it belongs to a mount or comes from a snapshot.
  */
-export type ObjectState = 'none' | 'unknown' | 'pending' | 'imported' | 'untracked';
+export type ObjectState = 'none' | 'unknown' | 'pending' | 'imported' | 'renamed' | 'untracked';
 
 export async function readObjectState({ to, sourceId }: MigrationContext, path: string): Promise<ObjectState> {
   if (sourceId === undefined || !/^(?:sys|identity|auth\/token)\//.test(path)) return 'untracked';
   const state = getStringField(await to.request('GET', getRecordPath(path)), 'state');
-  return state === 'unknown' || state === 'pending' || state === 'imported' ? state : 'none';
+  return (['unknown', 'pending', 'imported', 'renamed'] as const).find((known) => known === state) ?? 'none';
 }
 
 /**

@@ -57,6 +57,7 @@ test('--switch --all continues after a blocked mount, and no later command chang
 
   await cluster.request('DELETE', 'sys/auth/people');
   await cluster.request('DELETE', 'sys/forwarding');
+  await expect(cluster.request('DELETE', 'sys/import/mounts/secret')).rejects.toThrow(/revert=true/);
   await runImport('vault --raw');
   expect([await getStatus('auth/people/users/ann'), await getStatus('secret/data/a')]).toEqual([404, 404]);
   await cluster.write('sys/forwarding', { address: old?.address, token: old?.rootToken });
@@ -69,7 +70,7 @@ test('--forward does not hide a local mount that has other data', async () => {
   await runImport('vault');
   expect((await runImport('vault --switch --all --overwrite')).code).toBe(2);
   expect(await getStatus('shared/mine')).toBe(200);
-  await source.request('DELETE', 'sys/mounts/shared');
+  for (const api of [source, cluster]) await api.request('DELETE', 'sys/mounts/shared');
 });
 
 test('a policy that either server deletes grants nothing', async () => {
@@ -111,7 +112,7 @@ test('a conflicting policy is named as a gain, cannot lock the caller out, and c
   for (const rename of ['admin=kept', 'admin=root', 'missing=a', 'admin'])
     expect((await runImport(`vault --rename-policy ${rename}`, ours)).code, rename).toBe(1);
   expect((await runImport('vault --overwrite --rename-policy admin=old-admin', ours)).code).toBe(0);
-  expect((await runImport('vault', ours)).code).toBe(0);
+  expect(await runImport('vault', ours)).toEqual({ code: 0, text: expect.not.stringContaining('admin') });
   expect((await cluster.read('identity/entity/name/olga')).all).toMatchObject({ policies: ['old-admin'] });
   expect((await cluster.read('auth/token/roles/ops')).all).toMatchObject({
     allowed_policies: ['old-admin'],

@@ -89,8 +89,12 @@ export class ImportReport {
   merge(child: ImportReport, prefix: string): void {
     for (const [group, tally] of child.#tallies) this.#tallies.set(`${prefix}${group}`, tally);
     for (const kind of importFindingKinds) this.#counts[kind] += child.#counts[kind];
-    for (const finding of child.#findings.slice(0, importReportFindingsMax - this.#findings.length))
-      this.#findings.push({ ...finding, path: `${prefix}${finding.path}` });
+    for (const finding of child.#findings) {
+      const path = `${prefix}${finding.path}`;
+      // The switches of several mounts each check the policies, and find the same gains.
+      if (finding.kind === 'widens' && !this.isFirstCheck(`${path} ${finding.reason}`)) this.#counts.widens -= 1;
+      else if (this.#findings.length < importReportFindingsMax) this.#findings.push({ ...finding, path });
+    }
   }
 
   /** Removes the failures and differences recorded for a path. Used when the path is imported again. */

@@ -1,5 +1,8 @@
+import { isInheritedEnforcement } from './login-mfa.ts';
 import { forEachConcurrently, listNames, type MigrationContext, runImportStepAndReportFailure } from './migration.ts';
-import { getRecordPath, listRecords } from './records.ts';
+import { listMountOrigins } from './mount-origins.ts';
+import { listSourceMounts, listTargetMounts } from './mounts.ts';
+import { getRecordPath, listRecords, readMountState } from './records.ts';
 
 /** The collections outside the mounts. An object precedes those that it refers to. */
 const collections = [
@@ -25,10 +28,38 @@ export async function importSourceDeletions(migration: MigrationContext): Promis
     );
 }
 
+/** Reports the copies of mounts that the source Vault has disabled or moved before their switch. No import deletes a mount. */
+export async function reportRemovedMounts(migration: MigrationContext): Promise<void> {
+  const { to, report } = migration;
+  const kept = new Set((await listSourceMounts(migration, undefined)).map(({ path }) => path));
+  const local = await listTargetMounts(migration);
+  for await (const { path, record } of listMountOrigins(migration))
+    if (!kept.has(path) && local.has(path) && (await readMountState(to, path)) !== 'switched')
+      report.addFinding(
+        path,
+        'differs',
+        `it was disabled or moved in the source Vault; disable its copy here. To keep it, run: lockstep delete ${getRecordPath(record)}`,
+      );
+}
+
+/** Reports the imported namespaces that the source Vault has deleted. No import deletes a namespace. */
+export async function reportRemovedNamespaces(migration: MigrationContext): Promise<void> {
+  const { to, report } = migration;
+  await runImportStepAndReportFailure(report, 'sys/namespaces', async () => {
+    for await (const path of listMissingFromSource(migration, 'sys/namespaces'))
+      if ((await to.request('GET', path)) !== undefined)
+        report.addFinding(
+          path,
+          'differs',
+          `it was deleted in the source Vault; delete it here. To keep it, run: lockstep delete ${getRecordPath(path)}`,
+        );
+  });
+}
+
 async function* listMissingFromSource({ from, to, sourceId }: MigrationContext, list: string): AsyncGenerator<string> {
   let kept: ReadonlySet<string> | undefined;
   for await (const { path, state, source } of listRecords(to, `${list}/`)) {
-    if (source !== sourceId || state === 'renamed') continue;
+    if (source !== sourceId || state === 'renamed' || isInheritedEnforcement(path)) continue;
     kept ??= new Set(await listNames(from, list));
     if (!kept.has(path.slice(list.length + 1)) && (await from.request('GET', path)) === undefined) yield path;
   }

@@ -1,8 +1,11 @@
 import { CliError } from '../failure.ts';
 import type { MigrationContext } from './migration.ts';
 import { ResponseError } from './migration-client.ts';
+import { reportMoveAfterSwitch } from './mount-origins.ts';
 import { listSourceMounts, reportRevertedMount } from './mounts.ts';
+import { reportUnswitchedNamespaces } from './namespaces.ts';
 import { readMountState } from './records.ts';
+import { reportRemovedMounts } from './source-deletions.ts';
 import { switchOverMount } from './switch-over.ts';
 
 /**
@@ -10,7 +13,9 @@ import { switchOverMount } from './switch-over.ts';
  * does not stop the others.
  */
 export async function switchAllMounts(migration: MigrationContext, logProgress: (line: string) => void): Promise<void> {
-  for (const { path } of await listSourceMounts(migration, undefined)) {
+  for (const mount of await listSourceMounts(migration, undefined)) {
+    if (await reportMoveAfterSwitch(migration, mount)) continue;
+    const { path } = mount;
     const state = await readMountState(migration.to, path);
     if (state === 'reverted') reportRevertedMount(migration, path);
     else if (state === 'none') migration.report.addFinding(path, 'failed', 'it is neither forwarded nor imported');
@@ -18,6 +23,8 @@ export async function switchAllMounts(migration: MigrationContext, logProgress: 
     else
       await trySwitch({ ...migration, overwrites: migration.overwrites && state === 'forwarded' }, path, logProgress);
   }
+  await reportRemovedMounts(migration);
+  await reportUnswitchedNamespaces(migration);
 }
 
 async function trySwitch(

@@ -17,11 +17,11 @@ export interface HostFeatures {
   /** The routes that the node serves before the pipeline. */
   readonly nodeRoutes: RouteTable<NodeRouteDescription>;
   /**
-   * Forwards a request to the source Vault during a migration. Runs before authorization, and only in the root namespace. Returns the response, already
+   * Forwards a request to the source Vault during a migration. Runs before authorization. Returns the response, already
    * audited, or undefined if this cluster should handle the request.
    */
   readonly forward: (
-    request: ApiRequest,
+    request: ScopedRequest,
     context: { readonly now: TimeMs; readonly deadline: number; readonly audited: RequestAuditWriter },
   ) => Promise<ApiResponse | undefined>;
   readonly externalTokens: SourceVaultTokenResolver;

@@ -12,14 +12,21 @@ import { readRequired, runCheck, type StatusContext } from './migration-status.t
 export async function checkMounts(context: StatusContext): Promise<void> {
   const { from, to, namespace, status, ignored } = context;
   await runCheck(context, 'sys/mounts', 'read on sys/mounts and sys/auth in both servers', async () => {
-    const source = [
+    const all = [
       ...parseMounts(await readRequired(from, `${namespace}sys/auth`), `${namespace}auth/`),
       ...parseMounts(await readRequired(from, `${namespace}sys/mounts`), namespace),
-    ].filter(({ path, type }) => !isBuiltInMountType(type) && !status.forwarded_mounts.includes(path));
+    ];
+    const source = all.filter(({ path, type }) => !isBuiltInMountType(type) && !status.forwarded_mounts.includes(path));
     const target = [
       ...parseMounts(await to.request('GET', `${namespace}sys/auth`), `${namespace}auth/`),
       ...parseMounts(await to.request('GET', `${namespace}sys/mounts`), namespace),
     ];
+    for (const { path } of target)
+      if (status.forwarded_mounts.includes(path) && !all.some((mount) => mount.path === path)) {
+        const next =
+          'It cannot be switched. Disable its copy here before you end its forwarding, or the copy is served.';
+        status.findings.push({ kind: 'in-use', path, problem: 'the source Vault no longer has the mount', next });
+      }
     const isIncluded = ({ path }: Mount): boolean => !ignored.has(path.slice(0, -1));
     for (const mount of source.filter(isIncluded)) {
       if (!target.some(({ path, type }) => path === mount.path && type === mount.type))

@@ -23,7 +23,7 @@ import { migrationPollIntervalMs, writeAwaitingMigrationTimeoutMs } from './limi
 import { cleanUpAfterForwardedRevocation, rejectUnmountOfForwardedMount } from './revocation.ts';
 import { authorizeForwardedRequest, isForwardedLogin, requireSudoToBypassForwarding } from './authorize-forwarded.ts';
 import type { ForwardingLimitersAndCaches } from './forwarding.ts';
-import { rootScope } from '../../request/scope.ts';
+import { rootScope, type ScopedRequest } from '../../request/scope.ts';
 import { unwrapPaths } from './token-bindings.ts';
 
 /**
@@ -41,11 +41,12 @@ const revocationPaths = /^(?:auth\/token|sys|sys\/leases)\/revoke/;
  */
 export async function forwardRequest(
   forwarding: ForwardingLimitersAndCaches,
-  request: ApiRequest,
+  request: ScopedRequest,
   { now, deadline, audited }: { readonly now: TimeMs; readonly deadline: number; readonly audited: RequestAuditWriter },
 ): Promise<ApiResponse | undefined> {
   const { host } = forwarding;
-  if (readSourceVaultConfig(host.state(clusterMounts.forwarding)) === undefined) {
+  // Only the root namespace is forwarded.
+  if (request.scope.id !== rootScope.id || readSourceVaultConfig(host.state(clusterMounts.forwarding)) === undefined) {
     rejectImportIntoSwitchedMount(host, request, now);
     return undefined;
   }

@@ -1,5 +1,5 @@
 import { type Call, createRouteFactory, defineEngine, type Engine, type Route } from '@lockstep/contract/engine';
-import { fieldError } from '@lockstep/contract/errors';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { refuseNulls, textField } from '@lockstep/contract/fields';
 import { parsePolicyName } from '@lockstep/contract/policy-name';
@@ -8,7 +8,12 @@ import { importRecordKey, importRecordPrefix, readImportRecord } from '@lockstep
 import type { StateReader } from '../../request/host-interfaces.ts';
 import { getCallScope } from '../../request/scope.ts';
 import { importRecordsPerPageMax, importSourceLengthMax } from './limits.ts';
-import { hasUntrackedMigration, importRecordsFactVersion, readMountState } from './mount-state.ts';
+import {
+  hasUntrackedMigration,
+  importRecordsFactVersion,
+  isSwitchedByForwarding,
+  readMountState,
+} from './mount-state.ts';
 
 type Host = Pick<StateReader, 'state'>;
 
@@ -65,7 +70,15 @@ function mountRoutes(host: Host): readonly Route<SystemFact>[] {
       operation: 'delete',
       summary: 'Revert the switch of a mount that was never forwarded, so that an import changes it again',
       fields: { path },
-      handle: (call, fields) => ({ facts: deleteRecord(call, toMountPath(fields.path)), reply: {} }),
+      handle: (call, fields) => {
+        const mount = toMountPath(fields.path);
+        if (isSwitchedByForwarding(host, getCallScope(call), mount))
+          throw new LockstepError(
+            'failed-precondition',
+            `mount ${mount} can be reverted only by forwarding it: write revert=true to sys/forwarding/mounts/${fields.path}`,
+          );
+        return { facts: deleteRecord(call, mount), reply: {} };
+      },
     }),
   ];
 }

@@ -13,11 +13,10 @@ import {
 import { readImportRecord } from '@lockstep/engine-system/import-records';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import type { ApiRequest } from '../../request/api-request.ts';
 import { authenticateRequest } from '../../request/authenticate.ts';
 import type { Authorizer, MountRouter, StateReader } from '../../request/host-interfaces.ts';
 import { resolveMount } from '../../request/resolve-mount.ts';
-import { rootScope, type Scope } from '../../request/scope.ts';
+import { rootScope, type Scope, type ScopedRequest } from '../../request/scope.ts';
 
 /**
  * The stage of a mount's migration. This cluster owns the contents of a `switched` mount, and the source Vault owns them in
@@ -48,7 +47,13 @@ export function readMountState(host: Host, scope: Scope, path: string): MountMig
   if (recorded === 'copied' || recorded === 'switched') return recorded;
   if (!hasUntrackedMigration(host, scope)) return 'none';
   const wasForwarded = forwarding.get(sourceVaultUseKey({ kind: 'request', mount: path })) !== undefined;
-  return wasForwarded || isMountedLocally(host, path) ? 'switched' : 'none';
+  return wasForwarded || isMountedLocally(host, scope, path) ? 'switched' : 'none';
+}
+
+/** Reports whether a mount is switched, and would remain so without its import record. */
+export function isSwitchedByForwarding(host: Host, scope: Scope, path: string): boolean {
+  if (scope.id !== rootNamespace || readMountState(host, scope, path) !== 'switched') return false;
+  return readStoredMountState(host.state(clusterMounts.forwarding), path) !== '' || hasUntrackedMigration(host, scope);
 }
 
 /**
@@ -67,8 +72,8 @@ function wasConfigured(forwarding: Call['state']): boolean {
   );
 }
 
-function isMountedLocally(host: Host, path: string): boolean {
-  return readMountTable(host.state(rootScope.mounts.system)).byPath.has(path);
+function isMountedLocally(host: Host, scope: Scope, path: string): boolean {
+  return readMountTable(host.state(scope.mounts.system)).byPath.has(path);
 }
 
 /** Returns the facts to record when a source Vault is configured. */
@@ -80,7 +85,7 @@ export function startStateTracking({ state, factVersion }: Call): readonly Forwa
 export function buildSwitchFacts(host: Host, call: Call, paths: readonly string[]): readonly ForwardingFact[] {
   if (call.factVersion < importRecordsFactVersion) return [];
   const forwarded = paths.filter((path) => isMountForwarded(call.state, path));
-  return [...Map.groupBy(forwarded, (path) => (isMountedLocally(host, path) ? 'switched' : ''))].map(
+  return [...Map.groupBy(forwarded, (path) => (isMountedLocally(host, rootScope, path) ? 'switched' : ''))].map(
     ([state, group]) => ({ type: 'mountStateSet', paths: group, state }),
   );
 }
@@ -103,12 +108,17 @@ export function buildRevertFacts(host: Host, call: Call, path: string, reverts: 
 }
 
 /** Rejects a write by an importer that started before the mount was switched. */
-export function rejectImportIntoSwitchedMount(host: Authorizer & MountRouter, request: ApiRequest, now: TimeMs): void {
+export function rejectImportIntoSwitchedMount(
+  host: Authorizer & MountRouter,
+  request: ScopedRequest,
+  now: TimeMs,
+): void {
   if (isReadOperation(request.operation) || request.headerValues?.(importHeader).includes('true') !== true) return;
-  const path = resolveMount(host, rootScope, request.operation, request.path)?.view.path;
-  if (path === undefined || !isMountedLocally(host, path) || readMountState(host, rootScope, path) !== 'switched')
+  const { scope } = request;
+  const path = resolveMount(host, scope, request.operation, request.path)?.view.path;
+  if (path === undefined || !isMountedLocally(host, scope, path) || readMountState(host, scope, path) !== 'switched')
     return;
-  if (authenticateRequest(host, request, rootScope, now) === undefined)
+  if (authenticateRequest(host, request, scope, now) === undefined)
     throw new LockstepError('denied', 'permission denied');
   throw new LockstepError('failed-precondition', `mount ${path} is switched, so an import may not change it`);
 }

@@ -39,7 +39,7 @@ import type { IdempotencyRequest } from '@lockstep/contract/log.generated';
 import type { RequestTrace } from '../../telemetry/tracing/request-trace.ts';
 import { getRequestDeadline } from '../../apply/wait.ts';
 import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
-import { encodeNamespaceId, rootNamespace } from '@lockstep/contract/ids';
+import { encodeNamespaceId } from '@lockstep/contract/ids';
 import { describeLoginFailure } from '../login/login-failures.ts';
 import { type ScopedRequest, rootScope } from '../scope.ts';
 import { type Resolution, resolveRequest, resolveRoute } from './1-resolve/resolve-request.ts';
@@ -116,11 +116,11 @@ function chargeAndForward(
   request: ScopedRequest,
   resolution: Resolution,
   context: Parameters<HostFeatures['forward']>[1],
-): Promise<ApiResponse | undefined> | undefined {
+): Promise<ApiResponse | undefined> {
   const { worker, forward } = host.features;
   if (worker !== undefined) return worker.accept(request, resolution, context.now);
   chargeRateLimitQuota(host, request, context.now, resolution);
-  return request.scope.id === rootNamespace ? forward(request, context) : undefined;
+  return forward(request, context);
 }
 
 type Outcome =
