@@ -243,6 +243,28 @@ describe('other pages', () => {
     await page.getByRole('row', { name: /shop\.example\.com .* revoked/ }).waitFor();
   });
 
+  browserTest("shows a mount's issuers and the next step of their rotation", async (page) => {
+    const write = (path: string, body = {}): Promise<unknown> => cluster.call(consoleNode, 'POST', path, body);
+    await write('sys/mounts/rotating', { type: 'pki' });
+    await write('rotating/root/generate/internal', {
+      common_name: 'Root',
+      issuer_name: 'first',
+      key_type: 'ec',
+      ttl: '720h',
+    });
+    await write('rotating/config/rotation', { enabled: true, ttl: '720h' });
+    await write('rotating/rotation/start');
+    // The page reads the list of mounts when it opens.
+    await open(page, '#/access');
+    await page.getByLabel('Path').waitFor();
+    await open(page, '#/certificates/rotating');
+    await page.getByRole('link', { name: 'Issuers' }).click();
+    await page.getByText('The next CA will be activated on').waitFor();
+    await page.getByRole('row', { name: /first .* default/ }).waitFor();
+    for (const name of ['next', 'chain only']) await page.getByRole('cell', { name, exact: true }).waitFor();
+    await cluster.call(consoleNode, 'DELETE', 'sys/mounts/rotating');
+  });
+
   browserTest('explains access and rejects an invalid policy', async (page) => {
     await open(page, '#/access');
     await page.getByLabel('Path').fill('secret/data/web/app');

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { rootCertificates } from 'node:tls';
 import { describe, expect, it } from 'vitest';
 import { decodeBase64Text, encodeBase64 } from './api/base64.ts';
-import { readNotAfterMs } from './api/certificate-validity.ts';
+import { readValidityMs } from './api/certificate-validity.ts';
 import { buildKvGetCommand } from './api/kv.ts';
 import { buildRedirectUri, isCallbackAt } from './api/oidc.ts';
 import { isWithinNamespace, listAncestors } from './api/namespace-path.ts';
@@ -84,10 +84,12 @@ it.each([
   expect(formatDuration(ms)).toBe(expected);
 });
 
-it("reads the same expiry as OpenSSL from Node's root certificates", () => {
+it("reads the same validity as OpenSSL from Node's root certificates", () => {
   expect(rootCertificates.length).toBeGreaterThan(50);
-  expect(rootCertificates.map(readNotAfterMs)).toEqual(
-    rootCertificates.map((pem) => new X509Certificate(pem).validToDate.getTime()),
+  expect(rootCertificates.map(readValidityMs)).toEqual(
+    rootCertificates
+      .map((pem) => new X509Certificate(pem))
+      .map(({ validFromDate, validToDate }) => ({ fromMs: validFromDate.getTime(), untilMs: validToDate.getTime() })),
   );
 });
 

@@ -1,12 +1,17 @@
 import { decodeBase64 } from './base64.ts';
 
-/** Returns the `notAfter` time of a PEM certificate, in milliseconds (RFC 5280, section 4.1). For display only. */
-export function readNotAfterMs(pem: string): number {
+/** Returns the validity period of a PEM certificate, in milliseconds (RFC 5280, section 4.1). For display only. */
+export function readValidityMs(pem: string): { readonly fromMs: number; readonly untilMs: number } {
   const [certificate] = splitDer(decodeBase64(pem.replaceAll(/-----[^-]+-----|\s/g, '')));
   const [tbsCertificate] = splitDer(certificate?.content);
   // The sequences of a TBSCertificate are the signature algorithm, the issuer and the validity, in this order.
   const validity = splitDer(tbsCertificate?.content).filter(({ tag }) => tag === 0x30)[2];
-  const text = new TextDecoder().decode(splitDer(validity?.content)[1]?.content);
+  const [from, until] = splitDer(validity?.content);
+  return { fromMs: parseTime(from?.content), untilMs: parseTime(until?.content) };
+}
+
+function parseTime(bytes: Uint8Array | undefined): number {
+  const text = new TextDecoder().decode(bytes);
   // A UTCTime has a two-digit year, from 1950 to 2049.
   const century = text.length === 13 ? (text < '50' ? '20' : '19') : '';
   return Date.parse(`${century}${text}`.replace(/^(\d{4})(..)(..)(..)(..)(..)Z$/, '$1-$2-$3T$4:$5:$6Z'));

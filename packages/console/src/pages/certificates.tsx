@@ -16,8 +16,9 @@ import { ExpiryBar, formatLocalTime } from '../components/time.tsx';
 import { buildLink, type HashRoute } from '../router.ts';
 import { ExpiryHistogram, type TimeRange } from './expiry-histogram.tsx';
 import { IssueCertificateDialog } from './issue-certificate.tsx';
+import { IssuersView } from './issuers.tsx';
 
-/** Renders `#/certificates/MOUNT`. */
+/** Renders `#/certificates/MOUNT` and `#/certificates/MOUNT/issuers`. */
 export function CertificatesPage({ parts }: HashRoute): JSX.Element {
   const session = useSession();
   const [mounts] = useQuery('pki mounts', (signal) => listMountsByType(session, 'pki', signal));
@@ -34,19 +35,32 @@ export function CertificatesPage({ parts }: HashRoute): JSX.Element {
       </>
     );
   const mount = mounts.value.find((path) => path === parts[0]) ?? first;
+  const showsIssuers = parts[1] === 'issuers';
   return (
     <>
       <h1>Certificates</h1>
       {mounts.value.length > 1 ? (
         <nav class="choice" aria-label="Authorities">
           {mounts.value.map((path) => (
-            <a key={path} href={buildLink('certificates', [path])} aria-current={path === mount ? 'page' : undefined}>
+            <a
+              key={path}
+              href={buildLink('certificates', [path, ...parts.slice(1)])}
+              aria-current={path === mount ? 'page' : undefined}
+            >
               {path}
             </a>
           ))}
         </nav>
       ) : null}
-      <Inventory key={mount} mount={mount} />
+      <nav class="choice" aria-label="Views">
+        <a href={buildLink('certificates', [mount])} aria-current={showsIssuers ? undefined : 'page'}>
+          Issued
+        </a>
+        <a href={buildLink('certificates', [mount, 'issuers'])} aria-current={showsIssuers ? 'page' : undefined}>
+          Issuers
+        </a>
+      </nav>
+      {showsIssuers ? <IssuersView key={mount} mount={mount} /> : <Inventory key={mount} mount={mount} />}
     </>
   );
 }

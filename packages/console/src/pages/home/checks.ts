@@ -1,5 +1,6 @@
 // The checks on the home page. Each needs its own permissions, so they succeed or fail independently.
-import { readNotAfterMs } from '../../api/certificate-validity.ts';
+import { readValidityMs } from '../../api/certificate-validity.ts';
+import { readRotation } from '../../api/issuers.ts';
 import { asNumber, asObjectArray, asString } from '../../api/fields.ts';
 import { listMounts } from '../../api/mounts.ts';
 import { encodePath, type Requester } from '../../api/request.ts';
@@ -63,6 +64,8 @@ interface Authority {
   readonly name: string;
   readonly isDefault: boolean;
   readonly leftMs: number;
+  /** True if automatic rotation will replace or retire the CA without an operator. */
+  readonly isRotating: boolean;
 }
 
 async function checkAuthorities(request: Requester, nowMs: number): Promise<Finding> {
@@ -75,7 +78,7 @@ async function checkAuthorities(request: Requester, nowMs: number): Promise<Find
   const current = lists.flatMap(({ found }) => found).filter(({ leftMs, isDefault }) => leftMs > 0 || isDefault);
   const [first] = current.sort((a, b) => a.leftMs - b.leftMs);
   if (first === undefined) return { needsAttention: false, summary: 'No CA is set up' };
-  const expiring = current.filter(({ leftMs }) => leftMs < caNoticeMs);
+  const expiring = current.filter(({ leftMs, isRotating }) => leftMs < caNoticeMs && !isRotating);
   const describe = ({ name, leftMs }: Authority): string =>
     leftMs > 0 ? `${name} expires in ${formatDuration(leftMs)}` : `${name} expired ${formatDuration(leftMs)} ago`;
   const summary =
@@ -97,13 +100,16 @@ async function listAuthorities(
   const issuers = (await listEntries(request, `${mount}/issuers`)).toSorted(
     (a, b) => Number(b.info['is_default']) - Number(a.info['is_default']),
   );
+  const rotation = await readRotation(request, mount);
+  const isRotating = rotation?.problem === '' && rotation.csr === '';
   const found = issuers.slice(0, issuersPerMountMax).map(async ({ key, info }) => {
     const { data } = await request(encodePath(`${mount}/issuer/${key}/json`));
     const isDefault = info['is_default'] === true;
     return {
       name: `${mount}/ (${asString(info['issuer_name']) || (isDefault ? 'default issuer' : key)})`,
       isDefault,
-      leftMs: readNotAfterMs(asString(data['certificate'])) - nowMs,
+      isRotating,
+      leftMs: readValidityMs(asString(data['certificate'])).untilMs - nowMs,
     };
   });
   return { found: await Promise.all(found), omitted: issuers.length - found.length };

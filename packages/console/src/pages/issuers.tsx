@@ -1,0 +1,124 @@
+import type { JSX } from 'preact';
+import { type Issuer, listIssuers, readRotation, type Rotation } from '../api/issuers.ts';
+import { useSession } from '../api/session.ts';
+import { useQuery } from '../api/use-query.ts';
+import { CopyButton } from '../components/masked-value.tsx';
+import { EmptyState, ErrorMessage } from '../components/notices.tsx';
+import { QueryResult } from '../components/query-result.tsx';
+import { formatLocalTime, useNow } from '../components/time.tsx';
+import { buildLink } from '../router.ts';
+
+/** Shows the issuers of a PKI mount on a common time axis, with the next step of their rotation. */
+export function IssuersView({ mount }: { readonly mount: string }): JSX.Element {
+  const session = useSession();
+  const [query] = useQuery(`issuers ${mount}`, async (signal) => ({
+    ...(await listIssuers(session.request, mount, signal)),
+    rotation: await readRotation(session.request, mount, signal),
+  }));
+  return (
+    <QueryResult query={query} resource="the issuers">
+      {({ issuers, omitted, rotation }) => (
+        <>
+          {rotation === undefined ? null : <RotationSummary rotation={rotation} />}
+          {issuers.length === 0 ? (
+            <EmptyState title="This mount has no issuer">
+              <a href={buildLink('setup', ['ca'])}>Set up a certificate authority</a>
+            </EmptyState>
+          ) : (
+            <Timeline issuers={issuers} rotation={rotation} />
+          )}
+          {omitted > 0 ? <p class="muted">{omitted.toLocaleString()} more issuers are not shown.</p> : null}
+        </>
+      )}
+    </QueryResult>
+  );
+}
+
+const stepDescriptions: { readonly [step: string]: string } = {
+  prepare: 'The next CA will be prepared on',
+  sign: 'The next CA must be signed before',
+  activate: 'The next CA will be activated on',
+};
+
+function RotationSummary({ rotation }: { readonly rotation: Rotation }): JSX.Element {
+  const { nextStep, nextStepMs, delayedBy, problem, csr } = rotation;
+  return (
+    <>
+      <p>
+        This CA rotates automatically.{' '}
+        {nextStep === '' ? null : `${stepDescriptions[nextStep]} ${formatLocalTime(nextStepMs)}.`}
+      </p>
+      {delayedBy === '' ? null : <p class="muted">Delayed by {delayedBy}.</p>}
+      {csr === '' ? null : (
+        <p>
+          Certificate signing request <CopyButton text={csr} />
+        </p>
+      )}
+      <ErrorMessage text={problem} />
+    </>
+  );
+}
+
+interface TimelineProps {
+  readonly issuers: readonly Issuer[];
+  readonly rotation: Rotation | undefined;
+}
+
+function Timeline({ issuers, rotation }: TimelineProps): JSX.Element {
+  const now = useNow(60_000);
+  const startMs = Math.min(now, ...issuers.map(({ fromMs }) => fromMs));
+  const endMs = Math.max(now, ...issuers.map(({ untilMs }) => untilMs));
+  const toPercent = (ms: number): string => `${((100 * ms) / (endMs - startMs)).toFixed(2)}%`;
+  const stepMs = rotation?.nextStepMs ?? Number.NaN;
+  return (
+    <div class="wide-table">
+      <table>
+        <thead>
+          <tr>
+            <th>Issuer</th>
+            <th>State</th>
+            <th>Expires</th>
+            <th>Validity (solid line: now{stepMs > now ? '; dashed line: next step' : ''})</th>
+          </tr>
+        </thead>
+        <tbody>
+          {issuers.map((issuer) => (
+            <tr key={issuer.id}>
+              <th scope="row" class="mono" title={issuer.id}>
+                {issuer.name || issuer.id.slice(0, 8)} <CopyButton text={issuer.id} />
+              </th>
+              <td>{describeState(issuer, rotation, now)}</td>
+              <td>{formatLocalTime(issuer.untilMs)}</td>
+              <td class="timeline" title={`${formatLocalTime(issuer.fromMs)} to ${formatLocalTime(issuer.untilMs)}`}>
+                <span aria-hidden="true">
+                  <span
+                    class={issuer.isDefault ? 'validity default' : 'validity'}
+                    style={{
+                      left: toPercent(issuer.fromMs - startMs),
+                      width: toPercent(issuer.untilMs - issuer.fromMs),
+                    }}
+                  />
+                  <span class="now" style={{ left: toPercent(now - startMs) }} />
+                  {stepMs > now ? <span class="next-step" style={{ left: toPercent(stepMs - startMs) }} /> : null}
+                </span>
+              </td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}
+
+function describeState(
+  { id, isDefault, hasKey, untilMs }: Issuer,
+  rotation: Rotation | undefined,
+  nowMs: number,
+): string {
+  if (rotation?.taintedIds.includes(id) === true) return 'tainted';
+  if (untilMs <= nowMs) return 'expired';
+  if (isDefault) return 'default';
+  if (rotation?.nextIssuerId === id) return 'next';
+  if (rotation?.retiringIds.includes(id) === true) return 'retiring';
+  return hasKey ? 'not the default' : 'chain only';
+}
