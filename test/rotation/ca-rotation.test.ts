@@ -1,0 +1,82 @@
+// Issues certificates from three nodes in real time, while a root and an intermediate CA rotate and leaders are killed.
+import { execFile } from 'node:child_process';
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { type JsonObject, openClient, requireApplied } from '@lockstep/client';
+import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { expect, test } from 'vitest';
+import { pause } from '../support/wait.ts';
+
+/** The third of an intermediate CA's life that follows the activation must outlast an election on a busy machine. */
+const [rootTtl, childTtl, leafTtl] = ['135s', '45s', '15s'];
+
+test('every certificate verifies while CAs rotate and leaders are killed', {
+  timeout: 600_000,
+}, async ({ annotate }) => {
+  await using resources = new AsyncDisposableStack();
+  const folder = resources.use(mkdtempDisposableSync(join(tmpdir(), 'lockstep-ca-rotation-'))).path;
+  const config = { directory: join(folder, 'cluster'), nodes: 3, basePort: nextBasePort(), plainHttp: false };
+  const cluster = resources.adopt(await DevCluster.start(config, { report: () => undefined }), (one) => one.stop());
+  const options = {
+    addresses: cluster.nodes.map(({ grpc }) => grpc),
+    caFile: cluster.files.caFile,
+    token: cluster.rootToken,
+  };
+  const client = resources.adopt(openClient(options), (one) => one.close());
+  const write = async (path: string, data: JsonObject): Promise<JsonObject> =>
+    requireApplied(await client.request('write', path, data));
+  const read = async (path: string): Promise<JsonObject> => requireApplied(await client.request('read', path));
+
+  for (const path of ['ca', 'pki']) await write(`sys/mounts/${path}`, { type: 'pki' });
+  const first = await write('ca/root/generate/internal', {
+    common_name: 'Root',
+    key_type: 'ec',
+    ttl: rootTtl,
+    not_before_duration: '1s',
+  });
+  await write('ca/config/rotation', { enabled: true, ttl: rootTtl });
+  await write('ca/delegations/pki', { mount: 'pki', common_name: 'Issuing', max_ttl: childTtl });
+  await write('pki/config/rotation', { enabled: true, ttl: childTtl, parent: 'ca' });
+  await write('pki/roles/web', { allow_any_name: true, key_type: 'ec', max_ttl: leafTtl });
+
+  const issuers = new Set<string>();
+  let [verifiedCount, killCount, stages] = [0, 0, ''];
+  let restart: Promise<void> | undefined;
+  let roots: readonly unknown[] = [first['certificate']];
+  do {
+    const outcome = await client.request('write', 'pki/issue/web', { common_name: 'a.example.com' });
+    // The node was killed during the call.
+    if (outcome.kind === 'unknown') continue;
+    const leaf = requireApplied(outcome);
+    roots = requireApplied(await client.pki.getTrustBundle()).certificates;
+    writeFileSync(join(folder, 'roots'), roots.map(String).join('\n'));
+    writeFileSync(join(folder, 'chain'), [leaf['certificate'], leaf['ca_chain']].flat().map(String).join('\n'));
+    const issuedAt = String(Number(leaf['not_before']) + 30);
+    await promisify(execFile)(
+      'openssl',
+      ['verify', '-attime', issuedAt, '-CAfile', 'roots', '-untrusted', 'chain', 'chain'],
+      { cwd: folder },
+    );
+    verifiedCount++;
+    issuers.add(JSON.stringify(leaf['issuing_ca']));
+    const current = JSON.stringify([(await read('ca/rotation'))['stage'], (await read('pki/rotation'))['stage']]);
+    if (current !== stages && restart === undefined) {
+      restart = restartLeader(cluster).then(() => (restart = undefined));
+      [stages, killCount] = [current, killCount + 1];
+    }
+    await pause(200);
+  } while (roots.includes(first['certificate']));
+  await restart;
+  expect(issuers.size).toBeGreaterThanOrEqual(4);
+  await annotate(`${verifiedCount} certificates from ${issuers.size} intermediate CAs; ${killCount} leaders killed`);
+});
+
+async function restartLeader(cluster: DevCluster): Promise<void> {
+  const leader = await cluster.waitForLeader();
+  await leader.process.kill();
+  leader.process.start({ nodeArguments: cluster.nodeArguments });
+  await cluster.waitUntilReady(leader);
+}
