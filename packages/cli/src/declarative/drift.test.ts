@@ -7,7 +7,7 @@ import type { JsonObject } from '@lockstep/client/client';
 import { listMountTypes } from '@lockstep/test/support/mount-types.fixture';
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { stringify } from 'yaml';
+import { parse, stringify } from 'yaml';
 import { run } from '../program.ts';
 
 const home = mkdtempSync(join(tmpdir(), 'lockstep-drift-'));
@@ -294,4 +294,31 @@ test('applies a SPIFFE mount below a PKI mount, whatever the order of its object
   };
   expect(await lockstep('apply', file)).toMatchObject({ code: 0 });
   expect(await lockstep('drift', file)).toEqual(noDrift);
+});
+
+test('one apply creates rotating CAs, also for a role that had no max_ttl', async () => {
+  const mounts = { 'rotating-root': { type: 'pki' }, rotating: { type: 'pki' } };
+  expect(await lockstep('apply', { mounts, objects: { 'rotating/roles/web': {} } })).toMatchObject({ code: 0 });
+  const rotation = { 'rotating/config/rotation': { enabled: true, ttl: '72h', parent: 'rotating-root' } };
+  const file = {
+    mounts,
+    pki: { 'rotating-root': { common_name: 'Root', key_type: 'ec', ttl: '720h' } },
+    objects: {
+      ...rotation,
+      'rotating-root/config/rotation': { enabled: true, ttl: '720h' },
+      'rotating-root/delegations/services': { mount: 'rotating', common_name: 'Services', max_ttl: '72h' },
+      'rotating/roles/web': { allow_any_name: true, key_type: 'ec', max_ttl: '24h' },
+    },
+  };
+  expect(await lockstep('apply', file)).toMatchObject({ code: 0 });
+  expect(await lockstep('drift', file)).toEqual(noDrift);
+  await write('rotating/issue/web', { common_name: 'a.example.com' });
+  const exported = parse((await lockstep('export')).out);
+  expect(exported).toMatchObject({
+    pki: { 'rotating-root': {} },
+    objects: { 'rotating-root/delegations/services': {} },
+  });
+  expect(exported).not.toHaveProperty(['pki', 'rotating']);
+  await write('rotating/config/rotation', { enabled: false });
+  await expectRepairedDrift({ objects: rotation }, 'enabled');
 });

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { defaultPolicyName, defaultPolicyText } from '@lockstep/policy/built-in';
 import { stringify } from 'yaml';
-import { type ApiClient, isObject } from '../api.ts';
+import { type ApiClient, getObjectField, isObject } from '../api.ts';
 import { CliError } from '../failure.ts';
 import { listNamespaces, namespaceQuotaFields, defaultQuotasPath } from '../namespaces.ts';
 import { formatValue } from '../output.ts';
@@ -58,13 +58,19 @@ async function exportSections(api: ApiClient, context: ExportContext): Promise<J
   const inheritedCas = new Map([...cas].map(([name, certificate]) => [`../${name}`, certificate]));
   const isRoot = api.namespace === '';
   const mfa = await exportMfa(api);
+  const objects = await exportObjects(api);
+  // Such a mount obtains its CA from its parent, with the constraints of the delegation.
+  const isDelegated = (mount: string): boolean => {
+    const { enabled, parent = 'self' } = getObjectField(objects, `${mount}/config/rotation`) ?? {};
+    return enabled === true && parent !== 'self' && parent !== 'external';
+  };
   return omitEmpty({
     mounts: mapMounts(mounts, mountFields),
     auth: mapMounts(await listNonBuiltInMounts(api, 'sys/auth'), mountFields),
     policies: await exportPolicies(api),
-    pki: exportCas(ownCas, cas),
+    pki: exportCas(new Map([...ownCas].filter(([mount]) => !isDelegated(mount))), cas),
     objects: {
-      ...(await exportObjects(api)),
+      ...objects,
       ...(isRoot
         ? omitEmpty({ [accessFolder]: await exportAccess(api, accessFolder), [defaultQuotasPath]: defaultQuotas })
         : {}),

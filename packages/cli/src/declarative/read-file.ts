@@ -248,13 +248,16 @@ function sortByDependency(
       : path.endsWith('/config') && !paths.has(path.slice(0, -'/config'.length))
         ? 1
         : 2;
+  // Rotation is enabled last, because it needs the CAs and delegations, and checks the roles and URLs.
+  const rotations = objects.filter(({ path }) => path.endsWith('/config/rotation'));
   return [
     ...(bySection.mounts ?? []),
     ...(bySection.auth ?? []),
     ...(bySection.policies ?? []),
-    ...objects.filter(isConfiguration),
+    ...objects.filter((item) => isConfiguration(item) && !rotations.includes(item)),
     ...sortTopologically(bySection.pki ?? [], ({ issuer }) => [issuer], 'issuer chain'),
     ...objects.filter((item) => !isConfiguration(item)).toSorted((a, b) => rank(a) - rank(b)),
+    ...rotations,
     ...sortTopologically(identities, listMemberGroupPaths, 'membership'),
     ...['mfa-method', 'mfa-enforcement'].flatMap((kind) => (bySection.mfa ?? []).filter((item) => item.kind === kind)),
     ...(bySection.audit ?? []),

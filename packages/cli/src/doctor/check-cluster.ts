@@ -6,6 +6,7 @@ import { diagnoseCluster } from './cluster.ts';
 import { diagnoseMembers, listCertificateExpiries } from './diagnostics.ts';
 import { type DoctorFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 import { diagnoseCertificate, diagnoseNode, type NodeProbeResult, probeNode } from './node.ts';
+import { checkAuthorities } from './rotation.ts';
 
 /**
  * Runs the cluster checks through the node or load balancer at `api.address`. Starts with `sys/health`, which works even
@@ -36,6 +37,7 @@ export async function checkCluster(api: ApiClient, addresses: readonly string[])
         leases: await read('sys/leases', { include_child_namespaces: true }),
         sealStatus: await read('sys/seal-status'),
       }),
+      ...(await checkAuthorities(api, new Date())),
     ];
   } catch (error) {
     if (!(error instanceof CliError)) throw error;

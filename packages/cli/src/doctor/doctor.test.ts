@@ -131,6 +131,9 @@ test('a node is diagnosed while it runs, denies the token, is sealed, and is dow
     return `${code} ${out}`;
   };
   expect(await doctor()).toMatch(/^0 ok {7}\S+ serves.*can't tolerate a failure \(voters: 1\)/s);
+  await node.call('POST', 'sys/mounts/pki', { body: { type: 'pki' } });
+  await node.call('POST', 'pki/root/generate/internal', { body: { common_name: 'CA', key_type: 'ec', ttl: '1h' } });
+  expect(await doctor()).toMatch(/^0 .*the CA of pki\/ does not rotate, and expires at/s);
   expect(await doctor('wrong')).toMatch(/^2 problem .*permission denied/);
   expect(await doctor('', ['doctor'], 'false')).toMatch(/^2 problem .*TLS handshake failed.*\n.*LOCKSTEP_CACERT.*\n$/);
   const file = join(node.config.dataDirectory, '..', 'cluster.yaml');

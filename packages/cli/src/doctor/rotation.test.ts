@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest';
+import { diagnoseRotation } from './rotation.ts';
+
+const now = new Date('2026-01-01T00:00:00Z');
+const rotating = {
+  stage: 'active',
+  problem: '',
+  issuer_expiration: '2026-01-20T00:00:00Z',
+  next_step: 'prepare',
+  next_step_time: '2026-01-02T00:00:00Z',
+};
+
+test.each([
+  [{}, ['ok']],
+  [{ problem: 'the parent has no delegation' }, ['problem']],
+  [{ next_step_time: '2025-12-31T00:00:00Z' }, ['problem']],
+  [{ stage: 'awaiting-signature' }, ['warning']],
+  [{ stage: 'disabled' }, ['warning']],
+  [{ stage: 'disabled', issuer_expiration: '2025-12-31T00:00:00Z' }, ['problem']],
+  [{ stage: 'disabled', issuer_expiration: '2027-01-01T00:00:00Z' }, []],
+  [{ stage: 'disabled', issuer_expiration: '' }, []],
+])('a rotation with %j: %j', (changed, levels) => {
+  expect(diagnoseRotation('pki', { ...rotating, ...changed }, now).map(({ level }) => level)).toEqual(levels);
+});
