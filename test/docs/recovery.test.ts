@@ -91,8 +91,8 @@ test('every command of docs/operations/recovery.md does what the page says', { t
     })
     .finally(control.close);
   expect(stdout).toMatch(/epoch +0, then 1\n/);
-  expect(stdout).toMatch(/node-1 +voter +127\.0\.0\.1:\d+ +the only member\n/);
-  expect(stdout.match(/node-[23] +voter +127\.0\.0\.1:\d+ +removed permanently\n/g)).toHaveLength(4);
+  expect(stdout).toMatch(/node-1 +voter +127\.0\.0\.1:\d+ +no-answer +the only member\n/);
+  expect(stdout.match(/node-[23] +voter +127\.0\.0\.1:\d+ +no-answer +removed permanently\n/g)).toHaveLength(4);
   expect(stdout).toContain('Nothing was changed.');
   expect(stdout).toMatch(/Done\. Start the node/);
   expect(stdout).toMatch(/password +kept\n/);
