@@ -287,7 +287,8 @@ test.each([
   { args: ['--from', 'not an address'], message: /address must be like/ },
   { args: ['--secrets', '/nowhere'], message: /cannot read \/nowhere/ },
 ])('rejects $args with an explanation', async ({ args, message }) => {
-  const { code, errors } = await runImport('--from', 'http://127.0.0.1:1', '--from-token-file', '-', ...args);
+  const from = args.includes('--from') ? [] : ['--from', 'http://127.0.0.1:1'];
+  const { code, errors } = await runImport(...from, '--from-token-file', '-', ...args);
   expect([code, errors]).toEqual([1, expect.stringMatching(message)]);
 });
 
