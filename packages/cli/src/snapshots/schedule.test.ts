@@ -33,7 +33,7 @@ async function lockstep(line: string, token = backupToken): Promise<string> {
   const args = line
     .split(' ')
     .map((word) => (word.startsWith('/') ? mkdtempSync(join(folder, 'kept-')) : word))
-    .map((word) => word.replace('/etc/lockstep/node.json', node.files.configFile));
+    .map((word) => word.replace(/\/etc\/lockstep\/(node\.json|cluster\.yaml)/, node.files.configFile));
   let out = '';
   const code = await run(args, {
     print: (text) => (out += text),
