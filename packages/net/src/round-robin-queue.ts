@@ -7,6 +7,11 @@ export class RoundRobinQueue<T> {
     return this.#size;
   }
 
+  /** Returns the number of items that one network has queued. */
+  count(network: string): number {
+    return this.#networks.get(network)?.length ?? 0;
+  }
+
   add(network: string, item: T): void {
     const items = this.#networks.get(network);
     if (items === undefined) this.#networks.set(network, [item]);

@@ -63,8 +63,11 @@ export const slowWorkerTaskQueueMax = 64;
 export const unauthenticatedTimeBudgetPerTickMs = 5;
 /** The same limit for the handlers of authenticated requests. It is longer, so that their writes share log entries. */
 export const authenticatedTimeBudgetPerTickMs = 20;
-/** Maximum consecutive event loop turns in which handlers wait for connections to be accepted. They take about 10 ms. */
-export const acceptOnlyTurnsMax = 64;
+/**
+ * Maximum consecutive event loop turns in which handlers wait for connections to be accepted: the length of Node's
+ * listen backlog. The kernel drops connections beyond it, including health checks.
+ */
+export const acceptOnlyTurnsMax = 512;
 /**
  * Maximum number of steps in an operation on an external system. Each step writes a log entry, and a password rotation
  * needs three.

@@ -1,10 +1,12 @@
 import type { Socket } from 'node:net';
 import { RoundRobinQueue } from '@lockstep/net/round-robin-queue';
-import { queueDelayTargetMs, shedPerTurnMax } from '../request/overload/limits.ts';
+import { overloadIntervalMs, queueDelayTargetMs, shedPerTurnMax } from '../request/overload/limits.ts';
 import { OverloadDetector } from '../request/overload/overload-detector.ts';
 import { acceptsPerHandshakeMax, overloadedHandshakeIntervalMs } from './limits.ts';
 
 export interface HandshakeQueueOptions {
+  /** Returns a monotonic time in milliseconds. */
+  readonly nowMs: () => number;
   /** Reports whether the thread is shedding requests. */
   readonly isOverloaded: () => boolean;
   readonly onAccepted: () => void;
@@ -41,7 +43,7 @@ export class HandshakeQueue {
   }
 
   add(socket: Socket, network: string, startHandshake: () => void): void {
-    const connection = { socket, network, startHandshake, queuedMs: performance.now() };
+    const connection = { socket, network, startHandshake, queuedMs: this.#options.nowMs() };
     this.#turns.add(network, connection);
     this.#waiting.add(connection);
     socket.once('close', () => this.#remove(connection));
@@ -53,7 +55,7 @@ export class HandshakeQueue {
   }
 
   readonly #advance = (): void => {
-    const nowMs = performance.now();
+    const nowMs = this.#options.nowMs();
     const isThrottled = this.#options.isOverloaded();
     // libuv accepts one connection per turn. Keep the turns short while it does, so that the kernel's backlog, whose delay
     // cannot be measured, moves into this queue.
@@ -82,7 +84,10 @@ export class HandshakeQueue {
   #shed(nowMs: number): void {
     let count = 0;
     for (const connection of this.#waiting) {
-      if (nowMs - connection.queuedMs <= queueDelayTargetMs || count === shedPerTurnMax) break;
+      const waitedMs = nowMs - connection.queuedMs;
+      if (waitedMs <= queueDelayTargetMs || count === shedPerTurnMax) break;
+      // A network's only connection, such as a health check, may just have missed its turn during one long loop iteration.
+      if (waitedMs <= overloadIntervalMs && this.#turns.count(connection.network) === 1) continue;
       this.#remove(connection);
       connection.socket.destroy();
       count += 1;

@@ -41,6 +41,7 @@ export interface ApiListeners {
 export async function startApiListeners(settings: ApiListenerSettings, hooks: ApiListenerHooks): Promise<ApiListeners> {
   const { handle, onRefused, callers, onFault, isServing, nowMs } = hooks;
   const handshakes = new HandshakeQueue({
+    nowMs: () => performance.now(),
     isOverloaded: hooks.isOverloaded,
     onAccepted: hooks.onConnectionAccepted,
     onShed: hooks.onConnectionsShed,
