@@ -1,4 +1,4 @@
-// npm run test:system -- overload: checks that a node keeps its goodput, latency and leadership at three times its capacity.
+// npm run test:system -- overload: checks that a node sheds load and keeps its leadership at three times its capacity.
 import { parseArgs } from 'node:util';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';

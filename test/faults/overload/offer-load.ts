@@ -52,3 +52,8 @@ export async function measureCapacity(send: () => Promise<Outcome>, clients: num
   await Promise.all(Array.from({ length: clients }, runClient));
   return (served * 1_000) / (performance.now() - startMs);
 }
+
+export function formatLoad({ counts, latencies }: OfferedLoad): string {
+  const outcomes = [...counts].map(([outcome, count]) => `${count} ${outcome}`).join(', ');
+  return `p50 ${Math.round(latencies.quantile(0.5))} ms, p99 ${Math.round(latencies.quantile(0.99))} ms (${outcomes})`;
+}
