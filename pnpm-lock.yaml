@@ -265,6 +265,12 @@ importers:
         specifier: workspace:*
         version: link:../test
 
+  packages/agent:
+    dependencies:
+      '@lockstep/client':
+        specifier: workspace:*
+        version: link:../client
+
   packages/audit:
     dependencies:
       '@lockstep/contract':

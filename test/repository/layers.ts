@@ -68,7 +68,10 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
 
   // The client is published on its own.
   client: [],
+  // The agent runs on workloads' machines, without server code or native modules.
+  agent: ['client', 'contract/duration', 'contract/secret'],
   cli: [
+    'agent',
     'audit',
     'client',
     'contract/generate-alphanumeric',
@@ -95,6 +98,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
 
   // Tests and benchmarks may use a node's internals.
   test: [
+    'agent',
     'audit',
     'auth',
     'client',
@@ -113,7 +117,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'scripts',
     ...engines,
   ],
-  benchmarks: ['client', 'contract', 'core', 'dev-cluster', 'server', 'test'],
+  benchmarks: ['agent', 'client', 'contract', 'core', 'dev-cluster', 'server', 'test'],
   examples: ['client', 'dev-cluster', 'test'],
   scripts: ['client'],
 };
