@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { isServerCode } from '../../scripts/package/server-code.ts';
 import { findCycle } from './find-cycle.ts';
 import {
   browserBundledPackages,
@@ -154,6 +155,17 @@ describe('imports', () => {
     expect(
       formatEdges(cli.filter((edge) => !cliFilesAllowedToImportServer.some((allowed) => allowed.test(edge.from)))),
     ).toEqual([]);
+  });
+
+  it('of server code in the CLI happen only when a command runs', () => {
+    const isLoaded = (edge: Edge): boolean =>
+      !edge.isType && (!edge.isLazy || edge.from === 'packages/cli/src/command-groups.ts');
+    const loaded = new Set(['packages/cli/src/main.ts']);
+    for (const path of loaded)
+      for (const edge of internalEdges) if (edge.from === path && isLoaded(edge)) loaded.add(edge.to);
+    expect(loaded).toContain('packages/cli/src/commands/kv.ts');
+    const forbidden = internalEdges.filter((edge) => loaded.has(edge.from) && isLoaded(edge) && isServerCode(edge.to));
+    expect(formatEdges(forbidden)).toEqual([]);
   });
 
   it('form no cycle between files', () => {

@@ -1,40 +1,9 @@
-// Entry point of the CLI. Each command group has its own file in `commands/`.
-import { createRequire } from 'node:module';
+// Entry point of the CLI. `command-groups.ts` lists the commands, and each has its own file in `commands/`.
 import { Command, CommanderError, Option } from 'commander';
-import { command, connectToRootNamespace, type SessionFactory, createSessionFactory } from './command.ts';
-import { buildReadWriteCommands } from './commands/generic.ts';
-import { buildAuditCommand } from './commands/audit.ts';
-import { buildClusterFileCommands } from './commands/declared.ts';
-import { buildClusterCommand } from './commands/cluster.ts';
-import { buildRaftAutopilotCommand } from './commands/cluster-autopilot.ts';
-import { buildDatabaseCommand } from './commands/database.ts';
-import { buildDevCommand } from './commands/dev.ts';
-import { buildBreakGlassCommand } from './commands/break-glass.ts';
-import { buildDoctorCommand } from './commands/doctor.ts';
-import { buildEventsCommand } from './commands/events.ts';
-import { buildImportCommand } from './commands/import.ts';
-import { buildKeyShareCommands } from './commands/key-shares.ts';
-import { buildKeyringCommands } from './commands/keyring.ts';
-import { buildKvCommand } from './commands/kv.ts';
-import { buildLeaseCommand } from './commands/lease.ts';
-import { buildLoginCommand } from './commands/login.ts';
-import { buildAuthCommand, buildSecretsCommand } from './commands/mounts.ts';
-import { buildNamespaceCommand } from './commands/namespace.ts';
-import { buildPkiCommand } from './commands/pki.ts';
-import { buildPluginCommand } from './commands/plugin.ts';
-import { buildPolicyCommand } from './commands/policy.ts';
-import { buildPolicyTestCommand } from './commands/policy-test.ts';
-import { buildSealCommands } from './commands/seal.ts';
-import { buildConfigCommand, buildServerCommand } from './commands/server.ts';
-import { buildSnapshotCommand } from './commands/snapshot.ts';
-import { buildUpgradeCommand } from './commands/upgrade.ts';
-import { buildTokenCommand } from './commands/token.ts';
-import { buildUnwrapCommand } from './commands/unwrap.ts';
+import { connectToRootNamespace, createSessionFactory } from './command.ts';
+import { commandGroups } from './command-groups.ts';
 import { localErrorExitCode, CliError, createLocalError } from './failure.ts';
 import type { Terminal } from './terminal.ts';
-import { buildAuthExplainCommand } from './commands/auth-explain.ts';
-import { buildDebugCommand } from './commands/debug.ts';
-import { buildMonitorCommand } from './commands/monitor.ts';
 
 /**
  * Runs one CLI command.
@@ -44,13 +13,14 @@ import { buildMonitorCommand } from './commands/monitor.ts';
  */
 export async function run(args: readonly string[], terminal: Terminal): Promise<number> {
   let exitCode = 0;
-  const program = buildProgram(terminal, (code) => {
-    exitCode = code;
-  });
   try {
     // Handle `--version` here. As a global option, it would also be matched in `kv get --version 2`.
     if (/^--?version$/.test(args[0] ?? '')) return await run(['version'], terminal);
-    await program.parseAsync(args.map(normalizeLongOption), { from: 'user' });
+    const normalized = normalizeLongOptions(args);
+    const program = await buildProgram(normalized, terminal, (code) => {
+      exitCode = code;
+    });
+    await program.parseAsync(normalized, { from: 'user' });
     return exitCode;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : localErrorExitCode;
@@ -60,12 +30,18 @@ export async function run(args: readonly string[], terminal: Terminal): Promise<
   }
 }
 
-/** Converts Vault's single-dash long options to the double-dash form. */
-function normalizeLongOption(arg: string): string {
-  return /^-[a-z][a-z-]+(=|$)/.test(arg) ? `-${arg}` : arg;
+/** Converts Vault's single-dash long options to the double-dash form. Arguments after `--` are not options. */
+function normalizeLongOptions(args: readonly string[]): readonly string[] {
+  const end = args.includes('--') ? args.indexOf('--') : args.length;
+  return args.map((arg, index) => (index < end && /^-[a-z][a-z-]+(=|$)/.test(arg) ? `-${arg}` : arg));
 }
 
-function buildProgram(terminal: Terminal, exitWith: (code: number) => void): Command {
+/** Builds the program with the commands that `args` can reach. Without arguments, it has every command. */
+export async function buildProgram(
+  args: readonly string[],
+  terminal: Terminal,
+  exitWith: (code: number) => void,
+): Promise<Command> {
   const connect = createSessionFactory(terminal, exitWith);
   const program = new Command('lockstep')
     .description('A secrets cluster: secrets, certificates and short-lived credentials.')
@@ -87,55 +63,22 @@ function buildProgram(terminal: Terminal, exitWith: (code: number) => void): Com
     )
     .addOption(new Option('--format <table|json>', 'the output format (LOCKSTEP_FORMAT, VAULT_FORMAT)'))
     .addHelpText('after', environmentHelp);
-  for (const cmd of buildCommands(terminal, { connect, exitWith })) program.addCommand(cmd);
+  const name = findCommandName(program, args);
+  const named = commandGroups.filter(({ names }) => names.some((candidate) => candidate === name));
+  const context = { terminal, connect, connectToCluster: connectToRootNamespace(connect), exitWith };
+  // The help text and the suggestions for an unknown command need every command.
+  const commands = await Promise.all((named.length > 0 ? named : commandGroups).map(({ load }) => load(context)));
+  for (const cmd of commands.flat()) program.addCommand(cmd);
   configureCommand(program, terminal);
   return program;
 }
 
-function buildCommands(
-  terminal: Terminal,
-  { connect, exitWith }: { readonly connect: SessionFactory; readonly exitWith: (code: number) => void },
-): readonly Command[] {
-  const connectToCluster = connectToRootNamespace(connect);
-  return [
-    buildDevCommand(terminal),
-    buildServerCommand(terminal),
-    buildConfigCommand(terminal),
-    ...buildSealCommands(connectToCluster),
-    ...buildKeyShareCommands(connectToCluster),
-    buildBreakGlassCommand(terminal),
-    ...buildKeyringCommands(connectToCluster),
-    buildClusterCommand(connectToCluster, terminal),
-    buildUpgradeCommand(connectToCluster),
-    buildKvCommand(connect),
-    buildPkiCommand(connect),
-    buildDatabaseCommand(connect, exitWith),
-    buildPluginCommand(terminal, exitWith),
-    buildLoginCommand(connect),
-    buildTokenCommand(connect),
-    buildLeaseCommand(connect),
-    buildUnwrapCommand(connect),
-    buildPolicyCommand(connect, buildPolicyTestCommand(terminal, exitWith)),
-    buildAuthCommand(connect).addCommand(buildAuthExplainCommand(connect)),
-    buildSecretsCommand(connect),
-    buildNamespaceCommand(connect),
-    buildAuditCommand(connect, terminal, exitWith),
-    buildEventsCommand(connect),
-    ...buildClusterFileCommands(connect),
-    buildImportCommand(terminal, exitWith),
-    buildDoctorCommand(connectToCluster),
-    buildMonitorCommand(connectToCluster),
-    buildDebugCommand(connectToCluster),
-    buildSnapshotCommand(connect, terminal),
-    ...buildReadWriteCommands(connect),
-    operatorCommand([
-      ...buildSealCommands(connectToCluster),
-      ...buildKeyShareCommands(connectToCluster),
-      ...buildKeyringCommands(connectToCluster),
-      raftCommand([buildSnapshotCommand(connect, terminal), buildRaftAutopilotCommand(connectToCluster)]),
-    ]),
-    versionCommand(terminal),
-  ];
+/** Returns the first argument that is neither a global option nor the value of one. */
+function findCommandName(program: Command, args: readonly string[]): string | undefined {
+  const [first, ...rest] = args;
+  const option = program.options.find(({ long }) => long === first?.split('=')[0]);
+  if (option === undefined) return first;
+  return findCommandName(program, option.required && first === option.long ? rest.slice(1) : rest);
 }
 
 const environmentHelp = `
@@ -146,26 +89,6 @@ Examples:
   lockstep status
   lockstep kv put secret/app/db user=app password=@password.txt
   lockstep pki issue web common_name=a.example.com`;
-
-/** Builds the `lockstep operator` command, which offers commands under the names that Vault uses. */
-function operatorCommand(commands: readonly Command[]): Command {
-  const operator = command('operator', 'Vault-compatible names for init, unseal, seal, snapshots and autopilot', []);
-  for (const cmd of commands) if (cmd.name() !== 'status') operator.addCommand(cmd);
-  return operator;
-}
-
-function raftCommand(commands: readonly Command[]): Command {
-  const raft = command('raft', 'snapshots and autopilot', ['lockstep operator raft snapshot save backup.snapshot']);
-  for (const cmd of commands) raft.addCommand(cmd);
-  return raft;
-}
-
-function versionCommand(terminal: Terminal): Command {
-  return command('version', 'print the version', []).action(() => {
-    const manifest: { readonly version: string } = createRequire(import.meta.url)('../package.json');
-    terminal.print(`Lockstep ${manifest.version}\n`);
-  });
-}
 
 /** Makes a command and its subcommands print through `terminal` and throw instead of exiting. */
 function configureCommand(cmd: Command, terminal: Terminal): void {

@@ -1,14 +1,14 @@
 import { hostname } from 'node:os';
 import type { JsonObject } from '@lockstep/client/client';
 import { LockstepError } from '@lockstep/contract/errors';
-import { isClusterFile, readConfigFile } from '@lockstep/server/node/config-file';
 import { isObject } from '../api.ts';
 import { listConfiguredAddresses } from '../debug/local-files.ts';
 import { createLocalError } from '../failure.ts';
 import { readClusterFileNodes, readNodeConfigFromClusterFile, readSettingsForHost } from './node-from-file.ts';
 
 /** Reads a node configuration in JSON or YAML, without validating its settings. Throws a local `CliError`. */
-export function readNodeConfigFile(file: string): JsonObject {
+export async function readNodeConfigFile(file: string): Promise<JsonObject> {
+  const { readConfigFile } = await import('@lockstep/server/node/config-file');
   try {
     const config = readConfigFile(file);
     if (isObject(config)) return config;
@@ -31,16 +31,16 @@ export interface LocalFiles {
  *
  * @param options.nameOption - The command's option for `nodeName`, for messages.
  */
-export function readLocalFiles(
+export async function readLocalFiles(
   options: { readonly [name in 'config' | 'file' | 'nodeName']: string | undefined } & { readonly nameOption: string },
   warn: (text: string) => void,
-): LocalFiles {
+): Promise<LocalFiles> {
   const { config, file, nodeName, nameOption } = options;
   const describe = (source: string, content: JsonObject): LocalFiles => ({
     node: { file: source, config: content },
     addresses: listConfiguredAddresses(content),
   });
-  if (config !== undefined) return describe(config, readNodeConfigFile(config));
+  if (config !== undefined) return describe(config, await readNodeConfigFile(config));
   if (file === undefined) {
     if (nodeName !== undefined) throw createLocalError(`${nameOption} needs a cluster file: add -f`);
     return { node: undefined, addresses: [] };
@@ -55,7 +55,8 @@ export function readLocalFiles(
 }
 
 /** Returns the settings that configure the seals, from a node configuration or a cluster file. */
-export function readSealSettings(file: string): JsonObject {
-  const { seal, dev } = isClusterFile(file) ? readSettingsForHost(file, hostname()) : readNodeConfigFile(file);
+export async function readSealSettings(file: string): Promise<JsonObject> {
+  const { isClusterFile } = await import('@lockstep/server/node/config-file');
+  const { seal, dev } = isClusterFile(file) ? readSettingsForHost(file, hostname()) : await readNodeConfigFile(file);
   return { ...(dev === undefined ? {} : { dev }), ...(seal === undefined ? {} : { seal }) };
 }

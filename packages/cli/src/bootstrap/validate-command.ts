@@ -36,7 +36,7 @@ export function buildValidateCommand(terminal: Terminal): Command {
       const isNodeConfig =
         file !== undefined && paths.length === 1 && options.node === undefined && !isClusterFile(file);
       const { problems, unchecked } = isNodeConfig
-        ? (await import('./validate-nodes.ts')).validateNodeConfigFile(file, terminal.environment)
+        ? await (await import('./validate-nodes.ts')).validateNodeConfigFile(file, terminal.environment)
         : await validateClusterFiles({ ...options, file: paths }, terminal);
       const isJson = resolveOutputFormat(self.optsWithGlobals(), terminal) === 'json';
       if (isJson) terminal.print(formatJson({ file, valid: problems.length === 0, problems, unchecked }));

@@ -14,8 +14,8 @@ type Environment = Terminal['environment'];
 type KeyPath = readonly PropertyKey[];
 
 /** Checks the configuration of a node that runs on this machine. */
-export function validateNodeConfigFile(file: string, environment: Environment): Findings {
-  const problems = listConfigProblems(file, readNodeConfigFile(file), environment);
+export async function validateNodeConfigFile(file: string, environment: Environment): Promise<Findings> {
+  const problems = listConfigProblems(file, await readNodeConfigFile(file), environment);
   const locate = createLocator(file);
   return { problems: problems.map(({ path, message }) => `${locate(path).place}: ${message}`), unchecked: [] };
 }

@@ -67,7 +67,7 @@ async function writeSupportBundle(
   const read = async (path: string | undefined): Promise<string | undefined> =>
     path === undefined ? undefined : await readFileOrStdin(path, terminal.readStdin);
   const { config, file, nodeName } = options;
-  const local = readLocalFiles({ config, file, nodeName, nameOption: '--node-name' }, terminal.printError);
+  const local = await readLocalFiles({ config, file, nodeName, nameOption: '--node-name' }, terminal.printError);
   const [log, metricsToken] = [await read(options.logFile), await read(options.metricsTokenFile)];
   const addresses = [...(options.node ?? []), ...local.addresses];
   terminal.printError('Collecting from the cluster…\n');

@@ -29,7 +29,10 @@ export function buildDoctorCommand(connect: SessionFactory): Command {
     .addOption(new Option('--config <file>', 'as -f, for a node configuration').conflicts(['file', 'node']))
     .action(async ({ config, file, node: nodeName }: DoctorOptions, self: Command) => {
       const { api, format, terminal, exitWith } = connect(self);
-      const { node, addresses } = readLocalFiles({ config, file, nodeName, nameOption: '--node' }, terminal.printError);
+      const { node, addresses } = await readLocalFiles(
+        { config, file, nodeName, nameOption: '--node' },
+        terminal.printError,
+      );
       const localFindings = node === undefined ? [] : diagnoseLocalFiles(node.file, node.config);
       const findings = [...(await checkCluster(api, addresses)), ...localFindings];
       terminal.print(

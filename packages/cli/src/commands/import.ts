@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander';
 import { createApiClient, readFileOrStdin } from '../api.ts';
 import { command } from '../command.ts';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
+import { loadEngines } from '../import/load-engines.ts';
 import { readImportSecretsFile } from '../import/supplied-secrets.ts';
 import { importConcurrencyDefault, importConcurrencyMax } from '../import/limits.ts';
 import { previewMount } from '../import/compare-mount.ts';
@@ -63,6 +64,8 @@ export function buildImportCommand(terminal: Terminal, exitWith: (code: number) 
   const vault = buildVaultCommand().action(async (_options: object, self: Command) => {
     const options: ImportOptions = self.optsWithGlobals();
     requireCompatibleOptions(options);
+    // The CLI package has no engines. It must fail here, before anything is written.
+    await loadEngines();
     const migration = await createMigration(options, terminal).catch(rethrowAsCliError);
     const isJson = options.json === true || resolveOutputFormat(options, terminal) === 'json';
     const { report, isDryRun } = migration;

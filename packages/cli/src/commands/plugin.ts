@@ -1,18 +1,6 @@
-import { createHash, randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
-import { basename, dirname, join, resolve } from 'node:path';
-import type { PluginFile } from '@lockstep/contract/plugin-file';
-import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
-import { isObject } from '@lockstep/contract/fields';
-import type { JsonObject } from '@lockstep/client/client';
-import { Secret } from '@lockstep/contract/secret';
-import { type ConformanceTestTarget, createConformanceChecks } from '@lockstep/database-plugin/conformance';
-import { openPlugin, type PluginDatabaseKind } from '@lockstep/database-plugin/open-plugin';
 import type { Command } from 'commander';
 import { command } from '../command.ts';
-import { localErrorExitCode, createLocalError } from '../failure.ts';
-import { formatJson } from '../output.ts';
+import { localErrorExitCode } from '../failure.ts';
 import type { Terminal } from '../terminal.ts';
 
 /** Builds the `lockstep plugin` command, which creates and tests database plugins without a server. */
@@ -24,151 +12,15 @@ export function buildPluginCommand(terminal: Terminal, exitWith: (code: number) 
   plugin.addCommand(
     command('new', 'create a directory with a working plugin to adapt to your system', [])
       .argument('<folder>')
-      .action((folder: string) => terminal.print(scaffoldPlugin(folder))),
+      .action(async (folder: string) => terminal.print((await import('./plugin-folder.ts')).scaffoldPlugin(folder))),
   );
   plugin.addCommand(
     command('check', 'run the database conformance tests on a plugin, against the system in check.json', [])
       .argument('<folder>')
       .action(async (folder: string) => {
-        const passes = await check(folder, terminal);
+        const passes = await (await import('./plugin-folder.ts')).checkPlugin(folder, terminal);
         if (!passes) exitWith(localErrorExitCode);
       }),
   );
   return plugin;
-}
-
-/** Path of the example plugin's TypeScript source, which is next to the compiled file in an installed package. */
-const example = createRequire(import.meta.url)
-  .resolve('@lockstep/database-plugin/example/ledger')
-  .replace(/\.js$/, '.ts');
-
-function scaffoldPlugin(folder: string): string {
-  if (existsSync(folder)) throw createLocalError(`${folder} already exists`);
-  mkdirSync(folder, { recursive: true });
-  const write = (name: string, text: string): void => writeFileSync(join(folder, name), text);
-  write('plugin.ts', readFileSync(example, 'utf8'));
-  write('check.json', formatJson(exampleCheck));
-  write('tsconfig.json', formatJson(compilerOptions()));
-  write('package.json', formatJson(manifest));
-  return `${folder}/plugin.ts     an example plugin to adapt to your system
-${folder}/check.json    the address and administrator credentials of a test system
-${folder}/package.json  to use a driver: npm install DRIVER && npm run build
-
-Then: lockstep plugin check ${folder}
-`;
-}
-
-const manifest = {
-  private: true,
-  type: 'module',
-  scripts: {
-    build: 'esbuild plugin.ts --bundle --platform=node --format=esm "--external:@lockstep/*" --outfile=plugin.js',
-  },
-  devDependencies: { '@types/node': '^24.0.0', esbuild: '^0.28.0' },
-};
-
-const exampleCheck = {
-  connection: { address: '127.0.0.1:7070', username: 'admin', password: 'change-me' },
-  creation_statements: ['read:orders'],
-  broken_statements: ['no-such-right'],
-};
-
-/** Returns a tsconfig for editors. The server does not need it to load the plugin. */
-function compilerOptions(): JsonObject {
-  const source = dirname(dirname(example));
-  const resolver = createRequire(example).resolve;
-  const typeRoots = (resolver.paths('@types/node') ?? []).map((modules) => join(modules, '@types'));
-  return {
-    compilerOptions: {
-      target: 'es2024',
-      lib: ['es2024', 'esnext.disposable', 'esnext.collection'],
-      module: 'nodenext',
-      strict: true,
-      noEmit: true,
-      allowImportingTsExtensions: true,
-      erasableSyntaxOnly: true,
-      typeRoots: ['./node_modules/@types', ...typeRoots.filter((root) => existsSync(join(root, 'node')))],
-      types: ['node'],
-      paths: {
-        '@lockstep/database-plugin': [`${source}/index.ts`],
-        '@lockstep/database-plugin/*': [`${source}/*.ts`],
-        '@lockstep/contract/*': [`${dirname(resolver('@lockstep/contract/errors'))}/*.ts`],
-      },
-    },
-    files: ['plugin.ts'],
-  };
-}
-
-async function check(folder: string, terminal: Terminal): Promise<boolean> {
-  const path = findPluginFile(folder, terminal);
-  const sha256 = createHash('sha256').update(read(path)).digest('hex');
-  const file: PluginFile = { name: basename(resolve(folder)), path, sha256 };
-  const kind = openPlugin(file, 'inherit');
-  try {
-    const subject = loadSubject(kind, join(folder, 'check.json'));
-    let failed = 0;
-    for (const { name, run } of createConformanceChecks(() => subject)) {
-      const reason = await run().then(
-        () => undefined,
-        (error: unknown) => (error instanceof Error ? error.message : String(error)),
-      );
-      terminal.print(reason === undefined ? `ok    ${name}\n` : `FAIL  ${name}\n      ${reason}\n`);
-      if (reason !== undefined) failed += 1;
-    }
-    if (failed > 0) terminal.print(`\n${failed} failed\n`);
-    else terminal.print(`\nFor each node's configuration:\n"database_plugins": [${JSON.stringify(file)}]\n`);
-    return failed === 0;
-  } finally {
-    await kind.close();
-  }
-}
-
-/** Returns the path of the plugin in `folder`. Prefers a bundle to its source, and warns if the bundle is older. */
-function findPluginFile(folder: string, terminal: Terminal): string {
-  const [path = resolve(folder, 'plugin.ts'), ...sources] = ['js', 'mjs', 'cjs', 'ts', 'mts', 'cts']
-    .map((extension) => resolve(folder, `plugin.${extension}`))
-    .filter((candidate) => existsSync(candidate));
-  const newer = sources.find((source) => statSync(source).mtimeMs > statSync(path).mtimeMs);
-  if (newer !== undefined)
-    terminal.printError(`Warning: checking ${path}, which is older than ${basename(newer)}; run npm run build\n`);
-  return path;
-}
-
-function loadSubject(kind: PluginDatabaseKind, path: string): ConformanceTestTarget {
-  const input = readJsonObject(path);
-  const { password, ...fields } = isObject(input['connection']) ? input['connection'] : {};
-  const statements = (name: string): readonly string[] => {
-    const list = input[name];
-    if (Array.isArray(list)) return list.map(String);
-    throw createLocalError(`${path}: ${name} must be a list of statements`);
-  };
-  return {
-    kind,
-    details: {
-      fields: JSON.parse(JSON.stringify(fields)),
-      password: Secret.fromText(typeof password === 'string' ? password : ''),
-    },
-    creationStatements: statements('creation_statements'),
-    brokenStatements: statements('broken_statements'),
-    generateUsername: () => `v-${generateAlphanumeric(randomBytes, 20)}`,
-  };
-}
-
-function readJsonObject(path: string): { readonly [name: string]: unknown } {
-  const text = read(path);
-  try {
-    const input: unknown = JSON.parse(text);
-    if (isObject(input)) return input;
-  } catch (cause) {
-    throw createLocalError(`${path}: ${cause instanceof Error ? cause.message : String(cause)}`);
-  }
-  throw createLocalError(`${path}: must be an object`);
-}
-
-function read(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    throw createLocalError(`cannot read ${path}`);
-  }
 }

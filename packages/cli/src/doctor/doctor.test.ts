@@ -81,7 +81,7 @@ test('names the voter that leaves the cluster without failure tolerance', () => 
   );
 });
 
-test('reports a key file that others can read, and suggests chmod', () => {
+test('reports a key file that others can read, and suggests chmod', async () => {
   const home = mkdtempSync(join(tmpdir(), 'lockstep-doctor-'));
   const config = join(home, 'node.json');
   writeFileSync(join(home, 'tls.key'), '', { mode: 0o600 });
@@ -90,7 +90,7 @@ test('reports a key file that others can read, and suggests chmod', () => {
     JSON.stringify({ data_dir: '.', http: { tls_key_file: 'tls.key' }, audit: [{ path: 'gone/audit.log' }] }),
   );
   chmodSync(join(home, 'tls.key'), 0o640);
-  expect(diagnoseLocalFiles(config, readNodeConfigFile(config))).toEqual([
+  expect(diagnoseLocalFiles(config, await readNodeConfigFile(config))).toEqual([
     {
       level: 'warning',
       message: `${home}/tls.key is accessible to other users on this machine`,
@@ -99,7 +99,9 @@ test('reports a key file that others can read, and suggests chmod', () => {
     { level: 'problem', message: `the audit directory ${home}/gone can't be read`, fix: `ls -ld ${home}/gone` },
   ]);
   writeFileSync(config, JSON.stringify({ seal: [{ key_file: 'tls.key' }] }));
-  expect(diagnoseLocalFiles(config, readNodeConfigFile(config))).toMatchObject([{ fix: `chmod go= ${home}/tls.key` }]);
+  expect(diagnoseLocalFiles(config, await readNodeConfigFile(config))).toMatchObject([
+    { fix: `chmod go= ${home}/tls.key` },
+  ]);
   for (const [content, exposed] of [
     [{ auto_join: { secret_file: 'tls.key' } }, 'tls.key'],
     [{ join_token_file: 'tls.key' }, 'tls.key'],
@@ -108,7 +110,7 @@ test('reports a key file that others can read, and suggests chmod', () => {
   ] as const) {
     writeFileSync(config, JSON.stringify(content));
     chmodSync(config, 0o644);
-    expect(diagnoseLocalFiles(config, readNodeConfigFile(config))).toMatchObject([
+    expect(diagnoseLocalFiles(config, await readNodeConfigFile(config))).toMatchObject([
       { fix: `chmod go= ${home}/${exposed}` },
     ]);
   }

@@ -133,7 +133,7 @@ async function openTemporaryNode(folder: string, opener: UnsealMethod): Promise<
   const { readStartConfig } = await import('@lockstep/server/node/config');
   const { createLogger } = await import('@lockstep/server/telemetry/log');
   const { openNode } = await import('@lockstep/server/node/open-node');
-  const provided = opener.by === 'seals' ? readSealSettings(opener.configFile) : { seal: { type: 'shamir' } };
+  const provided = opener.by === 'seals' ? await readSealSettings(opener.configFile) : { seal: { type: 'shamir' } };
   const { config, address } = await buildTemporaryConfig(folder, provided);
   // Keep the configuration in memory, because the auto-unseal settings may contain credentials. Relative paths are
   // still resolved against the original configuration file.

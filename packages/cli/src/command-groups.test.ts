@@ -1,0 +1,36 @@
+import { expect, it } from 'vitest';
+import { createSessionFactory } from './command.ts';
+import { commandGroups } from './command-groups.ts';
+import { buildProgram } from './program.ts';
+import type { Terminal } from './terminal.ts';
+
+const ignore = (): void => undefined;
+const terminal: Terminal = {
+  print: ignore,
+  printError: ignore,
+  readStdin: async () => '',
+  promptHidden: undefined,
+  environment: {},
+  homeDirectory: '/nonexistent',
+};
+
+it.each(commandGroups)('declares the names of the commands that it loads: $names', async ({ names, load }) => {
+  const connect = createSessionFactory(terminal, ignore);
+  const commands = [await load({ terminal, connect, connectToCluster: connect, exitWith: ignore })].flat();
+  expect(commands.flatMap((cmd) => [cmd.name(), ...cmd.aliases()])).toEqual(names);
+});
+
+const allNames = commandGroups.flatMap(({ names }) => names);
+
+it.each([
+  ['kv get status', ['kv']],
+  ['--namespace token kv get a', ['kv']],
+  ['--namespace=token --tls-skip-verify kv get a', ['kv']],
+  ['--help kv', allNames],
+  ['help kv', allNames],
+  ['kvv', allNames],
+  ['--address', allNames],
+])('loads only the commands that "%s" needs', async (args, expected) => {
+  const program = await buildProgram(args.split(' '), terminal, ignore);
+  expect(program.commands.map((cmd) => cmd.name())).toEqual(expected);
+});
