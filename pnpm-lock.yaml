@@ -267,9 +267,18 @@ importers:
 
   packages/agent:
     dependencies:
+      '@grpc/grpc-js':
+        specifier: 'catalog:'
+        version: 1.14.7
       '@lockstep/client':
         specifier: workspace:*
         version: link:../client
+      '@lockstep/contract':
+        specifier: workspace:*
+        version: link:../contract
+      jose:
+        specifier: 'catalog:'
+        version: 6.3.1
 
   packages/audit:
     dependencies:

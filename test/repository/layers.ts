@@ -69,7 +69,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   // The client is published on its own.
   client: [],
   // The agent runs on workloads' machines, without server code or native modules.
-  agent: ['client', 'contract/duration', 'contract/secret'],
+  agent: ['client', 'contract/duration', 'contract/secret', 'contract/wire'],
   cli: [
     'agent',
     'audit',

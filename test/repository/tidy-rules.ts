@@ -44,7 +44,7 @@ const keyParsers = [
   // This file validates each PGP key with `checkPgpKey` before parsing it.
   /^packages\/seal\/src\/pgp-keys\.ts$/,
   // These packages do not run in a node.
-  /^packages\/(cli|client|dev-cluster)\//,
+  /^packages\/(agent|cli|client|dev-cluster)\//,
   // This file receives only PEM that was validated when it was configured.
   /^packages\/net\/src\/tls-options\.ts$/,
   // These files parse only the node's own keys, or certificates already parsed during a TLS handshake.

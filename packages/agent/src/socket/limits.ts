@@ -1,0 +1,30 @@
+// Limits of one workload's socket. All sockets share an event loop, so each has its own share.
+
+/** Maximum connections. Each process of a workload may have one, and some servers fork a process for each core. */
+export const connectionsMax = 128;
+/** Maximum open calls on all connections. */
+export const callsMax = 256;
+/** Maximum size of a request. Envoy's requests list its extensions, in about 40 KiB. */
+export const requestBytesMax: number = 128 * 1024;
+
+/** Sustained rate of input. Work other than reading is charged as the numbers of bytes below. */
+export const inputBytesPerSecond: number = 1024 * 1024;
+/** Input that is not slowed down after an idle period. */
+export const inputBurstBytes: number = 1024 * 1024;
+/** Input that is processed in one turn of the event loop. It holds at most about 100 HTTP/2 frames. */
+export const inputSliceBytes = 1024;
+/** Charge for a call, and for each of its messages: fewer than 1,000 calls each second. */
+export const messageChargeBytes = 512;
+/** Charge for a connection: at most 128 each second. */
+export const connectionChargeBytes: number = 8 * 1024;
+/** Charge for a request to Lockstep: at most 16 each second. */
+export const mintChargeBytes: number = 64 * 1024;
+
+/** Maximum sets of audiences whose JWT-SVID is cached, and separately whose minting is pending. */
+export const jwtAudienceSetsMax = 64;
+/** Maximum size of one request's audiences, as JSON. */
+export const jwtAudienceBytesMax = 4096;
+/** Time that a request waits for a new JWT-SVID before it gets the previous one, if that is still valid. */
+export const jwtRenewalWaitMs = 1_000;
+/** Maximum size of a JWT-SVID to validate. HTTP servers refuse larger headers. */
+export const jwtBytesMax: number = 16 * 1024;

@@ -1,0 +1,59 @@
+import { type MethodDefinition, type ServerWritableStream, status } from '@grpc/grpc-js';
+import { type AddMethod, StatusError, serveUnary } from '../grpc-methods.ts';
+import { encodeStruct } from './encode-struct.ts';
+import { getTrustDomain, listJwtKeys, listRoots, type SpiffeBundle, type SpiffeIdentity } from './identity.ts';
+import type { IdentityFeed } from './identity-feed.ts';
+import { type JwtSvidCache, validateJwtSvid } from './jwt-svids.ts';
+import { workloadApi } from './messages.ts';
+
+/** Serves the X.509 and JWT profiles of the SPIFFE Workload API (§5 and §6). */
+export function serveWorkloadApi(add: AddMethod, feed: IdentityFeed, jwtSvids: JwtSvidCache): void {
+  const serveStream = <Request, Response>(method: MethodDefinition<Request, Response>, build: () => Response): void => {
+    const handle = (stream: ServerWritableStream<Request, Response>): void =>
+      feed.subscribe(stream, method.responseSerialize, build)();
+    add(method, handle);
+  };
+  serveStream(workloadApi.fetchX509Svid, () => {
+    const identity = feed.getValidIdentity();
+    const { spiffeId, chainPem, keyPem, bundles } = identity;
+    const domain = getTrustDomain(spiffeId);
+    const bundle = formatRoots(bundles.get(domain));
+    return {
+      svids: [{ spiffeId, chain: decodePem(chainPem), key: decodePem(keyPem.revealText()), bundle }],
+      federatedBundles: listBundles(identity, formatRoots).filter(({ key }) => key !== `spiffe://${domain}`),
+    };
+  });
+  serveStream(workloadApi.fetchX509Bundles, () => ({ bundles: listBundles(feed.getIdentity(), formatRoots) }));
+  serveStream(workloadApi.fetchJwtBundles, () => ({ bundles: listBundles(feed.getIdentity(), formatJwtKeys) }));
+  serveUnary(add, workloadApi.fetchJwtSvid, async (request) => {
+    const identity = feed.getIdentity();
+    const { spiffeId } = identity;
+    if (request.spiffeId !== '' && request.spiffeId !== spiffeId)
+      throw new StatusError(status.PERMISSION_DENIED, `this socket serves only ${spiffeId}`);
+    return { svids: [{ spiffeId, token: (await jwtSvids.fetch(identity, request.audience)).revealText() }] };
+  });
+  serveUnary(add, workloadApi.validateJwtSvid, async (request) => {
+    const { spiffeId, claims } = await validateJwtSvid(request, feed.getIdentity().bundles, feed.now());
+    return { spiffeId, claims: encodeStruct(claims) };
+  });
+}
+
+/** Returns an entry for each trust domain. It omits empty bundles, for which some clients reject the whole response. */
+const listBundles = (
+  { bundles }: SpiffeIdentity,
+  format: (bundle: SpiffeBundle) => Buffer,
+): readonly { readonly key: string; readonly value: Buffer }[] =>
+  [...bundles]
+    .map(([domain, bundle]) => ({ key: `spiffe://${domain}`, value: format(bundle) }))
+    .filter(({ value }) => value.length > 0);
+
+const formatRoots = (bundle: SpiffeBundle | undefined): Buffer => Buffer.concat(listRoots(bundle));
+
+function formatJwtKeys(bundle: SpiffeBundle): Buffer {
+  const keys = listJwtKeys(bundle);
+  return Buffer.from(keys.length === 0 ? '' : JSON.stringify({ keys }));
+}
+
+/** Returns the concatenated contents of all PEM blocks. */
+const decodePem = (pem: string): Buffer =>
+  Buffer.concat([...pem.matchAll(/-----BEGIN [^-]+-----([^-]+)/g)].map(([, body = '']) => Buffer.from(body, 'base64')));

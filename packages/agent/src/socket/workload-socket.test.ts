@@ -1,0 +1,268 @@
+// test/compatibility/spiffe checks the encodings against go-spiffe and Envoy.
+import { generateKeyPairSync } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { connect } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Client, credentials, Metadata, type MethodDefinition, status } from '@grpc/grpc-js';
+import { Secret } from '@lockstep/contract/secret';
+import { SignJWT } from 'jose';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { SpiffeBundle, SpiffeIdentity } from './identity.ts';
+import {
+  callsMax,
+  connectionsMax,
+  inputBurstBytes,
+  inputBytesPerSecond,
+  jwtAudienceSetsMax,
+  requestBytesMax,
+} from './limits.ts';
+import { envoySecret, streamSecrets, workloadApi } from './messages.ts';
+import { openWorkloadSocket } from './workload-socket.ts';
+
+const spiffeId = 'spiffe://example.org/web';
+const keys = {
+  'example.org': generateKeyPairSync('ec', { namedCurve: 'P-256' }),
+  'other.org': generateKeyPairSync('ec', { namedCurve: 'P-256' }),
+};
+const header = Metadata.fromHttp2Headers({ 'workload.spiffe.io': 'true' });
+const pem = (content: string): string => `-----BEGIN CERTIFICATE-----\n${btoa(content)}\n-----END CERTIFICATE-----\n`;
+const createBundle = (domain: keyof typeof keys): SpiffeBundle => ({
+  keys: [
+    { use: 'x509-svid', x5c: [btoa(`root of ${domain}`)] },
+    { ...keys[domain].publicKey.export({ format: 'jwk' }), use: 'jwt-svid', kid: 'k' },
+  ],
+});
+const identity: SpiffeIdentity = {
+  spiffeId,
+  chainPem: pem('leaf') + pem('intermediate'),
+  keyPem: Secret.fromText(pem('key')),
+  expiresMs: 3_600_000,
+  bundles: new Map([
+    ['example.org', createBundle('example.org')],
+    ['other.org', createBundle('other.org')],
+  ]),
+};
+const sign = (claims: object, domain: keyof typeof keys = 'example.org'): Promise<string> =>
+  new SignJWT({ ...claims }).setProtectedHeader({ alg: 'ES256', kid: 'k' }).sign(keys[domain].privateKey);
+
+async function open() {
+  const root = mkdtempSync(join(tmpdir(), 'lockstep-socket-'));
+  // The socket's path is too long to be an address, so clients connect through a link.
+  const directory = join(root, 'd'.repeat(process.platform === 'linux' ? 200 : 1));
+  mkdirSync(directory);
+  const path = join(root, 'link');
+  symlinkSync(join(directory, 'socket'), path);
+  const state = {
+    identity: identity as SpiffeIdentity | undefined,
+    nowMs: 0,
+    mintCount: 0,
+    beforeMint: async () => {},
+  };
+  const options = {
+    directory,
+    now: () => state.nowMs,
+    getIdentity: () => state.identity,
+    mintJwt: async (aud: readonly string[]) => {
+      state.mintCount += 1;
+      await state.beforeMint();
+      return Secret.fromText(await sign({ sub: spiffeId, aud, exp: state.nowMs / 1_000 + 100 }));
+    },
+  };
+  const socket = await openWorkloadSocket(options);
+  const clients: Client[] = [];
+  const createClient = (): Client => {
+    clients.push(new Client(`unix://${path}`, credentials.createInsecure(), { 'grpc.use_local_subchannel_pool': 1 }));
+    return clients.at(-1)!;
+  };
+  onTestFinished(async () => {
+    for (const client of clients) client.close();
+    await socket.close();
+    rmSync(root, { recursive: true });
+  });
+  const client = createClient();
+  const stream = <Request, Response>(
+    method: MethodDefinition<Request, Response>,
+    request: Request,
+    metadata = header,
+    via = client,
+  ) => {
+    const call = via.makeBidiStreamRequest(method.path, method.requestSerialize, method.responseDeserialize, metadata);
+    call.on('error', () => undefined).write(request);
+    if (!method.requestStream) call.end();
+    const responses = call[Symbol.asyncIterator]();
+    return { call, next: async (): Promise<Response> => (await responses.next()).value };
+  };
+  const fetchJwt = async (...audience: string[]): Promise<string | undefined> =>
+    (await stream(workloadApi.fetchJwtSvid, { audience, spiffeId: '' }).next()).svids[0]?.token;
+  return { state, options, socket, path, createClient, stream, fetchJwt };
+}
+
+describe('the Workload API', () => {
+  it.each([[{}], [{ 'workload.spiffe.io': 'false' }]])('refuses every call with the headers %j', async (headers) => {
+    const { stream, state } = await open();
+    const request = { audience: 'a', spiffeId: '', token: '' };
+    for (const { path } of Object.values(workloadApi))
+      await expect(
+        stream({ ...workloadApi.validateJwtSvid, path }, request, Metadata.fromHttp2Headers(headers)).next(),
+      ).rejects.toThrow('3 INVALID_ARGUMENT: the header');
+    expect(state.mintCount).toBe(0);
+  });
+
+  it('streams each change once, and keeps federated roots separate', async () => {
+    const { stream, state, socket } = await open();
+    const svids = stream(workloadApi.fetchX509Svid, {});
+    expect(await svids.next()).toEqual({
+      svids: [
+        {
+          spiffeId,
+          chain: Buffer.from('leafintermediate'),
+          key: Buffer.from('key'),
+          bundle: Buffer.from('root of example.org'),
+        },
+      ],
+      federatedBundles: [{ key: 'spiffe://other.org', value: Buffer.from('root of other.org') }],
+    });
+    socket.notify();
+    state.identity = { ...identity, bundles: new Map([...identity.bundles, ['other.org', { keys: [] }]]) };
+    socket.notify();
+    expect((await svids.next()).federatedBundles).toEqual([]);
+  });
+
+  it('serves no SVID before the first one or after its expiry, but still serves bundles', async () => {
+    const { stream, state } = await open();
+    state.nowMs = identity.expiresMs;
+    await expect(stream(workloadApi.fetchX509Svid, {}).next()).rejects.toThrow('has expired');
+    expect((await stream(workloadApi.fetchX509Bundles, {}).next()).bundles).toHaveLength(2);
+    state.identity = undefined;
+    await expect(stream(workloadApi.fetchX509Svid, {}).next()).rejects.toMatchObject({ code: status.UNAVAILABLE });
+  });
+
+  it("refuses a JWT-SVID without an audience, or for another workload's ID", async () => {
+    const { stream, fetchJwt, state } = await open();
+    for (const audience of [[], [''], ['a'.repeat(5_000)]])
+      await expect(fetchJwt(...audience)).rejects.toMatchObject({ code: status.INVALID_ARGUMENT });
+    const request = { audience: ['a'], spiffeId: 'spiffe://example.org/admin' };
+    await expect(stream(workloadApi.fetchJwtSvid, request).next()).rejects.toMatchObject({
+      code: status.PERMISSION_DENIED,
+    });
+    expect(state.mintCount).toBe(0);
+  });
+
+  it('reuses a JWT-SVID for half of its lifetime, and during an outage until it expires', async () => {
+    const { fetchJwt, state } = await open();
+    const first = await fetchJwt('a', 'b');
+    state.nowMs = 49_000;
+    expect(await fetchJwt('b', 'a')).toBe(first);
+    state.nowMs = 50_000;
+    const second = await fetchJwt('a', 'b');
+    expect(second).not.toBe(first);
+    state.beforeMint = () => Promise.reject(new Error('no node responds'));
+    state.nowMs = 149_000;
+    expect(await fetchJwt('a', 'b')).toBe(second);
+    state.nowMs = 150_000;
+    await expect(fetchJwt('a', 'b')).rejects.toThrow('14 UNAVAILABLE: no node responds');
+  });
+
+  it('does not reuse a JWT-SVID whose key has left the bundle', async () => {
+    const { fetchJwt, state } = await open();
+    const first = await fetchJwt('a');
+    state.identity = { ...identity, bundles: new Map() };
+    expect(await fetchJwt('a')).not.toBe(first);
+  });
+
+  const valid = { sub: spiffeId, aud: 'a', exp: 100 };
+  it.each([
+    ['without an expiry', { ...valid, exp: undefined }, 'example.org'],
+    ['that has expired', { ...valid, exp: 0 }, 'example.org'],
+    ['for another audience', { ...valid, aud: 'b' }, 'example.org'],
+    ['that a federated domain signed for ours', valid, 'other.org'],
+    ['of an unknown domain', { ...valid, sub: 'spiffe://third.org/web' }, 'example.org'],
+    ['whose subject is no SPIFFE ID', { ...valid, sub: 'https://example.org/web' }, 'example.org'],
+    ['whose subject has a relative segment', { ...valid, sub: `${spiffeId}/../admin` }, 'example.org'],
+  ] as const)('rejects a JWT-SVID %s', async (_, claims, domain) => {
+    const { stream } = await open();
+    const validate = (token: string, audience = 'a') => stream(workloadApi.validateJwtSvid, { audience, token }).next();
+    expect(await validate(await sign(valid))).toMatchObject({ spiffeId });
+    await expect(validate(await sign(claims, domain))).rejects.toMatchObject({ code: status.INVALID_ARGUMENT });
+    await expect(validate(await sign(claims, domain), '')).rejects.toMatchObject({ code: status.INVALID_ARGUMENT });
+  });
+});
+
+describe('the secret discovery service', () => {
+  const request = { resourceNames: ['ROOTCA'], responseNonce: '' };
+
+  it("serves only the domain's own roots as ROOTCA, and does not answer an acknowledgement", async () => {
+    const { call, next } = (await open()).stream(streamSecrets, request, new Metadata());
+    const { resources, nonce } = await next();
+    expect(String(envoySecret.decode(resources[0]!.value).validation?.trustedCa?.inlineBytes)).toBe(
+      pem('root of example.org'),
+    );
+    call.write({ ...request, responseNonce: nonce });
+    call.write({ resourceNames: ['ROOTCA', 'default'], responseNonce: nonce });
+    expect((await next()).resources).toHaveLength(2);
+  });
+
+  it("refuses another workload's name, and never sends an empty list of roots", async () => {
+    const { stream, state } = await open();
+    await expect(
+      stream(streamSecrets, { ...request, resourceNames: ['spiffe://example.org/admin'] }).next(),
+    ).rejects.toThrow('unknown secret');
+    state.identity = { ...identity, bundles: new Map() };
+    await expect(stream(streamSecrets, request).next()).rejects.toThrow('no root certificate');
+  });
+});
+
+describe("a workload's flood", () => {
+  it('of connections is refused on its own socket only', async () => {
+    const [flooded, other] = [await open(), await open()];
+    const connections = Array.from({ length: connectionsMax + 1 }, () =>
+      connect(flooded.path)
+        .on('error', () => undefined)
+        .resume(),
+    );
+    await Promise.race(connections.map((connection) => once(connection, 'close')));
+    expect((await other.stream(workloadApi.fetchX509Svid, {}).next()).svids).toHaveLength(1);
+  });
+
+  it('of streams is limited across its connections, until one ends', async () => {
+    const { stream, createClient } = await open();
+    const streams = Array.from({ length: callsMax }, () => stream(workloadApi.fetchX509Bundles, {}));
+    await Promise.all(streams.map(({ next }) => next()));
+    const second = createClient();
+    const call = () => stream(workloadApi.fetchX509Bundles, {}, header, second).next();
+    await expect(call()).rejects.toMatchObject({ code: status.RESOURCE_EXHAUSTED });
+    streams[0]?.call.cancel();
+    await expect.poll(call).toHaveProperty('bundles');
+  });
+
+  it('of JWT requests keeps one request to Lockstep in flight', async () => {
+    const { fetchJwt, state } = await open();
+    state.beforeMint = () => new Promise(() => undefined);
+    const requests = Array.from({ length: jwtAudienceSetsMax + 1 }, (_, index) => fetchJwt(`${index}`));
+    await expect(Promise.race(requests)).rejects.toMatchObject({ code: status.RESOURCE_EXHAUSTED });
+    await expect.poll(() => state.mintCount).toBe(1);
+  });
+
+  it('of large messages is refused or slowed down', async () => {
+    const { stream } = await open();
+    const send = (bytes: number) =>
+      stream(workloadApi.validateJwtSvid, { audience: 'a', token: 'a'.repeat(bytes) }).next();
+    await expect(send(requestBytesMax)).rejects.toMatchObject({ code: status.RESOURCE_EXHAUSTED });
+    const startMs = performance.now();
+    // Each message is charged twice: as input, and when it is decoded.
+    for (let count = 0; count < 6; count++) await expect(send(120_000)).rejects.toThrow('longer than');
+    expect(performance.now() - startMs).toBeGreaterThan(
+      ((11 * 120_000 - inputBurstBytes) / inputBytesPerSecond) * 1_000,
+    );
+  });
+});
+
+it('replaces the socket of a previous process, which then cannot remove it', async () => {
+  const { options, socket, stream } = await open();
+  const successor = await openWorkloadSocket(options);
+  onTestFinished(successor.close);
+  await socket.close();
+  expect((await stream(workloadApi.fetchX509Svid, {}).next()).svids).toHaveLength(1);
+});

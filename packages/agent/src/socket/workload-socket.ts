@@ -1,0 +1,126 @@
+import { createServer, type Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { Server, ServerCredentials, ServerInterceptingCall, type ServerInterceptor, status } from '@grpc/grpc-js';
+import type { AddMethod } from '../grpc-methods.ts';
+import { listenInDirectory } from '../listen-in-directory.ts';
+import type { IdentitySource } from './identity.ts';
+import { IdentityFeed } from './identity-feed.ts';
+import { InputPacer } from './input-pacer.ts';
+import { JwtSvidCache } from './jwt-svids.ts';
+import {
+  callsMax,
+  connectionChargeBytes,
+  connectionsMax,
+  messageChargeBytes,
+  mintChargeBytes,
+  requestBytesMax,
+} from './limits.ts';
+import { workloadApiPrefix } from './messages.ts';
+import { serveSecretDiscovery } from './secret-discovery.ts';
+import { serveWorkloadApi } from './workload-api.ts';
+
+export interface WorkloadSocketOptions extends IdentitySource {
+  /** The workload's directory. Whoever can enter it can use the socket. */
+  readonly directory: string;
+  /** Returns the time in milliseconds since the Unix epoch. */
+  readonly now: () => number;
+}
+
+export interface WorkloadSocket {
+  /** Sends the current identity to the open streams. Call it after each change; it sends nothing that is unchanged. */
+  readonly notify: () => void;
+  /** Closes the socket and its connections. */
+  readonly close: () => Promise<void>;
+}
+
+/** Serves the SPIFFE Workload API and Envoy's secret discovery service on the file `socket` in a workload's directory. */
+export async function openWorkloadSocket(options: WorkloadSocketOptions): Promise<WorkloadSocket> {
+  const feed = new IdentityFeed(options, options.now);
+  const pacer = new InputPacer();
+  const sockets = new Set<Socket>();
+  // Many workloads use only their files, so the gRPC server is created at the first connection.
+  let serve: ((connection: Duplex) => void) | undefined;
+  const accept = async (socket: Socket): Promise<void> => {
+    sockets.add(socket.on('error', () => socket.destroy()).once('close', () => sockets.delete(socket)));
+    await pacer.waitForTurn(connectionChargeBytes);
+    if (socket.destroyed) return;
+    serve ??= createGrpcServer(options, feed, pacer);
+    serve(pacer.wrap(socket));
+  };
+  // With `pauseOnConnect`, a connection that its client closes still counts toward the maximum until its turn.
+  const listener = createServer(
+    { pauseOnConnect: true },
+    (socket) => void accept(socket).catch(() => socket.destroy()),
+  );
+  listener.maxConnections = connectionsMax;
+  // A failure to accept, such as EMFILE, affects one client, which reconnects.
+  listener.on('error', () => undefined);
+  const stopListening = await listenInDirectory(listener, {
+    directory: options.directory,
+    name: 'socket',
+    mode: 0o666,
+  });
+  return {
+    notify: () => feed.notify(),
+    close: async () => {
+      for (const socket of sockets) socket.destroy();
+      await stopListening();
+    },
+  };
+}
+
+/** Returns a function that serves gRPC on a connection. */
+function createGrpcServer(source: IdentitySource, feed: IdentityFeed, pacer: InputPacer): (connection: Duplex) => void {
+  const server = new Server({
+    interceptors: [createAdmission(pacer)],
+    'grpc.enable_channelz': 0,
+    'grpc.max_concurrent_streams': callsMax,
+    'grpc.max_receive_message_length': requestBytesMax,
+  });
+  const mint: IdentitySource['mintJwt'] = async (audience) => {
+    await pacer.waitForTurn(mintChargeBytes);
+    return await source.mintJwt(audience);
+  };
+  const add: AddMethod = (method, handler) => {
+    // Charge the decompressed size, which can be a thousand times the input.
+    const requestDeserialize = (bytes: Buffer): unknown => {
+      pacer.charge(messageChargeBytes + bytes.length);
+      return method.requestDeserialize(bytes);
+    };
+    server.addService({ method: { ...method, requestDeserialize } }, { method: handler });
+  };
+  serveWorkloadApi(add, feed, new JwtSvidCache(mint, feed.now));
+  serveSecretDiscovery(add, feed);
+  const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
+  return (connection) => injector.injectConnection(connection);
+}
+
+/** Returns the interceptor that every call passes before its request is read. */
+function createAdmission(pacer: InputPacer): ServerInterceptor {
+  let callCount = 0;
+  return ({ path }, call) => {
+    let isCounted = false;
+    return new ServerInterceptingCall(call, {
+      start: (start) =>
+        start({
+          onReceiveMetadata: (metadata, next) => {
+            const refuse = (code: status, details: string): void => call.sendStatus({ code, details });
+            pacer.charge(messageChargeBytes);
+            // The header prevents server-side request forgery (SPIFFE Workload Endpoint §3). Envoy does not send it.
+            if (path.startsWith(workloadApiPrefix) && metadata.get('workload.spiffe.io').join() !== 'true')
+              return refuse(status.INVALID_ARGUMENT, 'the header "workload.spiffe.io: true" is required');
+            if (callCount >= callsMax)
+              return refuse(status.RESOURCE_EXHAUSTED, `this workload has ${callsMax} open calls`);
+            callCount += 1;
+            isCounted = true;
+            next(metadata);
+          },
+          // grpc-js calls this at the end of every call.
+          onCancel: () => {
+            if (isCounted) callCount -= 1;
+            isCounted = false;
+          },
+        }),
+    });
+  };
+}
