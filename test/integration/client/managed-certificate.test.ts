@@ -6,7 +6,14 @@ import { text } from 'node:stream/consumers';
 import { connect, type TLSSocket } from 'node:tls';
 import { inspect, promisify } from 'node:util';
 import * as grpc from '@grpc/grpc-js';
-import { type Client, manageCertificate, type ManagedCertificate, manageSvid } from '@lockstep/client';
+import {
+  type Client,
+  manageCertificate,
+  type ManagedCertificate,
+  manageSvid,
+  requireApplied,
+  type TlsOptions,
+} from '@lockstep/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { patience, CredentialRotationFixture } from './rotation.fixture.ts';
 
@@ -152,6 +159,64 @@ test.concurrent('reports failures, keeps the certificate, and recovers', { timeo
   await expect.poll(() => errors.join(), patience).toContain('listener bug');
   expect([errors, inspect(certificate, { depth: 9 }), JSON.stringify(certificate)].join()).not.toContain('PRIVATE KEY');
   await certificate.close();
+});
+
+test.concurrent.for([
+  ['an intermediate CA in its grace period', 'child', '1h'],
+  ['a root that is revoked at once', 'root', '0s'],
+] as const)('renews early after a taint of %s', { timeout: 60_000 }, async ([, level, grace], { expect }) => {
+  await using resources = new AsyncDisposableStack();
+  const [root, child] = [`tainted-${level}-root`, `tainted-${level}-child`];
+  const mount = level === 'root' ? root : child;
+  await enableRoot(root);
+  await enablePki(child);
+  for (const one of [root, child])
+    await cluster.write(`${one}/roles/web`, { allow_any_name: true, key_type: 'ec', max_ttl: '1h' });
+  await cluster.write(`${root}/config/rotation`, { enabled: true, ttl: '24h' });
+  await cluster.write(`${root}/delegations/child`, { mount: child, common_name: 'Child', max_ttl: '6h' });
+  await cluster.write(`${child}/config/rotation`, { enabled: true, ttl: '6h', parent: root });
+  const paths: string[] = [];
+  const observed: Client['request'] = (operation, path, ...rest) => {
+    paths.push(path);
+    return cluster.admin.request(operation, path, ...rest);
+  };
+  const certificate = await manageCertificate({ request: observed }, { ...request, mount, ttl: '10s' });
+  resources.defer(() => certificate.close());
+  const before = certificate.tlsOptions();
+  const renewed = new Promise<TlsOptions>((resolve) =>
+    certificate.onChange((options) => options.cert !== before.cert && resolve(options)),
+  );
+  await cluster.write(`${mount}/rotation/taint`, { issuer_ref: 'default', grace_period: grace });
+  paths.length = 0;
+  const { cert, ca } = await renewed;
+  // The scheduled renewal would follow at least three reads of the bundle.
+  expect(paths.indexOf(`${mount}/issue/web`)).toBeLessThanOrEqual(1);
+  const issuer = requireApplied(await cluster.admin.request('read', `${mount}/cert/ca`))['certificate'] as string;
+  expect(new X509Certificate(cert).verify(new X509Certificate(issuer).publicKey)).toBe(true);
+  expect(ca.trim()).toBe((level === 'root' ? issuer : before.ca).trim());
+});
+
+test('reads the issuers from a server that has no trust-bundle', async () => {
+  const root = await enableRoot('older');
+  const older: Client['request'] = (operation, path, ...rest) =>
+    cluster.admin.request(operation, path.replace('trust-bundle', 'unknown-route'), ...rest);
+  const certificate = await manageCertificate({ request: older }, { ...request, mount: 'older' });
+  await certificate.close();
+  expect(certificate.tlsOptions().ca.trim()).toBe(root.trim());
+});
+
+test('has the root of its first certificate, although that root is newer than the first bundle', async () => {
+  await enableRoot('raced');
+  const raced: Client['request'] = async (operation, path, ...rest) => {
+    if (path === 'raced/issue/web') {
+      await cluster.write('raced/root/rotate/internal', { ...rootFields, issuer_name: 'next' });
+      await cluster.write('raced/root/replace', { default: 'next' });
+    }
+    return await cluster.admin.request(operation, path, ...rest);
+  };
+  const certificate = await manageCertificate({ request: raced }, { ...request, mount: 'raced' });
+  await certificate.close();
+  expect(countCertificates(certificate.tlsOptions().ca)).toBe(2);
 });
 
 test('presents the intermediate, trusts only the root, and requires a client certificate over gRPC', async () => {

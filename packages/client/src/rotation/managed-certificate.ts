@@ -14,7 +14,7 @@ import {
   reportError,
 } from './refresh-loop.ts';
 import { getStringListField, requireText, rethrowWithMessagePrefix } from './responses.ts';
-import { isSelfSigned, readTrustBundle } from './trust-bundle.ts';
+import { computeFingerprint, findRoot, isSelfSigned, readMountTrust, readTrustBundle } from './trust-bundle.ts';
 
 export interface ManagedCertificateOptions extends CertificateRequest, BackgroundOptions {
   /** PKI mounts whose root certificates are trusted. Defaults to the issuing mount. */
@@ -32,7 +32,7 @@ export interface TlsOptions {
 
 /**
  * Issues a certificate, and issues another with a new key after about half of each lifetime. It also keeps the trust
- * bundle current. Established connections are not interrupted.
+ * bundle current, and renews early if the issuer is tainted or revoked. Established connections are not interrupted.
  *
  * @throws {RequestError} If the first certificate or trust bundle cannot be obtained. Later failures go to `onError`.
  * @example
@@ -45,10 +45,18 @@ export async function manageCertificate(
   options: ManagedCertificateOptions,
 ): Promise<ManagedCertificate> {
   const { mount = 'pki', role, trustMounts = [mount], onError, ...fields } = options;
+  let tainted: readonly string[] = [];
   const source: CertificateSource = {
     description: `${mount}/issue/${role}`,
     onError,
-    readTrustBundle: (callOptions) => readTrustBundle(client, trustMounts, callOptions),
+    readTrustBundle: async (callOptions) => {
+      const own = await readMountTrust(client, mount, callOptions);
+      tainted = own.taintedFingerprints;
+      return await readTrustBundle(client, trustMounts, callOptions, async (_client, other) =>
+        other === mount ? own : await readMountTrust(client, other, callOptions),
+      );
+    },
+    isTainted: (issuer) => tainted.includes(computeFingerprint(issuer)),
     issue: async (callOptions) => {
       const data = requireApplied(await client.request('write', `${mount}/issue/${role}`, fields, callOptions));
       const intermediates = getStringListField(data, 'ca_chain').filter((pem) => !isSelfSigned(pem));
@@ -64,19 +72,30 @@ export async function manageCertificate(
       };
     },
   };
-  const trustBundle = await source
-    .readTrustBundle({})
-    .catch((error: unknown) => rethrowWithMessagePrefix(`read the issuers of ${trustMounts.join(', ')}`, error));
+  return await startManagedCertificate(source);
+}
+
+/** Obtains the first trust bundle and certificate from `source`. */
+export async function startManagedCertificate(source: CertificateSource): Promise<ManagedCertificate> {
+  const readBundle = (): Promise<string> =>
+    source
+      .readTrustBundle({})
+      .catch((error: unknown) => rethrowWithMessagePrefix(`read the trust bundle for ${source.description}`, error));
+  const trustBundle = await readBundle();
   const identity = await source
     .issue({})
     .catch((error: unknown) => rethrowWithMessagePrefix(`issue a certificate from ${source.description}`, error));
-  return new ManagedCertificate(source, identity, trustBundle);
+  // The root may have been replaced between the two requests.
+  const hasRoot = findRoot(identity.cert, trustBundle) !== undefined;
+  return new ManagedCertificate(source, identity, hasRoot ? trustBundle : await readBundle());
 }
 
 export interface CertificateSource extends BackgroundOptions {
   readonly description: string;
   readonly issue: (options: { readonly signal?: AbortSignal }) => Promise<Identity>;
   readonly readTrustBundle: (options: { readonly signal?: AbortSignal }) => Promise<string>;
+  /** Reports whether the last read of the trust bundle named an identity's issuer as compromised. */
+  readonly isTainted?: (issuer: string) => boolean;
 }
 
 /** A certificate and its key. Times are in milliseconds since the Unix epoch. */
@@ -97,6 +116,8 @@ export class ManagedCertificate {
   readonly #trustRefresh: RefreshLoop;
   #identity: Identity;
   #trustBundle: string;
+  /** The certificate's root, even if it has left the trust bundle. Undefined if the bundle never had it. */
+  #root: string | undefined;
   /** Start time of the request that last changed the trust bundle, on the `performance.now` clock. */
   #trustChangedMs = 0;
 
@@ -104,13 +125,14 @@ export class ManagedCertificate {
     this.#source = source;
     this.#identity = identity;
     this.#trustBundle = trustBundle;
+    this.#root = findRoot(identity.cert, trustBundle);
     const { description, onError } = source;
     this.#renewal = new RefreshLoop(
       { action: `renew the certificate from ${description}`, onError, run: (signal) => this.#renew(signal) },
       identity.renewAtMs - Date.now(),
     );
     this.#trustRefresh = new RefreshLoop(
-      { action: `read the trust bundle for ${description}`, onError, run: (signal) => this.#refreshTrust(signal) },
+      { action: `read the trust bundle for ${description}`, onError, run: (signal) => this.#followTrust(signal) },
       this.#getTrustRefreshIntervalMs(),
     );
   }
@@ -173,20 +195,45 @@ export class ManagedCertificate {
 
   async #renew(signal: AbortSignal): Promise<number> {
     // Timer delays are capped, so the timer of a long-lived certificate may fire before its renewal is due.
-    if (Date.now() < this.#identity.renewAtMs) return this.#identity.renewAtMs - Date.now();
+    if (Date.now() < this.#identity.renewAtMs && !this.#isCompromised()) return this.#identity.renewAtMs - Date.now();
     const next = await this.#source.issue({ signal });
-    if (next.issuer !== this.#identity.issuer) {
+    if (next.issuer !== this.#identity.issuer || findRoot(next.cert, this.#trustBundle) !== this.#root) {
       await this.#refreshTrust(signal);
-      // Wait before using a certificate from a new issuer. Peers may reject it until they refresh their trust bundles.
-      const waitMs = Math.min(2 * this.#getTrustRefreshIntervalMs(), (this.#identity.expiresMs - Date.now()) / 2);
-      await sleep(Math.max(0, waitMs), undefined, { signal, ref: false });
+      if (this.#root === undefined || findRoot(next.cert, this.#trustBundle) !== this.#root)
+        await this.#waitForPeers(signal);
     }
     this.#identity = next;
+    this.#root = findRoot(next.cert, this.#trustBundle);
     this.#notify();
     return Math.max(renewalDelayMsMin, next.renewAtMs - Date.now());
   }
 
-  async #refreshTrust(signal: AbortSignal): Promise<number> {
+  /** Gives peers two refresh intervals to fetch a new root, as long as they accept the current certificate. */
+  async #waitForPeers(signal: AbortSignal): Promise<void> {
+    const waitMs = Math.min(2 * this.#getTrustRefreshIntervalMs(), (this.#identity.expiresMs - Date.now()) / 2);
+    const endMs = performance.now() + waitMs;
+    while (performance.now() < endMs && !this.#hasLostRoot())
+      await sleep(Math.min(renewalDelayMsMin, Math.max(0, endMs - performance.now())), undefined, {
+        signal,
+        ref: false,
+      });
+  }
+
+  #hasLostRoot(): boolean {
+    return this.#root !== undefined && !this.#trustBundle.includes(this.#root);
+  }
+
+  #isCompromised(): boolean {
+    return this.#hasLostRoot() || this.#source.isTainted?.(this.#identity.issuer) === true;
+  }
+
+  async #followTrust(signal: AbortSignal): Promise<number> {
+    await this.#refreshTrust(signal);
+    if (this.#isCompromised()) this.#renewal.wake();
+    return this.#getTrustRefreshIntervalMs();
+  }
+
+  async #refreshTrust(signal: AbortSignal): Promise<void> {
     const startedMs = performance.now();
     const bundle = await this.#source.readTrustBundle({ signal });
     // Certificate renewal and the periodic refresh both fetch the trust bundle. An earlier request must not overwrite
@@ -194,9 +241,9 @@ export class ManagedCertificate {
     if (bundle !== this.#trustBundle && startedMs > this.#trustChangedMs) {
       this.#trustChangedMs = startedMs;
       this.#trustBundle = bundle;
+      this.#root = findRoot(this.#identity.cert, bundle) ?? this.#root;
       this.#notify();
     }
-    return this.#getTrustRefreshIntervalMs();
   }
 
   #getTrustRefreshIntervalMs(): number {

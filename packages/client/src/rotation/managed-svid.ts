@@ -1,9 +1,9 @@
 import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import type { Client } from '../client.ts';
 import { RequestError, requireApplied } from '../request-error.ts';
-import { type CertificateSource, ManagedCertificate } from './managed-certificate.ts';
+import { type CertificateSource, type ManagedCertificate, startManagedCertificate } from './managed-certificate.ts';
 import { type BackgroundOptions, pickRenewalDelayMs } from './refresh-loop.ts';
-import { requireText, rethrowWithMessagePrefix } from './responses.ts';
+import { requireText } from './responses.ts';
 
 export interface ManagedSvidOptions extends BackgroundOptions {
   /** Path of the SPIFFE mount. Defaults to `spiffe`. */
@@ -58,11 +58,5 @@ export async function manageSvid(
       return { cert, key: privateKey, issuer: new X509Certificate(cert).issuer, expiresMs, lifetimeMs, renewAtMs };
     },
   };
-  const trustBundle = await source
-    .readTrustBundle({})
-    .catch((error: unknown) => rethrowWithMessagePrefix(`read the trust bundle of ${mount}`, error));
-  const identity = await source
-    .issue({})
-    .catch((error: unknown) => rethrowWithMessagePrefix(`mint an SVID from ${path}`, error));
-  return new ManagedCertificate(source, identity, trustBundle);
+  return await startManagedCertificate(source);
 }

@@ -60,7 +60,7 @@ export class RefreshLoop {
   #setTimer(delayMs: number): (() => void) | undefined {
     if (this.#stopped.signal.aborted) return undefined;
     const { schedule = scheduleUnreferenced } = this.#task;
-    return schedule(Math.min(delayMs, timerDelayMsMax), () => {
+    return schedule(Math.min(Math.max(0, delayMs), timerDelayMsMax), () => {
       this.#cancelTimers();
       if (this.#running === undefined) this.#running = this.#run();
       else this.#isRunRequested = true;

@@ -1,4 +1,5 @@
 // The roots that verifiers of a mount's certificates should trust.
+import { hash } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import * as oids from '@lockstep/x509/oids';
 import { isSelfIssued, isSignedBy } from '@lockstep/x509/parse-certificate';
@@ -8,10 +9,23 @@ import { replyIfModified } from '../conditional-read.ts';
 import type { PkiFact } from '../facts.generated.ts';
 import { type IssuerEntry, loadIssuers } from '../issuers/issuer-chains.ts';
 import { crlConfigKey } from '../keys.ts';
+import { readRotationProgress } from './records.ts';
 
 export async function readTrustBundle(call: Call): Promise<Decision<PkiFact>> {
   const { certificates, sequence } = await buildTrustBundle(call);
-  return { reply: { data: { certificates, sequence } } };
+  return { reply: { data: { certificates, sequence, tainted_fingerprints: await listTaintedFingerprints(call) } } };
+}
+
+/**
+ * Returns the SHA-256 fingerprints of the issuers whose certificates should be renewed now: revoked ones, and tainted ones
+ * that have a replacement.
+ */
+async function listTaintedFingerprints(call: Call): Promise<readonly string[]> {
+  const { taints } = readRotationProgress(call.state);
+  const replaced = new Set(taints.filter(({ revokeAtMs }) => revokeAtMs > 0).map(({ issuerId }) => issuerId));
+  return (await loadIssuers(call.state))
+    .filter(({ id, issuer }) => replaced.has(id) || issuer.record.revokedAtMs !== undefined)
+    .map(({ issuer }) => hash('sha256', issuer.record.certificate));
 }
 
 export async function readTrustBundlePem(call: Call): Promise<Decision<PkiFact>> {
