@@ -279,6 +279,14 @@ importers:
       jose:
         specifier: 'catalog:'
         version: 6.3.1
+    devDependencies:
+      dotenv:
+        specifier: 'catalog:'
+        version: 18.0.10
+    optionalDependencies:
+      '@aws-sdk/client-sts':
+        specifier: 'catalog:'
+        version: 3.1183.0
 
   packages/audit:
     dependencies:
@@ -823,6 +831,9 @@ importers:
       '@grpc/grpc-js':
         specifier: 'catalog:'
         version: 1.14.7
+      '@lockstep/agent':
+        specifier: workspace:*
+        version: link:../packages/agent
       '@lockstep/audit':
         specifier: workspace:*
         version: link:../packages/audit

@@ -23,6 +23,8 @@ export interface AuthenticatedClient {
     data?: JsonObject,
     options?: RequestOptions,
   ) => Promise<Outcome>;
+  /** Returns the current token, and logs in if there is none. Throws a `RequestError` if the login fails. */
+  readonly getToken: () => Promise<string>;
   /** Returns a signal that aborts when the current token is replaced. The leases of a token end when it expires. */
   readonly getTokenSignal: () => AbortSignal;
   /** Stops renewal, and revokes the client's tokens with all their leases. Failures go to `onError`. */
@@ -64,6 +66,11 @@ export function createAuthenticatedClient(
       )),
     request: (operation, path, data, options = {}) =>
       session.withToken(options, (token) => client.request(operation, path, data, { ...options, token })),
+    getToken: async () => {
+      const token = await managedToken.get();
+      if (typeof token !== 'string') throw new RequestError(token);
+      return token;
+    },
     getTokenSignal: () => managedToken.replacedSignal,
     logOut: () => managedToken.revoke(),
     close: () => managedToken.close(),

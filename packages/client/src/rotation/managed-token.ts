@@ -17,6 +17,8 @@ import { isTransientFailure } from './responses.ts';
 export interface LoginConfig extends BackgroundOptions {
   readonly path: string;
   readonly data: () => JsonObject | Promise<JsonObject>;
+  /** Sends the login in place of the client, for example over a connection with a client certificate. */
+  readonly send?: (data: JsonObject) => Promise<Outcome>;
   /** Supplies the one-time codes if login MFA applies. It is called for every such login. */
   readonly getPasscode?: PasscodeProvider;
 }
@@ -101,19 +103,19 @@ export class ManagedToken {
   }
 
   async #sendLogin(): Promise<string | FailedOutcome> {
-    const { path } = this.#login;
-    let data: JsonObject;
+    const { path, send = (data) => this.#client.request('write', path, data) } = this.#login;
+    let response: Outcome;
     try {
-      data = await this.#login.data();
+      response = await send(await this.#login.data());
     } catch (error) {
       return { kind: 'refused', code: 'unavailable', message: `cannot read the login credentials: ${String(error)}` };
     }
-    const outcome = await this.#completeMfa(await this.#client.request('write', path, data));
+    const outcome = await this.#completeMfa(response);
     if (outcome.kind !== 'applied') return outcome;
     const { client_token: id, lease_duration: ttl = 0, renewable } = outcome.auth ?? {};
     if (typeof id !== 'string' || id === '')
       return { kind: 'refused', code: 'invalid-input', message: `${path} returned no token; use a login path` };
-    if (this.#current !== undefined) {
+    if (this.#current !== undefined && this.#current.id !== id) {
       const expiresMs = performance.now() + this.#current.ttlSeconds * 1_000;
       this.#previous = [...this.#listUnexpired(), { id: this.#current.id, expiresMs }];
     }
@@ -134,32 +136,34 @@ export class ManagedToken {
   }
 
   #setCurrent(token: Token | undefined): void {
-    const hadToken = this.#current !== undefined;
+    const isReplaced = this.#current !== undefined && this.#current.id !== token?.id;
     this.#current = token;
     void this.#renewal?.stop();
     if (token !== undefined && token.ttlSeconds > 0 && !this.#isClosed) {
       const task = { action: 'renew the token', onError: this.#login.onError, schedule: this.#schedule };
-      const getDelayMs = (): number => pickRenewalDelayMs(token.ttlSeconds * 1_000);
       this.#renewal = new RefreshLoop(
-        { ...task, run: (signal) => this.#renew(token, signal).then(getDelayMs) },
-        getDelayMs(),
+        { ...task, run: (signal) => this.#renew(token, signal).then(pickRenewalDelayMs) },
+        pickRenewalDelayMs(token.ttlSeconds * 1_000),
       );
     }
-    if (!hadToken) return;
+    if (!isReplaced) return;
     const replaced = this.#replaced;
     this.#replaced = new AbortController();
     replaced.abort();
   }
 
-  async #renew(token: Token, signal: AbortSignal): Promise<void> {
+  /** Renews the token or logs in again, and returns the new TTL in milliseconds. */
+  async #renew(token: Token, signal: AbortSignal): Promise<number> {
     if (token.isRenewable) {
       const outcome = await this.#client.request('write', 'auth/token/renew-self', {}, { token: token.id });
-      if (outcome.kind === 'applied' && Number(outcome.auth?.['lease_duration']) >= token.ttlSeconds) return;
+      const grantedSeconds = outcome.kind === 'applied' ? Number(outcome.auth?.['lease_duration']) : 0;
+      if (grantedSeconds >= token.ttlSeconds) return grantedSeconds * 1_000;
       if (outcome.kind !== 'applied' && isTransientFailure(outcome)) throw new RequestError(outcome);
     }
-    if (signal.aborted) return;
+    signal.throwIfAborted();
     const result = await this.#logIn();
     if (typeof result !== 'string') throw new RequestError(result);
+    return token.ttlSeconds * 1_000;
   }
 
   #listUnexpired(): readonly { readonly id: string; readonly expiresMs: number }[] {

@@ -1,0 +1,69 @@
+import { execFileSync } from 'node:child_process';
+import { parse } from 'dotenv';
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { formatEnvFile, parseEnvFile } from './env-file.ts';
+import { toVariables } from './variables.ts';
+
+const characters = Array.from('an \t\n\r\'"`$\\#=~*;(){}!é😀');
+const values = fc.sample(fc.string({ unit: fc.constantFrom(...characters), maxLength: 8 }), {
+  numRuns: 2_000,
+  seed: 1,
+});
+const variables = values.map((value, index) => ({ name: `V${index}`, value }));
+
+describe('formatEnvFile', () => {
+  it('is reversed by parseEnvFile', () => {
+    expect([...parseEnvFile(formatEnvFile(variables)).values()]).toEqual(values);
+  });
+
+  it('is reversed by sh', () => {
+    const input = `${formatEnvFile(variables)}printf '%s\\0' ${variables.map(({ name }) => `"$${name}"`).join(' ')}`;
+    expect(execFileSync('sh', { input, encoding: 'utf8' }).split('\0').slice(0, -1)).toEqual(values);
+  });
+
+  it('is reversed by dotenv, within the documented limits', () => {
+    const portable = variables.filter(
+      ({ value }) => !/\r|\\$/.test(value) && !(/'/.test(value) && /["$\\`]/.test(value)),
+    );
+    expect(parse(formatEnvFile(portable))).toEqual(
+      Object.fromEntries(portable.map(({ name, value }) => [name, value])),
+    );
+  });
+});
+
+describe('parseEnvFile', () => {
+  it('reads a typical file as dotenv does', () => {
+    const text = `\uFEFF# comment\r\n\r\nexport A=1\r\n B = two words # note\nC=\nD= # note\nE="a\\nb" # note\nF='a\n#b'\nG=\`"'\`\nh.i-j=a=b\nK=$A\nA=2`;
+    expect(Object.fromEntries(parseEnvFile(text))).toEqual(parse(text));
+  });
+
+  it('keeps a # inside a word, as sh does', () => {
+    expect(parseEnvFile('A=b#c').get('A')).toBe('b#c');
+  });
+
+  it.each([
+    ['A=1\nhunter2', 'line 2: expected NAME=value'],
+    ['\n\nA="hunter2\nB=1', 'line 3: the quoted value has no closing quote'],
+    ["A='a\nb'hunter2", 'line 2: text follows the closing quote'],
+  ])('names the line, but not the text, of an error in %j', (text, message) => {
+    expect(() => parseEnvFile(text)).toThrow(expect.objectContaining({ message }));
+  });
+});
+
+describe('toVariables', () => {
+  const fields = { 'api-key': 'k', '2fa': true, port: 5432, hosts: ['a'], unset: null, empty: '' };
+  const convert = (prefix?: string): string => formatEnvFile(toVariables(fields, prefix)).replaceAll('\n', ' ');
+
+  it('derives names, formats other types as JSON and omits null', () => {
+    expect(convert('DB')).toBe(`DB_API_KEY=k DB_2FA=true DB_PORT=5432 DB_HOSTS='["a"]' DB_EMPTY= `);
+    expect(convert('DB_')).toBe(convert('DB'));
+    expect(convert('')).toBe(`API_KEY=k _2FA=true PORT=5432 HOSTS='["a"]' EMPTY= `);
+    expect(convert()).toBe(`api_key=k _2fa=true port=5432 hosts='["a"]' empty= `);
+  });
+
+  it('rejects a collision and a NUL character', () => {
+    expect(() => toVariables({ 'a-b': '', a_b: '' }, 'X')).toThrow('the fields "a-b" and "a_b" both become X_A_B');
+    expect(() => toVariables({ a: 'b\0' })).toThrow('the field "a" contains a NUL character');
+  });
+});

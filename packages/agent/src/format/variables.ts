@@ -1,0 +1,53 @@
+import type { Json, JsonObject } from '@lockstep/client/client';
+
+/** A portable name of an environment variable (POSIX.1-2017, section 8.1). */
+export const variableNamePattern: RegExp = /^[A-Za-z_]\w*$/;
+
+/** A field cannot become a variable, or a text is not in `.env` format. The message contains no value. */
+export class FormatError extends Error {}
+
+export interface Variable {
+  readonly name: string;
+  readonly value: string;
+  /** The field that supplied the value. */
+  readonly field: string;
+}
+
+/**
+ * Converts the fields of a secret to variables. A field that is `null` is left out.
+ *
+ * @param prefix - With `DB`, the field `api-key` becomes `DB_API_KEY`, and with the empty string, `API_KEY`. Without a
+ * prefix, the case is kept: `api_key`.
+ * @throws {FormatError} If two fields get the same name, or a value contains a NUL character.
+ */
+export function toVariables(fields: JsonObject, prefix?: string): readonly Variable[] {
+  const variables = new Map<string, Variable>();
+  for (const [field, json] of Object.entries(fields)) {
+    if (json === null || json === undefined) continue;
+    const name = toVariableName(field, prefix);
+    const other = variables.get(name)?.field;
+    if (other !== undefined)
+      throw new FormatError(`the fields ${JSON.stringify(other)} and ${JSON.stringify(field)} both become ${name}`);
+    variables.set(name, { name, field, value: toVariableValue(field, json) });
+  }
+  return [...variables.values()];
+}
+
+/**
+ * Returns a string unchanged, and any other value as JSON.
+ *
+ * @throws {FormatError} If the value contains a NUL character.
+ */
+export function toVariableValue(field: string, json: Json): string {
+  if (typeof json !== 'string') return JSON.stringify(json);
+  if (!json.includes('\0')) return json;
+  throw new FormatError(
+    `the field ${JSON.stringify(field)} contains a NUL character, which a variable cannot hold; store it in base64`,
+  );
+}
+
+function toVariableName(field: string, prefix: string | undefined): string {
+  const portable = field.replace(/\W/gu, '_');
+  const name = prefix === undefined ? portable : `${prefix.replace(/(?<=[^_])$/, '_')}${portable.toUpperCase()}`;
+  return variableNamePattern.test(name) ? name : `_${name}`;
+}

@@ -1,0 +1,66 @@
+import { readFile } from 'node:fs/promises';
+import { type AwsLoginOptions, signAwsLogin } from '@lockstep/client/aws-login';
+import type { JsonObject } from '@lockstep/client/client';
+
+/** Returns a credential. It is called for every login, because credentials are rotated. */
+export type ReadCredential = () => string | Promise<string>;
+
+interface MountedMethod {
+  /** Mount path of the auth method, without `auth/`. Defaults to the name of the method. */
+  readonly mount?: string | undefined;
+}
+
+export type LoginMethod =
+  | (MountedMethod & {
+      readonly method: 'approle';
+      readonly roleId: ReadCredential;
+      readonly secretId?: ReadCredential | undefined;
+    })
+  | (MountedMethod & {
+      readonly method: 'jwt' | 'kubernetes';
+      readonly role?: string | undefined;
+      readonly jwt: ReadCredential;
+    })
+  | (MountedMethod & {
+      readonly method: 'cert' | 'spiffe';
+      readonly role?: string | undefined;
+      /** PEM certificate or X509-SVID, followed by any intermediates. */
+      readonly certificate: ReadCredential;
+      readonly key: ReadCredential;
+    })
+  | (MountedMethod & AwsLoginOptions & { readonly method: 'aws' })
+  /** A token that another party obtained. It is renewed, but never revoked. */
+  | { readonly method: 'token'; readonly token: ReadCredential };
+
+/** Returns a function that reads a credential from a file, without surrounding white space. */
+export function readCredentialFile(file: string): ReadCredential {
+  return async () => {
+    const text = (await readFile(file, 'utf8')).trim();
+    if (text === '') throw new Error(`${file} is empty`);
+    return text;
+  };
+}
+
+/** Returns the body of a login request. */
+export async function buildLoginFields(login: LoginMethod): Promise<JsonObject> {
+  switch (login.method) {
+    case 'approle':
+      return { role_id: await login.roleId(), secret_id: await login.secretId?.() };
+    case 'jwt':
+    case 'kubernetes':
+      return { role: login.role, jwt: await login.jwt() };
+    case 'cert':
+      return { name: login.role };
+    case 'spiffe':
+      return { role: login.role };
+    case 'aws': {
+      const { STSClient } = await import('@aws-sdk/client-sts');
+      // A new client loads the credentials again.
+      return await signAwsLogin(new STSClient({ region: login.region ?? 'us-east-1' }), login);
+    }
+    case 'token':
+      return {};
+    default:
+      return login satisfies never;
+  }
+}

@@ -1,0 +1,69 @@
+import { type AuthenticatedClient, createAuthenticatedClient } from '@lockstep/client/authenticated-client';
+import type { Client, ClientOptions, JsonObject, Outcome } from '@lockstep/client/client';
+import { openHttpClient } from '@lockstep/client/http-client';
+import type { BackgroundOptions } from '@lockstep/client/rotation/refresh-loop';
+import { isTransientFailure } from '@lockstep/client/rotation/responses';
+import type { Secret } from '@lockstep/contract/secret';
+import { buildLoginFields, type LoginMethod } from './login-methods.ts';
+
+export interface SessionOptions extends BackgroundOptions {
+  /** The options that `client` was opened with. A login with a certificate needs a connection of its own. */
+  readonly connection: ClientOptions;
+  readonly login: LoginMethod;
+  /** The token of an earlier process. It is used while it is valid, because the leases of that process end with it. */
+  readonly savedToken?: Secret | undefined;
+}
+
+/**
+ * Returns a client that logs in on first use, renews its token, and logs in again when the token nears its maximum TTL
+ * or is revoked. `getToken` logs in at once. `close` keeps the token valid, and `logOut` revokes it with its leases.
+ *
+ * @param client - May be shared by many sessions. The caller must close it.
+ */
+export function openSession(client: Client, options: SessionOptions): AuthenticatedClient {
+  const { connection, login, onError } = options;
+  const path = login.method === 'token' ? 'auth/token/lookup-self' : `auth/${login.mount ?? login.method}/login`;
+  let { savedToken } = options;
+  const send = async (data: JsonObject): Promise<Outcome> => {
+    if (login.method === 'token') return await adoptToken(client, await login.token(), { isRequired: true });
+    if (savedToken !== undefined) {
+      const outcome = await adoptToken(client, savedToken.revealText(), { isRequired: false });
+      if (isTransientFailure(outcome)) return outcome;
+      savedToken = undefined;
+      if (outcome.kind === 'applied') return outcome;
+    }
+    const outcome = await request('write', path, data);
+    return outcome.kind === 'applied'
+      ? outcome
+      : { ...outcome, message: `cannot log in at ${path}: ${outcome.message}` };
+  };
+  // The renewal of a certificate login's token also needs the certificate.
+  const request: Client['request'] = async (operation, target, ...rest) => {
+    if (!('certificate' in login) || (target !== path && target !== 'auth/token/renew-self'))
+      return await client.request(operation, target, ...rest);
+    const own = openHttpClient({ ...connection, certPem: await login.certificate(), keyPem: await login.key() });
+    return await own.request(operation, target, ...rest).finally(own.close);
+  };
+  const session = createAuthenticatedClient(
+    { ...client, request },
+    { path, data: () => buildLoginFields(login), send, onError },
+  );
+  return login.method === 'token' ? { ...session, logOut: async () => session.close() } : session;
+}
+
+/** Looks up an existing token, and returns it in the form of a login's response. */
+async function adoptToken(
+  client: Client,
+  token: string,
+  { isRequired }: { readonly isRequired: boolean },
+): Promise<Outcome> {
+  const outcome = await client.request('read', 'auth/token/lookup-self', {}, { token });
+  if (outcome.kind === 'applied') {
+    const { ttl, renewable } = outcome.data;
+    return { ...outcome, auth: { client_token: token, lease_duration: ttl, renewable } };
+  }
+  // A valid token without the `default` policy cannot look itself up. The next request shows whether it is valid.
+  if (isRequired && outcome.kind === 'refused' && outcome.code === 'denied')
+    return { kind: 'applied', data: {}, auth: { client_token: token }, address: '' };
+  return outcome;
+}

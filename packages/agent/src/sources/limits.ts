@@ -1,0 +1,8 @@
+/** Default interval between reads of a secret that has no lease. */
+export const pollIntervalMsDefault = 60_000;
+/** A poll interval varies by up to this fraction, so that processes that started together do not read together. */
+export const pollJitterFraction = 0.2;
+/** Delay between the scheduled rotation of a static credential and the next read, which lets the rotation finish. */
+export const staticRotationDelayMs = 1_000;
+/** Maximum replaced leases that a source remembers in order to revoke them. Older ones expire by themselves. */
+export const replacedLeasesMax = 16;

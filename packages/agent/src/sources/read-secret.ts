@@ -1,0 +1,90 @@
+import type { AppliedOutcome, Client, JsonObject, RefusedOutcome } from '@lockstep/client/client';
+import { RequestError } from '@lockstep/client/request-error';
+import { isTransientFailure } from '@lockstep/client/rotation/responses';
+
+type Requester = Pick<Client, 'request'>;
+
+/** The API path of a secret, and the kind of engine that serves it. */
+export interface SecretLocation {
+  /** The path as the user wrote it. */
+  readonly path: string;
+  /** The path that policies and events name, such as `secret/data/app` for `secret/app`. */
+  readonly apiPath: string;
+  /** `assumed-kv-v2` means that the token cannot see the mount, or that there is none. */
+  readonly engine: 'kv-v1' | 'kv-v2' | 'assumed-kv-v2' | 'other';
+}
+
+export interface SecretResponse {
+  readonly fields: JsonObject;
+  readonly lease: AppliedOutcome['lease'];
+  /** Time until a static credential is rotated. */
+  readonly rotationDelayMs: number | undefined;
+}
+
+/** Fields of a static credential that describe its rotation. `ttl` differs in every response. */
+const rotationField = /^(ttl|last_vault_rotation|rotation_(period|schedule|window))$/;
+
+/**
+ * Looks up the mount of a secret. The lookup needs no capability other than one on a path in that mount.
+ *
+ * @throws {RequestError} If the cluster is unavailable.
+ */
+export async function locateSecret(client: Requester, path: string, signal?: AbortSignal): Promise<SecretLocation> {
+  const outcome = await client.request('read', `sys/internal/ui/mounts/${path}`, {}, { signal });
+  if (outcome.kind !== 'applied') {
+    if (isTransientFailure(outcome) || outcome.kind === 'unknown' || outcome.code !== 'denied')
+      throw new RequestError(outcome);
+    // Read the secret anyway, because only that denial has an ID.
+    if (/\/(static-)?creds\/|^[^/]*$/.test(path)) return { path, apiPath: path, engine: 'other' };
+    return { path, apiPath: path.replace('/', '/data/'), engine: 'assumed-kv-v2' };
+  }
+  const { path: mount, type, options } = outcome.data;
+  if (typeof mount !== 'string' || type !== 'kv') return { path, apiPath: path, engine: 'other' };
+  if (!isObject(options) || options['version'] !== '2') return { path, apiPath: path, engine: 'kv-v1' };
+  return { path, apiPath: `${mount}data/${path.slice(mount.length)}`, engine: 'kv-v2' };
+}
+
+/**
+ * Reads the fields of a secret.
+ *
+ * @param options.idempotencyKey - Makes the server revoke the lease of an earlier attempt with the same key.
+ * @param options.signal - Cancels only the read of a KV secret. Cancelling another could lose the ID of its lease.
+ * @throws {RequestError} With a message that names the API path and, for a denial, the capability and the denial ID.
+ */
+export async function readSecret(
+  client: Requester,
+  location: SecretLocation,
+  { idempotencyKey, signal }: { readonly idempotencyKey: string; readonly signal: AbortSignal | undefined },
+): Promise<SecretResponse> {
+  const { apiPath, engine } = location;
+  const outcome = await client.request('read', apiPath, {}, engine === 'other' ? { idempotencyKey } : { signal });
+  if (outcome.kind === 'unknown') throw new RequestError(outcome);
+  if (outcome.kind === 'refused') throw new RequestError({ ...outcome, message: explainRefusal(outcome, location) });
+  const { data, lease } = outcome;
+  if (engine === 'kv-v1') return { fields: data, lease: undefined, rotationDelayMs: undefined };
+  if (engine !== 'other') {
+    if (isObject(data['data'])) return { fields: data['data'], lease: undefined, rotationDelayMs: undefined };
+    const message = 'its latest version is deleted; restore it with lockstep kv undelete';
+    throw new RequestError({ kind: 'refused', code: 'not-found', message });
+  }
+  if (!apiPath.includes('/static-creds/')) return { fields: data, lease, rotationDelayMs: undefined };
+  const fields = Object.fromEntries(Object.entries(data).filter(([name]) => !rotationField.test(name)));
+  return { fields, lease, rotationDelayMs: typeof data['ttl'] === 'number' ? data['ttl'] * 1_000 : undefined };
+}
+
+function explainRefusal({ code, message }: RefusedOutcome, { path, apiPath, engine }: SecretLocation): string {
+  if (code === 'not-found' && engine === 'assumed-kv-v2') return 'no secrets engine is mounted at this path';
+  if (code === 'not-found' && engine !== 'other') {
+    const hint = apiPath.includes('/data/data/') ? '; write the path without "data/"' : '';
+    return `the secret at "${apiPath}" does not exist or is deleted${hint}`;
+  }
+  if (code !== 'denied') return message;
+  const denialId = /lockstep policy explain ([\w-]+)/.exec(message)?.[1];
+  if (denialId === undefined) return message;
+  const alternative = engine === 'assumed-kv-v2' ? ` (or on "${path}", if the mount is not KV version 2)` : '';
+  return `permission denied; the token needs the "read" capability on "${apiPath}"${alternative}; to see why, pass the denial ID to: lockstep policy explain ${denialId}`;
+}
+
+function isObject(value: unknown): value is JsonObject {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}

@@ -1,0 +1,235 @@
+import { createHash, randomInt, randomUUID } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import type { AuthenticatedClient } from '@lockstep/client/authenticated-client';
+import type { Client, JsonObject } from '@lockstep/client/client';
+import { RequestError } from '@lockstep/client/request-error';
+import {
+  type BackgroundOptions,
+  invokeCallbackCatchingErrors,
+  pickRenewalDelayMs,
+  RefreshLoop,
+  reportError,
+  type ScheduleTimer,
+} from '@lockstep/client/rotation/refresh-loop';
+import { isTransientFailure, rethrowWithMessagePrefix } from '@lockstep/client/rotation/responses';
+import type { Secret } from '@lockstep/contract/secret';
+import { decodeSavedLeases, encodeSavedLeases, type Lease, revokeLease } from './lease.ts';
+import { pollIntervalMsDefault, pollJitterFraction, replacedLeasesMax, staticRotationDelayMs } from './limits.ts';
+import { locateSecret, readSecret, type SecretLocation } from './read-secret.ts';
+
+/** A client with a fixed token, or a session. With a session, a lease is replaced when the token is. */
+export type SourceClient = Pick<Client, 'request'> & Partial<Pick<AuthenticatedClient, 'getToken' | 'getTokenSignal'>>;
+
+/**
+ * Calls `notify` whenever the secret at `apiPath`, such as `secret/data/app`, may have changed.
+ *
+ * @returns A function that ends the notifications.
+ */
+export type WatchChanges = (apiPath: string, notify: () => void) => () => void;
+
+export interface SourceOptions extends BackgroundOptions {
+  /** A KV path without `data/`, or another path that can be read, such as `database/creds/orders`. */
+  readonly path: string;
+  /** Returns the time in milliseconds since the Unix epoch. */
+  readonly now: () => number;
+  /**
+   * Called after the fields have changed, but not for the first ones. Without it, the fields never change: the source
+   * only renews its lease, and reports to `onError` when that is no longer possible.
+   */
+  readonly onChange?: (() => unknown) | undefined;
+  /** Triggers a read of a secret that has no lease. Polling continues as a fallback. */
+  readonly changes?: WatchChanges | undefined;
+  /** Average interval between reads of a secret that has no lease. Defaults to one minute. */
+  readonly pollIntervalMs?: number | undefined;
+  /** The result of `save`. Its lease is used if it is still valid and the client has the same token. */
+  readonly saved?: Secret | undefined;
+  /** Cancels `openSource`, except while a lease may be created. */
+  readonly signal?: AbortSignal | undefined;
+  readonly schedule?: ScheduleTimer | undefined;
+}
+
+/**
+ * Reads a secret and keeps it current. A lease is renewed after about half of its TTL, and replaced when a renewal
+ * grants less than the full TTL. Other secrets are read again on a notification, by polling, and after the scheduled
+ * rotation of a static credential. A later failure goes to `onError`, keeps the last fields and is retried.
+ *
+ * @throws {RequestError} If the first read fails. The message names the path and, for a denial, the capability and the
+ * denial ID.
+ */
+export async function openSource(client: SourceClient, options: SourceOptions): Promise<Source> {
+  const source = new Source(client, options);
+  await source.start().catch((error: unknown) => rethrowWithMessagePrefix(`read ${options.path}`, error));
+  return source;
+}
+
+/** The current fields of one secret. Create it with {@link openSource}. Its timers do not keep the process alive. */
+export class Source {
+  readonly #client: SourceClient;
+  readonly #options: SourceOptions;
+  readonly #wake = (): void => this.#loop?.wake();
+  #location: SecretLocation | undefined;
+  #fields: JsonObject = {};
+  #lease: Lease | undefined;
+  /** Earlier leases. They are left to expire, because a process may still use them. */
+  #replaced: readonly Lease[] = [];
+  /** Kept until a read succeeds, so that the server revokes a lease whose response was lost. */
+  #idempotencyKey = randomUUID();
+  #tokenSignal: AbortSignal | undefined;
+  #loop: RefreshLoop | undefined;
+  #stopWatching: (() => void) | undefined;
+  #hasReportedEnd = false;
+
+  constructor(client: SourceClient, options: SourceOptions) {
+    this.#client = client;
+    this.#options = options;
+  }
+
+  /** The expiry of the lease in milliseconds since the Unix epoch, or undefined if the secret has no lease. */
+  get expiresAtMs(): number | undefined {
+    return this.#lease?.expiresAtMs;
+  }
+
+  revealFields(): JsonObject {
+    return this.#fields;
+  }
+
+  /** Returns the fields and leases for `SourceOptions.saved`, if there is a lease. Save them after each change. */
+  save(): Secret | undefined {
+    const lease = this.#lease;
+    return (
+      lease && encodeSavedLeases({ path: this.#options.path, fields: this.#fields, lease, replaced: this.#replaced })
+    );
+  }
+
+  /** Revokes the leases of earlier fields. Failures go to `onError`. */
+  async revokeReplaced(): Promise<void> {
+    const leases = this.#replaced;
+    this.#replaced = [];
+    const action = `revoke a lease from ${this.#options.path}`;
+    await Promise.all(
+      leases.map(({ id }) =>
+        revokeLease(this.#client, id).catch((error: unknown) => reportError(this.#options, action, error)),
+      ),
+    );
+  }
+
+  /** Stops the background work, and revokes all leases if `revoke` is set. Failures go to `onError`. */
+  async close({ revoke }: { readonly revoke: boolean }): Promise<void> {
+    await this.#loop?.stop();
+    this.#stopWatching?.();
+    this.#stopWatching = undefined;
+    this.#tokenSignal?.removeEventListener('abort', this.#wake);
+    if (!revoke) return;
+    this.#setLease(undefined);
+    await this.revokeReplaced();
+  }
+
+  /** Only `openSource` calls this method. */
+  async start(): Promise<void> {
+    const { path, saved, signal, now, onChange, onError, schedule, changes } = this.#options;
+    const resumed = saved && decodeSavedLeases(saved, path);
+    if (resumed !== undefined)
+      [this.#fields, this.#lease, this.#replaced] = [resumed.fields, resumed.lease, resumed.replaced];
+    const delayMs = await this.#refresh(signal).catch((error: unknown) => {
+      const isOutage = error instanceof RequestError && isTransientFailure(error.outcome);
+      if (isOutage && (this.expiresAtMs ?? 0) > now()) return 0;
+      this.#tokenSignal?.removeEventListener('abort', this.#wake);
+      throw error;
+    });
+    if (onChange === undefined && this.#lease === undefined) return;
+    const action = this.#lease === undefined ? `read ${path}` : `renew the lease from ${path}`;
+    const run = (stopped: AbortSignal): Promise<number> => this.#refreshAndNotify(stopped);
+    this.#loop = new RefreshLoop({ action, onError, schedule, run }, this.#tokenSignal?.aborted === true ? 0 : delayMs);
+    if (this.#lease === undefined) this.#stopWatching = changes?.(this.#location?.apiPath ?? path, this.#wake);
+  }
+
+  async #refreshAndNotify(signal: AbortSignal): Promise<number> {
+    const before = this.#fields;
+    const delayMs = await this.#refresh(signal);
+    const { path, onChange } = this.#options;
+    if (onChange !== undefined && !signal.aborted && !isDeepStrictEqual(before, this.#fields))
+      invokeCallbackCatchingErrors(onChange, (error) => reportError(this.#options, `apply a change of ${path}`, error));
+    return delayMs;
+  }
+
+  /** Renews the lease or reads the secret, and returns the delay before the next time. */
+  async #refresh(signal: AbortSignal | undefined): Promise<number> {
+    const owner = await this.#identifyToken();
+    const lease = this.#lease;
+    if (lease === undefined) return await this.#read(owner, signal);
+    if (this.#options.onChange === undefined && this.#loop !== undefined) return await this.#extend(lease, signal);
+    if (lease.owner === owner) {
+      const grantedSeconds = await this.#renew(lease, signal).catch((error: unknown) => {
+        if (error instanceof RequestError && !isTransientFailure(error.outcome)) return 0;
+        throw error;
+      });
+      if (grantedSeconds >= lease.ttlSeconds) return pickRenewalDelayMs(grantedSeconds * 1_000);
+    }
+    return await this.#read(owner, signal);
+  }
+
+  /** Returns a digest of the session's token, and schedules a refresh for the moment when the token is replaced. */
+  async #identifyToken(): Promise<string> {
+    this.#tokenSignal?.removeEventListener('abort', this.#wake);
+    this.#tokenSignal = this.#client.getTokenSignal?.();
+    this.#tokenSignal?.addEventListener('abort', this.#wake);
+    const token = (await this.#client.getToken?.()) ?? '';
+    return createHash('sha256').update(token).digest('base64url');
+  }
+
+  /** Renews a lease that cannot be replaced, for as long as the cluster allows. */
+  async #extend(lease: Lease, signal: AbortSignal | undefined): Promise<number> {
+    const { path, now } = this.#options;
+    let grantedSeconds = 0;
+    let problem = 'it is close to its maximum TTL';
+    try {
+      grantedSeconds = await this.#renew(lease, signal);
+    } catch (error) {
+      if (!(error instanceof RequestError) || isTransientFailure(error.outcome) || signal?.aborted === true)
+        throw error;
+      problem = error.message;
+    }
+    const expiresAtMs = this.expiresAtMs ?? 0;
+    if (grantedSeconds < lease.ttlSeconds && !this.#hasReportedEnd) {
+      this.#hasReportedEnd = true;
+      const end = new Date(expiresAtMs).toISOString();
+      reportError(this.#options, `extend the lease from ${path} beyond ${end}`, problem);
+    }
+    return expiresAtMs > now() ? pickRenewalDelayMs(expiresAtMs - now()) : Infinity;
+  }
+
+  /** Returns the granted TTL in seconds. */
+  async #renew(lease: Lease, signal: AbortSignal | undefined): Promise<number> {
+    const sentAtMs = this.#options.now();
+    // A renewal is not cancelled by `close`. It could otherwise be applied after `revokeLease` has shortened the lease.
+    signal?.throwIfAborted();
+    const outcome = await this.#client.request('write', 'sys/leases/renew', { lease_id: lease.id });
+    if (outcome.kind !== 'applied') throw new RequestError(outcome);
+    const grantedSeconds = outcome.lease?.durationSeconds ?? 0;
+    this.#lease = { ...lease, expiresAtMs: sentAtMs + grantedSeconds * 1_000 };
+    return grantedSeconds;
+  }
+
+  async #read(owner: string, signal: AbortSignal | undefined): Promise<number> {
+    const { path, now, pollIntervalMs = pollIntervalMsDefault } = this.#options;
+    const location = this.#location ?? (await locateSecret(this.#client, path, signal));
+    signal?.throwIfAborted();
+    const sentAtMs = now();
+    // Look the mount up again after a failure, because it may have been upgraded to KV version 2.
+    this.#location = undefined;
+    const response = await readSecret(this.#client, location, { idempotencyKey: this.#idempotencyKey, signal });
+    const { fields, lease, rotationDelayMs = Infinity } = response;
+    [this.#location, this.#fields, this.#idempotencyKey] = [location, fields, randomUUID()];
+    const ttlSeconds = lease?.durationSeconds ?? 0;
+    this.#setLease(lease && { id: lease.id, ttlSeconds, expiresAtMs: sentAtMs + ttlSeconds * 1_000, owner });
+    if (lease !== undefined) return pickRenewalDelayMs(ttlSeconds * 1_000 - (now() - sentAtMs));
+    const jitter = 1 + (pollJitterFraction * randomInt(-1_000, 1_001)) / 1_000;
+    return Math.min(pollIntervalMs * jitter, rotationDelayMs + staticRotationDelayMs);
+  }
+
+  #setLease(lease: Lease | undefined): void {
+    const unexpired = this.#replaced.filter(({ expiresAtMs }) => expiresAtMs > this.#options.now());
+    if (this.#lease !== undefined) this.#replaced = [...unexpired, this.#lease].slice(-replacedLeasesMax);
+    this.#lease = lease;
+  }
+}

@@ -1,0 +1,207 @@
+import { writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { inspect } from 'node:util';
+import { type LoginMethod, readCredentialFile } from '@lockstep/agent/login/login-methods';
+import { openSession } from '@lockstep/agent/login/session';
+import { openSource, type SourceClient, type SourceOptions } from '@lockstep/agent/sources/source';
+import { type AuthenticatedClient, type Client, openHttpClient, requireApplied } from '@lockstep/client';
+import { requireText } from '@lockstep/client/rotation/responses';
+import { Secret } from '@lockstep/contract/secret';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { patience } from '../client/rotation.fixture.ts';
+import { SecretsCluster } from './secrets-cluster.fixture.ts';
+
+let cluster: SecretsCluster;
+let client: Client;
+beforeAll(async () => {
+  cluster = await SecretsCluster.start();
+  client = openHttpClient(cluster.connection);
+});
+afterAll(async () => {
+  client.close();
+  await cluster.close();
+});
+
+/** Opens a source whose timers fire only when the test calls `refresh`. */
+async function open(requester: SourceClient, path: string, options: Partial<SourceOptions> = {}) {
+  const timers = new Map<() => void, number>();
+  const errors: string[] = [];
+  const source = await openSource(requester, {
+    path,
+    now: Date.now,
+    onChange: () => undefined,
+    onError: ({ message }) => void errors.push(message),
+    schedule: (ms, work) => {
+      timers.set(work, ms);
+      return () => timers.delete(work);
+    },
+    ...options,
+  });
+  const getDelayMs = (): number => Math.min(...timers.values());
+  const refresh = async (): Promise<void> => {
+    [...timers.keys()][0]?.();
+    await expect.poll(() => timers.size, { ...patience, interval: 5 }).toBe(1);
+  };
+  return { source, errors, refresh, getDelayMs };
+}
+
+function logIn(login: LoginMethod, savedToken?: Secret): AuthenticatedClient {
+  const session = openSession(client, { connection: cluster.connection, login, savedToken });
+  onTestFinished(session.close);
+  return session;
+}
+
+async function createAppRole(name: string, path: string): Promise<LoginMethod> {
+  await cluster.write(`auth/approle/role/${name}`, {
+    role_id: name,
+    token_policies: await cluster.createPolicy(name, [path]),
+  });
+  const created = await cluster.write(`auth/approle/role/${name}/secret-id`);
+  return { method: 'approle', roleId: () => name, secretId: () => requireText(created, 'secret_id') };
+}
+
+describe('a source without a lease', () => {
+  it('reads both KV versions at a mount path with a slash', async () => {
+    await cluster.write('sys/mounts/team/v1', { type: 'kv' });
+    await cluster.write('sys/mounts/team/v2', { type: 'kv-v2' });
+    await cluster.write('team/v1/app', { data: 'one', ttl: '1h' });
+    await cluster.write('team/v2/data/app', { data: { key: 'two' } });
+    const session = logIn(await createAppRole('versions', 'team/*'));
+    expect((await open(session, 'team/v1/app')).source.revealFields()).toEqual({ data: 'one', ttl: '1h' });
+    expect((await open(session, 'team/v2/app')).source.revealFields()).toEqual({ key: 'two' });
+  });
+
+  it('reports each change once, and keeps the fields of a deleted secret', async () => {
+    await cluster.write('secret/data/watched', { data: { key: 'hunter1' } });
+    const watchers = new Map<string, () => void>();
+    let changeCount = 0;
+    const { source, errors, refresh, getDelayMs } = await open(cluster.admin, 'secret/watched', {
+      onChange: () => changeCount++,
+      changes: (path, notify) => {
+        watchers.set(path, notify);
+        return () => watchers.delete(path);
+      },
+    });
+    await cluster.write('secret/data/watched', { data: { key: 'hunter2' } });
+    watchers.get('secret/data/watched')?.();
+    expect(getDelayMs()).toBe(0);
+    await refresh();
+    await refresh();
+    await cluster.admin.request('delete', 'secret/data/watched');
+    await refresh();
+    expect([source.revealFields(), changeCount]).toEqual([{ key: 'hunter2' }, 1]);
+    expect(errors).toEqual([expect.stringMatching(/^cannot read secret\/watched: .*deleted/)]);
+    expect(inspect(source, { showHidden: true })).not.toContain('hunter2');
+    await source.close({ revoke: true });
+    expect(watchers.size).toBe(0);
+  });
+
+  it('reads a static credential again after its rotation', async () => {
+    await cluster.query(cluster.postgresql.admin, 'CREATE ROLE fixed LOGIN');
+    await cluster.write('database/static-roles/fixed', { db_name: 'test', username: 'fixed', rotation_period: 30 });
+    const { source, refresh, getDelayMs } = await open(cluster.admin, 'database/static-creds/fixed');
+    expect(Object.keys(source.revealFields())).toEqual(['username', 'password']);
+    expect(getDelayMs()).toBeLessThanOrEqual(31_000);
+    await cluster.write('database/rotate-role/fixed');
+    await refresh();
+    await cluster.query(source.revealFields());
+  });
+
+  it.each([
+    ['secret/other', /^cannot read secret\/other: .*"read" capability on "secret\/data\/other";.* explain [\w-]{20,}$/],
+    ['database/creds/x', /"read" capability on "database\/creds\/x";.* explain [\w-]{20,}$/],
+    ['hidden/x', /on "hidden\/data\/x" \(or on "hidden\/x", if the mount is not KV version 2\)/],
+    ['secret/mine/x', /^cannot read secret\/mine\/x: .* "secret\/data\/mine\/x" does not exist or is deleted$/],
+  ])('explains why it cannot read %s', async (path, message) => {
+    await expect(open(logIn(await createAppRole('narrow', 'secret/data/mine/*')), path)).rejects.toThrow(message);
+  });
+});
+
+describe('a source with a lease', () => {
+  it('renews it, replaces it when a renewal grants less, and revokes both', async () => {
+    const path = await cluster.createRole('replaced');
+    const { source, errors, refresh } = await open(cluster.admin, path);
+    const first = source.revealFields();
+    await refresh();
+    expect(source.revealFields()).toBe(first);
+    await cluster.createRole('replaced', { default_ttl: '30m' });
+    await refresh();
+    expect(source.revealFields()).not.toEqual(first);
+    await Promise.all([cluster.query(first), cluster.query(source.revealFields())]);
+    await source.close({ revoke: true });
+    expect([await cluster.listLeases(path), errors]).toEqual([[], []]);
+  });
+
+  it('warns once, and keeps the lease, if nobody can receive a new one', async () => {
+    const path = await cluster.createRole('kept');
+    const { errors, refresh } = await open(cluster.admin, path, { onChange: undefined });
+    await cluster.createRole('kept', { default_ttl: '30m' });
+    await refresh();
+    await refresh();
+    expect(errors).toEqual([expect.stringMatching(/^cannot extend the lease from database\/creds\/kept beyond 2/)]);
+    expect(await cluster.listLeases(path)).toHaveLength(1);
+  });
+
+  it('resumes it only with the same token, and ends it with only the default policy', async () => {
+    const path = await cluster.createRole('resumed');
+    const login = await createAppRole('resumed', path);
+    const session = logIn(login);
+    const { source: first } = await open(session, path);
+    await first.close({ revoke: false });
+    const saved = first.save();
+    const { source: second } = await open(logIn(login, Secret.fromText(await session.getToken())), path, { saved });
+    expect(second.revealFields()).toEqual(first.revealFields());
+    const { source: third, errors } = await open(logIn(login, Secret.fromText('invalid')), path, { saved });
+    expect(third.revealFields()).not.toEqual(first.revealFields());
+    await third.close({ revoke: true });
+    await expect.poll(() => cluster.listLeases(path), patience).toEqual([]);
+    await second.close({ revoke: true });
+    expect(errors).toEqual([]);
+  });
+
+  it('resumes it during an outage, unless it has expired or the saved text is damaged', async () => {
+    const path = await cluster.createRole('outage');
+    const { source } = await open(cluster.admin, path);
+    const down = openHttpClient({ addresses: ['http://127.0.0.1:1'], attemptsMax: 1 });
+    const saved = source.save();
+    expect((await open(down, path, { saved })).source.revealFields()).toEqual(source.revealFields());
+    await expect(open(down, path, { saved, now: () => Date.now() + 3_600_000 })).rejects.toThrow('cannot connect');
+    await expect(open(down, path, { saved: Secret.fromText('null') })).rejects.toThrow('cannot connect');
+  });
+});
+
+describe('a session', () => {
+  const lookUp = async (session: AuthenticatedClient) =>
+    requireApplied(await session.request('read', 'auth/token/lookup-self'));
+
+  it('reads a token file again after a revocation, and does not revoke the token', async () => {
+    const file = join(dirname(cluster.node.caFile), 'token');
+    const session = logIn({ method: 'token', token: readCredentialFile(file) });
+    await expect(session.getToken()).rejects.toThrow('ENOENT');
+    writeFileSync(file, await cluster.createToken({ policies: ['default'] }));
+    await session.request('write', 'auth/token/revoke-self');
+    const token = await cluster.createToken({ policies: ['default'] });
+    writeFileSync(file, `${token}\n`);
+    expect(await lookUp(session)).toMatchObject({ id: token });
+    await session.logOut();
+    await cluster.write('auth/token/lookup', { token });
+  });
+
+  it('presents the current certificate at each login', async () => {
+    await cluster.write('sys/mounts/pki', { type: 'pki' });
+    await cluster.write('sys/auth/cert', { type: 'cert' });
+    const { certificate } = await cluster.write('pki/root/generate/internal', { common_name: 'CA', key_type: 'ec' });
+    await cluster.write('pki/roles/host', { allow_any_name: true, key_type: 'ec', ttl: '1h' });
+    await cluster.write('auth/cert/certs/host', { certificate });
+    let issued = await cluster.write('pki/issue/host', { common_name: 'first' });
+    const session = logIn({
+      method: 'cert',
+      certificate: () => requireText(issued, 'certificate'),
+      key: () => requireText(issued, 'private_key'),
+    });
+    expect(await lookUp(session)).toMatchObject({ meta: { common_name: 'first' } });
+    issued = await cluster.write('pki/issue/host', { common_name: 'second' });
+    await session.request('write', 'auth/token/revoke-self');
+    expect(await lookUp(session)).toMatchObject({ meta: { common_name: 'second' } });
+  });
+});
