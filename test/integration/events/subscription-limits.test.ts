@@ -6,12 +6,17 @@ import { subscribeToEvents } from '../../support/subscriber.fixture.ts';
 const password = 'a long password';
 const policy = `
 path "sys/events/subscribe/*" { capabilities = ["read"] }
+path "notes/*" {
+  capabilities = ["list", "subscribe"]
+  subscribe_event_types = ["*"]
+}
 path "auth/token/create" { capabilities = ["update"] }`;
 
 let node: RealNode;
 beforeAll(async () => {
   node = await openRealNode();
   await node.call('PUT', 'sys/policies/acl/events', { body: { policy } });
+  await node.call('POST', 'sys/mounts/notes', { body: { type: 'kv' } });
   await node.call('POST', 'sys/auth/userpass', { body: { type: 'userpass' } });
   await node.call('POST', 'auth/userpass/users/a', { body: { password, token_policies: 'events' } });
 });
@@ -33,17 +38,23 @@ test.each([
     createOrphan,
     (parent: string) => requestToken('token/create', { type: 'batch' }, parent),
   ],
-])('%s share a limit that leaves subscriptions for other clients', async (_, first, another) => {
-  let token = await first();
-  const open = [];
-  while (open.length < subscriptionsPerClientMax) {
-    token = await requestToken('token/create', {}, token);
-    for (let n = 0; n < subscriptionsPerTokenMax; n++) open.push(await subscribeToEvents(node, '*', token));
-    await expect(subscribeToEvents(node, '*', token)).rejects.toThrow(/^429 .*a token may have/);
-  }
-  const last = await another(token);
-  await expect(subscribeToEvents(node, '*', last)).rejects.toThrow(/^429 .*one entity or token tree/);
-  open.push(await subscribeToEvents(node, '*', await createOrphan()));
-  for (const listener of open) listener.close();
-  await waitUntil(() => subscribeToEvents(node, '*', last).then(Boolean, () => false));
-});
+])(
+  '%s share a limit that leaves subscriptions for other clients, and all receive an event',
+  async (_, first, another) => {
+    const parent = await requestToken('token/create', {}, await first());
+    const open = [];
+    while (open.length < subscriptionsPerClientMax) {
+      const token = await requestToken('token/create', {}, parent);
+      const opening = Array.from({ length: subscriptionsPerTokenMax }, () => subscribeToEvents(node, '*', token));
+      open.push(...(await Promise.all(opening)));
+      await expect(subscribeToEvents(node, '*', token)).rejects.toThrow(/^429 .*a token may have/);
+    }
+    const last = await another(parent);
+    await expect(subscribeToEvents(node, '*', last)).rejects.toThrow(/^429 .*one entity or token tree/);
+    open.push(await subscribeToEvents(node, '*', await createOrphan()));
+    await node.call('POST', 'notes/a', { body: { value: 'changed' } });
+    for (const listener of open) expect((await listener.next()).data.event.metadata['path']).toBe('notes/a');
+    for (const listener of open) listener.close();
+    await waitUntil(() => subscribeToEvents(node, '*', last).then(Boolean, () => false));
+  },
+);

@@ -117,18 +117,28 @@ export function findEventBlockAfter(
   position: EventPosition,
   restore: LastSnapshotRestore,
 ): EventBlock | undefined {
+  const [first] = iterateEventBlocksAfter(state, position, restore);
+  return first;
+}
+
+/** Like {@link findEventBlockAfter}, for all later blocks. The state must not change during the iteration. */
+export function* iterateEventBlocksAfter(
+  state: PointState,
+  position: EventPosition,
+  restore: LastSnapshotRestore,
+): Generator<EventBlock, void> {
   const bounds = readEventHistoryBounds(state, restore);
   requireRetained(bounds, position);
   let [low, high] = [Math.max(bounds.first, bounds.firstSinceRestore), bounds.next];
   // Check the two newest blocks before the binary search, because most subscribers are nearly up to date.
-  if (high > low && isBehind(requireBlock(state, high - 1), position)) return undefined;
+  if (high > low && isBehind(requireBlock(state, high - 1), position)) return;
   if (high - 1 > low && isBehind(requireBlock(state, high - 2), position)) low = high - 1;
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
     if (isBehind(requireBlock(state, middle), position)) low = middle + 1;
     else high = middle;
   }
-  return low === bounds.next ? undefined : requireBlock(state, low);
+  for (; low < bounds.next; low++) yield requireBlock(state, low);
 }
 
 function isBehind({ index, events }: EventBlock, position: EventPosition): boolean {

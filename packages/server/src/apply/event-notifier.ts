@@ -9,19 +9,16 @@ export class EventNotifier {
     for (const wake of woken) wake();
   };
 
-  /** Resolves on the next notification, after `ms`, or when `signal` aborts. */
-  next(signal: AbortSignal, ms: number): Promise<void> {
+  /** Resolves on the next notification, or after `ms`. The timer does not keep the process alive. */
+  next(ms: number): Promise<void> {
     return new Promise((resolve) => {
       const end = (): void => {
         clearTimeout(timer);
-        signal.removeEventListener('abort', end);
         this.#waiting.delete(end);
         resolve();
       };
-      const timer = setTimeout(end, ms);
-      signal.addEventListener('abort', end);
+      const timer = setTimeout(end, ms).unref();
       this.#waiting.add(end);
-      if (signal.aborted) end();
     });
   }
 }

@@ -1,16 +1,20 @@
-/** Maximum subscriptions per node. Each one filters every event, which competes with requests for CPU. */
-export const eventSubscriptionsPerNodeMax = 256;
+/** Maximum subscriptions per node: half of a listener's connections. Each one filters every event, so more would delay events. */
+export const eventSubscriptionsPerNodeMax = 2_048;
 /** Maximum subscriptions per token on one node. Clients that share a token and need more can connect to other nodes. */
 export const subscriptionsPerTokenMax = 32;
 /**
  * Maximum subscriptions per client. Tokens count as one client if they share an entity or, without an entity, an
- * ancestor token. Creating more tokens therefore does not bypass the limit.
+ * ancestor token. Creating more tokens therefore does not bypass the limit. The agents of a fleet often share one entity.
  */
-export const subscriptionsPerClientMax = 128;
+export const subscriptionsPerClientMax = 1_024;
 /** Maximum subscriptions of a top-level namespace and its descendants on one node, counted by the token's namespace. */
-export const subscriptionsPerTenantMax = 64;
+export const subscriptionsPerTenantMax = 512;
 /** Subscriptions per node that only tokens of the root namespace may use. */
-export const subscriptionsReservedForRoot = 32;
+export const subscriptionsReservedForRoot = 256;
+/** Time that all subscribers together may work in one turn of the event loop, which they share with Raft and requests. */
+export const subscriberWorkPerTurnMsMax = 2;
+/** Maximum subscribers that work in one turn. Each may exceed its time by one authorization check and one event. */
+export const subscribersPerTurnMax = 16;
 /** Interval between authorization checks of an idle subscriber. */
 export const subscriberAuthCheckIntervalMs = 1_000;
 /** Time that an authorization check waits for a quorum before the subscriber is disconnected. */

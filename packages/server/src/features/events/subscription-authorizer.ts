@@ -14,9 +14,12 @@ import { rootScope, type MaybeScopedRequest, type Scope, requireAvailableScope }
 import type { EventRecord } from '../../apply/facts.generated.ts';
 import { getEventDataPath } from './published-event.ts';
 
-interface Authorization {
+export interface SubscriberPermissions {
   readonly acl: Acl;
   readonly token: Token;
+}
+
+interface Authorization extends SubscriberPermissions {
   readonly expects: readonly TransactionExpectation[];
   readonly restoredIndex: number;
 }
@@ -36,7 +39,7 @@ export class SubscriptionAuthorizer {
    * Returns the current ACL and token from this node's state. Throws `denied` if the token is no longer valid or may no
    * longer subscribe.
    */
-  authorize(nowMs: number): { readonly acl: Acl; readonly token: Token } {
+  authorize(nowMs: number): SubscriberPermissions {
     const now = TimeMs(nowMs);
     const cached = this.#cached;
     const isCurrent =
@@ -56,10 +59,9 @@ export class SubscriptionAuthorizer {
 
   /**
    * Reports whether the subscriber may receive an event of its own namespace or a descendant. In a descendant, it also
-   * needs permission to subscribe there, as in Vault. Throws as `authorize` does.
+   * needs permission to subscribe there, as in Vault. The permissions must come from `authorize`, with no `await` in between.
    */
-  allowsEvent(event: EventRecord, origin: Scope, nowMs: number): boolean {
-    const { acl, token } = this.authorize(nowMs);
+  allowsEvent({ acl, token }: SubscriberPermissions, event: EventRecord, origin: Scope): boolean {
     if (origin.id === this.scope.id) return acl.allowsEvent(getEventDataPath(event), event.type);
     const { path, fields } = canonicalizeNodeRequestTarget(this.#host, this.#request);
     const given = { parameters: this.#request.data, fields, wrapSeconds: undefined };

@@ -1,14 +1,14 @@
-import { setImmediate } from 'node:timers/promises';
 import { getTokenLineage, getTokenNamespace, type Token } from '@lockstep/auth/token/lookup';
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
-import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
+import { untilAborted } from '@lockstep/contract/until-aborted';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { type NamespaceId, decodeNamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import type { EventRecord } from '../../apply/facts.generated.ts';
 import type { Authorizer, LogWriter, StateReader } from '../../request/host-interfaces.ts';
 import type { EventNotifier } from '../../apply/event-notifier.ts';
-import { findEventBlockAfter, type EventPosition } from '../../apply/event-history.ts';
+import { findEventBlockAfter, type EventPosition, iterateEventBlocksAfter } from '../../apply/event-history.ts';
+import { SubscriberScheduler, type TimeSlice } from './subscriber-scheduler.ts';
 import { SubscriptionAuthorizer } from './subscription-authorizer.ts';
 import {
   subscriberAuthCheckIntervalMs,
@@ -48,9 +48,12 @@ export interface SubscriptionDependencies {
 export class Subscriptions {
   readonly #dependencies: SubscriptionDependencies;
   readonly #open = new Set<Subscriber>();
+  readonly #scheduler: SubscriberScheduler;
+  #clock = { nowMs: 0, confirmedAtMs: Number.NEGATIVE_INFINITY };
 
   constructor(dependencies: SubscriptionDependencies) {
     this.#dependencies = dependencies;
+    this.#scheduler = new SubscriberScheduler(dependencies.notifier, () => this.#readClock());
   }
 
   get count(): number {
@@ -116,55 +119,81 @@ export class Subscriptions {
       );
   }
 
-  async *#events(options: SubscriptionState): AsyncGenerator<PublishedEvent> {
-    const { host, notifier, source } = this.#dependencies;
-    const { authorizer, filter, cursor, signal } = options;
-    const clock = this.#clock(options.nowMs);
-    while (!signal.aborted) {
-      // Check authorization even if there are no events, so that an idle client that lost access is disconnected.
-      authorizer.authorize(await clock.now());
-      const block = findEventBlockAfter(host.state(clusterMounts.event), cursor.position, host);
-      if (block === undefined) {
-        await notifier.next(signal, subscriberAuthCheckIntervalMs);
-        continue;
-      }
-      const { index, events } = block;
-      const from = index === cursor.position.index ? cursor.position.count : 0;
-      const pacer = { yieldedAtMs: performance.now() };
-      for (const [at, event] of events.entries()) {
-        if (at < from || !matchesEventFilter(filter, event)) continue;
-        await yieldIfTimeSliceElapsed(pacer);
-        const origin = findSelectedOrigin(host, authorizer.scope, filter, event);
-        if (origin === undefined) continue;
-        // Sending takes time, so each event is checked against the current policies.
-        if (!authorizer.allowsEvent(event, origin, Math.max(await clock.now(), block.timeMs))) continue;
-        yield toPublishedEvent(event, block, at + 1, { source, namespace: origin.path });
-        cursor.position = { index, count: at + 1 };
+  async *#events(state: SubscriptionState): AsyncGenerator<PublishedEvent> {
+    const { cursor, signal } = state;
+    let wait = this.#scheduler.waitForSlice();
+    for (;;) {
+      const slice = await waitUnlessClosed(wait, signal);
+      if (slice === undefined) return;
+      const nowMs = Math.max(state.nowMs, slice.nowMs);
+      const endMs = performance.now() + slice.durationMs;
+      let next = this.#findNextEvent(state, nowMs, endMs);
+      while (typeof next !== 'string') {
+        yield next.event;
+        cursor.position = next.position;
         if (signal.aborted) return;
+        next = performance.now() > endMs ? 'out-of-time' : this.#findNextEvent(state, nowMs, endMs);
       }
-      cursor.position = { index, count: events.length };
-      // Yield to the event loop, so that a long replay of past events does not block other requests.
-      await setImmediate();
+      wait = next === 'caught-up' ? this.#scheduler.waitForEvents() : this.#scheduler.waitForSlice();
     }
   }
 
   /**
-   * Returns a clock that caches the cluster time and periodically refreshes it with a linearizable read. That read also
-   * ensures that this node sees recent token revocations.
+   * Moves the cursor over the events that the subscriber does not receive, until `endMs` on the `performance.now` clock. It is
+   * synchronous, so one authorization check covers all events. That check also disconnects an idle client that has lost access.
    */
-  #clock(nowMs: number): { readonly now: () => Promise<number> } {
+  #findNextEvent(
+    { authorizer, filter, cursor }: SubscriptionState,
+    nowMs: number,
+    endMs: number,
+  ): { readonly event: PublishedEvent; readonly position: EventPosition } | 'caught-up' | 'out-of-time' {
+    const { host, source } = this.#dependencies;
+    const permissions = authorizer.authorize(nowMs);
+    for (const block of iterateEventBlocksAfter(host.state(clusterMounts.event), cursor.position, host)) {
+      const { index, events } = block;
+      for (let at = index === cursor.position.index ? cursor.position.count : 0; at < events.length; at++) {
+        const event = events[at];
+        const position = { index, count: at + 1 };
+        const origin = event && findSelectedOrigin(host, authorizer.scope, filter, event);
+        if (
+          event &&
+          origin &&
+          matchesEventFilter(filter, event) &&
+          authorizer.allowsEvent(permissions, event, origin)
+        ) {
+          // The token may have expired between the last reading of the clock and the event.
+          if (block.timeMs > nowMs) authorizer.authorize(block.timeMs);
+          return { event: toPublishedEvent(event, block, at + 1, { source, namespace: origin.path }), position };
+        }
+        cursor.position = position;
+        if (performance.now() > endMs) return 'out-of-time';
+      }
+    }
+    return 'caught-up';
+  }
+
+  /**
+   * Returns the cached cluster time, and periodically refreshes it with a linearizable read. That read also ensures that this
+   * node sees recent token revocations.
+   */
+  async #readClock(): Promise<number> {
     const { host, requireState } = this.#dependencies;
-    let clusterTimeMs = nowMs;
-    let confirmedAtMs = performance.now();
-    return {
-      now: async () => {
-        requireState();
-        if (performance.now() - confirmedAtMs < subscriberAuthCheckIntervalMs) return clusterTimeMs;
-        clusterTimeMs = await host.confirmRead(performance.now() + subscriberAuthCheckTimeoutMs);
-        confirmedAtMs = performance.now();
-        return clusterTimeMs;
-      },
-    };
+    requireState();
+    if (performance.now() - this.#clock.confirmedAtMs >= subscriberAuthCheckIntervalMs) {
+      const nowMs = await host.confirmRead(performance.now() + subscriberAuthCheckTimeoutMs);
+      this.#clock = { nowMs, confirmedAtMs: performance.now() };
+    }
+    return this.#clock.nowMs;
+  }
+}
+
+async function waitUnlessClosed(wait: Promise<TimeSlice>, closed: AbortSignal): Promise<TimeSlice | undefined> {
+  try {
+    const slice = await untilAborted(wait, closed);
+    return closed.aborted ? undefined : slice;
+  } catch (error) {
+    if (closed.aborted) return undefined;
+    throw error;
   }
 }
 
