@@ -46,8 +46,9 @@ export interface NewIssuer {
  */
 export async function createIssuer(call: Call, config: Config, predecessor?: Issuer): Promise<NewIssuer> {
   if (config.parent === '') return { issuer: await generateIssuer(call, config), parentRoots: [], parentFacts: [] };
-  await requireUsefulTerms(call, config, predecessor);
   const cas = await readParentCas(call, config, []);
+  if (cas.problem !== '') throw new LockstepError('failed-precondition', cas.problem);
+  await requireUsefulTerms(call, config, predecessor);
   const generated = await generateIssuer(call, config);
   const data = { csr: encodePem('CERTIFICATE REQUEST', writeIssuerCsr(generated)), ttl: getIssuerTtlSeconds(config) };
   const response = await call.delegation.send(config.parent, { operation: 'write', path: 'delegation/sign', data });
@@ -55,6 +56,8 @@ export async function createIssuer(call: Call, config: Config, predecessor?: Iss
   const issuer = { ...generated, certificate };
   const [, ...chain] = requireSvidChain(call, config, issuer, cas);
   const endMs = Math.min(...chain.map(({ notAfterMs }) => notAfterMs));
+  // A CA further up can expire before the parent's own.
+  requireLaterEnd(call, config, endMs, predecessor);
   return {
     issuer: { ...issuer, chain: chain.slice(1).map(({ der }) => der), endMs },
     parentRoots: cas.roots.map(({ der }) => der),
@@ -70,7 +73,13 @@ async function requireUsefulTerms(call: Call, config: Config, predecessor: Issue
       'key_lifetime',
       `must be at most half of ${maxTtlSeconds}s, the max_ttl of the delegation in "${config.parent}"`,
     );
-  if (notAfterMs <= Math.min(predecessor?.endMs ?? 0, call.now + 1000 * ttlSeconds))
+  requireLaterEnd(call, config, notAfterMs, predecessor);
+}
+
+/** Throws if the parent's expiry would end a successor no later than its predecessor. Rotation would then repeat without end. */
+function requireLaterEnd(call: Call, config: Config, notAfterMs: number, predecessor: Issuer | undefined): void {
+  const isShortened = notAfterMs < roundDownToSecond(call.now) + 1000 * getIssuerTtlSeconds(config);
+  if (isShortened && notAfterMs <= Math.max(predecessor?.endMs ?? 0, call.now))
     throw new LockstepError(
       'failed-precondition',
       `the CA of "${config.parent}" expires at ${new Date(notAfterMs).toISOString()}, so no successor can outlast the current issuer; rotate the parent`,
@@ -103,21 +112,28 @@ function requireSvidChain(call: Call, config: Config, issuer: Issuer, cas: Paren
 
 /**
  * Copies the parent's roots, and shortens the life of each issuer to the time at which the parent stops vouching for it. The
- * schedule then replaces that issuer in time.
+ * schedule then replaces that issuer in time. If the parent has no usable roots, the known ones stay unless it has revoked them.
  */
-export async function followParent(call: Call, config: Config, slots: IssuerSlots): Promise<IssuerSlots> {
-  const cas = await readParentCas(call, config, listIssuers(slots));
+export async function followParent(
+  call: Call,
+  config: Config,
+  slots: IssuerSlots,
+): Promise<IssuerSlots & { readonly problem: string }> {
+  const { problem, ...found } = await readParentCas(call, config, listIssuers(slots));
+  const known = slots.parentRoots.filter((der) => !found.revoked.includes(toBase64(der)));
+  const cas = problem === '' ? found : { ...found, roots: known.map(parse) };
   const shorten = (issuer: Issuer): Issuer => {
     const own = parse(issuer.certificate);
     const isTrusted =
       buildChain(own, { ...cas, intermediates: issuer.chain.map(parse) }, oids.clientAuth, call.now) !== undefined;
-    const endMs = isTrusted ? cas.trustEndsMs[own.serial] : call.now;
+    const endMs = isTrusted ? cas.trustEndsMs[toBase64(issuer.certificate)] : call.now;
     return typeof endMs === 'number' && endMs < issuer.endMs ? { ...issuer, endMs: roundDownToSecond(endMs) } : issuer;
   };
   return {
     active: shorten(slots.active),
     next: slots.next !== undefined && shorten(slots.next) === slots.next ? slots.next : undefined,
     retired: slots.retired,
+    problem,
     parentRoots: cas.roots.map(({ der }) => der),
   };
 }
@@ -129,7 +145,7 @@ export async function revokeAtParent(
   issuers: readonly Issuer[],
 ): Promise<readonly ParentFact[]> {
   const responses = await mapYielding(parent === '' ? [] : issuers, ({ certificate }) => {
-    const data = { certificate: Buffer.from(certificate).toString('base64') };
+    const data = { certificate: toBase64(certificate) };
     return call.delegation.send(parent, { operation: 'write', path: 'delegation/revoke', data });
   });
   return responses.flatMap(({ facts }) => facts);
@@ -147,30 +163,37 @@ export function requirePermittedDnsNames({ certificate, chain }: Issuer, dnsName
 }
 
 const dnsNameTag = 0x82;
+const toBase64 = (der: Uint8Array): string => Buffer.from(der).toString('base64');
 const parse = memoizeParser((der) => parseCertificateForPathValidation(der, "the parent's certificate"));
 
 /** The CA certificates that the parent trusts. */
 interface ParentCas {
   readonly roots: readonly PathValidationCertificate[];
   readonly intermediates: readonly PathValidationCertificate[];
-  /** By serial number, the time at which an issuer's certificate or its signer is revoked. */
-  readonly trustEndsMs: { readonly [serial: string]: unknown };
+  /** The revoked CA certificates, in base64. */
+  readonly revoked: readonly string[];
+  /** By certificate in base64, the time at which an issuer or its signer is revoked. */
+  readonly trustEndsMs: { readonly [certificate: string]: unknown };
 }
 
-async function readParentCas(call: Call, config: Config, issuers: readonly Issuer[]): Promise<ParentCas> {
-  const data = { serials: issuers.map(({ certificate }) => parse(certificate).serial) };
-  const { trusted, trustEndsMs } = await read(call, config, { path: 'delegation/issuers', data });
+/** Returns the parent's CAs, and the `problem` if its roots cannot be those of the trust domain. */
+async function readParentCas(
+  call: Call,
+  config: Config,
+  issuers: readonly Issuer[],
+): Promise<ParentCas & { readonly problem: string }> {
+  const data = { certificates: issuers.map(({ certificate }) => toBase64(certificate)) };
+  const { trusted, revoked, trustEndsMs } = await read(call, config, { path: 'delegation/issuers', data });
   const cas = await mapYielding(trusted, (text) => {
     const ca = parse(Buffer.from(text, 'base64'));
     return { ca, isRoot: ca.isSelfIssued && isSignedBy(ca, ca) };
   });
   const roots = cas.flatMap(({ ca, isRoot }) => (isRoot ? [ca] : []));
-  if (roots.length === 0 || roots.length > parentRootsMax)
-    throw new LockstepError(
-      'failed-precondition',
-      `"${config.parent}" must have from 1 to ${parentRootsMax} valid root certificates; import the root of its CA, or delete unused ones`,
-    );
-  return { roots, intermediates: cas.flatMap(({ ca, isRoot }) => (isRoot ? [] : [ca])), trustEndsMs };
+  const problem =
+    roots.length === 0 || roots.length > parentRootsMax
+      ? `"${config.parent}" must have from 1 to ${parentRootsMax} valid root certificates; import the root of its CA, or delete unused ones`
+      : '';
+  return { roots, intermediates: cas.flatMap(({ ca, isRoot }) => (isRoot ? [] : [ca])), revoked, trustEndsMs, problem };
 }
 
 /** Returns the shortest valid path, which avoids cross certificates because the bundle has every root. */
@@ -193,6 +216,11 @@ const responseFields = {
   notAfterMs: integerField({ description: "Expiry of the parent's default issuer", default: 0 }),
   trusted: listField({
     description: "The parent's valid CA certificates",
+    default: [],
+    elementMax: parentCertificateLengthMax,
+  }),
+  revoked: listField({
+    description: "The parent's revoked CA certificates",
     default: [],
     elementMax: parentCertificateLengthMax,
   }),

@@ -34,9 +34,9 @@ export const listIssuers = ({ retired, active, next }: IssuerSlots): readonly Is
   ...(next === undefined ? [] : [next]),
 ];
 
-/** Returns the root certificates of the trust domain, in DER. */
+/** Returns the root certificates of the trust domain, in DER. There are none if the parent has revoked them all. */
 export const listRoots = (slots: IssuerSlots): readonly Uint8Array[] =>
-  slots.parentRoots.length > 0 ? slots.parentRoots : listIssuers(slots).map(({ certificate }) => certificate);
+  slots.active.chain.length > 0 ? slots.parentRoots : listIssuers(slots).map(({ certificate }) => certificate);
 
 function throwNotConfigured(): never {
   throw new LockstepError(

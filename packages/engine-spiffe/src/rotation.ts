@@ -26,7 +26,8 @@ export async function rotateIssuers(call: Call): Promise<Decision<SpiffeFact>> {
     problem ||= error.message;
     return undefined;
   };
-  if (config.parent !== '') slots = (await followParent(call, config, slots).catch(noteProblem)) ?? slots;
+  const followed = config.parent === '' ? undefined : await followParent(call, config, slots).catch(noteProblem);
+  if (followed !== undefined) ({ problem, ...slots } = followed);
   for (let step = plan(call, config, slots); step.dueMs <= call.now; step = plan(call, config, slots)) {
     const { active, next, retired } = slots;
     if (step.nextStep === 'activate' && next !== undefined) {

@@ -137,3 +137,46 @@ test("taint revokes the mount's CA at the parent, and warns that this is not eno
   expect((await child.request('write', 'rotation/taint')).warnings?.[0]).toContain("taint the parent's root");
   expect((await parent.request('list', 'certs/revoked')).data?.['keys']).toEqual([serial]);
 });
+
+test('withdraws a revoked root, and stops minting, although the parent has no other', async () => {
+  const { parent, child, pass } = await openMounts({}, false);
+  await configure(child);
+  await parent.request('write', 'issuer/default/revoke');
+  await pass(1);
+  expect((await child.request('read', 'trust_bundle/pem')).raw?.body).toHaveLength(0);
+  await expect(mint(child)).rejects.toMatchObject({ code: 'unavailable' });
+  expect(await readProblem(child)).toContain('valid root certificates');
+  await parent.request('write', 'root/rotate/internal', { common_name: 'Next', key_type: 'ec', ttl: '144h' });
+  await parent.request('write', 'root/replace');
+  await pass(1);
+  const { chain, roots } = await mint(child);
+  expect(isValid(child, chain, roots)).toBe(true);
+});
+
+test('keeps its roots and mints if the parent has only lost its issuers', async () => {
+  const { parent, child, pass } = await openMounts({}, false);
+  await configure(child);
+  await parent.request('delete', 'root');
+  await pass(1);
+  const { chain, roots } = await mint(child);
+  expect([isValid(child, chain, roots), await readProblem(child)]).toEqual([
+    true,
+    expect.stringContaining('valid root certificates'),
+  ]);
+});
+
+test("reports a parent whose root expires before the parent's own CA, and prepares no useless issuers", async () => {
+  const { parent, child, pass } = await openMounts({}, false);
+  const { data = {} } = await parent.request('write', 'intermediate/generate/internal', { key_type: 'ec' });
+  const request = { csr: data['csr'] as string, common_name: 'Middle', ttl: '400h' };
+  const certificate = (await parent.request('write', 'root/sign-intermediate', request)).data?.[
+    'certificate'
+  ] as string;
+  await parent.request('write', 'config/issuers', { default: 'default', default_follows_latest_issuer: true });
+  await parent.request('write', 'intermediate/set-signed', { certificate });
+  await pass(120 * 60);
+  await configure(child);
+  await pass(20 * 60);
+  expect(await readProblem(child)).toContain('rotate the parent');
+  expect((await child.request('list', 'issuers')).data?.['keys']).toHaveLength(1);
+});

@@ -2,6 +2,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import type { PkiFact } from '../facts.generated.ts';
+import { requireDeletableIssuers } from '../rotation/deletion.ts';
 import { loadIssuersAndKeys, buildIssuerChangeFacts, hasSameSubjectAndKey, type IssuerEntry } from './issuer-chains.ts';
 import { findIssuer } from './load-issuer.ts';
 
@@ -14,6 +15,11 @@ export async function deleteIssuer(call: Call, { issuer_ref }: Required<IssuerPa
   if (found === undefined) return { reply: {} };
   const { id } = found;
   const before = await loadIssuersAndKeys(call.state);
+  await requireDeletableIssuers(
+    call,
+    [found],
+    before.issuers.filter((other) => other.id !== id),
+  );
   const isDefault = findIssuer(call.state, 'default')?.id === id;
   const warning = `Deleted issuer ${id} (via issuer_ref ${issuer_ref}); this was configured as the default issuer. Operations without an explicit issuer will not work until a new default is configured.`;
   return {
@@ -51,6 +57,7 @@ export async function buildIssuerDeletionFacts(
 /** Deletes all issuers and keys of the mount. */
 export async function deleteAllIssuersAndKeys(call: Call): Promise<Decision<PkiFact>> {
   const { issuers, keys } = await loadIssuersAndKeys(call.state);
+  await requireDeletableIssuers(call, issuers, []);
   return {
     facts: [
       ...issuers.map(({ id }): PkiFact => ({ type: 'issuerDeleted', issuerId: id })),

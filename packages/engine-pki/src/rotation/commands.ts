@@ -8,6 +8,7 @@ import { requireIssuerOfField } from '../issuers/load-issuer.ts';
 import { resourceNameLengthMax, taintGraceSecondsDefault } from '../limits.ts';
 import { activateSuccessor, advanceRotation, discardUnusableSuccessor } from './advance.ts';
 import { loadRotationDraft, type RotationDraft } from './draft.ts';
+import { readParentRevocation } from './parent-issuers.ts';
 import { planNextStep } from './plan.ts';
 import { adoptSignedSuccessor, checkRotation, prepareSuccessor } from './prepare.ts';
 import { buildStatusReply } from './status.ts';
@@ -78,7 +79,9 @@ export async function taintRotation(call: Call, values: TaintParams): Promise<De
     );
   await taintIssuer(draft, entry, values.grace_period);
   const warning = `ask the external CA to revoke the certificate with serial ${entry.issuer.certificate.serial}`;
-  return await finishCommand(draft, draft.config.parent === 'external' ? [warning] : []);
+  const isExternal =
+    draft.config.parent !== 'self' && (await readParentRevocation(call, draft.config, entry)) === 'impossible';
+  return await finishCommand(draft, isExternal ? [warning] : []);
 }
 
 async function beginCommand(call: Call): Promise<RotationDraft> {

@@ -7,29 +7,22 @@ import { isSameKey } from '@lockstep/x509/public-key';
 import { formatIsoTime } from '../iso-time.ts';
 import { createIssuerRecord } from '../issuers/generate-root.ts';
 import type { RotationDraft } from './draft.ts';
+import { encodeCertificate, readParentIssuers } from './parent-issuers.ts';
 import { getLifetime, isCompromised } from './plan.ts';
 import { requireKeptConstraints } from './rules.ts';
-import type { DelegationTerms, ParentIssuers } from './serve-child.ts';
-import { taintIssuer } from './taint.ts';
+import type { DelegationTerms } from './serve-child.ts';
+import { revokeAtParent, taintIssuer } from './taint.ts';
 
 /**
  * Copies the parent's CA certificates, so that the child's chains and trust bundle follow the parent's rotation. Also
- * taints the child's issuers that the parent no longer vouches for.
+ * taints the child's issuers that the parent no longer vouches for, and has it revoke those that an operator revoked here.
  */
 export async function followParent(draft: RotationDraft): Promise<void> {
   const { call } = draft;
   const own = draft.issuers.filter(
-    (entry) =>
-      entry.issuer.record.keyId !== '' &&
-      entry.issuer.certificate.notAfterMs > call.now &&
-      !isCompromised(draft, entry),
+    ({ issuer }) => issuer.record.keyId !== '' && issuer.certificate.notAfterMs > call.now,
   );
-  const serials = own.map(({ issuer }) => issuer.certificate.serial);
-  const parent = (await draft.sendToParent({
-    operation: 'read',
-    path: 'delegation/issuers',
-    data: { serials },
-  })) as ParentIssuers;
+  const parent = await readParentIssuers(call, draft.config, own);
   const revoked = parent.revoked.map((text) => parseCertificate(Buffer.from(text, 'base64'), 'issuer'));
   const distrusted = await filterYielding(draft.issuers, ({ issuer: { record, certificate } }) => {
     if (record.keyId !== '' || parent.trusted.includes(Buffer.from(record.certificate).toString('base64')))
@@ -43,8 +36,12 @@ export async function followParent(draft: RotationDraft): Promise<void> {
       draft.updateIssuer(id, { mayIssue: false, revokedAtMs: call.now });
   }
   for (const entry of own) {
-    const endMs = parent.trustEndsMs[entry.issuer.certificate.serial];
-    if (endMs !== undefined) await taintIssuer(draft, entry, Math.max(0, Math.floor((endMs - call.now) / 1000)));
+    const certificate = encodeCertificate(entry);
+    if (entry.issuer.record.revokedAtMs !== undefined && parent.revocable.includes(certificate))
+      await revokeAtParent(draft, entry);
+    const endMs = parent.trustEndsMs[certificate];
+    if (endMs !== undefined && !isCompromised(draft, entry))
+      await taintIssuer(draft, entry, Math.max(0, Math.floor((endMs - call.now) / 1000)));
   }
   for (const text of parent.trusted) {
     const certificate = Buffer.from(text, 'base64');

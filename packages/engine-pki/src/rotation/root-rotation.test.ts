@@ -260,6 +260,14 @@ describe('rules', () => {
     );
   });
 
+  test('warns about a CRL URL of the default issuer, which its successor does not inherit', async () => {
+    const root = await new TestNamespace().mountRoot();
+    await root.request('write', 'issuer/default', { crl_distribution_points: 'http://pki.example.com/crl' });
+    expect((await root.request('read', 'rotation')).warnings).toEqual([
+      expect.stringContaining('its own crl_distribution_points'),
+    ]);
+  });
+
   test('warns about a role that names an issuer', async () => {
     const root = await new TestNamespace().mountRoot(60, { issuer_name: 'first' });
     const warnings = [expect.stringContaining('fail when it expires: pinned;')];

@@ -3,17 +3,18 @@ import type { DelegatedRequest } from '@lockstep/contract/delegation';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { durationField, listField, parseFields, textField } from '@lockstep/contract/fields';
+import { mapYielding } from '@lockstep/contract/work-budget';
 import { encode } from '@lockstep/x509/der';
-import { parseCertificate } from '@lockstep/x509/parse-certificate';
+import { type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { certificateCodec, type Delegation, type PkiFact } from '../facts.generated.ts';
 import { formatIsoTime } from '../iso-time.ts';
 import { buildCaExtensions, buildCaSubjectAndSans } from '../issuers/ca-certificate.ts';
 import { findParentIssuers, type IssuerEntry, loadIssuers } from '../issuers/issuer-chains.ts';
-import { findIssuerById, requireSigningIssuer } from '../issuers/load-issuer.ts';
+import { requireSigningIssuer } from '../issuers/load-issuer.ts';
 import { buildCaRevocationFact } from '../issuers/revoke-issuer.ts';
 import { inheritPathLength, signIntermediate } from '../issuers/sign-intermediate.ts';
 import { certificateStorageKey } from '../keys.ts';
-import { parentCertificatesMax, pemBundleLengthMax } from '../limits.ts';
+import { issuersPerMountMax, parentCertificatesMax, pemBundleLengthMax } from '../limits.ts';
 import { findDelegation, toSigningParams } from './delegations.ts';
 import { readRotationConfig, readRotationProgress } from './records.ts';
 
@@ -30,8 +31,10 @@ export type DelegationTerms = {
 export type ParentIssuers = {
   readonly trusted: readonly string[];
   readonly revoked: readonly string[];
-  /** By serial number, the time at which a child's certificate or its signer is revoked. */
-  readonly trustEndsMs: { readonly [serial: string]: number };
+  /** For the child's certificates, the time at which each or its signer is revoked. */
+  readonly trustEndsMs: { readonly [certificate: string]: number };
+  /** The child's certificates that the parent can revoke, and has not. */
+  readonly revocable: readonly string[];
 };
 
 export async function handleChildRequest(
@@ -44,22 +47,27 @@ export async function handleChildRequest(
       'failed-precondition',
       `the parent has no delegation for this mount; write one at ${call.mount.path}delegations/NAME`,
     );
-  const { serials, ttl, csr, certificate } = parseFields(requestFields, data).values;
+  const { certificates, ttl, csr, certificate } = parseFields(requestFields, data).values;
   switch (path) {
     case 'delegation/terms':
       return { reply: { data: describeTerms(call, delegation) } };
     case 'delegation/issuers':
-      return { reply: { data: await describeIssuers(call, serials) } };
+      return { reply: { data: await describeIssuers(call, certificates) } };
     case 'delegation/sign':
       return await sign(call, delegation, csr, ttl);
     default:
       assert(path === 'delegation/revoke', 'a child sends only known requests');
-      return await revoke(call, Buffer.from(certificate, 'base64'));
+      return await revoke(call, certificate);
   }
 }
 
 const requestFields = {
-  serials: listField({ default: [], description: "serial numbers of the child's issuers" }),
+  certificates: listField({
+    default: [],
+    max: issuersPerMountMax,
+    elementMax: pemBundleLengthMax,
+    description: "the child's CA certificates",
+  }),
   ttl: durationField({ default: 0, description: 'lifetime of the certificate to sign' }),
   csr: textField({ default: '', description: 'the CSR to sign, in PEM' }),
   certificate: textField({ default: '', max: pemBundleLengthMax, description: 'the certificate to revoke' }),
@@ -89,8 +97,9 @@ function requireParentIssuer(call: Call): IssuerEntry {
   );
 }
 
-async function describeIssuers(call: Call, serials: readonly string[]): Promise<ParentIssuers> {
-  const issuers = (await loadIssuers(call.state))
+async function describeIssuers(call: Call, certificates: readonly string[]): Promise<ParentIssuers> {
+  const all = await loadIssuers(call.state);
+  const issuers = all
     .map(({ issuer }) => issuer)
     .filter(({ certificate }) => certificate.notAfterMs > call.now)
     .toSorted((a, b) => b.certificate.notBeforeMs - a.certificate.notBeforeMs);
@@ -99,16 +108,45 @@ async function describeIssuers(call: Call, serials: readonly string[]): Promise<
       .filter(({ record }) => (record.revokedAtMs !== undefined) === isRevoked)
       .slice(0, parentCertificatesMax)
       .map(({ record }) => toBase64(record.certificate));
+  const examined = await mapYielding(certificates, async (text) => ({ text, ...(await examine(call, all, text)) }));
+  return {
+    trusted: select(false),
+    revoked: select(true),
+    trustEndsMs: Object.fromEntries(
+      examined.filter(({ endMs }) => endMs < Infinity).map((one) => [one.text, one.endMs]),
+    ),
+    revocable: examined.filter(({ revokerId }) => revokerId !== undefined).map(({ text }) => text),
+  };
+}
+
+interface ChildCertificate {
+  readonly certificate: ParsedCertificate;
+  /** The time at which it or its signer is revoked, or Infinity. */
+  readonly endMs: number;
+  /** The issuer whose CRL can list it. Undefined if there is none, or the certificate is already revoked. */
+  readonly revokerId: string | undefined;
+}
+
+/** Finds a certificate's signer by the signature, because the mount may not have stored the certificate. */
+async function examine(call: Call, issuers: readonly IssuerEntry[], text: string): Promise<ChildCertificate> {
+  const certificate = parseCertificate(Buffer.from(text, 'base64'), 'certificate');
+  const signers = await findParentIssuers({ id: '', issuer: { certificate } }, issuers);
+  if (signers.length === 0) return { certificate, endMs: Infinity, revokerId: undefined };
+  const own = signers.filter(({ issuer }) => issuer.record.keyId !== '');
+  const bytes = call.state.get(certificateStorageKey(certificate.serial));
+  const stored = bytes === undefined ? undefined : certificateCodec.decode(bytes);
+  // An imported revocation has no certificate.
+  const isOther = stored !== undefined && stored.certificate.length > 0 && toBase64(stored.certificate) !== text;
+  if (!isOther && stored?.revokedAtMs !== undefined)
+    return { certificate, endMs: stored.revokedAtMs, revokerId: undefined };
   const { taints } = readRotationProgress(call.state);
-  const ends = serials.flatMap((serial) => {
-    const stored = call.state.get(certificateStorageKey(serial));
-    if (stored === undefined) return [];
-    const { issuerId, revokedAtMs } = certificateCodec.decode(stored);
-    const taint = taints.find((one) => one.issuerId === issuerId && one.revokeAtMs > 0);
-    const endMs = revokedAtMs ?? findIssuerById(call.state, issuerId)?.record.revokedAtMs ?? taint?.revokeAtMs;
-    return endMs === undefined ? [] : [[serial, endMs] as const];
-  });
-  return { trusted: select(false), revoked: select(true), trustEndsMs: Object.fromEntries(ends) };
+  // A taint marks only the issuers with a key, and not their cross certificates.
+  const ends = (own.length > 0 ? own : signers).map(
+    ({ id, issuer }) =>
+      issuer.record.revokedAtMs ?? (taints.find(({ issuerId }) => issuerId === id)?.revokeAtMs || Infinity),
+  );
+  const revoker = own.find(({ id }) => id === stored?.issuerId) ?? own[0];
+  return { certificate, endMs: Math.max(...ends), revokerId: isOther ? undefined : revoker?.id };
 }
 
 /** Signs a CSR's key with the delegation's subject and constraints. The certificate never outlives its issuer. */
@@ -118,12 +156,9 @@ async function sign(call: Call, delegation: Delegation, csr: string, ttlSeconds:
   return await signIntermediate(call, { ...toSigningParams(delegation), csr, ttl, format: 'der' });
 }
 
-/** Revokes a certificate, whose key the child holds. Does nothing if another CA has signed it. */
-async function revoke(call: Call, der: Buffer): Promise<Decision<PkiFact>> {
-  const certificate = parseCertificate(der, 'certificate');
-  const [signer] = await findParentIssuers({ id: '', issuer: { certificate } }, await loadIssuers(call.state));
-  if (signer === undefined) return { reply: { data: { revoked: false } } };
-  const stored = call.state.get(certificateStorageKey(certificate.serial));
-  const issuerId = stored === undefined ? signer.id : certificateCodec.decode(stored).issuerId;
-  return { facts: [buildCaRevocationFact(issuerId, certificate)], reply: { data: { revoked: true } } };
+/** Revokes a certificate, whose key the child holds. Does nothing if another CA has signed it, or it is already revoked. */
+async function revoke(call: Call, text: string): Promise<Decision<PkiFact>> {
+  const { certificate, revokerId } = await examine(call, await loadIssuers(call.state), text);
+  if (revokerId === undefined) return { reply: { data: { revoked: false } } };
+  return { facts: [buildCaRevocationFact(revokerId, certificate)], reply: { data: { revoked: true } } };
 }

@@ -11,7 +11,7 @@ import { rotationOverdueMs } from '../limits.ts';
 import { loadRotationDraft, type RotationDraft } from './draft.ts';
 import { getLifetime, planNextStep } from './plan.ts';
 import { readRotationConfig, readRotationProgress } from './records.ts';
-import { describePinnedRoles, findUnfitRoles } from './rules.ts';
+import { describePinnedRoles, findSharedUrlField, findUnfitRoles } from './rules.ts';
 import { isRoot } from './trust-bundle.ts';
 
 export async function readRotationStatus(call: Call): Promise<Decision<PkiFact>> {
@@ -74,7 +74,14 @@ export async function getRotationWarnings({ call, config, current }: RotationDra
   const { pinned } = await findUnfitRoles(call, config.ttlSeconds);
   const acme = getAcmeConfig(call.state);
   const hasPathLimit = current !== undefined && isRoot(current) && current.issuer.certificate.pathLength !== undefined;
+  const urls = current?.issuer.record.urls;
+  const sharedField = urls === undefined ? undefined : findSharedUrlField(urls);
   return [
+    ...(sharedField === undefined
+      ? []
+      : [
+          `the default issuer has its own ${sharedField} without {{issuer_id}}; its successor uses config/urls instead, and a URL such as /crl then serves the successor`,
+        ]),
     ...(pinned.length > 0 ? [describePinnedRoles(pinned)] : []),
     ...(acme.isEnabled && !allowListHasWildcard(acme.allowedIssuers)
       ? ['allowed_issuers in config/acme lists issuers, so ACME may fail after a rotation; set it to "*"']

@@ -5,6 +5,7 @@ import { isSameKey } from '@lockstep/x509/public-key';
 import { findParentIssuers, type IssuerEntry } from '../issuers/issuer-chains.ts';
 import { buildCaRevocationFact } from '../issuers/revoke-issuer.ts';
 import type { RotationDraft } from './draft.ts';
+import { encodeCertificate } from './parent-issuers.ts';
 import { hasParentMount } from './records.ts';
 import { isRoot } from './trust-bundle.ts';
 
@@ -44,9 +45,11 @@ export function startGracePeriods(draft: RotationDraft): void {
   const taints = draft.progress.taints
     .filter(({ issuerId }) => draft.find(issuerId) !== undefined)
     .map((taint) => {
-      if (taint.revokeAtMs > 0 || taint.issuerId === draft.current?.id) return taint;
-      draft.updateIssuer(taint.issuerId, { mayIssue: false });
-      return { ...taint, revokeAtMs: draft.call.now + taint.graceSeconds * 1000 };
+      if (taint.issuerId === draft.current?.id) return taint;
+      // An update of the issuer that omits `usage` allows it to issue again.
+      if (draft.find(taint.issuerId)?.issuer.record.mayIssue === true)
+        draft.updateIssuer(taint.issuerId, { mayIssue: false });
+      return taint.revokeAtMs > 0 ? taint : { ...taint, revokeAtMs: draft.call.now + taint.graceSeconds * 1000 };
     });
   draft.change({ taints });
 }
@@ -60,13 +63,15 @@ export async function revokeTaintedIssuers(draft: RotationDraft): Promise<void> 
     if (entry !== undefined) {
       await revokeInMount(draft, entry);
       // If this fails, the taint stays and the request is repeated.
-      if (hasParentMount(config) && !isRoot(entry)) {
-        const certificate = Buffer.from(entry.issuer.record.certificate).toString('base64');
-        await draft.sendToParent({ operation: 'write', path: 'delegation/revoke', data: { certificate } });
-      }
+      if (hasParentMount(config) && !isRoot(entry)) await revokeAtParent(draft, entry);
     }
     draft.change({ taints: draft.progress.taints.filter((other) => other !== taint) });
   }
+}
+
+export async function revokeAtParent(draft: RotationDraft, entry: IssuerEntry): Promise<void> {
+  const data = { certificate: encodeCertificate(entry) };
+  await draft.sendToParent({ operation: 'write', path: 'delegation/revoke', data });
 }
 
 async function revokeInMount(draft: RotationDraft, entry: IssuerEntry): Promise<void> {

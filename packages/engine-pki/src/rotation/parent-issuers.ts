@@ -1,0 +1,38 @@
+// Asks a parent mount which CAs it trusts. `serve-child.ts` answers.
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { RotationConfig } from '../facts.generated.ts';
+import type { IssuerEntry } from '../issuers/issuer-chains.ts';
+import { hasParentMount } from './records.ts';
+import type { ParentIssuers } from './serve-child.ts';
+
+/** Returns an issuer's certificate as parents and children exchange it: DER in base64. */
+export const encodeCertificate = ({ issuer }: IssuerEntry): string =>
+  Buffer.from(issuer.record.certificate).toString('base64');
+
+/** Returns the parent's issuers, and what it knows about the child's issuers `own`. */
+export async function readParentIssuers(
+  { delegation }: Call,
+  { parent }: RotationConfig,
+  own: readonly IssuerEntry[],
+): Promise<ParentIssuers> {
+  const data = { certificates: own.map(encodeCertificate) };
+  return (await delegation.send(parent, { operation: 'read', path: 'delegation/issuers', data })).data as ParentIssuers;
+}
+
+/** Reports whether a parent mount can revoke an issuer. It is `unknown` if the parent does not answer. */
+export async function readParentRevocation(
+  call: Call,
+  config: RotationConfig,
+  entry: IssuerEntry,
+): Promise<'possible' | 'done' | 'impossible' | 'unknown'> {
+  if (!hasParentMount(config)) return 'impossible';
+  try {
+    const { revocable, trustEndsMs } = await readParentIssuers(call, config, [entry]);
+    if (revocable.length > 0) return 'possible';
+    return encodeCertificate(entry) in trustEndsMs ? 'done' : 'impossible';
+  } catch (error) {
+    if (error instanceof LockstepError) return 'unknown';
+    throw error;
+  }
+}
