@@ -22,8 +22,8 @@ export interface ClaimsTemplate {
 /** Claims that the engine sets. */
 const reservedClaims = ['iss', 'aud', 'iat', 'exp', 'jti', 'vault'];
 
-/** Matches a JSON string, with the colon that follows a member's name, or else a placeholder outside strings. */
-const tokenPattern = /("(?:[^"\\]|\\.)*")(\s*:)?|\{\{([^{}]*)\}\}/g;
+/** Matches a JSON string or a placeholder outside strings, with the colon that follows if it is a member's name. */
+const tokenPattern = /(?:("(?:[^"\\]|\\.)*")|\{\{([^{}]*)\}\})(\s*:)?/g;
 
 /**
  * Parses a template. As in Vault, it may be in base64 or lack the outer braces. A SPIFFE ID or a path with a leading slash
@@ -34,11 +34,14 @@ const tokenPattern = /("(?:[^"\\]|\\.)*")(\s*:)?|\{\{([^{}]*)\}\}/g;
 export function parseClaimsTemplate(given: string): ClaimsTemplate {
   const text = toObjectText(given.trim());
   const claims = parseObject(
-    text.replaceAll(tokenPattern, (token, quoted: string | undefined, colon: string | undefined) => {
-      if (colon !== undefined && token.includes('{{'))
-        throw fieldError('template', "must not have a placeholder in a claim's name");
-      return quoted === undefined ? JSON.stringify(token) : token;
-    }),
+    text.replaceAll(
+      tokenPattern,
+      (token, quoted: string | undefined, _bare: string | undefined, colon: string | undefined) => {
+        if (colon !== undefined && token.includes('{{'))
+          throw fieldError('template', "must not have a placeholder in a claim's name");
+        return quoted === undefined ? JSON.stringify(token) : token;
+      },
+    ),
   );
   const reserved = reservedClaims.find((name) => Object.hasOwn(claims, name));
   if (reserved !== undefined) throw fieldError('template', `must not set the claim "${reserved}"; the engine sets it`);
@@ -64,8 +67,8 @@ export function renderClaims({ text }: ClaimsTemplate, values: TemplateValues, n
   let length = 0;
   const json = text.replaceAll(
     tokenPattern,
-    (token, quoted: string | undefined, colon: string | undefined, bare = '') => {
-      const name = String(bare).trim();
+    (token, quoted: string | undefined, bare: string | undefined, colon: string | undefined) => {
+      const name = (bare ?? '').trim();
       const value =
         quoted !== undefined
           ? replacePlaceholders(JSON.parse(quoted), resolve)

@@ -14,6 +14,7 @@ import { jwtKeySpecs } from './issuer.ts';
 import { keyLifetimeSecondsMax, keyLifetimeSecondsMin, retiredIssuersMax } from './limits.ts';
 import { createIssuer } from './parent.ts';
 import { findConfig, requireIssuers } from './records.ts';
+import { getUncoveredRoleWarnings } from './roles.ts';
 import { buildIssuersFact, plan } from './rotation.ts';
 
 const defaults = { keyLifetimeSeconds: 86_400, refreshHintSeconds: 3_600, jwtAlgorithm: 'RS256' };
@@ -75,7 +76,12 @@ export async function writeConfig(call: Call, fields: FieldValues<typeof configF
   return {
     facts: [written, buildIssuersFact(call, config, slots, issuers)],
     parentFacts,
-    reply: { warnings: [`An issuer with the new key settings is published now, and signs from ${time}.`] },
+    reply: {
+      warnings: [
+        `An issuer with the new key settings is published now, and signs from ${time}.`,
+        ...(await getUncoveredRoleWarnings(call.state, config)),
+      ],
+    },
   };
 }
 

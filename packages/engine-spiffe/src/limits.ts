@@ -2,6 +2,8 @@
 export const roleNameLengthMax = 128;
 /** Maximum number of names in a list response without `limit`. A longer list is refused, not truncated. */
 export const listedMax = 10_000;
+/** Maximum number of role names in a warning. */
+export const rolesPerWarningMax = 10;
 /** Maximum length of a template. With its values, a JWT must still fit into an HTTP header. */
 export const templateLengthMax = 8_192;
 /** Maximum length of a JWT's claims. Placeholders for groups and metadata can expand to megabytes. */

@@ -56,6 +56,7 @@ test.each<[JsonObject, string]>([
   [{ template: '["a"]' }, 'JSON object'],
   [{ template: '{"sub": "a", "exp": 1}' }, 'must not set the claim "exp"'],
   [{ template: '{"sub": "a", "{{identity.entity.name}}": 1}' }, "claim's name"],
+  [{ template: '{"sub": "a", {{identity.entity.name}} : 1}' }, "claim's name"],
   [{ template: '/{{workload.name}}' }, 'allowed_workloads is required'],
   [{ allowed_workloads: '*' }, 'needs a placeholder'],
   [{ dns_names: '{{workload.name}}.example.org' }, 'part of the SPIFFE ID'],

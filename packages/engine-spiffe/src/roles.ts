@@ -10,12 +10,21 @@ import {
   refuseNull,
   textField,
 } from '@lockstep/contract/fields';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
+import { filterYielding } from '@lockstep/contract/work-budget';
 import { computeLeafTtlSecondsMax } from '@lockstep/x509/rotation-schedule';
-import { type Role, roleCodec, type SpiffeFact } from './facts.generated.ts';
+import { type Config, type Role, roleCodec, type SpiffeFact } from './facts.generated.ts';
 import { getIssuerTtlSeconds } from './issuer.ts';
-import { roleKey } from './keys.ts';
-import { allowedWorkloadsMax, dnsNamesMax, roleNameLengthMax, templateLengthMax } from './limits.ts';
+import { roleKey, rolePrefix } from './keys.ts';
+import {
+  allowedWorkloadsMax,
+  dnsNamesMax,
+  listedMax,
+  roleNameLengthMax,
+  rolesPerWarningMax,
+  templateLengthMax,
+} from './limits.ts';
 import { listPlaceholders } from './placeholders.ts';
 import { requireConfig } from './records.ts';
 import { type ParsedRole, parseRole, validateRoleNames } from './workload-names.ts';
@@ -84,6 +93,23 @@ export function writeRole(call: Call, fields: FieldValues<typeof roleFields>): D
     facts: [{ type: 'roleWritten', ...role }],
     reply: namesCaller || role.allowedWorkloads.length === 0 ? {} : { warnings },
   };
+}
+
+/** Returns a warning if the mount has roles whose TTL is too long for the `key_lifetime` of `config`. */
+export async function getUncoveredRoleWarnings(state: ReadableState, config: Config): Promise<readonly string[]> {
+  const limit = computeLeafTtlSecondsMax(getIssuerTtlSeconds(config));
+  const scanned = ignoreConflicts(state, 'the roles cause only a warning');
+  const keys = await scanned.keys({ prefix: rolePrefix, limit: listedMax });
+  const isUncovered = (name: string): boolean => (findRole(scanned, name)?.ttlSeconds ?? 0) > limit;
+  const names = await filterYielding(
+    keys.map((key) => key.slice(rolePrefix.length)),
+    isUncovered,
+  );
+  const listed =
+    names.slice(0, rolesPerWarningMax).join(', ') + (names.length > rolesPerWarningMax ? ' and others' : '');
+  return names.length === 0
+    ? []
+    : [`SVIDs may be shortened unless you lower the ttl to ${limit}s in these roles: ${listed}.`];
 }
 
 function mergeRole(before: Role | undefined, fields: FieldValues<typeof roleFields>): Role {

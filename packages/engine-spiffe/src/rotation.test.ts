@@ -39,6 +39,13 @@ test.each<[JsonObject, string]>([
   await expect((await openMount()).request('write', 'config', config)).rejects.toThrow(message);
 });
 
+test('warns about the roles that a shorter key_lifetime cannot cover', async () => {
+  const mount = await openMount();
+  await mount.request('write', 'role/long', { template: '/long', ttl: '16h' });
+  const { warnings } = await mount.request('write', 'config', { key_lifetime: '12h' });
+  expect(warnings?.at(-1)).toMatch(/28800s.*: long\.$/);
+});
+
 test('for ten years with restores, each SVID has its full TTL and is trusted from three refreshes earlier until it expires', async () => {
   // The refresh hint, one step, is the largest that this key_lifetime allows. The TTL is the largest in whole steps.
   const [stepHours, ttlSteps] = [876, 6];
