@@ -119,6 +119,19 @@ test('a failed refresh keeps the old bundle, and an empty bundle withdraws every
   expect(await refreshBundleSource(call, 'other.org', source)).toMatchObject({ bundle: '{"keys":[]}', lastError: '' });
 });
 
+test('a refresh refuses a lower sequence number, and a write accepts it', async () => {
+  let body = second.bundle;
+  const request = web(await serve((_, response) => response.end(body)));
+  const source = await update(request);
+  body = first.bundle;
+  const refreshed = await refreshBundleSource(createCall(), 'other.org', source);
+  expect(refreshed).toMatchObject({ bundle: source.bundle, lastError: expect.stringContaining('sequence number 1') });
+  expect(formatBundleSource(await update(request, createCall(), refreshed))).toMatchObject({
+    cached_bundle_sequence_number: 1,
+    last_fetch_error: '',
+  });
+});
+
 test('discards the bundle of another endpoint', async () => {
   const source = await update(web(await serve((_, response) => response.end(first.bundle))));
   const deferred = { profile: 'https_web_bundle', defer_bundle_fetch: true };
@@ -137,5 +150,8 @@ test('authenticates an https_spiffe endpoint by its ID and the latest bundle', a
   await expect(update(request, createCall(createTestNetwork()))).rejects.toThrow('may not connect');
   const source = await update(request);
   expect(formatBundleSource(source)).toMatchObject({ cached_bundle_sequence_number: 2 });
+  // The configured bundle is older, and may hold a key that the domain has withdrawn.
+  const moved = { ...request, endpoint_url: `${url}/moved`, defer_bundle_fetch: true };
+  expect((await update(moved, createCall(), source)).bundle).toBe(source.bundle);
   expect((await refreshBundleSource(createCall(), 'other.org', source)).lastError).toContain('no valid chain');
 });

@@ -48,7 +48,7 @@ export const bundleSourceFields: FieldSpecs<BundleSourceRequest> = {
 
 /**
  * Merges a request into the stored source, and fetches the bundle unless `defer_bundle_fetch` is set. A bundle that was
- * fetched with other settings is discarded.
+ * fetched with other settings is discarded. Unlike a refresh, this fetch accepts a lower sequence number.
  *
  * @param before - The stored source of the same trust domain, if any.
  * @throws {LockstepError} `invalid-input` if a setting is invalid or the fetch fails.
@@ -68,10 +68,13 @@ export async function updateBundleSource(
     configuredBundle: request.bundle ?? kept.configuredBundle,
   };
   const isUnchanged = bundleSourceCodec.encode({ ...kept, ...settings }).equals(bundleSourceCodec.encode(kept));
-  const source = isUnchanged ? kept : createSource(trustDomain, { ...bundleSourceCodec.initial, ...settings });
+  const created = isUnchanged ? kept : createSource(trustDomain, { ...bundleSourceCodec.initial, ...settings });
+  // Going back to the same configured bundle would trust the keys that the domain has withdrawn since.
+  const isSameStart = settings.configuredBundle !== '' && settings.configuredBundle === kept.configuredBundle;
+  const source = isSameStart ? { ...created, bundle: kept.bundle } : created;
   if (source.endpointUrl === '') return source;
   if (request.defer_bundle_fetch) return { ...source, refreshMs: call.now };
-  const fetched = await refreshBundleSource(call, trustDomain, source);
+  const fetched = await fetchIntoSource(call, trustDomain, source, 0);
   if (fetched.lastError === '') return fetched;
   throw fieldError(
     'endpoint_url',
@@ -109,14 +112,27 @@ function createSource(trustDomain: string, source: BundleSource): BundleSource {
   return { ...source, bundle: serialize(bundle) };
 }
 
-/** Fetches the bundle and schedules the next fetch. A failure keeps the stored bundle, and is recorded in `lastError`. */
-export async function refreshBundleSource(
+/**
+ * Fetches the bundle and schedules the next fetch. A failure keeps the stored bundle, and is recorded in `lastError`. A lower
+ * sequence number is a failure, because a stale cache or replica would bring back withdrawn keys.
+ */
+export function refreshBundleSource(call: FetchCall, trustDomain: string, source: BundleSource): Promise<BundleSource> {
+  return fetchIntoSource(call, trustDomain, source, parseStoredBundle(source)?.sequence ?? 0);
+}
+
+async function fetchIntoSource(
   call: FetchCall,
   trustDomain: string,
   source: BundleSource,
+  sequenceMin: number,
 ): Promise<BundleSource> {
   try {
     const bundle = await fetchBundle(call, trustDomain, source);
+    if (bundle.sequence !== undefined && bundle.sequence < sequenceMin)
+      throw new LockstepError(
+        'failed-precondition',
+        `the endpoint's sequence number ${bundle.sequence} is lower than the stored ${sequenceMin}; to accept it, write the settings again without defer_bundle_fetch`,
+      );
     const refreshMs = call.now + 1000 * getRefreshSeconds(bundle);
     return { ...source, bundle: serialize(bundle), fetchedMs: call.now, refreshMs, lastError: '' };
   } catch (error) {

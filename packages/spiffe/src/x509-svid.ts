@@ -1,3 +1,4 @@
+import type { KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import { DerReader } from '@lockstep/x509/der-reader';
 import { getExtensionValue, readKeyUsage } from '@lockstep/x509/extensions';
@@ -20,6 +21,12 @@ export interface X509SvidRequirements {
   readonly nowMs: number;
 }
 
+/** The ID of a valid SVID. */
+export interface VerifiedSvid extends SpiffeId {
+  /** The key of the bundle that vouches for the SVID: a root's key, or a JWT key. */
+  readonly authority: KeyObject;
+}
+
 /**
  * Validates an X.509-SVID (X509-SVID §5), and returns its ID. The caller must have checked that the peer holds the key.
  *
@@ -29,7 +36,7 @@ export interface X509SvidRequirements {
 export function verifyX509Svid(
   [der = new Uint8Array(), ...issuers]: readonly Uint8Array[],
   { trustDomain, bundle, purpose, nowMs }: X509SvidRequirements,
-): SpiffeId {
+): VerifiedSvid {
   const leaf = parseCertificateForPathValidation(der, field);
   const usages = readKeyUsage(leaf.extensions, field);
   if (leaf.isAuthority || usages.includes('certsign') || usages.includes('crlsign'))
@@ -43,9 +50,9 @@ export function verifyX509Svid(
   if (nowMs < leaf.notBeforeMs) throw invalid('is not valid yet');
   const intermediates = issuers.map((issuer) => parseCertificateForPathValidation(issuer, field));
   const chains = new ChainBuilder({ leaf, intermediates, purpose, nowMs });
-  if (!bundle.roots.some(({ certificate }) => chains.build(certificate).length > 0))
-    throw invalid(`has no valid chain to a root of ${trustDomain}`);
-  return id;
+  const root = bundle.roots.find(({ certificate }) => chains.build(certificate).length > 0);
+  if (root === undefined) throw invalid(`has no valid chain to a root of ${trustDomain}`);
+  return { ...id, authority: root.key };
 }
 
 const field = 'X.509-SVID';

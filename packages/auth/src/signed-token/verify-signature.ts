@@ -33,12 +33,21 @@ export async function isSignedBy(
   token: ParsedToken,
   allowed: readonly string[] = supportedAlgorithms,
 ): Promise<boolean> {
-  if (!allowed.includes(token.algorithm)) return false;
+  return (await findSigningKey(keys, token, allowed)) !== undefined;
+}
+
+/** Returns the key that signed the token with an allowed algorithm, if it is one of `keys`. */
+export async function findSigningKey(
+  keys: readonly VerificationKey[],
+  token: ParsedToken,
+  allowed: readonly string[],
+): Promise<KeyObject | undefined> {
+  if (!allowed.includes(token.algorithm)) return undefined;
   for (const { key } of selectPublicKeysForJwt(keys, token)) {
     const verified = await compactVerify(token.text, key, { algorithms: [token.algorithm] }).catch(() => undefined);
-    if (verified !== undefined) return true;
+    if (verified !== undefined) return key;
   }
-  return false;
+  return undefined;
 }
 
 export function selectPublicKeysForJwt(

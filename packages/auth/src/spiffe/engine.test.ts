@@ -128,6 +128,22 @@ test('renews a token only while its role accepts the ID', async () => {
   await expect(renew()).rejects.toThrow('no longer accepts');
 });
 
+test.each(['jwt', 'cert'])(
+  'renews the token of a %s login only while the bundle has the key that signed',
+  async (type) => {
+    const mount = await openMount(signTestSvid(`URI:${id}`, domain.root));
+    let { payload } = await mount.logIn('login', { type, jwt: await signJwt() });
+    const renew = () =>
+      spiffeAuth.renew?.(mount.call(), { payload, issuedMs: TimeMs(startMs), expiresMs: 0, incrementSeconds: 0 });
+    const keys = [foreign, domain].flatMap(({ bundle }) => JSON.parse(bundle).keys);
+    await mount.request('write', 'config', { bundle: JSON.stringify({ keys }) });
+    payload = (await renew())?.login?.payload ?? Buffer.alloc(0);
+    await renew();
+    await mount.request('write', 'config', { bundle: foreign.bundle });
+    await expect(renew()).rejects.toThrow('has left the trust bundle');
+  },
+);
+
 test('follows the bundle of an endpoint', async () => {
   let served = domain.bundle;
   const server = await listenTls(async (_, response) => void response.end(served));

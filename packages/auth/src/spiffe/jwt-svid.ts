@@ -1,9 +1,10 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { TrustBundle } from '@lockstep/spiffe/bundle';
-import { parseSpiffeId, type SpiffeId } from '@lockstep/spiffe/spiffe-id';
+import { parseSpiffeId } from '@lockstep/spiffe/spiffe-id';
+import type { VerifiedSvid } from '@lockstep/spiffe/x509-svid';
 import { decodeProtectedHeader } from 'jose';
 import { parseToken } from '../signed-token/parse-token.ts';
-import { isSignedBy, supportedAlgorithms } from '../signed-token/verify-signature.ts';
+import { findSigningKey, supportedAlgorithms } from '../signed-token/verify-signature.ts';
 import { notBeforeLeewaySeconds } from './limits.ts';
 
 export interface JwtSvidRequirements {
@@ -26,11 +27,12 @@ const algorithms = supportedAlgorithms.filter((name) => name !== 'EdDSA');
 export async function verifyJwtSvid(
   text: string,
   { trustDomain, bundle, audiences, nowMs }: JwtSvidRequirements,
-): Promise<SpiffeId> {
+): Promise<VerifiedSvid> {
   if (audiences.length === 0) throw invalid("is refused, because the mount's config has no audience");
   const token = parseToken(text);
   const keys = bundle.jwtKeys.map((key) => ({ ...key, algorithm: undefined }));
-  if (!(await isSignedBy(keys, token, algorithms))) throw invalid(`is not signed by a key of ${trustDomain}`);
+  const authority = await findSigningKey(keys, token, algorithms);
+  if (authority === undefined) throw invalid(`is not signed by a key of ${trustDomain}`);
   if (![undefined, 'JWT', 'JOSE'].includes(decodeProtectedHeader(text).typ))
     throw invalid('has a "typ" other than JWT or JOSE');
   const { sub, aud, exp, nbf = 0 } = token.claims;
@@ -42,7 +44,7 @@ export async function verifyJwtSvid(
   const id = typeof sub === 'string' ? parseSpiffeId(sub) : undefined;
   if (id?.trustDomain !== trustDomain)
     throw invalid(`has a "sub" that is not a SPIFFE ID below spiffe://${trustDomain}/`);
-  return id;
+  return { ...id, authority };
 }
 
 const invalid = (reason: string): LockstepError => new LockstepError('invalid-input', `the JWT-SVID ${reason}`);

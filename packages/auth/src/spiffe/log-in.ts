@@ -1,3 +1,4 @@
+import { hash, type KeyObject } from 'node:crypto';
 import { caseInsensitiveField, trimmedField } from '@lockstep/contract/canonical';
 import type { Call, Decision, IssuedLeaseOrToken, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -6,7 +7,7 @@ import { LoginFailedError } from '@lockstep/contract/login-failure';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
 import { parseSpiffeId, type SpiffeId } from '@lockstep/spiffe/spiffe-id';
-import { verifyX509Svid } from '@lockstep/spiffe/x509-svid';
+import { type VerifiedSvid, verifyX509Svid } from '@lockstep/spiffe/x509-svid';
 import * as oids from '@lockstep/x509/oids';
 import { nameLengthMax } from '../identity/limits.ts';
 import { tokenLengthMax } from '../signed-token/limits.ts';
@@ -49,10 +50,10 @@ export async function logIn(call: Call, fields: FieldValues<typeof loginFields>)
     throw createLoginError(fields.role === '' ? 'no role matches the SPIFFE ID' : 'the role is unknown');
   call.noteLogin({ role: role.name });
   if (!isAllowed(role, id)) throw createLoginError("the role's workload_id_patterns do not match the SPIFFE ID");
-  return { reply: {}, login: buildGrant(role, id) };
+  return { reply: {}, login: buildGrant(role, id, hashKey(id.authority)) };
 }
 
-async function verifySvid(call: Call, { type, jwt: given }: FieldValues<typeof loginFields>): Promise<SpiffeId> {
+async function verifySvid(call: Call, { type, jwt: given }: FieldValues<typeof loginFields>): Promise<VerifiedSvid> {
   const jwt = type === 'cert' ? '' : given || (call.from?.bearerToken?.revealText() ?? '');
   const certificate = type === 'jwt' || jwt !== '' ? undefined : call.from?.certificate;
   if (jwt === '' && certificate === undefined)
@@ -80,21 +81,27 @@ const createLoginError = (reason: string): LockstepError =>
 const isAllowed = (role: Role, { workloadId }: SpiffeId): boolean =>
   role.workloadIdPatterns.some((pattern) => matchesPattern(pattern, workloadId));
 
-/** Renews a token with the role's current settings, if the mount and the role still accept its SPIFFE ID. */
+/**
+ * Renews a token with the role's current settings, if the mount and the role still accept its SPIFFE ID. The key that vouched
+ * for the SVID must still be in the bundle, or whoever stole that key could renew a token forever.
+ */
 export async function renewLogin(call: Call, { payload }: IssuedLeaseOrToken): Promise<Decision<SpiffeauthFact>> {
-  const [name = '', uri = ''] = Buffer.from(payload).toString().split('\n');
-  const [role, id] = [spiffeRoles.find(call.state, name), parseSpiffeId(uri)];
-  if (
-    role === undefined ||
-    id === undefined ||
-    id.trustDomain !== findConfig(call.state)?.trustDomain ||
-    !isAllowed(role, id)
-  )
+  const [name = '', uri = '', keyHash = ''] = Buffer.from(payload).toString().split('\n');
+  const [config, role, id] = [findConfig(call.state), spiffeRoles.find(call.state, name), parseSpiffeId(uri)];
+  if (role === undefined || id === undefined || id.trustDomain !== config?.trustDomain || !isAllowed(role, id))
     throw new LockstepError('failed-precondition', `role "${name}" no longer accepts ${uri}; log in again`);
-  return { reply: {}, login: buildGrant(role, id) };
+  const { roots = [], jwtKeys = [] } = findBundle(call, config) ?? {};
+  if (![...roots, ...jwtKeys].some(({ key }) => hashKey(key) === keyHash))
+    throw new LockstepError(
+      'failed-precondition',
+      `the key that vouched for ${uri} has left the trust bundle; log in again`,
+    );
+  return { reply: {}, login: buildGrant(role, id, keyHash) };
 }
 
-function buildGrant(role: Role, { uri, trustDomain }: SpiffeId): LoginGrant {
+const hashKey = (key: KeyObject): string => hash('sha256', key.export({ type: 'spki', format: 'der' }), 'base64');
+
+function buildGrant(role: Role, { uri, trustDomain }: SpiffeId, keyHash: string): LoginGrant {
   const metadata = { spiffe_id: uri, trust_domain: trustDomain };
   return {
     alias: { name: uri, metadata, isCaseSensitive: true },
@@ -102,6 +109,6 @@ function buildGrant(role: Role, { uri, trustDomain }: SpiffeId): LoginGrant {
     displayName: role.displayName || role.name,
     metadata: { ...metadata, role: role.name },
     tokenSettings: parseStoredTokenSettings(role.tokenSettings),
-    payload: Buffer.from(`${role.name}\n${uri}`),
+    payload: Buffer.from(`${role.name}\n${uri}\n${keyHash}`),
   };
 }
