@@ -2133,6 +2133,12 @@ export interface PkiGetRotationResponse {
   readonly csr: string;
   readonly retiring: readonly ScheduledIssuer[];
   readonly tainted: readonly ScheduledIssuer[];
+  /** The verifiers that report their trust bundle. */
+  readonly reporter_count: number;
+  /** Those whose bundle is older than the prepared CA. */
+  readonly late_reporter_count: number;
+  /** The first 100 of them. */
+  readonly late_reporters: readonly LateReporter[];
 }
 
 /**
@@ -2141,6 +2147,15 @@ export interface PkiGetRotationResponse {
  */
 export interface ScheduledIssuer {
   readonly issuer_id: string;
+  readonly time: string;
+}
+
+export interface LateReporter {
+  readonly name: string;
+  /** The name of the reporter's entity, or else its token's display name. */
+  readonly caller: string;
+  readonly sequence: number;
+  /** The time of its last recorded report, in RFC 3339. */
   readonly time: string;
 }
 

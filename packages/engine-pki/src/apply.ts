@@ -77,6 +77,7 @@ export function applyPkiFact(state: WritableState, fact: PkiFact, at: FactApplyC
     case 'acmeOrderDeleted':
     case 'acmeAccountsDeleted':
       return applyAcmeFact(state, fact, at);
+    case 'bundleReported':
     case 'rotationConfigured':
     case 'rotationAdvanced':
     case 'delegationWritten':

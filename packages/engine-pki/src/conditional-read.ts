@@ -22,7 +22,10 @@ const undatedChanges: ReadonlySet<PkiFact['type']> = new Set([
   'revocationImported',
 ]);
 
-/** Rotates the CRLs with each change of the issuers, as Vault does. The rotation records the time of the change. */
+/**
+ * Rotates the CRLs with each change of the issuers, as Vault does. The rotation records the time of the change, which is the trust
+ * bundle's sequence number.
+ */
 export function withCrlRotation<Values>(
   handle: (call: Call, values: Values) => Decision<PkiFact> | Promise<Decision<PkiFact>>,
 ): (call: Call, values: Values) => Promise<Decision<PkiFact>> {
@@ -30,6 +33,9 @@ export function withCrlRotation<Values>(
     const decision = await handle(call, values);
     const { facts = [] } = decision;
     const isChange = facts.some(({ type }) => undatedChanges.has(type));
-    return isChange ? { ...decision, facts: [...facts, { type: 'crlRotated' }] } : decision;
+    if (!isChange) return decision;
+    const isIssuerChange = facts.some(({ type }) => undatedChanges.has(type) && type !== 'revocationImported');
+    const events = isIssuerChange ? [{ type: 'pki/trust-bundle-change', path: 'trust-bundle' }] : [];
+    return { ...decision, facts: [...facts, { type: 'crlRotated' }], events: [...(decision.events ?? []), ...events] };
   };
 }

@@ -3,6 +3,7 @@ import { defineEngine, type Engine, type Route, createRouteFactory } from '@lock
 import { type Fields, textField } from '@lockstep/contract/fields';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { serialNumberTextLengthMax } from '@lockstep/x509/limits';
+import { bundleReportPrefix, expireBundleReport } from '@lockstep/x509/bundle-reports';
 import { runScheduledAcmeJob } from './acme/due.ts';
 import { authorizationPrefix } from './acme/keys.ts';
 import { acmeRoutes } from './acme/routes.ts';
@@ -253,6 +254,7 @@ export const pki: Engine = defineEngine<PkiFact>({
   due: async (call, key) => {
     if (key === rotationStorageKey)
       return await withRevocationEvents(withCrlRotation(runScheduledRotation))(call, undefined);
+    if (key.startsWith(bundleReportPrefix)) return expireBundleReport(call, key);
     if (key === expiryScanStorageKey) return await scanExpiringCertificates(call);
     return await (key === tidyStatusKey
       ? withCrlRotation(tidy.runTidyStep)(call, undefined)

@@ -32,5 +32,5 @@ export type TidyProgressFact = Extract<PkiFact, { type: 'tidyAdvanced' }>;
 
 export type RotationFact = Extract<
   PkiFact,
-  { type: 'rotationConfigured' | 'rotationAdvanced' | 'delegationWritten' | 'delegationDeleted' }
+  { type: 'rotationConfigured' | 'rotationAdvanced' | 'delegationWritten' | 'delegationDeleted' | 'bundleReported' }
 >;

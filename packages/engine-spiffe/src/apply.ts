@@ -1,4 +1,5 @@
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
+import { applyBundleReportFact } from '@lockstep/x509/bundle-reports';
 import { configCodec, federationCodec, issuerSetCodec, roleCodec, type SpiffeFact } from './facts.generated.ts';
 import { configKey, federationAddedKey, federationKey, issuersKey, roleKey } from './keys.ts';
 
@@ -28,6 +29,8 @@ export function applySpiffeFact(state: WritableState, fact: SpiffeFact): undefin
       state.delete(federationKey(fact.trustDomain));
       state.wake(federationKey(fact.trustDomain), undefined);
       return undefined;
+    case 'bundleReported':
+      return applyBundleReportFact(state, fact);
     default:
       return fact satisfies never;
   }

@@ -2,6 +2,13 @@
 import { createRouteFactory, defineEngine, type Engine, type Route } from '@lockstep/contract/engine';
 import { listPage, listPageFields } from '@lockstep/contract/list-page';
 import { buildDeletion } from '@lockstep/contract/read-set';
+import {
+  bundleReportFields,
+  deleteBundleReport,
+  reporterFields,
+  bundleReportPrefix,
+  expireBundleReport,
+} from '@lockstep/x509/bundle-reports';
 import { applySpiffeFact } from './apply.ts';
 import { configFields, readConfig, writeConfig } from './config.ts';
 import { type SpiffeFact, spiffeFacts } from './facts.generated.ts';
@@ -19,7 +26,14 @@ import { listedMax } from './limits.ts';
 import { mintJwt, mintJwtFields, mintX509, mintX509Fields } from './mint.ts';
 import { readRole, roleFields, roleNameFields, writeRole } from './roles.ts';
 import { listIssuerDetails, readRotation, rotateIssuers, taintIssuers } from './rotation.ts';
-import { readOidcConfiguration, readOidcKeys, readPemBundle, readWebBundle } from './trust-bundle.ts';
+import {
+  readOidcConfiguration,
+  readOidcKeys,
+  readPemBundle,
+  readWebBundle,
+  reportBundle,
+  withBundleEvent,
+} from './trust-bundle.ts';
 
 const route = createRouteFactory<SpiffeFact>();
 
@@ -34,7 +48,7 @@ const createListRoute = (path: string, prefix: string, summary: string): Route<S
 
 // biome-ignore format: a table, one row for each route
 const routes: readonly Route<SpiffeFact>[] = [
-  route({ operation: 'write', path: 'config', summary: 'Configure the trust domain', fields: configFields, form: { update: 'merge', common: ['trust_domain', 'key_lifetime', 'bundle_refresh_hint'] }, handle: writeConfig }),
+  route({ operation: 'write', path: 'config', summary: 'Configure the trust domain', fields: configFields, form: { update: 'merge', common: ['trust_domain', 'key_lifetime', 'bundle_refresh_hint'] }, handle: withBundleEvent(writeConfig) }),
   route({ operation: 'read', path: 'config', summary: 'Read the configuration', fields: {}, handle: readConfig }),
   createListRoute('role', rolePrefix, 'List roles'),
   route({ operation: 'write', path: 'role/:name', summary: 'Create or update a role', fields: roleFields, form: { noun: 'role', update: 'merge', common: ['template', 'ttl'] }, exists: (call, { name }) => call.state.get(roleKey(name)) !== undefined, handle: writeRole }),
@@ -45,11 +59,13 @@ const routes: readonly Route<SpiffeFact>[] = [
   route({ operation: 'read', path: 'trust_bundle/web', summary: 'Read the trust bundle in the SPIFFE format', fields: {}, isPublic: true, handle: readWebBundle }),
   route({ operation: 'read', path: 'trust_bundle/pem', summary: 'Read the root certificates in PEM', fields: {}, isPublic: true, handle: readPemBundle }),
   route({ operation: 'read', path: 'trust_bundle/map', summary: 'Read the bundles of this trust domain and the federated ones', fields: {}, handle: readBundleMap }),
+  route({ operation: 'write', path: 'trust_bundle/report', summary: 'Report the trust bundle that the caller holds', fields: bundleReportFields, handle: reportBundle }),
+  route({ operation: 'delete', path: 'trust_bundle/report', summary: "Withdraw the caller's report of the trust bundle", fields: reporterFields, handle: deleteBundleReport }),
   route({ operation: 'read', path: '.well-known/openid-configuration', summary: 'Read the OIDC discovery document', fields: {}, isPublic: true, handle: readOidcConfiguration }),
   route({ operation: 'read', path: '.well-known/keys', summary: 'Read the public keys that verify JWT-SVIDs', fields: {}, isPublic: true, handle: readOidcKeys }),
   route({ operation: 'list', path: 'issuers', summary: 'List the issuers in the trust bundle', fields: {}, handle: listIssuerDetails }),
   route({ operation: 'read', path: 'rotation', summary: 'Read the stage and the next step of key rotation', fields: {}, handle: readRotation }),
-  route({ operation: 'write', path: 'rotation/taint', summary: 'Replace all keys at once, which invalidates every SVID', fields: {}, needsSudo: true, allowedWhenDiskFull: true, isPriority: true, handle: taintIssuers }),
+  route({ operation: 'write', path: 'rotation/taint', summary: 'Replace all keys at once, which invalidates every SVID', fields: {}, needsSudo: true, allowedWhenDiskFull: true, isPriority: true, handle: withBundleEvent(taintIssuers) }),
   createListRoute('federation', federationPrefix, 'List federated trust domains'),
   route({ operation: 'write', path: 'federation/:domain', summary: 'Federate with a trust domain, and fetch its bundle', fields: federationFields, form: { noun: 'federated domain', update: 'merge', common: ['profile', 'endpoint_url'] }, needsMainThread: true, exists: (call, { domain }) => call.state.get(federationKey(domain)) !== undefined, handle: writeFederation }),
   route({ operation: 'read', path: 'federation/:domain', summary: 'Read the settings and the state of a federation', fields: domainFields, handle: readFederation }),
@@ -67,6 +83,9 @@ export const spiffe: Engine = defineEngine<SpiffeFact>({
   facts: spiffeFacts,
   routes,
   apply: applySpiffeFact,
-  due: (call, key) => (key === issuersKey ? rotateIssuers(call) : refreshFederation(call, key)),
-  externalSystem: (job) => (job.kind === 'due' && job.key !== issuersKey ? job.key : undefined),
+  due: async (call, key) => {
+    if (key.startsWith(bundleReportPrefix)) return expireBundleReport(call, key);
+    return await (key === issuersKey ? withBundleEvent(rotateIssuers)(call, undefined) : refreshFederation(call, key));
+  },
+  externalSystem: (job) => (job.kind === 'due' && job.key.startsWith(federationPrefix) ? job.key : undefined),
 });

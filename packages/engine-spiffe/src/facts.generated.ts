@@ -2,6 +2,7 @@
 import * as wire from '@lockstep/contract/wire';
 import type { Secret } from '@lockstep/contract/secret';
 import { type BundleSource, bundleSourceCodec } from '@lockstep/spiffe/bundle-source.generated';
+import { type BundleReport, bundleReportCodec } from '@lockstep/x509/bundle-report.generated';
 
 export interface Config {
   /** The name without `spiffe://`. */
@@ -129,7 +130,8 @@ export type SpiffeFact =
   | ({ readonly type: 'roleWritten' } & Role)
   | ({ readonly type: 'roleDeleted' } & RoleDeleted)
   | ({ readonly type: 'federationWritten' } & Federation)
-  | ({ readonly type: 'federationDeleted' } & FederationDeleted);
+  | ({ readonly type: 'federationDeleted' } & FederationDeleted)
+  | ({ readonly type: 'bundleReported' } & BundleReport);
 export const spiffeFacts: wire.Codec<SpiffeFact> = wire.createFactCodec({
   configWritten: [1, configCodec],
   issuersChanged: [2, issuerSetCodec],
@@ -137,4 +139,5 @@ export const spiffeFacts: wire.Codec<SpiffeFact> = wire.createFactCodec({
   roleDeleted: [4, roleDeletedCodec],
   federationWritten: [5, federationCodec],
   federationDeleted: [6, federationDeletedCodec],
+  bundleReported: [7, bundleReportCodec],
 });

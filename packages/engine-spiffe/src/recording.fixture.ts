@@ -13,6 +13,7 @@ export const runScenario: RecordingScenario = async (send) => {
     await write(`spiffe/federation/${name}.example`, { profile: 'static', bundle: rootCertificates[0] });
   }
   for (const path of ['spiffe/role/gone', 'spiffe/federation/gone.example']) await send({ operation: 'delete', path });
+  await write('spiffe/trust_bundle/report', { sequence: 1, name: 'web-1' });
   const paths = ['config', 'role/kept', 'federation/kept.example', 'trust_bundle/map'];
   return paths.map((path) => ({ operation: 'read', path: `spiffe/${path}` }));
 };

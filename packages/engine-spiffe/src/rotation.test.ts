@@ -140,3 +140,31 @@ test('taint removes every earlier key from the bundle', async () => {
     2,
   ]);
 });
+
+test.each([
+  ['until it has the new bundle', 34],
+  ['for at most four hours', 36],
+])('waits for a late reporter %s', async (_, activationHour) => {
+  const mount = await openMount();
+  let { spiffe_sequence: sequence } = await readBundle(mount);
+  for (let hour = 0; hour < activationHour; hour++) {
+    if (hour === 33) {
+      const { data } = await mount.request('read', 'rotation');
+      expect(data).toMatchObject({ stage: 'prepared', late_reporters: [{ name: 'web-1', sequence }] });
+      if (activationHour === 34) sequence = (await readBundle(mount)).spiffe_sequence;
+    }
+    await mount.request('write', 'trust_bundle/report', { sequence, name: 'web-1' });
+    if (hour >= 24) expect(await readStage(mount)).toBe('prepared');
+    await pass(mount, 1);
+  }
+  expect(await readStage(mount)).toBe('active');
+});
+
+test('publishes an event if the bundle changes, and only then', async () => {
+  const mount = await openMount();
+  expect((await mount.decide('write', 'config', { bundle_refresh_hint: '1m' })).events).toBeUndefined();
+  const events = [{ type: 'spiffe/trust-bundle-change', path: 'trust_bundle/web' }];
+  expect(await mount.decide('write', 'rotation/taint')).toMatchObject({ events });
+  mount.advance(24 * hourMs);
+  expect(await runTimer(mount.call())).toMatchObject({ events });
+});

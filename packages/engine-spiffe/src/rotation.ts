@@ -5,7 +5,8 @@ import type { ParentFact } from '@lockstep/contract/delegation';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
-import { planRotation, type RotationPlan } from '@lockstep/x509/rotation-schedule';
+import { describeReporters, hasLateReporters } from '@lockstep/x509/bundle-reports';
+import { describeDelay, planRotation, type RotationPlan } from '@lockstep/x509/rotation-schedule';
 import { formatSerial } from '@lockstep/x509/serials';
 import type { Config, Issuer, SpiffeFact } from './facts.generated.ts';
 import { parseIssuerCertificate } from './issuer.ts';
@@ -28,7 +29,8 @@ export async function rotateIssuers(call: Call): Promise<Decision<SpiffeFact>> {
   };
   const followed = config.parent === '' ? undefined : await followParent(call, config, slots).catch(noteProblem);
   if (followed !== undefined) ({ problem, ...slots } = followed);
-  for (let step = plan(call, config, slots); step.dueMs <= call.now; step = plan(call, config, slots)) {
+  let step = await planWithReporters(call, config, slots);
+  for (; step.dueMs <= call.now; step = await planWithReporters(call, config, slots)) {
     const { active, next, retired } = slots;
     if (step.nextStep === 'activate' && next !== undefined) {
       slots = { ...slots, active: next, next: undefined, retired: [...retired, removePrivateKeys(active)] };
@@ -39,7 +41,7 @@ export async function rotateIssuers(call: Call): Promise<Decision<SpiffeFact>> {
     slots = { ...slots, next: created.issuer, parentRoots: created.parentRoots };
     parentFacts.push(...created.parentFacts);
   }
-  return { facts: [buildIssuersFact(call, config, { ...slots, problem }, before)], parentFacts, reply: {} };
+  return { facts: [buildIssuersFact(call, config, { ...slots, problem, step }, before)], parentFacts, reply: {} };
 }
 
 const removePrivateKeys = (issuer: Issuer): Issuer => ({
@@ -49,26 +51,51 @@ const removePrivateKeys = (issuer: Issuer): Issuer => ({
 });
 
 /** Returns the next step. A restore restarts the wait for verifiers, because their bundles may lack the restored successor. */
-export function plan(call: Pick<Call, 'now' | 'cluster'>, config: Config, { active, next }: IssuerSlots): RotationPlan {
+export function plan(
+  call: Pick<Call, 'now' | 'cluster'>,
+  config: Config,
+  { active, next }: IssuerSlots,
+  isLate = false,
+): RotationPlan {
   const restoredMs = call.cluster.rollback().timeMs + refreshIntervalsBeforeUse * 1000 * config.refreshHintSeconds;
-  const successor = next && { ...next, distributedMs: Math.max(next.distributedMs, restoredMs) };
+  const successor = next && {
+    ...next,
+    distributedMs: Math.max(next.distributedMs, restoredMs),
+    hasLateReporters: isLate,
+  };
   return planRotation(active, successor, call.now);
 }
+
+/** Like {@link plan}, but also waits for late reporters, unless the parent has shortened the life of a compromised issuer. */
+async function planWithReporters(call: Call, config: Config, slots: IssuerSlots): Promise<RotationPlan> {
+  const { certificate, chain, endMs } = slots.active;
+  const isCompromised = [certificate, ...chain].every((der) => endMs < parseIssuerCertificate(der).notAfterMs);
+  return plan(
+    call,
+    config,
+    slots,
+    !isCompromised && (await hasLateReporters(call.state, getRequiredSequence(call, slots))),
+  );
+}
+
+/** Returns the lowest sequence number of a bundle that has the successor, or 0 if there is none. */
+const getRequiredSequence = ({ cluster }: Call, { next }: IssuerSlots): number =>
+  next === undefined ? 0 : Math.max(next.startMs + 1, cluster.rollback().timeMs);
 
 /** Returns the fact that stores the issuers, without the expired ones, and sets the timer for the next change. */
 export function buildIssuersFact(
   call: Pick<Call, 'now' | 'cluster'>,
   config: Config,
-  { problem = '', ...given }: IssuerSlots & { readonly problem?: string },
+  { problem = '', step, ...given }: IssuerSlots & { readonly problem?: string; readonly step?: RotationPlan },
   before: Issuers | undefined,
 ): SpiffeFact {
   const { active, next, parentRoots } = given;
   const slots = { active, next, parentRoots, retired: given.retired.filter(({ endMs }) => endMs > call.now) };
-  const stepMs = plan(call, config, slots).dueMs;
+  const { dueMs: stepMs, isAwaitingReporters = false } = step ?? plan(call, config, slots);
   const checkMs = call.now + 1000 * Math.min(config.refreshHintSeconds, parentCheckSecondsMax);
   const times = [
     ...(problem !== '' && stepMs <= call.now ? [] : [stepMs]),
-    ...(config.parent === '' ? [] : [checkMs]),
+    ...(config.parent !== '' || isAwaitingReporters ? [checkMs] : []),
     ...slots.retired.map(({ endMs }) => endMs),
   ];
   // The sequence follows the clock, so that it does not repeat after a restore.
@@ -97,17 +124,19 @@ export async function taintIssuers(call: Call): Promise<Decision<SpiffeFact>> {
   };
 }
 
-export function readRotation(call: Call): Decision<SpiffeFact> {
+export async function readRotation(call: Call): Promise<Decision<SpiffeFact>> {
   const issuers = requireIssuers(call.state);
-  const { stage, nextStep, dueMs, isDelayed } = plan(call, requireConfig(call.state), issuers);
+  const step = await planWithReporters(call, requireConfig(call.state), issuers);
+  const { stage, nextStep, dueMs } = step;
   const data = {
     stage,
     next_step: nextStep,
     next_step_time: new Date(dueMs).toISOString(),
-    delayed_by: isDelayed ? 'verifiers need time to fetch the new bundle' : '',
+    delayed_by: describeDelay(step, 'verifiers need time to fetch the new bundle'),
     problem: issuers.problem,
     active_issuer: getIssuerName(issuers.active),
     next_issuer: issuers.next === undefined ? '' : getIssuerName(issuers.next),
+    ...(await describeReporters(call.state, getRequiredSequence(call, issuers))),
   };
   return { reply: { data } };
 }

@@ -1,13 +1,16 @@
 // Publishes the mount's public keys: as a SPIFFE bundle, in PEM, and for OpenID Connect.
 import type { Call, Decision, Reply } from '@lockstep/contract/engine';
+import type { EngineEvent } from '@lockstep/contract/engine-event';
+import type { FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { formatBundle, formatJwk, parseRoot, type TrustBundle } from '@lockstep/spiffe/bundle';
+import { type bundleReportFields, writeBundleReport } from '@lockstep/x509/bundle-reports';
 import { encodePem } from '@lockstep/x509/pem';
 import { loadStoredPublicKey } from '@lockstep/x509/stored-key';
 import { getIssuerUrl } from './config.ts';
 import type { SpiffeFact } from './facts.generated.ts';
-import { type Issuers, listIssuers, listRoots, requireConfig, requireIssuers } from './records.ts';
+import { findConfig, type Issuers, listIssuers, listRoots, requireConfig, requireIssuers } from './records.ts';
 
 const loadRoot = memoizeParser((der) => parseRoot(der, 'issuer'));
 const loadJwtPublicKey = memoizeParser(loadStoredPublicKey);
@@ -15,6 +18,22 @@ const loadJwtPublicKey = memoizeParser(loadStoredPublicKey);
 /** Returns the bundle's sequence number. A restore raises it above every number that was published before. */
 export const getSequence = ({ cluster }: Pick<Call, 'cluster'>, { sequence }: Issuers): number =>
   Math.max(sequence, cluster.rollback().timeMs);
+
+export const reportBundle = (call: Call, values: FieldValues<typeof bundleReportFields>): Decision<SpiffeFact> =>
+  writeBundleReport(call, values, getSequence(call, requireIssuers(call.state)));
+
+/** Wraps a handler that may change the issuers, so that it publishes an event if the bundle's sequence number changes. */
+export function withBundleEvent<Input>(
+  handle: (call: Call, input: Input) => Promise<Decision<SpiffeFact>>,
+): (call: Call, input: Input) => Promise<Decision<SpiffeFact>> {
+  return async (call, input) => {
+    const before = findConfig(call.state) === undefined ? 0 : requireIssuers(call.state).sequence;
+    const decision = await handle(call, input);
+    const isChanged = decision.facts?.some((fact) => fact.type === 'issuersChanged' && fact.sequence !== before);
+    const event: EngineEvent = { type: 'spiffe/trust-bundle-change', path: 'trust_bundle/web' };
+    return isChanged === true ? { ...decision, events: [...(decision.events ?? []), event] } : decision;
+  };
+}
 
 /** Returns the bundle of the mount's own trust domain, in the SPIFFE format. */
 export function formatOwnBundle(call: Pick<Call, 'state' | 'cluster'>): JsonObject {

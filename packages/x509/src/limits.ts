@@ -88,3 +88,13 @@ export const pgpEd448SelfSignaturesMax = 4;
 export const pgpPacketsMax = 512;
 /** Maximum size of an OpenPGP key or signature packet. An RSA-8192 subkey binding has about 2,200 bytes. */
 export const pgpPacketBytesMax = 4096;
+/** Time after its last recorded report at which a reporter of a trust bundle is forgotten. */
+export const bundleReportLifetimeMs: number = 24 * 3_600_000;
+/** Maximum reporters of a mount: one for each service account on each node of a large Kubernetes cluster. */
+export const bundleReportsPerMountMax = 20_000;
+/** Maximum reporters of one entity or token, so that it cannot keep others out. The agents of a fleet often share an entity. */
+export const bundleReportsPerCallerMax = 5_000;
+/** Maximum length of a reporter's name, which is that of a DNS name. */
+export const reporterNameLengthMax = 253;
+/** Maximum number of late reporters that a rotation's status names. */
+export const lateReportersListedMax = 100;

@@ -56,15 +56,22 @@ export function buildRotationCommand(connect: SessionFactory): Command {
     );
 }
 
-/** Returns the fields that have a value, and a row for each issuer that awaits its deletion or revocation. */
-function listStatusRows({ data: { retiring, tainted, ...fields } = {} }: NodeResponse): readonly TableRow[] {
+/** Returns the fields that have a value, and a row for each late reporter and each issuer that awaits its deletion or revocation. */
+function listStatusRows({ data = {} }: NodeResponse): readonly TableRow[] {
+  const { retiring, tainted, late_reporters: late, ...fields } = data;
   const listIssuers = (name: string, issuers: typeof retiring, verb: string): readonly TableRow[] =>
     (Array.isArray(issuers) ? issuers.filter(isObject) : []).map(({ issuer_id: id, time }) => [
       name,
       `${formatValue(id)}, to be ${verb} ${time === '' ? 'after its replacement' : `at ${formatValue(time)}`}`,
     ]);
   return [
-    ...Object.entries(fields).filter(([, value]) => value !== ''),
+    ...Object.entries(fields).filter(([, value]) => value !== '' && value !== 0),
+    ...(Array.isArray(late) ? late.filter(isObject) : []).map(
+      ({ name, caller, time }): TableRow => [
+        'late_reporter',
+        `${name === '' ? '' : `${formatValue(name)} of `}${formatValue(caller)}, last recorded at ${formatValue(time)}`,
+      ],
+    ),
     ...listIssuers('tainted', tainted, 'revoked'),
     ...listIssuers('retiring', retiring, 'deleted'),
   ];

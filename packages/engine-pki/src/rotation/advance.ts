@@ -118,10 +118,11 @@ async function computeDueTime(draft: RotationDraft, hasFailed: boolean): Promise
   const { call, config, current, progress } = draft;
   const intervalMs = Math.min(Math.max(config.ttlSeconds * 50, rotationIntervalMsMin), rotationIntervalMsMax);
   const isAwaitingSignature = progress.next?.issuerId === '';
+  const plan = current === undefined || isAwaitingSignature ? undefined : await planNextStep(draft, current);
   const steps = [
-    ...(current === undefined || isAwaitingSignature ? [] : [(await planNextStep(draft, current)).dueMs]),
+    ...(plan === undefined ? [] : [plan.dueMs]),
     ...progress.retirements.filter(({ issuerId }) => issuerId !== current?.id).map(({ notAfterMs }) => notAfterMs),
-    ...(hasParentMount(config) ? [call.now + intervalMs] : []),
+    ...(hasParentMount(config) || plan?.isAwaitingReporters === true ? [call.now + intervalMs] : []),
   ];
   const times = [
     ...(config.isEnabled ? steps : []),

@@ -1,6 +1,7 @@
 import type { FactApplyContext } from '@lockstep/contract/engine';
 import { assert } from '@lockstep/contract/errors';
 import type { WritableState } from '@lockstep/contract/state';
+import { applyBundleReportFact } from '@lockstep/x509/bundle-reports';
 import { delegationCodec, rotationConfigCodec, rotationProgressCodec } from '../facts.generated.ts';
 import type { RotationFact } from '../facts.ts';
 import { delegationPrefix, rotationConfigKey, rotationStorageKey } from '../keys.ts';
@@ -21,6 +22,8 @@ export function applyRotationFact(state: WritableState, fact: RotationFact): und
     case 'delegationDeleted':
       state.delete(delegationPrefix + fact.name);
       return undefined;
+    case 'bundleReported':
+      return applyBundleReportFact(state, fact);
     default:
       fact satisfies never;
       return undefined;

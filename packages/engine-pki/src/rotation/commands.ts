@@ -2,6 +2,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldValues, refuseNulls, textField } from '@lockstep/contract/fields';
+import { hasLateReporters } from '@lockstep/x509/bundle-reports';
 import type { PkiFact } from '../facts.generated.ts';
 import { formatIsoTime } from '../iso-time.ts';
 import { requireIssuerOfField } from '../issuers/load-issuer.ts';
@@ -9,7 +10,7 @@ import { resourceNameLengthMax, taintGraceSecondsDefault } from '../limits.ts';
 import { activateSuccessor, advanceRotation, discardUnusableSuccessor } from './advance.ts';
 import { loadRotationDraft, type RotationDraft } from './draft.ts';
 import { readParentRevocation } from './parent-issuers.ts';
-import { planNextStep } from './plan.ts';
+import { getRequiredSequence, planNextStep } from './plan.ts';
 import { adoptSignedSuccessor, checkRotation, prepareSuccessor } from './prepare.ts';
 import { buildStatusReply } from './status.ts';
 import { taintIssuer } from './taint.ts';
@@ -51,8 +52,9 @@ export async function activateRotation(call: Call, { force }: ActivationParams):
       'failed-precondition',
       `the root has a max_path_length, so verifiers that lack the new root may reject its chains; wait until ${formatIsoTime(distributedMs)}, or set force=true if all of them have it`,
     );
+  const isLate = await hasLateReporters(call.state, getRequiredSequence(draft));
   activateSuccessor(draft, next);
-  return await finishCommand(draft, []);
+  return await finishCommand(draft, isLate ? ['some reporters did not have the new trust bundle yet'] : []);
 }
 
 export type TaintParams = FieldValues<typeof taintFields>;

@@ -1,4 +1,5 @@
 // Applies the rotation schedule to a mount's issuers.
+import { hasLateReporters } from '@lockstep/x509/bundle-reports';
 import { type Lifetime, planRotation, type RotationPlan } from '@lockstep/x509/rotation-schedule';
 import { findParentIssuers, type IssuerEntry } from '../issuers/issuer-chains.ts';
 import type { RotationDraft } from './draft.ts';
@@ -23,7 +24,8 @@ export async function planNextStep(draft: RotationDraft, current: IssuerEntry): 
   // The schedule leaves a sixth of the lifetime, so this delays only a successor that was prepared late.
   const delayMs = Math.floor(Math.min(getLength(lifetime), getLength(successor)) / 8);
   const distributedMs = isRoot(next) ? startMs + delayMs : 0;
-  const plan = planRotation(lifetime, { ...successor, startMs, distributedMs }, call.now);
+  const isLate = !isCompromised(draft, current) && (await hasLateReporters(call.state, getRequiredSequence(draft)));
+  const plan = planRotation(lifetime, { ...successor, startMs, distributedMs, hasLateReporters: isLate }, call.now);
   const urgency = isCompromised(draft, current) ? { dueMs: call.now, isDelayed: false } : {};
   const { dueMs, ...rest } = { ...plan, ...urgency, distributedMs };
   return {
@@ -31,6 +33,13 @@ export async function planNextStep(draft: RotationDraft, current: IssuerEntry): 
     dueMs: plan.nextStep === 'activate' ? Math.max(dueMs, next.issuer.certificate.notBeforeMs) : dueMs,
   };
 }
+
+/**
+ * Returns the lowest sequence number of a trust bundle that verifies the successor, or 0 if there is none. It also applies to an
+ * intermediate CA, whose successor may be the first below a new root.
+ */
+export const getRequiredSequence = ({ call, next }: RotationDraft): number =>
+  next === undefined ? 0 : Math.max(next.issuer.record.rotationStartMs, call.cluster.rollback().timeMs);
 
 /** Returns an issuer's lifetime. An intermediate CA may outlive its parent, but is useless then. */
 export async function getLifetime(draft: RotationDraft, entry: IssuerEntry): Promise<Lifetime> {

@@ -16,6 +16,7 @@ export const runScenario: RecordingScenario = async (send) => {
   await send({ operation: 'delete', path: 'rotating-root/delegations/gone' });
   await write('rotating-root/delegations/child', delegation);
   await write('rotating-child/config/rotation', { enabled: true, ttl: '240h', parent: 'rotating-root' });
+  await write('rotating-root/trust-bundle/report', { sequence: 1, name: 'web-1' });
   await write('rotating-root/rotation/start');
   const paths = ['rotating-root/delegations/child', 'rotating-root/config/rotation', 'rotating-child/ca_chain'];
   return paths.map((path) => ({ operation: 'read', path }));

@@ -1,11 +1,12 @@
 import { createRouteFactory, type Route } from '@lockstep/contract/engine';
+import { bundleReportFields, deleteBundleReport, reporterFields } from '@lockstep/x509/bundle-reports';
 import { pageFields } from '../certificates/list-page.ts';
 import type { PkiFact } from '../facts.generated.ts';
 import { activateRotation, activationFields, startRotation, taintFields, taintRotation } from './commands.ts';
 import { readRotationSettings, rotationConfigFields, writeRotationSettings } from './config.ts';
 import * as delegations from './delegations.ts';
 import { readRotationStatus } from './status.ts';
-import { readTrustBundle, readTrustBundlePem } from './trust-bundle.ts';
+import { readTrustBundle, readTrustBundlePem, reportTrustBundle } from './trust-bundle.ts';
 
 const route = createRouteFactory<PkiFact>();
 
@@ -19,6 +20,8 @@ export const rotationRoutes: readonly Route<PkiFact>[] = [
   route({ operation: 'write', path: 'rotation/taint', restrictedBy: ['issuer/:issuer_ref/revoke'], summary: 'Replace and revoke a CA whose key is compromised', fields: taintFields, isPriority: true, handle: taintRotation }),
   route({ operation: 'read', path: 'trust-bundle', summary: 'Read the trusted roots and their sequence number', fields: {}, isPublic: true, handle: readTrustBundle }),
   route({ operation: 'read', path: 'trust-bundle/pem', summary: 'Read the trusted roots in PEM', fields: {}, isPublic: true, handle: readTrustBundlePem }),
+  route({ operation: 'write', path: 'trust-bundle/report', summary: 'Report the trust bundle that the caller holds', fields: bundleReportFields, handle: reportTrustBundle }),
+  route({ operation: 'delete', path: 'trust-bundle/report', summary: "Withdraw the caller's report of the trust bundle", fields: reporterFields, handle: deleteBundleReport }),
   route({ operation: 'list', path: 'delegations', summary: 'List delegations', fields: pageFields, handle: delegations.listDelegations }),
   route({ operation: 'read', path: 'delegations/:name', summary: 'Read a delegation', fields: delegations.delegationNameFields, handle: delegations.readDelegation }),
   route({ operation: 'write', path: 'delegations/:name', restrictedBy: ['root/sign-intermediate'], summary: 'Allow another mount to obtain intermediate CA certificates', fields: delegations.delegationFields, form: { common: ['mount', 'common_name', 'max_ttl', 'permitted_dns_domains'] }, handle: delegations.writeDelegation }),

@@ -2,14 +2,16 @@
 import type { Call, Decision, Reply } from '@lockstep/contract/engine';
 import type { EngineGauge } from '@lockstep/contract/engine-gauge';
 import type { JsonObject } from '@lockstep/contract/json';
+import { describeReporters } from '@lockstep/x509/bundle-reports';
 import { encodePem } from '@lockstep/x509/pem';
+import { describeDelay } from '@lockstep/x509/rotation-schedule';
 import { allowListHasWildcard, getAcmeConfig } from '../acme/acme-config.ts';
 import type { PkiFact, RotationConfig, RotationProgress } from '../facts.generated.ts';
 import { formatIsoTime } from '../iso-time.ts';
 import { buildReplyWithWarnings } from '../issuers/ca-certificate.ts';
 import { rotationOverdueMs } from '../limits.ts';
 import { loadRotationDraft, type RotationDraft } from './draft.ts';
-import { getLifetime, planNextStep } from './plan.ts';
+import { getLifetime, getRequiredSequence, planNextStep } from './plan.ts';
 import { readRotationConfig, readRotationProgress } from './records.ts';
 import { describePinnedRoles, findSharedUrlField, findUnfitRoles } from './rules.ts';
 import { isRoot } from './trust-bundle.ts';
@@ -40,6 +42,7 @@ export async function buildStatusReply(draft: RotationDraft, warnings: readonly 
       issuer_id: issuerId,
       time: revokeAtMs === 0 ? '' : formatIsoTime(revokeAtMs),
     })),
+    ...(await describeReporters(draft.call.state, getRequiredSequence(draft))),
   };
   return buildReplyWithWarnings(data, [...warnings, ...(await getRotationWarnings(draft))]);
 }
@@ -63,9 +66,9 @@ async function describeNextStep(draft: RotationDraft, stage: Stage): Promise<Jso
       delayed_by: delay,
     };
   }
-  const { nextStep, dueMs, isDelayed } = await planNextStep(draft, current);
-  const delay = isDelayed ? 'the time that verifiers need to fetch the new root from trust-bundle' : '';
-  return { next_step: nextStep, next_step_time: formatIsoTime(dueMs), delayed_by: delay };
+  const plan = await planNextStep(draft, current);
+  const delay = describeDelay(plan, 'the time that verifiers need to fetch the new root from trust-bundle');
+  return { next_step: plan.nextStep, next_step_time: formatIsoTime(plan.dueMs), delayed_by: delay };
 }
 
 /** Returns what could fail after a rotation, although rotation itself can proceed. */

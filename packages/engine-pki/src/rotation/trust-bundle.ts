@@ -1,6 +1,8 @@
 // The roots that verifiers of a mount's certificates should trust.
 import { hash } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
+import type { FieldValues } from '@lockstep/contract/fields';
+import { type bundleReportFields, writeBundleReport } from '@lockstep/x509/bundle-reports';
 import * as oids from '@lockstep/x509/oids';
 import { isSelfIssued, isSignedBy } from '@lockstep/x509/parse-certificate';
 import { decodeCrlConfig } from '../apply.ts';
@@ -32,6 +34,13 @@ export async function readTrustBundlePem(call: Call): Promise<Decision<PkiFact>>
   const { certificates, sequence } = await buildTrustBundle(call);
   if (certificates.length === 0) return { reply: emptyCertificateReply };
   return replyIfModified(call, sequence, () => buildPemReply(certificates.join('\n')));
+}
+
+export async function reportTrustBundle(
+  call: Call,
+  values: FieldValues<typeof bundleReportFields>,
+): Promise<Decision<PkiFact>> {
+  return writeBundleReport(call, values, (await buildTrustBundle(call)).sequence);
 }
 
 /**
