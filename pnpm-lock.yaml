@@ -349,6 +349,9 @@ importers:
 
   packages/cli:
     dependencies:
+      '@lockstep/agent':
+        specifier: workspace:*
+        version: link:../agent
       '@lockstep/audit':
         specifier: workspace:*
         version: link:../audit

@@ -60,6 +60,7 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
     'packages/seal/src/aws-kms',
     'packages/server/src/features/snapshots/stores/backup-store.test.ts',
     'test/compatibility/vault-plugins.test.ts',
+    'test/integration/agent/run.test.ts',
     'test/integration/audit/trail-under-load.test.ts',
     'test/integration/aws/login.test.ts',
     'test/integration/client/managed-pool-mysql.test.ts',

@@ -107,7 +107,7 @@ function openNode(settings: ClientSettings): HttpNodeConnectionPool {
 }
 
 /** Reads the TLS client certificate and key, which certificate login uses. */
-function readClientCertificate({ certFile, keyFile }: ClientSettings): {
+export function readClientCertificate({ certFile, keyFile }: ClientSettings): {
   readonly cert?: string;
   readonly key?: string;
 } {
@@ -366,7 +366,7 @@ function refusalHint(status: number, code: string, settings: ClientSettings): st
   return undefined;
 }
 
-function createConnectionError(message: string, { address }: ClientSettings): CliError {
+export function createConnectionError(message: string, { address }: ClientSettings): CliError {
   const tlsHint = /ECONNREFUSED|ENOTFOUND/.test(message) ? undefined : findTlsHint(message);
   if (tlsHint !== undefined) return new CliTlsError(remoteErrorExitCode, message, tlsHint);
   const hint = /ECONNREFUSED/.test(message)
@@ -394,7 +394,7 @@ export async function readFileOrStdin(source: string, readStdin: () => Promise<s
   return source === '-' ? await readStdin() : readFile(source);
 }
 
-function readFile(source: string): string {
+export function readFile(source: string): string {
   try {
     return readFileSync(source, 'utf8');
   } catch (cause) {

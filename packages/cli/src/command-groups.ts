@@ -59,6 +59,10 @@ export const commandGroups: readonly CommandGroup[] = [
     names: ['upgrade'],
     load: async ({ connectToCluster }) => (await import('./commands/upgrade.ts')).buildUpgradeCommand(connectToCluster),
   },
+  {
+    names: ['run'],
+    load: async ({ terminal, exitWith }) => (await import('./commands/run.ts')).buildRunCommand(terminal, exitWith),
+  },
   { names: ['kv'], load: async ({ connect }) => (await import('./commands/kv.ts')).buildKvCommand(connect) },
   { names: ['pki'], load: async ({ connect }) => (await import('./commands/pki.ts')).buildPkiCommand(connect) },
   {

@@ -13,12 +13,12 @@ export interface CommandSession {
   readonly exitWith: (code: number) => void;
 }
 
-/** Creates a session from the running command's options. */
-export type SessionFactory = (command: Command) => CommandSession;
+/** Creates a session from the running command's options, of which `overrides` replaces some. */
+export type SessionFactory = (command: Command, overrides?: GlobalOptions) => CommandSession;
 
 export function createSessionFactory(terminal: Terminal, exitWith: (code: number) => void): SessionFactory {
-  return (command) => {
-    const options: GlobalOptions = command.optsWithGlobals();
+  return (command, overrides) => {
+    const options: GlobalOptions = { ...command.optsWithGlobals(), ...overrides };
     return {
       api: createApiClient(resolveClientSettings(options, terminal)),
       format: resolveOutputFormat(options, terminal),

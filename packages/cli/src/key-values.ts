@@ -1,3 +1,5 @@
+import { parseEnvFile } from '@lockstep/agent/format/env-file';
+import { FormatError } from '@lockstep/agent/format/variables';
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { parseExactJson } from '@lockstep/contract/json';
 import { isObject, readFileOrStdin } from './api.ts';
@@ -5,14 +7,18 @@ import { createLocalError } from './failure.ts';
 
 /**
  * Parses `key=value` arguments with Vault's syntax. `key=@file` and `key=-` read a file or stdin, and `\@` escapes a
- * leading `@`. A bare `@file.json` or `-` supplies a JSON object. Values are strings, and a repeated key becomes a
- * list.
+ * leading `@`. A bare `@file.json` or `-` supplies an object, which `parseFile` reads. Values are strings, and a
+ * repeated key becomes a list.
  */
-export async function parseKeyValues(args: readonly string[], readStdin: () => Promise<string>): Promise<JsonObject> {
+export async function parseKeyValues(
+  args: readonly string[],
+  readStdin: () => Promise<string>,
+  parseFile: (text: string, source: string) => JsonObject = parseJsonObject,
+): Promise<JsonObject> {
   const values: { [key: string]: Json } = {};
   for (const arg of args) {
     if (arg === '-' || arg.startsWith('@')) {
-      Object.assign(values, parseJsonObject(await readFileOrStdin(arg === '-' ? '-' : arg.slice(1), readStdin), arg));
+      Object.assign(values, parseFile(await readFileOrStdin(arg === '-' ? '-' : arg.slice(1), readStdin), arg));
       continue;
     }
     const at = arg.indexOf('=');
@@ -24,6 +30,24 @@ export async function parseKeyValues(args: readonly string[], readStdin: () => P
     else values[key] = Array.isArray(before) ? [...before, value] : [before, value];
   }
   return values;
+}
+
+/** Parses JSON, or else `.env` text. `source` is `-` or `@FILE`. */
+export function parseSecretFile(text: string, source: string): JsonObject {
+  if (source.endsWith('.json') || /^\s*[[{"]/.test(text)) return parseJsonObject(text, source);
+  const name = source === '-' ? 'stdin' : source.slice(1);
+  try {
+    const values = parseEnvFile(text);
+    // Empty input, as from a failed pipeline, would erase the secret. One word in base64 would become a field's name.
+    if (values.size > 1 || [...values.values()].some((value) => !/^=?$/.test(value))) return Object.fromEntries(values);
+    throw new FormatError('it has no values');
+  } catch (error) {
+    if (!(error instanceof FormatError)) throw error;
+    throw createLocalError(
+      `${name} is not valid JSON or .env text: ${error.message}`,
+      `To store it as one field, write key=${source}.`,
+    );
+  }
 }
 
 async function resolveValue(value: string, readStdin: () => Promise<string>): Promise<string> {

@@ -61,7 +61,9 @@ export async function buildProgram(
     .addOption(
       new Option('--wrap-ttl <duration>', 'wrap the response in a single-use token with this TTL (see unwrap)'),
     )
-    .addOption(new Option('--format <table|json>', 'the output format (LOCKSTEP_FORMAT, VAULT_FORMAT)'))
+    .addOption(
+      new Option('--format <table|json>', 'the output format (LOCKSTEP_FORMAT, VAULT_FORMAT); kv get also has env'),
+    )
     .addHelpText('after', environmentHelp);
   const name = findCommandName(program, args);
   const named = commandGroups.filter(({ names }) => names.some((candidate) => candidate === name));

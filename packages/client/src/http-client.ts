@@ -22,6 +22,13 @@ import { type WrapInfo, parseWrapInfo } from './wrap-info.ts';
 
 const defaultPort = 8200;
 
+export interface HttpClientOptions extends ClientOptions {
+  /** Name to verify in the nodes' certificates, if it differs from the host in their addresses. */
+  readonly serverName?: string | undefined;
+  /** Accepts any certificate. Anyone on the network path can then read the token. */
+  readonly skipVerify?: boolean | undefined;
+}
+
 /**
  * Creates an HTTP client that connects on first use. The default port is 8200.
  *
@@ -31,9 +38,10 @@ const defaultPort = 8200;
  * const outcome = await client.request('read', 'secret/data/app');
  * client.close();
  */
-export function openHttpClient(options: ClientOptions): Client {
+export function openHttpClient(options: HttpClientOptions): Client {
   const attempts = new RequestRetrier(options);
-  const tls = loadTlsMaterial(options);
+  const { serverName, skipVerify = false } = options;
+  const tls = { ...loadTlsMaterial(options), skipVerify, ...(serverName === undefined ? {} : { serverName }) };
   const nodes = options.addresses.map((text) => openHttpNodeConnectionPool(parseAddress(text, defaultPort), tls));
   const send = async <Data>(
     request: RequestParams,

@@ -3,7 +3,7 @@ export { type AuthenticatedClient, createAuthenticatedClient, type LoginConfig }
 export { type AwsLoginFields, type AwsLoginOptions, type AwsSigningClient, signAwsLogin } from './aws-login.ts';
 export type * from './client.ts';
 export { type GrpcClient, openClient } from './grpc-client.ts';
-export { openHttpClient } from './http-client.ts';
+export { type HttpClientOptions, openHttpClient } from './http-client.ts';
 export { completeMfaLogin, type MfaChallenge, type PasscodeProvider } from './login-mfa.ts';
 export { RequestError, requireApplied } from './request-error.ts';
 export type { DatabaseCredentials, DatabasePool } from './rotation/leased-pool.ts';

@@ -3,7 +3,7 @@ import type { Client, ClientOptions, JsonObject, Outcome } from '@lockstep/clien
 import { openHttpClient } from '@lockstep/client/http-client';
 import type { BackgroundOptions } from '@lockstep/client/rotation/refresh-loop';
 import { isTransientFailure } from '@lockstep/client/rotation/responses';
-import type { Secret } from '@lockstep/contract/secret';
+import { Secret } from '@lockstep/contract/secret';
 import { buildLoginFields, type LoginMethod } from './login-methods.ts';
 
 export interface SessionOptions extends BackgroundOptions {
@@ -24,10 +24,11 @@ export function openSession(client: Client, options: SessionOptions): Authentica
   const { connection, login, onError } = options;
   const path = login.method === 'token' ? 'auth/token/lookup-self' : `auth/${login.mount ?? login.method}/login`;
   let { savedToken } = options;
+  const adoptGivenToken = createTokenAdopter(client);
   const send = async (data: JsonObject): Promise<Outcome> => {
-    if (login.method === 'token') return await adoptToken(client, await login.token(), { isRequired: true });
+    if (login.method === 'token') return await adoptGivenToken(await login.token());
     if (savedToken !== undefined) {
-      const outcome = await adoptToken(client, savedToken.revealText(), { isRequired: false });
+      const outcome = await adoptToken(client, savedToken.revealText());
       if (isTransientFailure(outcome)) return outcome;
       savedToken = undefined;
       if (outcome.kind === 'applied') return outcome;
@@ -51,19 +52,26 @@ export function openSession(client: Client, options: SessionOptions): Authentica
   return login.method === 'token' ? { ...session, logOut: async () => session.close() } : session;
 }
 
-/** Looks up an existing token, and returns it in the form of a login's response. */
-async function adoptToken(
-  client: Client,
-  token: string,
-  { isRequired }: { readonly isRequired: boolean },
-): Promise<Outcome> {
-  const outcome = await client.request('read', 'auth/token/lookup-self', {}, { token });
-  if (outcome.kind === 'applied') {
-    const { ttl, renewable } = outcome.data;
-    return { ...outcome, auth: { client_token: token, lease_duration: ttl, renewable } };
-  }
-  // A valid token without the `default` policy cannot look itself up. The next request shows whether it is valid.
-  if (isRequired && outcome.kind === 'refused' && outcome.code === 'denied')
+/** Returns a function like `adoptToken` that also accepts a token that has no permission to look itself up. */
+function createTokenAdopter(client: Client): (token: string) => Promise<Outcome> {
+  let lookedUp: Secret | undefined;
+  return async (token) => {
+    const outcome = await adoptToken(client, token);
+    if (outcome.kind === 'applied') lookedUp = Secret.fromText(token);
+    if (outcome.kind !== 'refused' || outcome.code !== 'denied') return outcome;
+    if (lookedUp?.equals(Secret.fromText(token)) === true)
+      return { ...outcome, message: 'the token has expired or was revoked, and so have its leases' };
+    // The token may only lack the `default` policy. The next request shows whether it is valid.
     return { kind: 'applied', data: {}, auth: { client_token: token }, address: '' };
-  return outcome;
+  };
+}
+
+/** Looks up an existing token, and returns it in the form of a login's response. */
+async function adoptToken(client: Client, token: string): Promise<Outcome> {
+  const outcome = await client.request('read', 'auth/token/lookup-self', {}, { token });
+  if (outcome.kind !== 'applied') return outcome;
+  const { ttl, renewable, expire_time: expiry } = outcome.data;
+  // The TTL is rounded down, and 0 would mean that the token never expires.
+  const ttlSeconds = typeof expiry === 'string' ? Math.max(1, Number(ttl)) : 0;
+  return { ...outcome, auth: { client_token: token, lease_duration: ttlSeconds, renewable } };
 }

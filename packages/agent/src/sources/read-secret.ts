@@ -39,6 +39,13 @@ export async function locateSecret(client: Requester, path: string, signal?: Abo
     return { path, apiPath: path.replace('/', '/data/'), engine: 'assumed-kv-v2' };
   }
   const { path: mount, type, options } = outcome.data;
+  // `auth/token/lookup-self` would hand the caller's token to whoever wrote the path.
+  if (typeof mount === 'string' && /(^|\/)auth\/token\/$/.test(mount) && type !== 'kv')
+    throw new RequestError({
+      kind: 'refused',
+      code: 'invalid-input',
+      message: 'a token is not a secret that can be delivered',
+    });
   if (typeof mount !== 'string' || type !== 'kv') return { path, apiPath: path, engine: 'other' };
   if (!isObject(options) || options['version'] !== '2') return { path, apiPath: path, engine: 'kv-v1' };
   return { path, apiPath: `${mount}data/${path.slice(mount.length)}`, engine: 'kv-v2' };

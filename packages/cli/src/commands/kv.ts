@@ -1,11 +1,14 @@
+import { formatEnvFile } from '@lockstep/agent/format/env-file';
+import { FormatError, toVariables } from '@lockstep/agent/format/variables';
 import type { JsonObject } from '@lockstep/client/client';
 import { Command } from 'commander';
 import { type NodeResponse, getObjectField } from '../api.ts';
 import { command, type SessionFactory, type CommandSession } from '../command.ts';
-import { CliError } from '../failure.ts';
-import { parseKeyValues } from '../key-values.ts';
+import { CliError, createLocalError } from '../failure.ts';
+import { parseKeyValues, parseSecretFile } from '../key-values.ts';
 import { formatJson, printResponse, printField, printKeys, toSortedRows, formatTable } from '../output.ts';
 import { parseVersionList, parseWholeNumber } from '../option-values.ts';
+import type { GlobalOptions } from '../settings.ts';
 import { buildKvMetadataCommand } from './kv-metadata.ts';
 import { resolveKvV2Path, resolveKvLocation, createKvSubcommand, type KvMountOption, requireKvV2 } from './kv-path.ts';
 
@@ -31,8 +34,9 @@ function put(connect: SessionFactory): Command {
   return createKvSubcommand('put', 'write a new version', [
     'lockstep kv put secret/app/db user=app password=-',
     'lockstep kv put -cas=0 secret/new @value.json',
+    'lockstep kv put secret/app @.env',
   ])
-    .argument('<key=value...>', 'the secret; key=@file, key=- (stdin), @file.json')
+    .argument('<key=value...>', 'the secret; key=@file, key=- (stdin), or @file or - with JSON or .env text')
     .option('--cas <version>', 'write only if this is the current version (0: only if there is none)', parseWholeNumber)
     .option('--field <name>', 'print only this field of the result')
     .action(
@@ -43,7 +47,7 @@ function put(connect: SessionFactory): Command {
         self: Command,
       ) => {
         const session = connect(self);
-        const data = await parseKeyValues(args, session.terminal.readStdin);
+        const data = await parseKeyValues(args, session.terminal.readStdin, parseSecretFile);
         const location = await resolveKvLocation(session, path, options);
         if (options.cas !== undefined) requireKvV2(location);
         const condition = options.cas === undefined ? {} : { options: { cas: options.cas } };
@@ -61,7 +65,7 @@ function patch(connect: SessionFactory): Command {
     .option('--cas <version>', 'only if this is the newest version', parseWholeNumber)
     .action(async (path: string, args: string[], options: KvMountOption & { readonly cas?: number }, self: Command) => {
       const session = connect(self);
-      const data = await parseKeyValues(args, session.terminal.readStdin);
+      const data = await parseKeyValues(args, session.terminal.readStdin, parseSecretFile);
       const body = options.cas === undefined ? { data } : { data, options: { cas: options.cas } };
       const response = await session.api.call('patch', await resolveKvV2Path(session, 'data', path, options), body);
       printResponse(session.terminal, response, { format: session.format, done: '' });
@@ -72,6 +76,7 @@ function get(connect: SessionFactory): Command {
   return createKvSubcommand('get', 'read a version', [
     'lockstep kv get secret/app/db',
     'lockstep kv get -version=2 -field=password secret/app/db',
+    'lockstep kv get -format=env secret/app > .env',
   ])
     .option('--version <number>', 'the version to read (default: the latest)', parseWholeNumber)
     .option('--field <name>', 'print only this field of the secret')
@@ -81,15 +86,33 @@ function get(connect: SessionFactory): Command {
         options: KvMountOption & { readonly version?: number; readonly field?: string },
         self: Command,
       ) => {
-        const session = connect(self);
+        const isEnvFormat = self.optsWithGlobals<GlobalOptions>().format === 'env';
+        if (isEnvFormat && options.field !== undefined) throw createLocalError('use either --field or --format=env');
+        const session = connect(self, isEnvFormat ? { format: 'table' } : {});
         const location = await resolveKvLocation(session, path, options);
         if (options.version !== undefined) requireKvV2(location);
         const query = options.version === undefined ? {} : { version: options.version };
         const response = await session.api.call('read', location.path('data'), query);
-        if (location.hasVersions) printSecret(session, response, options.field);
+        if (isEnvFormat) session.terminal.print(formatSecretAsEnv(response, location.hasVersions));
+        else if (location.hasVersions) printSecret(session, response, options.field);
         else printResponse(session.terminal, response, { format: session.format, field: options.field, done: '' });
       },
     );
+}
+
+function formatSecretAsEnv({ data, wrapInfo }: NodeResponse, hasVersions: boolean): string {
+  if (wrapInfo !== undefined) throw createLocalError('use either --wrap-ttl or --format=env');
+  const secret = hasVersions ? getObjectField(data ?? {}, 'data') : data;
+  if (secret === undefined) throw createDeletedVersionError();
+  try {
+    return formatEnvFile(toVariables(secret));
+  } catch (error) {
+    throw error instanceof FormatError ? createLocalError(error.message, 'Use --format=json.') : error;
+  }
+}
+
+function createDeletedVersionError(): CliError {
+  return new CliError(2, 'this version was deleted', 'Restore it with lockstep kv undelete.');
 }
 
 /** Prints the metadata and the data in separate sections, as Vault does. */
@@ -98,8 +121,7 @@ function printSecret({ terminal, format }: CommandSession, response: NodeRespons
   const metadata = response.data === undefined ? undefined : getObjectField(response.data, 'metadata');
   if (field !== undefined) printField(terminal, secret, field);
   else if (format === 'json') terminal.print(formatJson(response.body));
-  else if (secret === undefined)
-    throw new CliError(2, 'this version was deleted', 'Restore it with lockstep kv undelete.');
+  else if (secret === undefined) throw createDeletedVersionError();
   else terminal.print(`${formatSection('Metadata', metadata ?? {})}\n${formatSection('Data', secret)}`);
 }
 

@@ -1,0 +1,8 @@
+/** Time that revoking the leases may take after the command has ended, so that an outage cannot block the exit. */
+export const cleanupTimeoutMs = 10_000;
+/** A repeated failure is printed at most this often. */
+export const warningIntervalMs = 60_000;
+/** Maximum size of `NAME=value`. Linux refuses to start a program with a longer variable (MAX_ARG_STRLEN). */
+export const variableBytesMax: number = 128 * 1_024 - 1;
+/** Interval between checks of whether the processes of a stopped command have exited. */
+export const exitPollIntervalMs = 25;

@@ -1,0 +1,72 @@
+import { variableNamePattern } from '../format/variables.ts';
+
+/** A mapping is malformed, or does not fit its secret. The message contains no value. */
+export class MappingError extends Error {}
+
+/** Says which variables a secret supplies. */
+export type Mapping = {
+  /** The option or the line that declares the mapping, for messages. */
+  readonly origin: string;
+  readonly path: string;
+} & (
+  | { readonly kind: 'secret' /** The prefix, if any. */; readonly name: string | undefined }
+  | { readonly kind: 'field'; readonly name: string; readonly field: string }
+);
+
+/** Variables that tell Lockstep's and Vault's clients where to send their token. */
+export const connectionVariablePattern: RegExp =
+  /^(LOCKSTEP|VAULT|BAO)_(\w*ADDRS?|\w*PROXY\w*|CA(CERT\w*|PATH)|SKIP_VERIFY|TLS_SERVER_NAME)$/;
+
+/**
+ * Parses the mappings of files and of `-env` options. An option replaces the lines that have the same name or prefix.
+ *
+ * A file has one mapping per line, and comments that start with `#`. It cannot choose the cluster, because it comes with
+ * the application and the token belongs to the user.
+ *
+ * @param options - Each is `PATH`, `PREFIX=PATH` or `NAME=PATH#FIELD`.
+ * @throws {MappingError} With the option, or the file and line.
+ */
+export function parseMappings(
+  files: readonly { readonly name: string; readonly text: string }[],
+  options: readonly string[],
+): readonly Mapping[] {
+  const fromOptions = options.map((text) => parseMapping(text, `-env ${/^\w+(?==)/.exec(text)?.[0] ?? text}`));
+  const fromFiles = files
+    .flatMap(({ name, text }) => parseFile(name, text))
+    .filter(({ name }) => name === undefined || !fromOptions.some((option) => option.name === name));
+  const mappings = [...fromFiles, ...fromOptions];
+  const fields = mappings.filter((mapping) => mapping.kind === 'field');
+  for (const mapping of fields) {
+    const first = fields.find(({ name }) => name === mapping.name);
+    if (first !== mapping) throw new MappingError(`${mapping.origin}: ${first?.origin} already sets ${mapping.name}`);
+  }
+  return mappings;
+}
+
+function parseFile(file: string, text: string): readonly Mapping[] {
+  return text.split('\n').flatMap((line, index) => {
+    const content = line.replace(/(^|\s)#.*/s, '').trim();
+    if (content === '') return [];
+    const mapping = parseMapping(content, `${file}:${index + 1}`);
+    if (connectionVariablePattern.test(mapping.name ?? ''))
+      throw new MappingError(
+        `${mapping.origin}: a file cannot set ${mapping.name}, which decides where tokens are sent`,
+      );
+    return [mapping];
+  });
+}
+
+/** The errors do not quote `text`, because a `.env` file with real values is easily passed by mistake. */
+function parseMapping(text: string, origin: string): Mapping {
+  const [, given, target = '', field] = /^(?:([^=/#]*)=)?([^#]*)(?:#(.*))?$/s.exec(text) ?? [];
+  const name = given?.trim();
+  const path = target.trim().replace(/^\/|\/$/g, '');
+  if (name !== undefined && !variableNamePattern.test(name))
+    throw new MappingError(`${origin}: a name has only letters, digits and underscores, and no leading digit`);
+  if (!path.includes('/') || path.split('/').some((segment) => /^\.{0,2}$|\p{Cc}/u.test(segment)))
+    throw new MappingError(`${origin}: expected the path of a secret, as in DB=secret/app/db`);
+  if (field === undefined) return { kind: 'secret', origin, name, path };
+  if (name === undefined || field === '')
+    throw new MappingError(`${origin}: expected a name and a field, as in PGPASSWORD=secret/app/db#password`);
+  return { kind: 'field', origin, name, path, field };
+}

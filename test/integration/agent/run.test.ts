@@ -1,0 +1,229 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { requireApplied } from '@lockstep/client';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { repositoryRoot } from '../../../scripts/source-tree.ts';
+import { docCommandEnv } from '../../docs/page-commands.ts';
+import { patience } from '../client/rotation.fixture.ts';
+import { SecretsCluster } from './secrets-cluster.fixture.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'lockstep-run-'));
+const cli = join(repositoryRoot, 'packages/cli/src/main.ts');
+let cluster: SecretsCluster;
+beforeAll(async () => {
+  cluster = await SecretsCluster.start();
+  await cluster.write('secret/data/app', { data: { password: 'hunter2', port: 5432 } });
+});
+afterAll(async () => {
+  await cluster.close();
+  rmSync(folder, { recursive: true });
+});
+
+/** Starts a program in a session of its own, so that it has no terminal even if the tests have one. */
+function startProgram(program: string, args: readonly string[], variables: NodeJS.ProcessEnv = {}) {
+  const { files, caFile, rootToken } = cluster.node;
+  const settings = { LOCKSTEP_ADDR: files.http, LOCKSTEP_CACERT: caFile, LOCKSTEP_TOKEN: rootToken };
+  const env = { ...docCommandEnv, HOME: folder, ...settings, ...variables };
+  const child = spawn(program, args, { cwd: folder, env, detached: true });
+  onTestFinished(() => void child.kill());
+  const output = { out: '', error: '' };
+  child.stdout.on('data', (chunk: Buffer) => (output.out += chunk.toString()));
+  child.stderr.on('data', (chunk: Buffer) => (output.error += chunk.toString()));
+  const ended = once(child, 'close').then(([code, signal]) => ({ status: code ?? signal, ...output }));
+  const waitFor = (text: RegExp, stream: 'out' | 'error' = 'out'): Promise<void> =>
+    expect.poll(() => output[stream], patience).toMatch(text);
+  return { child, output, ended, waitFor };
+}
+
+function lockstep(line: string, command: readonly string[] = [], variables: NodeJS.ProcessEnv = {}) {
+  return startProgram(process.execPath, [cli, ...line.split(' '), ...command], variables);
+}
+
+/** Runs a shell script, which can call `idle` to wait for signals. */
+function run(options: string, script: string, variables: NodeJS.ProcessEnv = {}) {
+  const idle = 'idle() { for i in $(seq 1200); do sleep 0.05; done; } 2>/dev/null';
+  return lockstep(`run ${options} -- sh -c`, [`${idle}; ${script}`], variables);
+}
+
+const expectNoLeases = (path: string): Promise<void> =>
+  expect.poll(() => cluster.listLeases(path), patience).toEqual([]);
+
+describe('lockstep run', { timeout: 60_000 }, () => {
+  it('passes variables, arguments, stdin and the exit code, but not the token', async () => {
+    const script = 'echo "$APP_PASSWORD $APP_PORT $KEPT [$LOCKSTEP_TOKEN$VAULT_TOKEN] $*"; cat; exit 42';
+    const variables = { APP_PORT: '1', KEPT: 'kept', VAULT_TOKEN: 'other' };
+    const args = [script, 'sh', '-jar', '--format', '-h', '--'];
+    const { child, ended } = lockstep('run -env APP=secret/app -- sh -c', args, variables);
+    child.stdin.end('input');
+    expect(await ended).toEqual({ status: 42, out: 'hunter2 5432 kept [] -jar --format -h --\ninput', error: '' });
+    expect((await run('-keep-token -env secret/app', 'printf $LOCKSTEP_TOKEN').ended).out).toBe(cluster.node.rootToken);
+  });
+
+  it('maps fields of one lease from the default file, and ends the lease with only the default policy', async () => {
+    const path = await cluster.createRole('narrow');
+    const token = await cluster.createToken({ policies: [await cluster.createPolicy('narrow', [path])] });
+    writeFileSync(join(folder, '.lockstep-env'), `PGUSER=${path}#username\nPGPASSWORD=${path}#password\n`);
+    const script = 'echo "$PGUSER $PGPASSWORD"; cat';
+    const { child, output, ended, waitFor } = lockstep('run -- sh -c', [script], { LOCKSTEP_TOKEN: token });
+    await waitFor(/\n/);
+    const [username, password] = output.out.trim().split(' ');
+    await cluster.query({ username, password });
+    child.stdin.end();
+    expect(await ended).toMatchObject({ status: 0, error: '' });
+    await expectNoLeases(path);
+    await expect(cluster.query({ username, password })).rejects.toThrow();
+    await cluster.write('auth/token/lookup', { token });
+  });
+
+  it('names every secret that it cannot read, starts nothing and revokes the other leases', async () => {
+    const path = await cluster.createRole('partial');
+    const policy = await cluster.createPolicy('partial', [path, 'secret/data/missing']);
+    const LOCKSTEP_TOKEN = await cluster.createToken({ policies: [policy] });
+    writeFileSync(join(folder, 'partial'), `DB=${path}\nA=secret/app\nB=secret/missing`);
+    const { status, out, error } = await run('-f partial', 'echo started', { LOCKSTEP_TOKEN }).ended;
+    expect([status, out]).toEqual([2, '']);
+    expect(error).toMatch(/partial:2: cannot read secret\/app: .*"read" capability on "secret\/data\/app"/);
+    expect(error).toMatch(/partial:3: cannot read secret\/missing: .*does not exist/);
+    const explained = await lockstep(/policy explain \S+/.exec(error)?.[0] ?? '').ended;
+    expect(explained.out).toContain('secret/data/app');
+    await expectNoLeases(path);
+  });
+
+  it.each([
+    ['-- no-such-program', 127, 'no-such-program: command not found'],
+    ['-- /dev/null', 126, 'cannot execute /dev/null (EACCES)'],
+    ['-env A=secret/app#pass -- true', 1, 'the field "pass" is missing or null; the secret has ["password","port"]'],
+    ['-env A=auth/token/lookup-self#id -- true', 2, 'a token is not a secret that can be delivered'],
+    ['-env A=secret/data/app -- true', 2, 'write the path without "data/"'],
+    ['-env A=nowhere/app -- true', 2, 'no secrets engine is mounted at this path'],
+    ['echo --namespace other', 1, 'put the options first, then --, then the command'],
+  ])('fails with %s, and leaves no lease', async (rest, status, message) => {
+    const path = await cluster.createRole('failing');
+    const result = await lockstep(`run -env DB=${path} ${rest}`).ended;
+    expect(result).toEqual({ status, out: '', error: expect.stringContaining(message) });
+    expect(await cluster.listLeases(path)).toEqual([]);
+  });
+
+  it('uses the namespace of the option or of the path', async () => {
+    await cluster.write('sys/namespaces/shop');
+    await cluster.write('shop/sys/mounts/kv', { type: 'kv-v2' });
+    await cluster.write('shop/kv/data/app', { data: { KEY: 'shop' } });
+    expect((await run('-namespace shop -env kv/app', 'echo $KEY').ended).out).toBe('shop\n');
+    expect((await run('-env shop/kv/app', 'echo $KEY').ended).out).toBe('shop\n');
+    expect((await run('-env shop/auth/token/lookup-self', 'echo $id').ended).out).toBe('');
+  });
+
+  it('passes signals on, and dies of the signal that ended the command', async () => {
+    const path = await cluster.createRole('signals');
+    const names = ['HUP', 'INT', 'QUIT', 'USR1', 'USR2'] as const;
+    const traps = names.map((name) => `trap 'echo ${name}' ${name}`).join('; ');
+    const { child, ended, waitFor } = run(`-env DB=${path}`, `${traps}; echo ready; idle`);
+    await waitFor(/ready/);
+    for (const name of names) {
+      child.kill(`SIG${name}`);
+      await waitFor(new RegExp(name));
+    }
+    child.kill('SIGTERM');
+    expect(await ended).toEqual({ status: 'SIGTERM', out: `ready\n${names.join('\n')}\n`, error: '' });
+    expect(await cluster.listLeases(path)).toEqual([]);
+    expect((await run('-env secret/app', 'kill -USR1 $$').ended).status).toBe(138);
+  });
+
+  it('gives the command the terminal, and delivers Ctrl-C once', async () => {
+    // The command reports each SIGINT. It then signals its parent, so that a forwarded SIGINT would precede SIGUSR2.
+    const program = `
+      process.on('SIGINT', () => { console.log('interrupted'); process.kill(process.ppid, 'SIGUSR2'); });
+      process.on('SIGUSR2', () => process.exit(7));
+      process.stdin.on('data', (line) => console.log('read', String(line).trim(), process.stdout.isTTY));
+      console.log('ready');`;
+    writeFileSync(join(folder, 'interactive.cjs'), program);
+    const line = `exec node ${cli} run -env secret/app -- node interactive.cjs`;
+    const { child, ended, waitFor } = startProgram('script', ['-qec', line, '/dev/null']);
+    await waitFor(/ready/);
+    child.stdin.write('text\n');
+    await waitFor(/read text true/);
+    child.stdin.write('\u0003');
+    const { status, out } = await ended;
+    expect([status, out.match(/interrupted/g)?.length]).toEqual([7, 1]);
+  });
+
+  it('revokes a lease that is being created when a signal arrives', async () => {
+    const creation_statements = `CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}'; SELECT pg_sleep(1)`;
+    const path = await cluster.createRole('slow', { creation_statements });
+    const { child, ended } = run(`-env DB=${path}`, 'echo started');
+    await expect.poll(() => cluster.listLeases(path), patience).toHaveLength(1);
+    child.kill('SIGINT');
+    expect(await ended).toMatchObject({ status: 'SIGINT', error: '' });
+    expect(await cluster.listLeases(path)).toEqual([]);
+  });
+
+  it('keeps a lease and its token valid beyond their TTLs', async () => {
+    const path = await cluster.createRole('renewed', { default_ttl: 4 });
+    const policies = [await cluster.createPolicy('renewed', [path])];
+    const LOCKSTEP_TOKEN = await cluster.createToken({ policies, ttl: 6 });
+    const { child, ended, waitFor } = run(`-env DB=${path}`, 'sleep 7; echo late; cat', { LOCKSTEP_TOKEN });
+    await waitFor(/late/);
+    expect(await cluster.listLeases(path)).toHaveLength(1);
+    child.stdin.end();
+    expect(await ended).toMatchObject({ status: 0, error: '' });
+  });
+});
+
+describe('lockstep run -restart', { timeout: 60_000 }, () => {
+  it('restarts for a new value, but not for an unusable one or an outage', async () => {
+    const put = (data: { readonly [field: string]: string }) => cluster.write('secret/data/live', { data });
+    await put({ key: 'hunter1' });
+    const options = '-restart -poll-interval 1s -env KEY=secret/live#key';
+    const { child, ended, waitFor } = run(options, 'echo $KEY; idle');
+    await waitFor(/hunter1/);
+    await put({ other: 'hunter2' });
+    await waitFor(/keeps its variables/, 'error');
+    await cluster.node.stop();
+    await waitFor(/cannot read secret\/live/, 'error');
+    await cluster.node.open();
+    await put({ key: 'hunter3' });
+    await waitFor(/hunter3/);
+    child.kill();
+    const { out, error } = await ended;
+    expect(out).toBe('hunter1\nhunter3\n');
+    expect(error).toContain('restarting the command, because KEY changed');
+    expect(error).not.toContain('hunter');
+  });
+
+  it('restarts with a new account before the maximum TTL, and kills descendants that ignore SIGTERM', async () => {
+    const path = await cluster.createRole('short', { default_ttl: 4, max_ttl: 4 });
+    const script = `[ -e first ] || { touch first; (trap '' TERM; idle) & echo $! > stubborn; }; echo $DB_USERNAME; idle`;
+    const { child, output, ended, waitFor } = run(`-restart -stop-timeout 1s -env DB=${path}`, script);
+    await waitFor(/\n.*\n/);
+    expect(new Set(output.out.trim().split('\n')).size).toBeGreaterThan(1);
+    const pid = readFileSync(join(folder, 'stubborn'), 'utf8').trim();
+    const { out: state } = await startProgram('sh', ['-c', `cut -d' ' -f3 /proc/${pid}/stat`]).ended;
+    expect(state).toMatch(/^Z?\n?$/);
+    child.kill();
+    await ended;
+    expect(await cluster.listLeases(path)).toEqual([]);
+  });
+});
+
+describe('lockstep kv', { timeout: 60_000 }, () => {
+  it('copies a secret through .env text', async () => {
+    const data = { lower_case: 'a b', PEM: 'one\ntwo\n', MIXED: `'"$\\n`, EMPTY: '' };
+    await cluster.write('secret/data/original', { data });
+    writeFileSync(join(folder, '.env'), (await lockstep('kv get -format=env secret/original').ended).out);
+    expect(await lockstep('kv put secret/copy @.env').ended).toMatchObject({ status: 0 });
+    expect(requireApplied(await cluster.admin.request('read', 'secret/data/copy'))['data']).toEqual(data);
+  });
+
+  it.each([
+    ['', 'it has no values'],
+    ['aHVudGVyMg==', 'it has no values'],
+    ['A=1\nhunter2', 'line 2: expected NAME=value'],
+  ])('refuses to put %j', async (text, message) => {
+    const { child, ended } = lockstep('kv put secret/refused -');
+    child.stdin.end(text);
+    expect(await ended).toEqual({ status: 1, out: '', error: expect.stringContaining(message) });
+  });
+});
