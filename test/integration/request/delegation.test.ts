@@ -41,6 +41,37 @@ test("the parent's certificates are stored and audited, whether a request or the
   );
 }, 60_000);
 
+test('a delegation follows its mount to another path, and does not serve a new mount at the old one', async () => {
+  const config = { enabled: true, ttl: '60h', parent: 'ca' };
+  await send('POST', 'shop/sys/remount', { from: 'child', to: 'moved' });
+  await expect
+    .poll(async () => (await node.call('POST', 'shop/moved/config/rotation', { body: config })).status)
+    .toBe(200);
+  expect(await send('POST', 'shop/moved/rotation/taint', { issuer_ref: 'default' })).toMatchObject({ problem: '' });
+  await send('POST', 'shop/sys/mounts/child', { type: 'pki' });
+  const { warnings } = await send('POST', 'shop/child/config/rotation', config);
+  expect(warnings).toEqual([expect.stringContaining('no delegation')]);
+});
+
+test('a policy that denies signing or revoking a CA also denies a delegation and a taint', async () => {
+  const rules = { 'ca/*': 'update', 'ca/root/sign-intermediate': 'deny', 'ca/issuer/+/revoke': 'deny' };
+  const policy = Object.entries(rules).map(
+    ([path, capability]) => `path "${path}" { capabilities = ["${capability}"] }`,
+  );
+  await send('POST', 'shop/sys/policies/acl/limited', { policy: policy.join('\n') });
+  const { auth } = (await node.call('POST', 'shop/auth/token/create', { body: { policies: ['limited'] } })).body;
+  const token = String((auth as Fields)['client_token']);
+  const requests = {
+    'delegations/child': { mount: 'child', common_name: 'Child', max_ttl: '60h' },
+    'rotation/taint': { issuer_ref: 'default' },
+    'config/rotation': {},
+  };
+  const statuses = Object.entries(requests).map(
+    async ([path, body]) => (await node.call('POST', `shop/ca/${path}`, { body, token })).status,
+  );
+  expect(await Promise.all(statuses)).toEqual([403, 403, 200]);
+});
+
 test('a mount reaches no parent in another namespace, and no client reaches the actions of a child', async () => {
   await send('POST', 'sys/mounts/child', { type: 'pki' });
   for (const parent of ['ca', 'shop/ca']) {

@@ -156,7 +156,8 @@ test('withdraws a revoked root, and stops minting, although the parent has no ot
 test('keeps its roots and mints if the parent has only lost its issuers', async () => {
   const { parent, child, pass } = await openMounts({}, false);
   await configure(child);
-  await parent.request('delete', 'root');
+  for (const path of ['delegations/spiffe', 'root']) await parent.request('delete', path);
+  await parent.request('write', 'delegations/spiffe', { mount: 'spiffe', common_name: 'Workloads', max_ttl: '48h' });
   await pass(1);
   const { chain, roots } = await mint(child);
   expect([isValid(child, chain, roots), await readProblem(child)]).toEqual([

@@ -145,6 +145,17 @@ test("a federation's timer obeys the namespace's address rules", async () => {
   );
 });
 
+test("an operator can revoke all of the mount's tokens after a compromise", async () => {
+  const { token } = await logInWithJwt(await mintJwt('forged'));
+  const post = async (path: string): Promise<number> =>
+    (await node.call('POST', `team/auth/token/${path}`, { token })).status;
+  expect(await post('renew-self')).toBe(200);
+  await write('team/spiffe/rotation/taint');
+  expect(await post('renew-self')).toBe(400);
+  await write('team/sys/leases/revoke-prefix/auth/spiffe/login');
+  expect(await post('renew-self')).toBe(403);
+});
+
 test('neither a TLS session nor an open connection outlasts the bundle that accepted its SVID', async () => {
   const { certificate } = await mintX509('resumed');
   const reconnecting = createAgent(certificate);

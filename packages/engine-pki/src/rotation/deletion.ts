@@ -27,9 +27,9 @@ async function findReasonToKeep(
   kept: readonly IssuerEntry[],
 ): Promise<string | undefined> {
   const { keyId, revokedAtMs } = entry.issuer.record;
+  if ((await call.state.keys({ prefix: delegationPrefix, limit: 1 })).length > 0)
+    return 'has not expired, and child mounts would keep trusting it if it were deleted; taint or revoke it instead, or delete the delegations first';
   if (revokedAtMs !== undefined) {
-    if ((await call.state.keys({ prefix: delegationPrefix, limit: 1 })).length > 0)
-      return 'is revoked, and child mounts would keep trusting it if it were deleted; keep it until it expires, or delete the delegations first';
     const config = readRotationConfig(call.state);
     const isPending =
       config.isEnabled && keyId !== '' && (await readParentRevocation(call, config, entry)) === 'possible';

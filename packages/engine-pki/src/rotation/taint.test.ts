@@ -34,9 +34,10 @@ test('a tainted issuer cannot be deleted before its parent has revoked it', asyn
   await child.request('delete', `issuer/${id}`);
 });
 
-test('a revoked issuer cannot be deleted while children can learn of its revocation', async () => {
+test('an issuer cannot be deleted while children need it to learn of a taint', async () => {
   const { space, root, child } = await mountTwoLevels();
   const id = await readIssuerId(root);
+  await expect(root.request('delete', 'root')).rejects.toThrow('child mounts');
   await taint(root, '0s');
   await expect(root.request('delete', `issuer/${id}`)).rejects.toThrow('child mounts');
   await space.pass(60_000);
