@@ -276,9 +276,15 @@ importers:
       '@lockstep/contract':
         specifier: workspace:*
         version: link:../contract
+      '@lockstep/x509':
+        specifier: workspace:*
+        version: link:../x509
       jose:
         specifier: 'catalog:'
         version: 6.3.1
+      yaml:
+        specifier: 'catalog:'
+        version: 2.9.1
     devDependencies:
       dotenv:
         specifier: 'catalog:'

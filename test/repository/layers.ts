@@ -69,7 +69,19 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   // The client is published on its own.
   client: [],
   // The agent runs on workloads' machines, without server code or native modules.
-  agent: ['client', 'contract/duration', 'contract/secret', 'contract/wire'],
+  agent: [
+    'client',
+    'contract/duration',
+    'contract/secret',
+    'contract/wire',
+    'x509/der',
+    'x509/general-names',
+    'x509/oids',
+    'x509/pem',
+    'x509/pkcs12',
+    'x509/sign-der',
+    'x509/write-csr',
+  ],
   cli: [
     'agent',
     'audit',

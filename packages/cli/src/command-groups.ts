@@ -29,6 +29,10 @@ export const commandGroups: readonly CommandGroup[] = [
     load: async ({ terminal }) => (await import('./commands/server.ts')).buildServerCommand(terminal),
   },
   {
+    names: ['agent'],
+    load: async (context) => (await import('./commands/agent.ts')).buildAgentCommand(context),
+  },
+  {
     names: ['config'],
     load: async ({ terminal }) => (await import('./commands/server.ts')).buildConfigCommand(terminal),
   },

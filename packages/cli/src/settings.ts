@@ -7,10 +7,10 @@ import type { Terminal } from './terminal.ts';
 /** Options that every command accepts. */
 export interface GlobalOptions {
   readonly address?: string;
-  readonly caCert?: string;
+  readonly caCert?: string | undefined;
   readonly clientCert?: string;
   readonly clientKey?: string;
-  readonly namespace?: string;
+  readonly namespace?: string | undefined;
   /** Short form of `namespace`. */
   readonly ns?: string;
   readonly format?: string;

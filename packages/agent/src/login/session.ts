@@ -1,4 +1,8 @@
-import { type AuthenticatedClient, createAuthenticatedClient } from '@lockstep/client/authenticated-client';
+import {
+  type AuthenticatedClient,
+  createAuthenticatedClient,
+  type LoginConfig,
+} from '@lockstep/client/authenticated-client';
 import type { Client, ClientOptions, JsonObject, Outcome } from '@lockstep/client/client';
 import { openHttpClient } from '@lockstep/client/http-client';
 import type { BackgroundOptions } from '@lockstep/client/rotation/refresh-loop';
@@ -6,7 +10,7 @@ import { isTransientFailure } from '@lockstep/client/rotation/responses';
 import { Secret } from '@lockstep/contract/secret';
 import { buildLoginFields, type LoginMethod } from './login-methods.ts';
 
-export interface SessionOptions extends BackgroundOptions {
+export interface SessionOptions extends BackgroundOptions, Pick<LoginConfig, 'onToken'> {
   /** The options that `client` was opened with. A login with a certificate needs a connection of its own. */
   readonly connection: ClientOptions;
   readonly login: LoginMethod;
@@ -21,7 +25,7 @@ export interface SessionOptions extends BackgroundOptions {
  * @param client - May be shared by many sessions. The caller must close it.
  */
 export function openSession(client: Client, options: SessionOptions): AuthenticatedClient {
-  const { connection, login, onError } = options;
+  const { connection, login, onError, onToken } = options;
   const path = login.method === 'token' ? 'auth/token/lookup-self' : `auth/${login.mount ?? login.method}/login`;
   let { savedToken } = options;
   const adoptGivenToken = createTokenAdopter(client);
@@ -47,7 +51,7 @@ export function openSession(client: Client, options: SessionOptions): Authentica
   };
   const session = createAuthenticatedClient(
     { ...client, request },
-    { path, data: () => buildLoginFields(login), send, onError },
+    { path, data: () => buildLoginFields(login), send, onError, onToken },
   );
   return login.method === 'token' ? { ...session, logOut: async () => session.close() } : session;
 }

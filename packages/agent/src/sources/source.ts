@@ -37,6 +37,8 @@ export interface SourceOptions extends BackgroundOptions {
    * only renews its lease, and reports to `onError` when that is no longer possible.
    */
   readonly onChange?: (() => unknown) | undefined;
+  /** Called after each later read or renewal that succeeds, also if nothing has changed. It must not throw. */
+  readonly onRefresh?: (() => void) | undefined;
   /** Triggers a read of a secret that has no lease. Polling continues as a fallback. */
   readonly changes?: WatchChanges | undefined;
   /** Average interval between reads of a secret that has no lease. Defaults to one minute. */
@@ -87,6 +89,10 @@ export class Source {
   /** The expiry of the lease in milliseconds since the Unix epoch, or undefined if the secret has no lease. */
   get expiresAtMs(): number | undefined {
     return this.#lease?.expiresAtMs;
+  }
+
+  get leaseId(): string | undefined {
+    return this.#lease?.id;
   }
 
   revealFields(): JsonObject {
@@ -146,7 +152,8 @@ export class Source {
   async #refreshAndNotify(signal: AbortSignal): Promise<number> {
     const before = this.#fields;
     const delayMs = await this.#refresh(signal);
-    const { path, onChange } = this.#options;
+    const { path, onChange, onRefresh } = this.#options;
+    onRefresh?.();
     if (onChange !== undefined && !signal.aborted && !isDeepStrictEqual(before, this.#fields))
       invokeCallbackCatchingErrors(onChange, (error) => reportError(this.#options, `apply a change of ${path}`, error));
     return delayMs;

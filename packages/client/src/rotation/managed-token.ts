@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import type { Client, JsonObject, Outcome } from '../client.ts';
 import { completeMfaLogin, parsePendingMfaLogin, type PasscodeProvider } from '../login-mfa.ts';
 import { RequestError } from '../request-error.ts';
@@ -19,6 +20,8 @@ export interface LoginConfig extends BackgroundOptions {
   readonly data: () => JsonObject | Promise<JsonObject>;
   /** Sends the login in place of the client, for example over a connection with a client certificate. */
   readonly send?: (data: JsonObject) => Promise<Outcome>;
+  /** Receives the token after each login and renewal, with its TTL, which is 0 if it does not expire. It must not throw. */
+  readonly onToken?: ((token: string, ttlSeconds: number) => void) | undefined;
   /** Supplies the one-time codes if login MFA applies. It is called for every such login. */
   readonly getPasscode?: PasscodeProvider;
 }
@@ -61,6 +64,8 @@ export class ManagedToken {
    * the token of the next login.
    */
   get replacedSignal(): AbortSignal {
+    // Each lease of the token adds a listener.
+    setMaxListeners(0, this.#replaced.signal);
     return this.#replaced.signal;
   }
 
@@ -120,6 +125,7 @@ export class ManagedToken {
       this.#previous = [...this.#listUnexpired(), { id: this.#current.id, expiresMs }];
     }
     this.#setCurrent({ id, ttlSeconds: Number(ttl), isRenewable: renewable === true });
+    this.#login.onToken?.(id, Number(ttl));
     return id;
   }
 
@@ -157,6 +163,7 @@ export class ManagedToken {
     if (token.isRenewable) {
       const outcome = await this.#client.request('write', 'auth/token/renew-self', {}, { token: token.id });
       const grantedSeconds = outcome.kind === 'applied' ? Number(outcome.auth?.['lease_duration']) : 0;
+      if (grantedSeconds > 0 && this.#current === token) this.#login.onToken?.(token.id, grantedSeconds);
       if (grantedSeconds >= token.ttlSeconds) return grantedSeconds * 1_000;
       if (outcome.kind !== 'applied' && isTransientFailure(outcome)) throw new RequestError(outcome);
     }

@@ -75,7 +75,8 @@ export function findRoot(chain: string, bundle: string): string | undefined {
   return undefined;
 }
 
-const splitCertificates = (pem: string): readonly string[] =>
+/** Returns the certificates of a PEM text, without final newlines. */
+export const splitCertificates = (pem: string): readonly string[] =>
   pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
 
 export function isSelfSigned(pem: string): boolean {

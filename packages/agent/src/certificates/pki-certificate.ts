@@ -1,0 +1,71 @@
+import { generateKeyPair, type KeyPairKeyObjectResult } from 'node:crypto';
+import { promisify } from 'node:util';
+import { getStringListField, requireText } from '@lockstep/client/rotation/responses';
+import { computeFingerprint, isSelfSigned } from '@lockstep/client/rotation/trust-bundle';
+import { Secret } from '@lockstep/contract/secret';
+import { encode, octetString, sequence } from '@lockstep/x509/der';
+import { encodeGeneralNames, parseIpAddress } from '@lockstep/x509/general-names';
+import * as oids from '@lockstep/x509/oids';
+import { encodePem } from '@lockstep/x509/pem';
+import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
+import { writeCsr } from '@lockstep/x509/write-csr';
+import type { CertificateRequest } from '../files/file-spec.ts';
+import type { Requester } from '../workload/options.ts';
+import { sendRequest } from '../workload/send-request.ts';
+import type { IssuedCertificate } from './renewed-certificate.ts';
+
+/** Generates a key, and has a PKI role sign it. */
+export async function requestCertificate(
+  client: Requester,
+  request: CertificateRequest,
+  signal: AbortSignal,
+): Promise<IssuedCertificate> {
+  const [type = '', bits = '0'] = request.keyType.split('-');
+  const { publicKey, privateKey } = await generateKey(type, Number(bits));
+  const record = { type, bits: Number(bits), pkcs8: privateKey.export({ type: 'pkcs8', format: 'der' }) };
+  const content = {
+    subject: sequence(),
+    publicKey: { spki: publicKey.export({ type: 'spki', format: 'der' }) },
+    extensions: buildExtensions(request),
+  };
+  // A role reads the alternative names from either the CSR or the request, depending on its use_csr_sans.
+  const data = {
+    csr: encodePem(
+      'CERTIFICATE REQUEST',
+      writeCsr(content, { record, key: privateKey }, selectSignatureAlgorithm(record)),
+    ),
+    common_name: request.commonName,
+    alt_names: request.altNames.join(','),
+    ip_sans: request.ipSans,
+    uri_sans: request.uriSans,
+    ttl: request.ttlSeconds,
+  };
+  const path = `${request.mount}/sign/${request.role}`;
+  const response = await sendRequest(client, { operation: 'write', path, data }, { signal, idempotencyKeys: 'none' });
+  const intermediates = getStringListField(response, 'ca_chain').filter((pem) => !isSelfSigned(pem));
+  return {
+    chain: `${[requireText(response, 'certificate'), ...intermediates].join('\n')}\n`,
+    key: Secret.fromText(`${encodePem('PRIVATE KEY', record.pkcs8)}\n`),
+    serialNumber: requireText(response, 'serial_number'),
+    issuerFingerprint: computeFingerprint(requireText(response, 'issuing_ca')),
+    expiresMs: Number(response['expiration']) * 1_000,
+  };
+}
+
+function generateKey(type: string, bits: number): Promise<KeyPairKeyObjectResult> {
+  const generate = promisify(generateKeyPair);
+  if (type === 'rsa') return generate('rsa', { modulusLength: bits });
+  return type === 'ec' ? generate('ec', { namedCurve: `P-${bits}` }) : generate('ed25519');
+}
+
+function buildExtensions({ altNames, ipSans, uriSans }: CertificateRequest): readonly Buffer[] {
+  if (altNames.length + ipSans.length + uriSans.length === 0) return [];
+  const names = encodeGeneralNames({
+    dns: altNames.filter((name) => !name.includes('@')),
+    emails: altNames.filter((name) => name.includes('@')),
+    ips: ipSans.flatMap((text) => parseIpAddress(text) ?? []),
+    uris: uriSans,
+    others: [],
+  });
+  return [encode(sequence(oids.subjectAltName, octetString(names)))];
+}

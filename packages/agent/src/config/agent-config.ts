@@ -1,0 +1,150 @@
+// The configuration file of `lockstep agent`. docs/delivery/agent-configuration.md describes each key.
+import { readFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { type Address, parseAddress } from '@lockstep/client/addresses';
+import { type LoginMethod, type ReadCredential, readCredentialFile } from '../login/login-methods.ts';
+import { describeError } from '../workload/item-health.ts';
+import type { WorkloadSpec } from '../workload/options.ts';
+import { parseWorkloads } from './parse-workloads.ts';
+import { ConfigError, parseSettings, type Setting } from './setting.ts';
+
+/** The settings that apply to the whole agent. They change only with a restart. */
+export interface AgentSettings {
+  /** The three connection settings are undefined if the file omits them. */
+  readonly addresses: readonly string[] | undefined;
+  readonly caFile: string | undefined;
+  readonly namespace: string | undefined;
+  readonly directory: string;
+  readonly stateDirectory: string;
+  readonly refreshIntervalMs: number | undefined;
+  readonly metrics: { readonly host: string; readonly port: number } | undefined;
+  readonly login: LoginMethod;
+  /** Differs whenever the `login` section does. */
+  readonly loginKey: string;
+}
+
+export interface AgentConfig extends AgentSettings {
+  readonly workloads: readonly WorkloadSpec[];
+}
+
+export const agentKeys: readonly string[] = [
+  'address',
+  'ca_cert',
+  'namespace',
+  'directory',
+  'state_directory',
+  'refresh_interval',
+  'metrics_address',
+  'login',
+  'workloads',
+];
+
+export const loginKeys = {
+  approle: ['mount', 'role_id', 'role_id_file', 'secret_id_file'],
+  cert: ['mount', 'role', 'cert_file', 'key_file'],
+  jwt: ['mount', 'role', 'jwt_file'],
+  kubernetes: ['mount', 'role', 'jwt_file'],
+  aws: ['mount', 'role', 'region', 'server_id'],
+  token: ['token_file'],
+} as const;
+
+/** The directory below `directory` that has the control socket, and by default the state. */
+export const privateDirectoryName = '.agent';
+
+const serviceAccountTokenFile = '/var/run/secrets/kubernetes.io/serviceaccount/token';
+
+/** @throws {ConfigError} With the line of the first invalid setting. */
+export function readAgentConfig(file: string): AgentConfig {
+  const root = readSettings(file);
+  return { ...parseAgentSettings(root, file), workloads: parseWorkloads(root.get('workloads')) };
+}
+
+/** Like `readAgentConfig`, but ignores the workloads, so that a mistake in one does not prevent `status` or `revoke`. */
+export function readAgentSettings(file: string): AgentSettings {
+  return parseAgentSettings(readSettings(file), file);
+}
+
+function readSettings(file: string): Setting {
+  let text: string;
+  try {
+    text = readFileSync(file, 'utf8');
+  } catch (cause) {
+    throw new ConfigError(`cannot read the configuration: ${describeError(cause)}`, { cause });
+  }
+  return parseSettings(text, file).allowKeys(agentKeys);
+}
+
+function parseAgentSettings(root: Setting, file: string): AgentSettings {
+  const resolvePath = (setting: Setting): string => resolve(dirname(file), setting.asText());
+  const getPath = (key: string): string | undefined => root.get(key).optional && resolvePath(root.get(key));
+  const directory = getPath('directory') ?? '/run/lockstep';
+  const stateDirectory = getPath('state_directory') ?? join(directory, privateDirectoryName);
+  const overlaps = `${stateDirectory}/`.startsWith(`${directory}/`) || directory.startsWith(`${stateDirectory}/`);
+  if (overlaps && stateDirectory !== join(directory, privateDirectoryName))
+    root.get('state_directory').fail('must not contain directory, or be inside it');
+  const [interval, metrics, login] = [
+    root.get('refresh_interval').optional,
+    root.get('metrics_address').optional,
+    root.get('login'),
+  ];
+  return {
+    addresses: root
+      .get('address')
+      .optional?.asList()
+      .map((address) => parseHostPort(address).text),
+    caFile: getPath('ca_cert'),
+    namespace: root.get('namespace').optional?.asText(/^[!-~]+$/, "a namespace's path"),
+    directory,
+    stateDirectory,
+    refreshIntervalMs: interval && interval.asSeconds(1) * 1_000,
+    metrics: metrics && parseHostPort(metrics, /^[^/]+:\d+$/),
+    login: parseLogin(login, resolvePath),
+    loginKey: JSON.stringify(
+      login
+        .asEntries()
+        .map(([key, value]) => `${key}=${value.asText()}`)
+        .sort(),
+    ),
+  };
+}
+
+function parseHostPort(setting: Setting, pattern?: RegExp): Address {
+  const rule = 'an address such as 127.0.0.1:8200';
+  const text = setting.asText(pattern, rule);
+  try {
+    return parseAddress(text, 8200);
+  } catch {
+    return setting.fail(`must be ${rule}`);
+  }
+}
+
+function parseLogin(login: Setting, resolvePath: (setting: Setting) => string): LoginMethod {
+  const method = login.get('method').asChoice(['approle', 'cert', 'jwt', 'kubernetes', 'aws', 'token']);
+  login.allowKeys(['method', ...loginKeys[method]]);
+  const getText = (key: string): string | undefined => login.get(key).optional?.asText();
+  const readFile = (key: string): ReadCredential => readCredentialFile(resolvePath(login.get(key)));
+  const [mount, role] = [login.get('mount').optional?.asApiPath(), getText('role')];
+  switch (method) {
+    case 'approle': {
+      const roleId = getText('role_id');
+      if ((roleId === undefined) === (getText('role_id_file') === undefined))
+        login.fail('needs either role_id or role_id_file');
+      const secretId = login.get('secret_id_file').optional && readFile('secret_id_file');
+      return { method, mount, roleId: roleId === undefined ? readFile('role_id_file') : () => roleId, secretId };
+    }
+    case 'cert':
+      return { method, mount, role, certificate: readFile('cert_file'), key: readFile('key_file') };
+    case 'jwt':
+      return { method, mount, role, jwt: readFile('jwt_file') };
+    case 'kubernetes': {
+      const jwt = login.get('jwt_file').optional ? readFile('jwt_file') : readCredentialFile(serviceAccountTokenFile);
+      return { method, mount, role: login.get('role').asText(), jwt };
+    }
+    case 'aws':
+      return { method, mount, role, region: getText('region'), serverId: getText('server_id') };
+    case 'token':
+      return { method, token: readFile('token_file') };
+    default:
+      return method satisfies never;
+  }
+}

@@ -1,0 +1,136 @@
+// Reads YAML settings, and reports an invalid one with its line. No message quotes a value, which may be a secret.
+import { tryParseDuration } from '@lockstep/contract/duration';
+import { type Document, isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from 'yaml';
+
+/** An invalid configuration. The message has the form `FILE:LINE: KEY RULE`. */
+export class ConfigError extends Error {}
+
+type Path = readonly (string | number)[];
+
+interface Origin {
+  readonly name: string;
+  readonly document: Document;
+  readonly lines: LineCounter;
+}
+
+/**
+ * Parses a YAML or JSON document. Every scalar is text, so a value such as `0123` or `no` stays as it is written.
+ *
+ * @param name - Names the document in errors.
+ * @throws {ConfigError} If the syntax is invalid.
+ */
+export function parseSettings(text: string, name: string): Setting {
+  const lines = new LineCounter();
+  const document = parseDocument(text, { schema: 'failsafe', merge: true, lineCounter: lines, prettyErrors: false });
+  const [error] = [...document.errors, ...document.warnings];
+  if (error !== undefined) {
+    const problem = error.code.toLowerCase().replaceAll('_', ' ');
+    throw new ConfigError(`${name}:${lines.linePos(error.pos[0]).line}: invalid YAML (${problem})`);
+  }
+  const origin = { name, document, lines };
+  try {
+    // A thousand workloads may share an anchor.
+    return new Setting(origin, [], document.toJS({ mapAsMap: true, maxAliasCount: 10_000 }) ?? new Map());
+  } catch {
+    const line = lines.linePos(Math.max(0, text.search(/(^|[\s[{])\*\S/) + 1)).line;
+    throw new ConfigError(`${name}:${line}: invalid YAML (an alias here or below has no anchor, or expands too far)`);
+  }
+}
+
+/** One value of a document, which may be absent. Each `as…` method throws a `ConfigError` if it is absent or invalid. */
+export class Setting {
+  readonly #origin: Origin;
+  readonly #path: Path;
+  readonly #value: unknown;
+
+  constructor(origin: Origin, path: Path, value: unknown) {
+    this.#origin = origin;
+    this.#path = path;
+    this.#value = value;
+  }
+
+  /** This setting, or undefined if the document does not have it. */
+  get optional(): Setting | undefined {
+    return this.#value === undefined ? undefined : this;
+  }
+
+  get isText(): boolean {
+    return typeof this.#value === 'string';
+  }
+
+  fail(rule: string): never {
+    throw new ConfigError(
+      `${this.#origin.name}:${this.#findLine()}: ${this.#path.join('.') || 'the document'} ${rule}`,
+    );
+  }
+
+  get(key: string): Setting {
+    return new Setting(this.#origin, [...this.#path, key], this.#asMap().get(key));
+  }
+
+  /** Returns this setting, after checking that it is a mapping with no other keys. */
+  allowKeys(known: readonly string[]): this {
+    const unknown = this.asEntries().find(([key]) => !known.includes(key));
+    return unknown === undefined ? this : unknown[1].fail(`is unknown here; the keys are ${known.join(', ')}`);
+  }
+
+  asEntries(): readonly (readonly [string, Setting])[] {
+    return [...this.#asMap().keys()].map((key) =>
+      typeof key === 'string' ? [key, this.get(key)] : this.fail('must have text keys'),
+    );
+  }
+
+  /** A single text is a list of one. */
+  asList(): readonly Setting[] {
+    if (this.isText) return [this];
+    if (!Array.isArray(this.#value) || this.#value.length === 0) return this.#reject('a list that is not empty');
+    return this.#value.map((item, index) => new Setting(this.#origin, [...this.#path, index], item));
+  }
+
+  /** @param rule - Completes "must be …". */
+  asText(pattern = /^[^\0]+$/, rule = 'text that is not empty'): string {
+    return typeof this.#value === 'string' && pattern.test(this.#value) ? this.#value : this.#reject(rule);
+  }
+
+  asChoice<Choice extends string>(choices: readonly Choice[]): Choice {
+    return choices.find((choice) => choice === this.#value) ?? this.#reject(`one of ${choices.join(', ')}`);
+  }
+
+  asBoolean(): boolean {
+    return this.asChoice(['true', 'false']) === 'true';
+  }
+
+  asSeconds(min: number): number {
+    const seconds = tryParseDuration(this.#value) ?? -1;
+    const isValid = Number.isSafeInteger(seconds) && seconds >= min;
+    return isValid ? seconds : this.#reject(`a duration such as 90s or 1h, of at least ${min}s`);
+  }
+
+  /** Returns a path of the API. */
+  asApiPath(): string {
+    return this.asText(/^(?!(.*\/)?\.\.?(\/|$))[^/\p{Cc}]+(\/[^/\p{Cc}]+)*$/u, 'a path without a slash at either end');
+  }
+
+  #asMap(): ReadonlyMap<unknown, unknown> {
+    return this.#value instanceof Map ? this.#value : this.#reject('a mapping');
+  }
+
+  #reject(expected: string): never {
+    return this.fail(this.#value === undefined ? 'is required' : `must be ${expected}`);
+  }
+
+  /** Returns the line of this setting's key, or of its nearest parent that the text has. */
+  #findLine(): number {
+    const { document, lines } = this.#origin;
+    let node: unknown = document.contents;
+    let offset = 0;
+    for (const key of this.#path) {
+      if (isAlias(node)) node = node.resolve(document);
+      const pair = isMap(node) ? node.items.find((item) => isScalar(item.key) && item.key.value === key) : undefined;
+      node = isSeq(node) ? node.items[Number(key)] : pair?.value;
+      const start = pair?.key ?? node;
+      if (isNode(start)) offset = start.range?.[0] ?? offset;
+    }
+    return lines.linePos(offset).line;
+  }
+}

@@ -1,0 +1,212 @@
+// The agent of one machine: it logs in as the host, and runs the workloads of its configuration.
+import { once } from 'node:events';
+import type { RequestListener } from 'node:http';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
+import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
+import { type AgentConfig, type AgentSettings, privateDirectoryName } from '../config/agent-config.ts';
+import { createTrustedDirectory, OpenDirectory } from '../directory/open-directory.ts';
+import { type AgentContext, type AgentContextOptions, openAgentContext } from '../workload/context.ts';
+import { createLoggedHealth, type ItemHealth } from '../workload/item-health.ts';
+import type { Workload, WorkloadSpec } from '../workload/options.ts';
+import { startWorkload } from '../workload/workload.ts';
+import { callAgent, DirectoryLockedError, lockDirectory } from './control-socket.ts';
+import { HostLogin } from './host-login.ts';
+import { controlPollIntervalMs, stopTimeoutMs } from './limits.ts';
+import { type AgentStatus, serveMetrics } from './metrics.ts';
+import { cleanUpRemovedWorkloads, getWorkloadStateDirectory } from './removed-workloads.ts';
+
+export type AgentEnvironment = Pick<AgentContextOptions, 'connection' | 'now' | 'log'>;
+
+/**
+ * Starts an agent. It does not wait for the cluster, and keeps the process alive until it stops.
+ *
+ * @throws If another agent uses the directory, another user could replace it, or the metrics address is in use.
+ */
+export async function startAgent(config: AgentConfig, environment: AgentEnvironment): Promise<Agent> {
+  const context = openAgentContext({ ...environment, refreshIntervalMs: config.refreshIntervalMs });
+  let agent: Agent | undefined;
+  const getStatus = (): AgentStatus => agent?.status() ?? { items: [], workloads: [] };
+  const unlock = await lockDirectories(config, (request, response) => {
+    if (agent === undefined) return void response.writeHead(503).end();
+    response.end(JSON.stringify(getStatus()));
+    if (request.method === 'POST' && request.url === '/stop') void agent.stop();
+  });
+  try {
+    const closeMetrics = config.metrics && (await serveMetrics(config.metrics, getStatus));
+    agent = new Agent(context, config, async () => {
+      closeMetrics?.();
+      context.client.close();
+      await unlock();
+    });
+    return agent;
+  } catch (error) {
+    await unlock();
+    throw error;
+  }
+}
+
+export class Agent {
+  /** Resolves when the agent has stopped, also if `lockstep agent revoke` has stopped it. */
+  readonly stopped: Promise<void>;
+  readonly #context: AgentContext;
+  readonly #config: AgentConfig;
+  readonly #host: HostLogin;
+  readonly #workloads = new Map<string, { readonly spec: WorkloadSpec; readonly workload: Workload }>();
+  readonly #health: { readonly [name in 'configuration' | 'revocation']: ItemHealth };
+  readonly #cleanup: RefreshLoop;
+  readonly #stopping = new AbortController();
+  #reloading: Promise<void> = Promise.resolve();
+
+  /** Use {@link startAgent}. */
+  constructor(context: AgentContext, config: AgentConfig, release: () => Promise<void>) {
+    this.#context = context;
+    this.#config = config;
+    this.#host = new HostLogin(context, config);
+    this.#health = {
+      configuration: createLoggedHealth(context.log, { item: 'configuration' }),
+      revocation: createLoggedHealth(context.log, { item: 'revocation' }),
+    };
+    for (const spec of config.workloads) this.#start(spec);
+    this.#cleanup = this.#health.revocation.startLoop('clean up after a removed workload', async () => {
+      await cleanUpRemovedWorkloads(context, config, {
+        host: this.#host.session,
+        isInUse: (name) => this.#workloads.has(name),
+      });
+      return Infinity;
+    });
+    this.stopped = once(this.#stopping.signal, 'abort')
+      .then(() => this.#shutDown())
+      .then(release);
+  }
+
+  status(): AgentStatus {
+    const own = Object.entries(this.#health).map(([name, { error, failures }]) => ({
+      name,
+      expiresMs: undefined,
+      error,
+      failures,
+    }));
+    const workloads = [...this.#workloads.values()].map(({ workload }) => workload.status());
+    return { items: [this.#host.status(), ...own], workloads };
+  }
+
+  /**
+   * Starts the new workloads, restarts the changed ones, and removes the others. It never rejects: if the configuration is invalid,
+   * nothing changes, and the status has the error.
+   */
+  reload(readConfig: () => AgentConfig): Promise<void> {
+    const { configuration } = this.#health;
+    this.#reloading = this.#reloading
+      .then(() => this.#apply(readConfig()))
+      .then(() => configuration.succeed(), configuration.fail);
+    return this.#reloading;
+  }
+
+  /** Stops renewal. Files, leases and tokens stay valid, and the next start continues with them. */
+  stop(): Promise<void> {
+    this.#stopping.abort();
+    return this.stopped;
+  }
+
+  async #apply(config: AgentConfig): Promise<void> {
+    if (this.#stopping.signal.aborted) return;
+    const describeSettings = (settings: AgentConfig): string => JSON.stringify({ ...settings, workloads: [] });
+    if (describeSettings(config) !== describeSettings(this.#config))
+      throw new Error('a setting outside workloads has changed; restart the agent to apply the configuration');
+    const specs = new Map(config.workloads.map((spec) => [spec.name, spec]));
+    const changed = [...this.#workloads].filter(([name, { spec }]) => !isDeepStrictEqual(spec, specs.get(name)));
+    for (const spec of config.workloads) if (!this.#workloads.has(spec.name)) this.#start(spec);
+    await Promise.all(
+      changed.map(async ([name, { workload }]) => {
+        await workload.stop({ revoke: false });
+        const spec = specs.get(name);
+        if (spec !== undefined) return this.#start(spec);
+        this.#workloads.delete(name);
+        this.#cleanup.wake();
+      }),
+    );
+    this.#context.log('info', 'reloaded the configuration');
+  }
+
+  #start(spec: WorkloadSpec): void {
+    const workload = startWorkload(this.#context, {
+      ...spec,
+      directory: join(this.#config.directory, spec.name),
+      stateDirectory: getWorkloadStateDirectory(this.#config, spec.name),
+      login: { kind: 'host', host: this.#host.session },
+    });
+    this.#workloads.set(spec.name, { spec, workload });
+  }
+
+  async #shutDown(): Promise<void> {
+    await this.#reloading;
+    const stops = [...this.#workloads.values()].map(({ workload }) => workload.stop({ revoke: false }));
+    await Promise.allSettled([...stops, this.#cleanup.stop()]);
+    await this.#host.stop();
+  }
+}
+
+/**
+ * Stops the running agent if there is one, deletes every workload's files, and revokes all leases and tokens.
+ *
+ * @throws If a revocation fails. What remains is kept for another call.
+ */
+export async function revokeAgent(settings: AgentSettings, environment: AgentEnvironment): Promise<void> {
+  const unlock = await takeOverDirectories(settings, environment);
+  try {
+    const context = openAgentContext(environment);
+    const host = new HostLogin(context, settings);
+    try {
+      await cleanUpRemovedWorkloads(context, settings, { host: host.session, isInUse: () => false });
+      await host.revoke();
+    } catch (error) {
+      await host.stop();
+      throw error;
+    } finally {
+      context.client.close();
+    }
+  } finally {
+    await unlock();
+  }
+}
+
+async function takeOverDirectories(settings: AgentSettings, { log }: AgentEnvironment): Promise<() => Promise<void>> {
+  const deadlineMs = performance.now() + stopTimeoutMs;
+  if ((await callAgent(join(settings.directory, privateDirectoryName), 'POST', '/stop')) !== undefined)
+    log('info', 'waiting for the agent to stop');
+  for (;;) {
+    try {
+      return await lockDirectories(settings, (_, response) => response.writeHead(503).end());
+    } catch (error) {
+      if (!(error instanceof DirectoryLockedError) || performance.now() > deadlineMs) throw error;
+      await sleep(controlPollIntervalMs);
+    }
+  }
+}
+
+/** Creates and locks the agent's directories, and returns a function that releases them. */
+async function lockDirectories(
+  { directory, stateDirectory }: AgentSettings,
+  listener: RequestListener,
+): Promise<() => Promise<void>> {
+  const releases: (() => Promise<void>)[] = [];
+  const unlock = async (): Promise<void> => {
+    for (const release of releases) await release();
+  };
+  createTrustedDirectory(directory, 0o755);
+  try {
+    for (const path of new Set([join(directory, privateDirectoryName), stateDirectory])) {
+      const realPath = createTrustedDirectory(path, 0o700);
+      const opened = OpenDirectory.open(realPath);
+      opened.setAccess({ mode: 0o700 });
+      opened.close();
+      releases.push(await lockDirectory(realPath, listener));
+    }
+    return unlock;
+  } catch (error) {
+    await unlock();
+    throw error;
+  }
+}

@@ -1,0 +1,75 @@
+import { join } from 'node:path';
+import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
+import type { AgentSettings } from '../config/agent-config.ts';
+import type { AgentContext } from '../workload/context.ts';
+import { createLoggedHealth, type ItemHealth } from '../workload/item-health.ts';
+import type { HostSession, ItemStatus } from '../workload/options.ts';
+import { SavedSession, type SavedToken } from '../workload/saved-session.ts';
+import { computeDigest, StateFile } from '../workload/state-file.ts';
+import { revokeCredentials } from '../workload/workload-state.ts';
+
+interface HostState {
+  /** Digest of the login settings. */
+  readonly identity: string;
+  readonly tokens: readonly SavedToken[];
+  /** Tokens of earlier login settings. They are not used, but may own leases. */
+  readonly retired: readonly SavedToken[];
+}
+
+/** The host's session. Its token survives a restart, with the leases that it owns, and without using a secret ID again. */
+export class HostLogin {
+  readonly #context: AgentContext;
+  readonly #file: StateFile<HostState>;
+  readonly #session: SavedSession;
+  readonly #health: ItemHealth;
+  readonly #saving: RefreshLoop;
+  readonly #getState: () => HostState;
+
+  constructor(context: AgentContext, { login, loginKey, stateDirectory }: AgentSettings) {
+    this.#context = context;
+    this.#file = new StateFile(join(stateDirectory, 'host'));
+    const saved = this.#file.read((message) => context.log('warn', message));
+    const identity = computeDigest(JSON.stringify([context.connection.namespace, loginKey]));
+    const tokens = saved?.identity === identity ? saved.tokens : [];
+    const retired = [...(saved?.retired ?? []), ...(saved?.identity === identity ? [] : (saved?.tokens ?? []))].filter(
+      ({ expiresMs = Infinity }) => expiresMs > context.now(),
+    );
+    this.#health = createLoggedHealth(context.log, { item: 'login' });
+    this.#session = new SavedSession(context, {
+      login,
+      saved: tokens,
+      health: this.#health,
+      onChange: () => this.#saving.wake(),
+    });
+    // A token from a file belongs to whoever wrote it.
+    this.#getState = () => ({ identity, retired, tokens: login.method === 'token' ? [] : this.#session.save() });
+    this.#saving = createLoggedHealth(context.log, { item: 'state' }).startLoop("save the host's token", () =>
+      this.#file.write(this.#getState()).then(() => Infinity),
+    );
+  }
+
+  get session(): HostSession {
+    return this.#session.client;
+  }
+
+  status(): ItemStatus {
+    const { error, failures } = this.#health;
+    return { name: 'login', expiresMs: this.#session.current?.expiresMs, error, failures };
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([this.#session.stop(), this.#saving.stop()]);
+    await this.#file.write(this.#getState()).catch(this.#health.fail);
+  }
+
+  /** Stops, and revokes the host's tokens with their leases. */
+  async revoke(): Promise<void> {
+    await this.stop();
+    const { tokens, retired } = this.#getState();
+    await revokeCredentials(
+      [...retired, ...tokens].map(({ id }) => ({ kind: 'token', id })),
+      { client: this.#context.client },
+    );
+    await this.#file.remove();
+  }
+}

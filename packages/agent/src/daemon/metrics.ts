@@ -1,0 +1,62 @@
+// Serves the agent's status in the Prometheus text format.
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { ItemStatus, WorkloadStatus } from '../workload/options.ts';
+import { controlTimeoutMs, metricsConnectionsMax } from './limits.ts';
+
+export interface AgentStatus {
+  /** What belongs to the agent itself: `login`, `configuration` and `revocation`. */
+  readonly items: readonly ItemStatus[];
+  readonly workloads: readonly WorkloadStatus[];
+}
+
+/** Serves `/metrics` without TLS or authentication, and returns a function that stops it. */
+export async function serveMetrics(
+  { host, port }: { readonly host: string; readonly port: number },
+  getStatus: () => AgentStatus,
+): Promise<() => void> {
+  const server = createServer((request, response) => {
+    if (request.url?.split('?')[0] !== '/metrics') response.writeHead(404).end();
+    else response.writeHead(200, { 'content-type': 'text/plain; version=0.0.4' }).end(formatMetrics(getStatus()));
+  });
+  server.maxConnections = metricsConnectionsMax;
+  server.timeout = controlTimeoutMs;
+  await once(server.listen({ host, port }), 'listening');
+  // A failure to accept affects one scrape.
+  server.on('error', () => undefined);
+  return () => server.close().closeAllConnections();
+}
+
+type Sample = readonly [labels: string, value: number];
+
+function formatMetrics(status: AgentStatus): string {
+  const items = [{ name: '', items: status.items }, ...status.workloads].flatMap(({ name, items }) =>
+    items.map((item) => ({ ...item, labels: `{workload=${JSON.stringify(name)},item=${JSON.stringify(item.name)}}` })),
+  );
+  const ready = status.workloads.map(
+    ({ name, isReady }): Sample => [`{workload=${JSON.stringify(name)}}`, Number(isReady)],
+  );
+  const expiries = items.flatMap(({ labels, expiresMs }): Sample[] =>
+    expiresMs === undefined ? [] : [[labels, expiresMs / 1_000]],
+  );
+  return [
+    formatFamily('lockstep_agent_workload_ready', 'Whether every file is delivered and none has expired.', ready),
+    formatFamily('lockstep_agent_expiry_timestamp_seconds', 'When a certificate, token or lease expires.', expiries),
+    formatFamily(
+      'lockstep_agent_failing',
+      'Whether the last attempt failed.',
+      items.map(({ labels, error }) => [labels, Number(error !== undefined)]),
+    ),
+    formatFamily(
+      'lockstep_agent_failures_total',
+      'Failed attempts.',
+      items.map(({ labels, failures }) => [labels, failures]),
+    ),
+    formatFamily('process_resident_memory_bytes', 'Resident memory.', [['', process.memoryUsage.rss()]]),
+  ].join('');
+}
+
+function formatFamily(name: string, help: string, samples: readonly Sample[]): string {
+  const lines = samples.map(([labels, value]) => `${name}${labels} ${value}\n`);
+  return `# HELP ${name} ${help}\n# TYPE ${name} ${name.endsWith('_total') ? 'counter' : 'gauge'}\n${lines.join('')}`;
+}

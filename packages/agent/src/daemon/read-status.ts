@@ -1,0 +1,28 @@
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { privateDirectoryName } from '../config/agent-config.ts';
+import { callAgent } from './control-socket.ts';
+import { controlPollIntervalMs } from './limits.ts';
+import type { AgentStatus } from './metrics.ts';
+
+/**
+ * Returns the status of the agent that uses `directory`, or undefined if none is running. It first waits up to `waitMs` until the
+ * agent runs and the workloads are ready.
+ *
+ * @param options.names - Selects workloads. If it is empty, all are selected.
+ */
+export async function readAgentStatus(
+  directory: string,
+  { names, waitMs }: { readonly names: readonly string[]; readonly waitMs: number },
+): Promise<AgentStatus | undefined> {
+  const deadlineMs = performance.now() + waitMs;
+  for (;;) {
+    const body = await callAgent(join(directory, privateDirectoryName), 'GET', '/status');
+    const status: AgentStatus | undefined = body === undefined ? undefined : JSON.parse(body);
+    const workloads = status?.workloads.filter(({ name }) => names.length === 0 || names.includes(name)) ?? [];
+    const isReady =
+      status !== undefined && workloads.length >= new Set(names).size && workloads.every((one) => one.isReady);
+    if (isReady || performance.now() >= deadlineMs) return status && { ...status, workloads };
+    await sleep(controlPollIntervalMs);
+  }
+}

@@ -1,0 +1,53 @@
+// Declares one file of a workload: where its fields come from, and how they are written.
+
+export interface FileSpec {
+  /** A name within the workload's directory, without a slash. */
+  readonly name: string;
+  /** Files with equal sources share one lease or certificate. */
+  readonly source: FileSource;
+  readonly format: FileFormat;
+}
+
+export type FileSource =
+  | { readonly kind: 'secret'; readonly path: string }
+  | { readonly kind: 'svid' }
+  | CertificateRequest;
+
+/** A certificate from a PKI role, for a key that the agent generates. */
+export interface CertificateRequest {
+  readonly kind: 'certificate';
+  readonly mount: string;
+  readonly role: string;
+  readonly commonName: string;
+  /** DNS names and email addresses. */
+  readonly altNames: readonly string[];
+  readonly ipSans: readonly string[];
+  readonly uriSans: readonly string[];
+  readonly ttlSeconds: number | undefined;
+  readonly keyType: KeyType;
+}
+
+export const keyTypes = ['ec-256', 'ec-384', 'rsa-2048', 'rsa-3072', 'rsa-4096', 'ed25519'] as const;
+export type KeyType = (typeof keyTypes)[number];
+
+export type FileFormat =
+  | { readonly kind: 'env'; readonly prefix: string }
+  | { readonly kind: 'json' }
+  | { readonly kind: 'pem' }
+  | { readonly kind: 'pkcs12'; readonly password: string; readonly isTrustStore: boolean }
+  | { readonly kind: 'field'; readonly field: string }
+  | { readonly kind: 'template'; readonly text: string };
+
+/** The entries that the agent itself creates in a workload's directory. */
+export const builtInNames = {
+  socket: 'socket',
+  token: 'token',
+  svidChain: 'svid.pem',
+  svidKey: 'svid.key',
+  bundle: 'bundle.pem',
+} as const;
+
+/** Reports whether `name` is one directory entry. Names that start with two dots belong to the agent. */
+export function isValidFileName(name: string): boolean {
+  return /^(?!\.\.)(?!\.$)[\w.@+-]{1,128}$/.test(name);
+}

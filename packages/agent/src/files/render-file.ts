@@ -1,0 +1,66 @@
+// Converts the fields of a secret or a certificate to the content of a file. No error quotes a value.
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import type { JsonObject } from '@lockstep/client/client';
+import { splitCertificates } from '@lockstep/client/rotation/trust-bundle';
+import { encodePkcs12KeyStore } from '@lockstep/x509/pkcs12';
+import { formatEnvFile } from '../format/env-file.ts';
+import { toVariables } from '../format/variables.ts';
+import type { FileFormat } from './file-spec.ts';
+
+export interface RenderedFile {
+  /** The text that the file is made of. It changes exactly when the file must be written again. */
+  readonly text: string;
+  /** Returns the content. A key store has random salts, so it differs between calls. */
+  readonly encode: () => string | Uint8Array;
+}
+
+/** @throws If a field that the format needs is missing or malformed. */
+export function renderFile(format: FileFormat, fields: JsonObject): RenderedFile {
+  if (format.kind === 'pkcs12') return renderKeyStore(format, fields);
+  const text = renderText(format, fields);
+  return { text, encode: () => text };
+}
+
+function renderText(format: Exclude<FileFormat, { readonly kind: 'pkcs12' }>, fields: JsonObject): string {
+  switch (format.kind) {
+    case 'env':
+      return formatEnvFile(toVariables(fields, format.prefix));
+    case 'json':
+      return `${JSON.stringify(fields, undefined, 2)}\n`;
+    case 'pem':
+      return `${getField(fields, 'private_key').trim()}\n${getChain(fields).trim()}\n`;
+    case 'field':
+      return getField(fields, format.field);
+    case 'template':
+      return format.text.replace(/\{\{\s*([^{}\s]+)\s*\}\}/g, (_, name: string) => getField(fields, name));
+    default:
+      return format satisfies never;
+  }
+}
+
+function renderKeyStore(
+  { password, isTrustStore }: FileFormat & { readonly kind: 'pkcs12' },
+  fields: JsonObject,
+): RenderedFile {
+  const chain = isTrustStore ? getField(fields, 'trust_bundle') : getChain(fields);
+  const key = isTrustStore ? undefined : getField(fields, 'private_key');
+  const encode = (): Uint8Array => {
+    try {
+      const certificates = splitCertificates(chain).map((pem) => new X509Certificate(pem).raw);
+      const pkcs8 = key === undefined ? undefined : createPrivateKey(key).export({ type: 'pkcs8', format: 'der' });
+      if (certificates.length > 0) return encodePkcs12KeyStore({ pkcs8, certificates, password, mac: 'hmac' });
+    } catch {
+      // The error below says more than that of OpenSSL.
+    }
+    throw new Error('a key store needs certificates and an unencrypted key in PEM');
+  };
+  return { text: JSON.stringify([password, chain, key]), encode };
+}
+
+const getChain = (fields: JsonObject): string => getField(fields, 'chain' in fields ? 'chain' : 'certificate');
+
+function getField(fields: JsonObject, name: string): string {
+  const value = Object.hasOwn(fields, name) ? fields[name] : undefined;
+  if (value === undefined || value === null) throw new Error(`the secret has no field ${JSON.stringify(name)}`);
+  return typeof value === 'string' ? value : JSON.stringify(value);
+}

@@ -1,0 +1,40 @@
+import type { Client, ClientOptions } from '@lockstep/client/client';
+import { openHttpClient } from '@lockstep/client/http-client';
+import { SvidMinter } from '../certificates/svid-minter.ts';
+import { TrustBundles } from '../certificates/trust-bundles.ts';
+import type { WatchChanges } from '../sources/source.ts';
+import type { Log } from './item-health.ts';
+import { limitRequests } from './limit-requests.ts';
+import { refreshIntervalMsDefault } from './limits.ts';
+
+export interface AgentContextOptions {
+  /** The cluster's addresses, its CA and the namespace. It must have no token. */
+  readonly connection: ClientOptions;
+  /** Returns the time in milliseconds since the Unix epoch. */
+  readonly now: () => number;
+  readonly log: Log;
+  /** Interval between reads of a trust bundle, or of a secret without a lease. Defaults to one minute. */
+  readonly refreshIntervalMs?: number | undefined;
+  readonly changes?: WatchChanges | undefined;
+}
+
+/** What the workloads of one agent share: connections, trust bundles and batches of SVID requests. */
+export interface AgentContext extends AgentContextOptions {
+  /** Close it after the last workload has stopped. */
+  readonly client: Client;
+  readonly refreshIntervalMs: number;
+  readonly bundles: TrustBundles;
+  readonly minter: SvidMinter;
+}
+
+export function openAgentContext(options: AgentContextOptions): AgentContext {
+  const { connection, refreshIntervalMs = refreshIntervalMsDefault } = options;
+  const client = openHttpClient(connection);
+  return {
+    ...options,
+    client: { ...client, ...limitRequests(client) },
+    refreshIntervalMs,
+    bundles: new TrustBundles(refreshIntervalMs),
+    minter: new SvidMinter(),
+  };
+}

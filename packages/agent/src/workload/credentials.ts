@@ -1,0 +1,225 @@
+import type { JsonObject } from '@lockstep/client/client';
+import { splitCertificates } from '@lockstep/client/rotation/trust-bundle';
+import { requestCertificate } from '../certificates/pki-certificate.ts';
+import { RenewedCertificate, type RenewedCertificateOptions } from '../certificates/renewed-certificate.ts';
+import { mintJwtSvid } from '../certificates/svid-minter.ts';
+import type { CertificateRequest, FileSource } from '../files/file-spec.ts';
+import type { LoginMethod } from '../login/login-methods.ts';
+import { getTrustDomain, type IdentitySource, type SpiffeIdentity } from '../socket/identity.ts';
+import type { AgentContext } from './context.ts';
+import type { ItemHealth } from './item-health.ts';
+import { revocationDelayMsDefault } from './limits.ts';
+import type { HostSession, SpiffeSpec, WorkloadOptions } from './options.ts';
+import { RetiredCredentials } from './retired-credentials.ts';
+import { SavedSecret } from './saved-secret.ts';
+import { SavedSession } from './saved-session.ts';
+import { computeDigest } from './state-file.ts';
+import { listCredentials, type RetiredCredential, type WorkloadState } from './workload-state.ts';
+
+/** The current content of a source. */
+export interface SourceValue {
+  readonly fields: JsonObject;
+  /** In milliseconds since the Unix epoch. */
+  readonly expiresMs: number | undefined;
+}
+
+export type ValueSource = FileSource | { readonly kind: 'token' };
+
+/** Returns a text that is equal for equal sources. */
+export const getSourceKey = (source: ValueSource): string =>
+  source.kind === 'svid' || source.kind === 'token' ? source.kind : JSON.stringify(source);
+
+export interface CredentialsHooks {
+  /** Returns the health of an item, by its name or its source's key. */
+  readonly getHealth: (key: string) => ItemHealth;
+  readonly onChange: () => void;
+}
+
+/** Keeps the SVID, the token, the certificates and the secrets of one workload current. Each is retried by itself. */
+export class WorkloadCredentials {
+  readonly retired: RetiredCredentials;
+  readonly #context: AgentContext;
+  readonly #hooks: CredentialsHooks;
+  readonly #identity: string;
+  readonly #owner: WorkloadState['owner'];
+  readonly #saved: WorkloadState | undefined;
+  readonly #session: SavedSession | undefined;
+  /** The session that mints SVIDs. */
+  readonly #minter: HostSession;
+  /** The session that reads secrets and requests certificates. */
+  readonly #reader: HostSession;
+  readonly #certificates = new Map<string, RenewedCertificate>();
+  readonly #secrets = new Map<string, SavedSecret>();
+
+  constructor(
+    context: AgentContext,
+    options: WorkloadOptions,
+    saved: WorkloadState | undefined,
+    hooks: CredentialsHooks,
+  ) {
+    this.#context = context;
+    this.#hooks = hooks;
+    const { login, spiffe, files, revocationDelayMs = revocationDelayMsDefault } = options;
+    const needsToken = options.hasTokenFile || files.some(({ source }) => source.kind !== 'svid');
+    const openOwnSession = (method: LoginMethod): SavedSession =>
+      new SavedSession(context, {
+        login: method,
+        saved: this.#saved?.tokens ?? [],
+        health: hooks.getHealth('token'),
+        onChange: hooks.onChange,
+      });
+    this.#identity = describeIdentity(context, options, needsToken);
+    this.#saved = saved?.identity === this.#identity ? saved : undefined;
+    if (login.kind === 'own') {
+      this.#session = openOwnSession(login.login);
+      this.#minter = this.#session.client;
+    } else {
+      this.#session =
+        spiffe !== undefined && needsToken ? openOwnSession(buildSvidLogin(login.host, spiffe)) : undefined;
+      this.#minter = login.host;
+    }
+    this.#reader = this.#session?.client ?? this.#minter;
+    this.#owner = this.#session === undefined ? 'host' : 'workload';
+    if (spiffe !== undefined) this.#startSvid(spiffe);
+    for (const { source } of files) this.#startSource(source);
+    this.retired = new RetiredCredentials({
+      initial: saved === undefined ? [] : this.#saved === undefined ? listCredentials(saved) : this.#listUnused(saved),
+      clients: { client: context.client, host: this.#minter, workload: this.#reader },
+      delayMs: revocationDelayMs,
+      health: hooks.getHealth('revocation'),
+      now: context.now,
+      onChange: hooks.onChange,
+    });
+  }
+
+  /** Returns undefined before the first value. The value may have expired. */
+  getValue(source: ValueSource): SourceValue | undefined {
+    if (source.kind === 'token') {
+      const token = this.#session?.current;
+      return token && { fields: { token: token.id.revealText() }, expiresMs: token.expiresMs };
+    }
+    if (source.kind === 'secret') {
+      const state = this.#secrets.get(getSourceKey(source))?.state;
+      return state && { fields: state.fields, expiresMs: state.lease?.expiresMs };
+    }
+    const current = this.#certificates.get(getSourceKey(source))?.current;
+    return current && { fields: buildCertificateFields(current), expiresMs: current.certificate.expiresMs };
+  }
+
+  getSpiffeIdentity(): SpiffeIdentity | undefined {
+    const { certificate, bundle } = this.#certificates.get('svid')?.current ?? {};
+    if (certificate?.spiffeId === undefined || bundle?.spiffe === undefined) return undefined;
+    const { spiffeId, chain: chainPem, key: keyPem, expiresMs } = certificate;
+    const bundles = new Map(Object.entries(bundle.spiffe.domains)).set(getTrustDomain(spiffeId), bundle.spiffe.own);
+    return { spiffeId, chainPem, keyPem, expiresMs, bundles };
+  }
+
+  /** Returns what the socket serves. The workload chooses only the audience of a JWT-SVID. */
+  buildIdentitySource(spiffe: SpiffeSpec): IdentitySource {
+    return {
+      getIdentity: () => this.getSpiffeIdentity(),
+      mintJwt: (audience) => mintJwtSvid(this.#minter, spiffe, audience),
+    };
+  }
+
+  save(): Omit<WorkloadState, 'reloadedDigest'> {
+    return {
+      identity: this.#identity,
+      owner: this.#owner,
+      tokens: this.#session?.save() ?? [],
+      certificates: Object.fromEntries([...this.#certificates].map(([key, certificate]) => [key, certificate.save()])),
+      secrets: Object.fromEntries([...this.#secrets].map(([key, { state }]) => [key, state])),
+      retired: this.retired.entries,
+    };
+  }
+
+  /** Stops renewal, and waits for the requests that may create a lease or a token. */
+  async stop(): Promise<void> {
+    const parts = [...this.#certificates.values(), ...this.#secrets.values(), this.retired];
+    await Promise.all([...parts.map((part) => part.stop()), this.#session?.stop()]);
+  }
+
+  #startSvid(spiffe: SpiffeSpec): void {
+    const { client, minter } = this.#context;
+    const { mount, role, isFederated = false } = spiffe;
+    this.#startCertificate('svid', {
+      action: `mint an SVID from ${mount}/role/${role}`,
+      issue: (signal) => minter.mint(this.#minter, spiffe, signal),
+      location: isFederated ? { kind: 'federated', mount, client: this.#minter } : { kind: 'spiffe', mount, client },
+    });
+  }
+
+  #startSource(source: FileSource): void {
+    const key = getSourceKey(source);
+    if (source.kind === 'svid' || this.#certificates.has(key) || this.#secrets.has(key)) return;
+    if (source.kind === 'certificate') return this.#startPkiCertificate(key, source);
+    const secret = new SavedSecret(this.#context, {
+      client: this.#reader,
+      path: source.path,
+      saved: this.#saved?.secrets[key],
+      health: this.#hooks.getHealth(key),
+      onChange: this.#hooks.onChange,
+      onReplace: ({ id, expiresMs }) => this.retired.add({ kind: `${this.#owner}-lease`, id, expiresMs }),
+    });
+    this.#secrets.set(key, secret);
+  }
+
+  #startPkiCertificate(key: string, request: CertificateRequest): void {
+    this.#startCertificate(key, {
+      action: `obtain a certificate from ${request.mount}/sign/${request.role}`,
+      issue: (signal) => requestCertificate(this.#reader, request, signal),
+      location: { kind: 'pki', mount: request.mount, client: this.#context.client },
+    });
+  }
+
+  #startCertificate(key: string, source: Pick<RenewedCertificateOptions, 'action' | 'issue' | 'location'>): void {
+    const { bundles, now } = this.#context;
+    const { getHealth, onChange } = this.#hooks;
+    const saved = this.#saved?.certificates[key];
+    this.#certificates.set(
+      key,
+      new RenewedCertificate({ ...source, bundles, now, saved, health: getHealth(key), onChange }),
+    );
+  }
+
+  /** Returns the retired credentials of `saved`, and the leases of its secrets that no file uses any longer. */
+  #listUnused(saved: WorkloadState): readonly RetiredCredential[] {
+    const leases = Object.entries(saved.secrets).flatMap(([key, secret]) =>
+      this.#secrets.has(key) ? [] : (secret?.lease ?? []),
+    );
+    return [
+      ...saved.retired,
+      ...leases.map(({ id, expiresMs }) => ({ kind: `${saved.owner}-lease` as const, id, expiresMs })),
+    ];
+  }
+}
+
+/** A JWT-SVID needs no TLS connection of its own, so all workloads log in over the same connections. */
+function buildSvidLogin(host: HostSession, spiffe: SpiffeSpec): LoginMethod {
+  const { mount = 'spiffe', audience = 'lockstep', role = '' } = spiffe.login ?? {};
+  return { method: 'jwt', mount, role, jwt: async () => (await mintJwtSvid(host, spiffe, [audience])).revealText() };
+}
+
+function describeIdentity(
+  { connection }: AgentContext,
+  { login, spiffe }: WorkloadOptions,
+  needsToken: boolean,
+): string {
+  // JSON omits the functions that read credentials.
+  const caller = login.kind === 'own' ? login.login : { hasToken: spiffe !== undefined && needsToken };
+  return computeDigest(
+    JSON.stringify([connection.namespace, caller, spiffe?.mount, spiffe?.role, spiffe?.workload, spiffe?.login]),
+  );
+}
+
+function buildCertificateFields({ certificate, bundle }: NonNullable<RenewedCertificate['current']>): JsonObject {
+  return {
+    certificate: `${splitCertificates(certificate.chain)[0]}\n`,
+    chain: certificate.chain,
+    private_key: certificate.key.revealText(),
+    trust_bundle: bundle.roots.join(''),
+    serial_number: certificate.serialNumber,
+    expiration: certificate.expiresMs / 1_000,
+    ...(certificate.spiffeId === undefined ? {} : { spiffe_id: certificate.spiffeId }),
+  };
+}

@@ -1,0 +1,55 @@
+import { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
+
+/** Writes one log line. The message must hold no secret. */
+export type Log = (level: 'info' | 'warn', message: string, fields?: { readonly [name: string]: string }) => void;
+
+/** The last error and the failure count of something that is retried. */
+export class ItemHealth {
+  readonly #onChange: (error: string | undefined) => void;
+  error: string | undefined;
+  failures = 0;
+
+  /** @param onChange - Called when the error changes. */
+  constructor(onChange: (error: string | undefined) => void) {
+    this.#onChange = onChange;
+  }
+
+  readonly fail = (error: unknown): void => {
+    this.failures += 1;
+    this.#set(describeError(error));
+  };
+
+  succeed(): void {
+    this.#set(undefined);
+  }
+
+  /** Starts a loop at once, and records the result of each run. `run` returns the delay before the next, in milliseconds. */
+  startLoop(action: string, run: (signal: AbortSignal) => Promise<number>): RefreshLoop {
+    const runAndRecord = async (signal: AbortSignal): Promise<number> => {
+      const delayMs = await run(signal);
+      this.succeed();
+      return delayMs;
+    };
+    return new RefreshLoop({ action, onError: this.fail, run: runAndRecord }, 0);
+  }
+
+  #set(error: string | undefined): void {
+    if (error === this.error) return;
+    this.error = error;
+    this.#onChange(error);
+  }
+}
+
+/** Returns a health that logs each new error, and the end of the failure. */
+export function createLoggedHealth(
+  log: Log,
+  fields: { readonly [name: string]: string },
+  onChange?: () => void,
+): ItemHealth {
+  return new ItemHealth((error) => {
+    log(error === undefined ? 'info' : 'warn', error ?? 'recovered', fields);
+    onChange?.();
+  });
+}
+
+export const describeError = (error: unknown): string => (error instanceof Error ? error.message : String(error));

@@ -1,0 +1,24 @@
+/** Default interval between reads of a trust bundle, or of a secret without a lease. It bounds the reaction to a taint. */
+export const refreshIntervalMsDefault = 60_000;
+/** A token is looked up once in this many refresh intervals, so that a revoked one is replaced before its next renewal. */
+export const refreshIntervalsPerTokenCheck = 5;
+/** Default time that a workload has to stop using replaced credentials, after its reload command has succeeded. */
+export const revocationDelayMsDefault = 300_000;
+/** Maximum replaced leases and tokens that a workload remembers. Older ones expire by themselves. */
+export const retiredCredentialsMax = 256;
+/** Delay before files are written, so that changes that arrive together cause one reload. */
+export const deliveryDelayMs = 20;
+/** Time that the first delivery waits for a file that has neither arrived nor failed. */
+export const firstDeliveryWaitMsMax = 3_000;
+/** Time after which a reload command is killed. systemd allows a service 90 seconds to reload. */
+export const reloadTimeoutMs = 100_000;
+/** Time that a batch of SVID requests stays open. */
+export const svidBatchDelayMs = 10;
+/** The SPIFFE engine's maximum batch. */
+export const svidBatchSizeMax = 100;
+/** Maximum requests in flight to one mount. Each needs a connection. */
+export const requestsPerMountMax = 4;
+/** Time that a request waits for its turn before it fails and is retried. */
+export const requestQueueWaitMsMax = 10_000;
+/** Maximum files of one workload, apart from the built-in ones. Each change rewrites all of them. */
+export const filesPerWorkloadMax = 100;

@@ -1,0 +1,86 @@
+// The settings and the status of one workload. `startWorkload` in workload.ts takes them.
+import type { AuthenticatedClient } from '@lockstep/client/authenticated-client';
+import type { Client } from '@lockstep/client/client';
+import type { DirectoryAccess } from '../directory/workload-directory.ts';
+import type { FileSpec } from '../files/file-spec.ts';
+import type { LoginMethod } from '../login/login-methods.ts';
+
+export type Requester = Pick<Client, 'request'>;
+
+/** What a workload receives. A configuration file or a pod's volume supplies it. */
+export interface WorkloadSpec {
+  /** Names the workload in logs, status and metrics. */
+  readonly name: string;
+  readonly access: DirectoryAccess;
+  /** Without it, the directory has no SVID and no socket. */
+  readonly spiffe?: SpiffeSpec | undefined;
+  readonly files: readonly FileSpec[];
+  /** Whether the directory has the file `token`. The host's token is never written. */
+  readonly hasTokenFile: boolean;
+  /** A program and its arguments, run after each change of the files until it succeeds. */
+  readonly reload?: readonly string[] | undefined;
+  /** Time between the delivery of new credentials and the revocation of those that they replace. */
+  readonly revocationDelayMs?: number | undefined;
+}
+
+export interface SpiffeSpec {
+  readonly mount: string;
+  readonly role: string;
+  /** Values of the role's `{{workload.…}}` placeholders. */
+  readonly workload: { readonly [name: string]: string };
+  readonly ttlSeconds?: number | undefined;
+  /** Whether the socket also serves the bundles of federated domains. The minting token must read `trust_bundle/map`. */
+  readonly isFederated?: boolean | undefined;
+  /** How a host's workload exchanges a JWT-SVID for its token. Defaults to `auth/spiffe` and the audience `lockstep`. */
+  readonly login?: { readonly mount: string; readonly audience: string; readonly role: string } | undefined;
+}
+
+export type WorkloadLogin =
+  /** The workload has credentials of its own, such as a pod's token. Its token mints its SVIDs. */
+  | { readonly kind: 'own'; readonly login: LoginMethod }
+  /** The host mints the SVIDs, and the workload logs in with one. Without `spiffe`, the host reads its secrets. */
+  | { readonly kind: 'host'; readonly host: HostSession };
+
+export type HostSession = Pick<AuthenticatedClient, 'request' | 'getToken' | 'getTokenSignal'>;
+
+export interface WorkloadOptions extends WorkloadSpec {
+  /** The directory that the workload reads. It is created if its parent exists. */
+  readonly directory: string;
+  /** A directory of this workload that only the agent can enter. It keeps keys, tokens and leases across restarts. */
+  readonly stateDirectory: string;
+  readonly login: WorkloadLogin;
+}
+
+export interface Workload {
+  /** Resolves when every file has been delivered. It never rejects: failures are retried, and `status` reports them. */
+  readonly ready: Promise<void>;
+  readonly status: () => WorkloadStatus;
+  /**
+   * Stops renewal and closes the socket. With `revoke`, it then deletes the files, revokes the leases and tokens, and
+   * deletes the state directory.
+   *
+   * @throws If a revocation fails. The state is kept, so call it again, or call `revokeWorkload`.
+   */
+  readonly stop: (options: { readonly revoke: boolean }) => Promise<void>;
+}
+
+export interface WorkloadStatus {
+  readonly name: string;
+  readonly directory: string;
+  /** Whether every file is delivered, and none has expired. */
+  readonly isReady: boolean;
+  readonly spiffeId: string | undefined;
+  readonly items: readonly ItemStatus[];
+}
+
+/** The state of one thing that the agent keeps current. It holds no secret. */
+export interface ItemStatus {
+  /** `svid`, `token`, `socket`, `directory`, `reload`, `revocation`, or the name of a file. */
+  readonly name: string;
+  /** In milliseconds since the Unix epoch. */
+  readonly expiresMs: number | undefined;
+  /** The error of the last attempt, if it failed. */
+  readonly error: string | undefined;
+  /** Failed attempts since the workload started. */
+  readonly failures: number;
+}

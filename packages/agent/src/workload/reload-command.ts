@@ -1,0 +1,38 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { reloadTimeoutMs } from './limits.ts';
+import type { WorkloadOptions } from './options.ts';
+
+const searchPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+
+/**
+ * Runs a reload command without a shell. It does not inherit the agent's environment, which may hold credentials. Its output is
+ * discarded, because a program that rejects a file often quotes it.
+ *
+ * @throws If the command does not exit with 0 in time.
+ */
+export async function runReloadCommand(
+  [program = '', ...args]: readonly string[],
+  { name, directory }: Pick<WorkloadOptions, 'name' | 'directory'>,
+  signal: AbortSignal,
+): Promise<void> {
+  const env = { PATH: searchPath, LOCKSTEP_WORKLOAD: name, LOCKSTEP_DIRECTORY: directory };
+  const child = spawn(program, args, { cwd: '/', env, stdio: 'ignore', detached: true });
+  const kill = (): void => {
+    try {
+      // The negative ID selects the process group, which includes the children of a shell.
+      if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
+    } catch {
+      // The command has ended, or belongs to another user.
+    }
+  };
+  const timeout = AbortSignal.timeout(reloadTimeoutMs);
+  try {
+    const [code, signalName] = await once(child, 'exit', { signal: AbortSignal.any([signal, timeout]) });
+    if (code === 0) return;
+    throw new Error(`${program} ${code === null ? `was ended by ${signalName}` : `exited with status ${code}`}`);
+  } catch (error) {
+    if (signal.aborted || timeout.aborted) kill();
+    throw timeout.aborted ? new Error(`${program} did not finish within ${reloadTimeoutMs / 1_000} seconds`) : error;
+  }
+}

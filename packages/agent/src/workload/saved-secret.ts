@@ -1,0 +1,77 @@
+import type { JsonObject } from '@lockstep/client/client';
+import { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
+import { Secret } from '@lockstep/contract/secret';
+import { openSource, type Source, type SourceClient } from '../sources/source.ts';
+import type { AgentContext } from './context.ts';
+import type { ItemHealth } from './item-health.ts';
+
+/** The JSON form of a secret. */
+export interface SecretState {
+  readonly fields: JsonObject;
+  readonly lease?: { readonly id: string; readonly expiresMs: number; readonly saved: string } | undefined;
+}
+
+export interface SavedSecretOptions {
+  readonly client: SourceClient;
+  readonly path: string;
+  readonly saved: SecretState | undefined;
+  readonly health: ItemHealth;
+  /** Called after each read and renewal. */
+  readonly onChange: () => void;
+  /** Called with a lease that a new one has replaced. */
+  readonly onReplace: (lease: { readonly id: string; readonly expiresMs: number }) => void;
+}
+
+/** A source that has the fields of an earlier process until its first read succeeds. That read is retried. */
+export class SavedSecret {
+  readonly #options: SavedSecretOptions;
+  readonly #opening: RefreshLoop;
+  #source: Source | undefined;
+  #state: SecretState | undefined;
+
+  constructor(context: AgentContext, options: SavedSecretOptions) {
+    this.#options = options;
+    this.#state = options.saved;
+    const { client, path, health } = options;
+    const run = async (signal: AbortSignal): Promise<number> => {
+      const saved = this.#state?.lease?.saved;
+      this.#source ??= await openSource(client, {
+        path,
+        signal,
+        now: context.now,
+        changes: context.changes,
+        pollIntervalMs: context.refreshIntervalMs,
+        saved: saved === undefined ? undefined : Secret.fromText(saved),
+        onError: health.fail,
+        onChange: () => undefined,
+        onRefresh: () => this.#update(),
+      });
+      this.#update();
+      return Infinity;
+    };
+    // The errors of `openSource` already name the path.
+    this.#opening = new RefreshLoop({ action: '', run, onError: (error) => health.fail(error.cause) }, 0);
+  }
+
+  get state(): SecretState | undefined {
+    return this.#state;
+  }
+
+  /** Stops renewal. The lease stays valid. */
+  async stop(): Promise<void> {
+    await this.#opening.stop();
+    await this.#source?.close({ revoke: false });
+  }
+
+  #update(): void {
+    const source = this.#source;
+    if (source === undefined) return;
+    const { leaseId: id, expiresAtMs: expiresMs = 0 } = source;
+    const before = this.#state?.lease;
+    const lease = id === undefined ? undefined : { id, expiresMs, saved: source.save()?.revealText() ?? '' };
+    this.#state = { fields: source.revealFields(), lease };
+    if (before !== undefined && before.id !== id) this.#options.onReplace(before);
+    this.#options.health.succeed();
+    this.#options.onChange();
+  }
+}

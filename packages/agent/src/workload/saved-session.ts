@@ -1,0 +1,85 @@
+import type { AuthenticatedClient } from '@lockstep/client/authenticated-client';
+import { RequestError } from '@lockstep/client/request-error';
+import { pickRenewalDelayMs, type RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
+import { Secret } from '@lockstep/contract/secret';
+import type { LoginMethod } from '../login/login-methods.ts';
+import { openSession } from '../login/session.ts';
+import type { AgentContext } from './context.ts';
+import type { ItemHealth } from './item-health.ts';
+import { refreshIntervalsPerTokenCheck, retiredCredentialsMax } from './limits.ts';
+
+/** The JSON form of a token. */
+export interface SavedToken {
+  readonly id: string;
+  /** In milliseconds since the Unix epoch. Absent if the token does not expire. */
+  readonly expiresMs?: number | undefined;
+}
+
+export interface SavedSessionOptions {
+  readonly login: LoginMethod;
+  /** The result of `save`. */
+  readonly saved: readonly SavedToken[];
+  readonly health: ItemHealth;
+  /** Called after each login and renewal. */
+  readonly onChange: () => void;
+}
+
+/** A session that logs in at once, and can continue with its token in another process. */
+export class SavedSession {
+  readonly client: AuthenticatedClient;
+  readonly #context: AgentContext;
+  readonly #loop: RefreshLoop;
+  /** The current token is last. Earlier ones may still own leases that are in use. */
+  #tokens: readonly { readonly id: Secret; readonly expiresMs: number | undefined }[];
+  #hasLoggedIn = false;
+
+  constructor(context: AgentContext, { login, saved, health, onChange }: SavedSessionOptions) {
+    this.#context = context;
+    this.#tokens = saved.map(({ id, expiresMs }) => ({ id: Secret.fromText(id), expiresMs }));
+    this.client = openSession(context.client, {
+      connection: context.connection,
+      login,
+      savedToken: this.current?.id,
+      onError: health.fail,
+      onToken: (id, ttlSeconds) => {
+        this.#record(Secret.fromText(id), ttlSeconds);
+        health.succeed();
+        onChange();
+      },
+    });
+    this.#loop = health.startLoop('obtain a token', (signal) => this.#check(signal));
+  }
+
+  get current(): { readonly id: Secret; readonly expiresMs: number | undefined } | undefined {
+    return this.#tokens.at(-1);
+  }
+
+  save(): readonly SavedToken[] {
+    return this.#tokens.map(({ id, expiresMs }) => ({ id: id.revealText(), expiresMs }));
+  }
+
+  /** Stops renewal. The tokens stay valid. */
+  async stop(): Promise<void> {
+    this.client.close();
+    await this.#loop.stop();
+  }
+
+  #record(id: Secret, ttlSeconds: number): void {
+    const nowMs = this.#context.now();
+    const others = this.#tokens.filter((token) => !token.id.equals(id) && (token.expiresMs ?? Infinity) > nowMs);
+    const expiresMs = ttlSeconds > 0 ? nowMs + ttlSeconds * 1_000 : undefined;
+    this.#tokens = [...others.slice(-retiredCredentialsMax), { id, expiresMs }];
+  }
+
+  async #check(signal: AbortSignal): Promise<number> {
+    await this.client.getToken();
+    if (this.#hasLoggedIn) {
+      // If the token is revoked, the session logs in again. A denial can also mean that the token lacks the default policy.
+      const outcome = await this.client.request('read', 'auth/token/lookup-self', {}, { signal });
+      if (outcome.kind === 'unknown' || (outcome.kind === 'refused' && outcome.code !== 'denied'))
+        throw new RequestError(outcome);
+    }
+    this.#hasLoggedIn = true;
+    return pickRenewalDelayMs(2 * refreshIntervalsPerTokenCheck * this.#context.refreshIntervalMs);
+  }
+}

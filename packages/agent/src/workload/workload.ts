@@ -1,0 +1,207 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
+import { prepareWorkloadDirectory, publishFiles, removeWorkloadDirectory } from '../directory/workload-directory.ts';
+import { builtInNames } from '../files/file-spec.ts';
+import { openWorkloadSocket, type WorkloadSocket } from '../socket/workload-socket.ts';
+import type { AgentContext } from './context.ts';
+import { getSourceKey, type ValueSource, WorkloadCredentials } from './credentials.ts';
+import { createLoggedHealth, type ItemHealth } from './item-health.ts';
+import { deliveryDelayMs, firstDeliveryWaitMsMax } from './limits.ts';
+import type { ItemStatus, SpiffeSpec, Workload, WorkloadOptions, WorkloadStatus } from './options.ts';
+import { runReloadCommand } from './reload-command.ts';
+import { StateFile } from './state-file.ts';
+import { FileRenderer, type FileSet, listWorkloadFiles, type WorkloadFile } from './workload-files.ts';
+import { listCredentials, type RetiredCredential, revokeCredentials, type WorkloadState } from './workload-state.ts';
+
+/**
+ * Fills a workload's directory and keeps it current. It continues with the certificates, tokens and leases in `stateDirectory`, and
+ * delivers them without waiting for the cluster. Every failure is logged and retried. The timers do not keep the process alive.
+ *
+ * @throws {TypeError} If the options contradict each other.
+ * @example
+ * const workload = startWorkload(context, { name, directory, stateDirectory, access, login, files, hasTokenFile: true });
+ * await workload.ready;
+ */
+export function startWorkload(context: AgentContext, options: WorkloadOptions): Workload {
+  return new RunningWorkload(context, options);
+}
+
+/** The files in the directory, and the credentials that they replace. */
+interface Delivery extends FileSet {
+  readonly replaced: readonly RetiredCredential[];
+}
+
+class RunningWorkload implements Workload {
+  readonly ready: Promise<void>;
+  readonly #context: AgentContext;
+  readonly #options: WorkloadOptions;
+  readonly #files: readonly WorkloadFile[];
+  readonly #stateFile: StateFile<WorkloadState>;
+  readonly #credentials: WorkloadCredentials;
+  readonly #renderer: FileRenderer;
+  readonly #health = new Map<string, ItemHealth>();
+  readonly #loops: { readonly [name in 'directory' | 'reload' | 'socket']: RefreshLoop | undefined };
+  readonly #startedMs = performance.now();
+  #setReady: () => void = () => undefined;
+  #socket: WorkloadSocket | undefined;
+  #delivery: Delivery | undefined;
+  #reloadedDigest: string;
+
+  constructor(context: AgentContext, options: WorkloadOptions) {
+    this.#context = context;
+    this.#options = options;
+    this.#files = listWorkloadFiles(options);
+    this.ready = new Promise((resolve) => (this.#setReady = resolve));
+    this.#stateFile = new StateFile(options.stateDirectory);
+    const saved = this.#stateFile.read((message) => context.log('warn', message, { workload: options.name }));
+    this.#reloadedDigest = saved?.reloadedDigest ?? '';
+    this.#renderer = new FileRenderer(this.#files, ({ name }) => this.#getHealth(`file ${name}`));
+    this.#credentials = new WorkloadCredentials(context, options, saved, {
+      getHealth: (key) => this.#getHealth(key),
+      onChange: () => {
+        this.#socket?.notify();
+        this.#loops.directory?.wake(deliveryDelayMs);
+      },
+    });
+    const { spiffe } = options;
+    this.#loops = {
+      directory: this.#getHealth('directory').startLoop('write the files', () => this.#deliver()),
+      reload: this.#getHealth('reload').startLoop('reload the workload', (signal) => this.#reload(signal)),
+      socket: spiffe && this.#getHealth('socket').startLoop('open the socket', () => this.#keepSocket(spiffe)),
+    };
+  }
+
+  readonly status = (): WorkloadStatus => {
+    const { name, directory, spiffe, reload, files } = this.#options;
+    const sources = [
+      ...(spiffe === undefined ? [] : [this.#describeSource('svid', { kind: 'svid' })]),
+      ...(this.#health.has('token') ? [this.#describeSource('token', { kind: 'token' })] : []),
+      ...files.map((file) => this.#describeSource(file.name, file.source)),
+    ];
+    const tasks = ['directory', ...(spiffe ? ['socket'] : []), ...(reload ? ['reload'] : []), 'revocation'].map(
+      (task) => {
+        const { error, failures } = this.#getHealth(task);
+        return { name: task, expiresMs: undefined, error, failures };
+      },
+    );
+    const isValid = sources.every(({ expiresMs = Infinity }) => expiresMs > this.#context.now());
+    const spiffeId = this.#credentials.getSpiffeIdentity()?.spiffeId;
+    return { name, directory, isReady: isValid && this.#isDelivered(), spiffeId, items: [...sources, ...tasks] };
+  };
+
+  readonly stop = async ({ revoke }: { readonly revoke: boolean }): Promise<void> => {
+    const { directory, login } = this.#options;
+    await Promise.all([this.#credentials.stop(), ...Object.values(this.#loops).map((loop) => loop?.stop())]);
+    await this.#saveState().catch(this.#getHealth('directory').fail);
+    await this.#socket?.close();
+    this.#socket = undefined;
+    if (!revoke) return;
+    try {
+      removeWorkloadDirectory(directory);
+    } finally {
+      const host = login.kind === 'host' ? login.host : undefined;
+      await revokeCredentials(listCredentials(this.#buildState()), { client: this.#context.client, host });
+      await this.#stateFile.remove();
+    }
+  };
+
+  /** Saves the state and writes the files. The state comes first, so that no crash loses a lease that is in use. */
+  async #deliver(): Promise<number> {
+    const { directory, access } = this.#options;
+    const files = this.#renderer.render((source) => this.#credentials.getValue(source));
+    const replaced = this.#credentials.retired.entries;
+    const waitMs = this.#getFirstDeliveryWaitMs();
+    // The files are written even if the state cannot be, because it may be on another, full disk.
+    const [saving] = await Promise.allSettled([this.#saveState()]);
+    if (waitMs > 0) return waitMs;
+    if (files.digest !== this.#delivery?.digest || !existsSync(join(directory, '..data'))) {
+      prepareWorkloadDirectory(directory, access);
+      await publishFiles(directory, access, files.contents);
+      if (files.contents.size > 0) this.#context.log('info', 'wrote the files', { workload: this.#options.name });
+    }
+    const isChanged = files.digest !== this.#delivery?.digest;
+    this.#delivery = { ...files, replaced };
+    // An unrelated event must not cut short the backoff of a failing reload command.
+    if (isChanged || files.digest === this.#reloadedDigest) this.#loops.reload?.wake();
+    if (this.#isDelivered()) this.#setReady();
+    if (saving.status === 'rejected') throw saving.reason;
+    return this.#context.refreshIntervalMs;
+  }
+
+  /** The first delivery waits briefly for all files, so that the workload does not start with some of them. */
+  #getFirstDeliveryWaitMs(): number {
+    const isPending = ({ source }: WorkloadFile): boolean =>
+      this.#credentials.getValue(source) === undefined && this.#getHealth(getSourceKey(source)).failures === 0;
+    if (this.#delivery !== undefined || !this.#files.some(isPending)) return 0;
+    return this.#startedMs + firstDeliveryWaitMsMax - performance.now();
+  }
+
+  async #reload(signal: AbortSignal): Promise<number> {
+    const delivery = this.#delivery;
+    if (delivery === undefined) return Infinity;
+    const { reload } = this.#options;
+    if (delivery.digest !== this.#reloadedDigest) {
+      const isNeeded = reload !== undefined && delivery.contents.size > 0;
+      if (isNeeded) await runReloadCommand(reload, this.#options, signal);
+      this.#reloadedDigest = delivery.digest;
+      if (isNeeded) this.#loops.directory?.wake();
+    }
+    if (delivery.isComplete) this.#credentials.retired.schedule(delivery.replaced);
+    return Infinity;
+  }
+
+  /** Opens the socket, also after someone has deleted it. */
+  async #keepSocket(spiffe: SpiffeSpec): Promise<number> {
+    const { directory, access } = this.#options;
+    if (this.#socket === undefined || !existsSync(join(directory, builtInNames.socket))) {
+      await this.#socket?.close();
+      this.#socket = undefined;
+      prepareWorkloadDirectory(directory, access);
+      const identity = this.#credentials.buildIdentitySource(spiffe);
+      this.#socket = await openWorkloadSocket({ ...identity, directory, now: this.#context.now });
+      if (this.#isDelivered()) this.#setReady();
+    }
+    return this.#context.refreshIntervalMs;
+  }
+
+  #isDelivered(): boolean {
+    const hasFiles = this.#delivery?.contents.size === this.#files.length;
+    return hasFiles && (this.#options.spiffe === undefined || this.#socket !== undefined);
+  }
+
+  #buildState(): WorkloadState {
+    return {
+      ...this.#credentials.save(),
+      reloadedDigest: this.#options.reload === undefined ? '' : this.#reloadedDigest,
+    };
+  }
+
+  #saveState(): Promise<void> {
+    return this.#stateFile.write(this.#buildState());
+  }
+
+  #describeSource(name: string, source: ValueSource): ItemStatus {
+    const obtained = this.#getHealth(getSourceKey(source));
+    const rendered = this.#health.get(`file ${name}`);
+    return {
+      name,
+      expiresMs: this.#credentials.getValue(source)?.expiresMs,
+      error: obtained.error ?? rendered?.error,
+      failures: obtained.failures + (rendered?.failures ?? 0),
+    };
+  }
+
+  /** @param key - A task's name, a source's key, or `file NAME` for the rendering of a file. */
+  #getHealth(key: string): ItemHealth {
+    const known = this.#health.get(key);
+    if (known !== undefined) return known;
+    const item = this.#options.files.find(({ source }) => source.kind !== 'svid' && getSourceKey(source) === key)?.name;
+    const fields = { workload: this.#options.name, item: item ?? key.replace(/^file /, '') };
+    const health = createLoggedHealth(this.#context.log, fields, () => {
+      if (this.#delivery === undefined) this.#loops.directory?.wake(deliveryDelayMs);
+    });
+    this.#health.set(key, health);
+    return health;
+  }
+}

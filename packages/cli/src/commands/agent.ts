@@ -1,0 +1,166 @@
+import { randomInt } from 'node:crypto';
+import { type AgentSettings, readAgentConfig, readAgentSettings } from '@lockstep/agent/config/agent-config';
+import type { AgentEnvironment } from '@lockstep/agent/daemon/agent';
+import type { AgentStatus } from '@lockstep/agent/daemon/metrics';
+import { readAgentStatus } from '@lockstep/agent/daemon/read-status';
+import type { ItemStatus } from '@lockstep/agent/workload/options';
+import type { JsonObject } from '@lockstep/client/client';
+import { RequestError } from '@lockstep/client/request-error';
+import { tryParseDuration } from '@lockstep/contract/duration';
+import type { Command } from 'commander';
+import { command } from '../command.ts';
+import type { CommandContext } from '../command-groups.ts';
+import { CliError, createLocalError, localErrorExitCode, remoteErrorExitCode } from '../failure.ts';
+import { formatJson, formatMultiColumnTable } from '../output.ts';
+import { type GlobalOptions, resolveClientSettings, resolveOutputFormat } from '../settings.ts';
+import type { Terminal } from '../terminal.ts';
+
+interface AgentOptions extends GlobalOptions {
+  readonly config: string;
+  readonly wait?: string;
+}
+
+/** Builds the `lockstep agent` command. */
+export function buildAgentCommand({ terminal, exitWith }: CommandContext): Command {
+  const status = command('status', 'show each expiry and the last error; exit with 2 unless the workloads are ready', [
+    'lockstep agent status',
+    'lockstep agent status -wait=60s orders',
+  ])
+    .argument('[workloads...]', 'the workloads to show (default: all)')
+    .option('--wait <duration>', 'first wait this long for the workloads to be ready')
+    .action(withOptions(async (options, names) => exitWith(await printStatus(terminal, options, names))));
+  const validate = command('validate', 'check the configuration, without contacting the cluster', []).action(
+    withOptions(async ({ config }) => {
+      terminal.print(`${config} is valid. Workloads: ${readAgentConfig(config).workloads.length}.\n`);
+    }),
+  );
+  const revoke = command(
+    'revoke',
+    "stop the agent, delete the workloads' files, and revoke every lease and token",
+    [],
+  ).action(
+    withOptions(async (options) => {
+      const settings = readAgentSettings(options.config);
+      const { revokeAgent } = await import('@lockstep/agent/daemon/agent');
+      await revokeAgent(settings, buildEnvironment(terminal, options, settings));
+      terminal.print("Success! The agent's leases and tokens are revoked.\n");
+    }),
+  );
+  return command('agent', "deliver secrets and certificates to this machine's workloads", [
+    'lockstep agent -config agent.yaml',
+  ])
+    .option('--config <file>', 'the configuration; SIGHUP reads it again', '/etc/lockstep/agent.yaml')
+    .action(withOptions((options) => runAgent(terminal, options)))
+    .addCommand(status)
+    .addCommand(validate)
+    .addCommand(revoke);
+}
+
+/** Passes an action its options and arguments, and converts its failure to an exit code. */
+function withOptions(
+  action: (options: AgentOptions, args: readonly string[]) => Promise<void>,
+): (this: Command) => Promise<void> {
+  return async function () {
+    await action(this.optsWithGlobals(), this.args).catch((error: unknown) => {
+      if (error instanceof CliError || !(error instanceof Error)) throw error;
+      if (!(error instanceof RequestError)) throw new CliError(localErrorExitCode, error.message);
+      throw new CliError(
+        remoteErrorExitCode,
+        error.message,
+        'Some credentials are still valid. Run the command again.',
+      );
+    });
+  };
+}
+
+async function runAgent(terminal: Terminal, options: AgentOptions): Promise<void> {
+  const config = readAgentConfig(options.config);
+  const environment = buildEnvironment(terminal, options, config);
+  const starting = import('@lockstep/agent/daemon/agent').then(({ startAgent }) => startAgent(config, environment));
+  // The signals are handled from now on, because their default action would end the process. The await below reports a failed start.
+  const reload = (): void =>
+    void starting.then((agent) => agent.reload(() => readAgentConfig(options.config))).catch(() => undefined);
+  const stop = (): void => void starting.then((agent) => agent.stop()).catch(() => undefined);
+  process.on('SIGHUP', reload).once('SIGTERM', stop).once('SIGINT', stop);
+  try {
+    const agent = await starting;
+    environment.log('info', 'started', { directory: config.directory });
+    await agent.stopped;
+    environment.log('info', 'stopped');
+  } finally {
+    process.off('SIGHUP', reload).off('SIGTERM', stop).off('SIGINT', stop);
+  }
+}
+
+/** An option takes precedence over the configuration, and the configuration over a variable. */
+function buildEnvironment(terminal: Terminal, options: GlobalOptions, settings: AgentSettings): AgentEnvironment {
+  if ((options.tlsSkipVerify ?? options.clientCert ?? options.clientKey ?? options.wrapTtl) !== undefined)
+    throw createLocalError(
+      'the agent does not support -tls-skip-verify, -client-cert, -client-key or -wrap-ttl',
+      'Set ca_cert and login in its configuration.',
+    );
+  const { address, caFile, namespace } = resolveClientSettings(
+    { caCert: settings.caFile, namespace: settings.namespace, ...options },
+    terminal,
+  );
+  const addresses = options.address === undefined ? (settings.addresses ?? [address]) : [address];
+  // A client prefers its first address, so a random start spreads a fleet over the nodes.
+  const first = randomInt(addresses.length);
+  return {
+    connection: {
+      addresses: [...addresses.slice(first), ...addresses.slice(0, first)],
+      namespace,
+      ...(caFile === undefined ? {} : { caFile }),
+    },
+    now: Date.now,
+    log: (level, message, fields) =>
+      terminal.printError(`${JSON.stringify({ time: new Date().toISOString(), level, ...fields, message })}\n`),
+  };
+}
+
+async function printStatus(terminal: Terminal, options: AgentOptions, names: readonly string[]): Promise<number> {
+  const format = resolveOutputFormat(options, terminal);
+  const waitSeconds = tryParseDuration(options.wait ?? 0) ?? -1;
+  if (waitSeconds < 0) throw createLocalError('-wait must be a duration, such as 60s');
+  const { directory } = readAgentSettings(options.config);
+  const status = await readAgentStatus(directory, { names, waitMs: waitSeconds * 1_000 });
+  if (status === undefined)
+    throw createLocalError(`no agent is running in ${directory}`, 'Start it with: lockstep agent');
+  const unknown = names.find((name) => !status.workloads.some((workload) => workload.name === name));
+  if (unknown !== undefined)
+    throw createLocalError(`the agent has no workload "${unknown}"`, 'If it is new, reload the agent.');
+  terminal.print(format === 'json' ? formatJson(toJson(status)) : formatStatus(status));
+  return status.workloads.every(({ isReady }) => isReady) ? 0 : remoteErrorExitCode;
+}
+
+function toJson({ items, workloads }: AgentStatus): JsonObject {
+  const convert = ({ name, expiresMs, error, failures }: ItemStatus): JsonObject => ({
+    name,
+    expiration: formatTime(expiresMs) ?? null,
+    error: error ?? null,
+    failures,
+  });
+  return {
+    items: items.map(convert),
+    workloads: workloads.map((one) => ({
+      name: one.name,
+      directory: one.directory,
+      ready: one.isReady,
+      spiffe_id: one.spiffeId ?? null,
+      items: one.items.map(convert),
+    })),
+  };
+}
+
+function formatStatus({ items, workloads }: AgentStatus): string {
+  const summary = workloads.map(({ name, isReady, spiffeId = '-' }) => [name, isReady ? 'yes' : 'no', spiffeId]);
+  const details = [{ name: '(host)', items }, ...workloads].flatMap((owner) =>
+    owner.items
+      .filter(({ expiresMs, error }) => (expiresMs ?? error) !== undefined)
+      .map(({ name, expiresMs, error = '-' }) => [owner.name, name, formatTime(expiresMs) ?? '-', error]),
+  );
+  return `${formatMultiColumnTable(['Workload', 'Ready', 'SPIFFE ID'], summary)}\n${formatMultiColumnTable(['Workload', 'Item', 'Expires', 'Last error'], details)}`;
+}
+
+const formatTime = (ms: number | undefined): string | undefined =>
+  ms === undefined ? undefined : new Date(ms).toISOString().replace(/\.\d+/, '');
