@@ -116,6 +116,37 @@ describe('lockstep run', { timeout: 60_000 }, () => {
     expect((await run('-env shop/auth/token/lookup-self', 'echo $id').ended).out).toBe('');
   });
 
+  it('ends a lease in a child namespace with only the permission to renew it', async () => {
+    const { connectionUrl: connection_url, admin } = cluster.postgresql;
+    const plugin = { plugin_name: 'postgresql-database-plugin', connection_url, ...admin, allowed_roles: '*' };
+    const creation_statements = `CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}'`;
+    await cluster.write('sys/namespaces/team');
+    await cluster.write('sys/config/namespace-access/team', { allowed_addresses: ['127.0.0.1'] });
+    await cluster.write('team/sys/mounts/db', { type: 'database' });
+    await cluster.write('team/db/config/test', plugin);
+    await cluster.write('team/db/roles/app', { db_name: 'test', creation_statements });
+    const policy = `path "team/db/creds/app" { capabilities = ["read"] }
+      path "team/sys/leases/renew" { capabilities = ["update"] }`;
+    await cluster.write('sys/policies/acl/team', { policy });
+    const LOCKSTEP_TOKEN = await cluster.createToken({ policies: ['team'] });
+    for (const options of ['-env DB=team/db/creds/app', '-namespace team -env DB=db/creds/app'])
+      expect(await run(options, 'test $DB_USERNAME', { LOCKSTEP_TOKEN }).ended).toMatchObject({ status: 0, error: '' });
+    const list = () => cluster.admin.request('list', 'team/sys/leases/lookup/db/creds/app');
+    await expect.poll(list, patience).toMatchObject({ code: 'not-found' });
+  });
+
+  it("keeps the command's exit code if the cluster is down at the end, and starts nothing while it is down", async () => {
+    const path = await cluster.createRole('outage');
+    const { child, ended, waitFor } = run(`-env DB=${path}`, 'echo ready; cat; exit 3');
+    await waitFor(/ready/);
+    await cluster.node.stop();
+    onTestFinished(() => cluster.node.open());
+    child.stdin.end();
+    const refused = run(`-env DB=${path}`, 'echo started').ended;
+    expect(await ended).toMatchObject({ status: 3, error: expect.stringContaining(`revoke a lease from ${path}`) });
+    expect(await refused).toEqual({ status: 2, out: '', error: expect.stringContaining('Is a node running') });
+  });
+
   it('passes signals on, and dies of the signal that ended the command', async () => {
     const path = await cluster.createRole('signals');
     const names = ['HUP', 'INT', 'QUIT', 'USR1', 'USR2'] as const;

@@ -1,3 +1,4 @@
+import { generateKeyPairSync, sign } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { inspect } from 'node:util';
@@ -185,6 +186,22 @@ describe('a session', () => {
     expect(await lookUp(session)).toMatchObject({ id: token });
     await session.logOut();
     await cluster.write('auth/token/lookup', { token });
+  });
+
+  it('logs in with a JWT at another mount path, and names that path in an error', async () => {
+    const { publicKey, privateKey } = generateKeyPairSync('rsa', { modulusLength: 2_048 });
+    await cluster.write('sys/auth/ci', { type: 'jwt' });
+    const pem = publicKey.export({ type: 'spki', format: 'pem' }).toString();
+    await cluster.write('auth/ci/config', { jwt_validation_pubkeys: pem });
+    await cluster.write('auth/ci/role/job', { role_type: 'jwt', user_claim: 'sub', bound_subject: 'job' });
+    const body = [{ alg: 'RS256' }, { sub: 'job', exp: Math.floor(Date.now() / 1_000) + 120 }]
+      .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
+      .join('.');
+    let signature = 'AAAA';
+    const session = logIn({ method: 'jwt', mount: 'ci', role: 'job', jwt: () => `${body}.${signature}` });
+    await expect(session.getToken()).rejects.toThrow('cannot log in at auth/ci/login: ');
+    signature = sign('sha256', Buffer.from(body), privateKey).toString('base64url');
+    expect(await lookUp(session)).toMatchObject({ meta: { role: 'job' } });
   });
 
   it('presents the current certificate at each login', async () => {

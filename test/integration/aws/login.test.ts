@@ -1,5 +1,6 @@
 import { STSClient } from '@aws-sdk/client-sts';
-import { openClient, requireApplied, signAwsLogin } from '@lockstep/client';
+import { openSession } from '@lockstep/agent/login/session';
+import { openClient, openHttpClient, requireApplied, signAwsLogin } from '@lockstep/client';
 import { findMotoServerCommand } from '@lockstep/seal/aws-kms/moto.fixture';
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { readFileSync } from 'node:fs';
@@ -50,6 +51,21 @@ describe('AWS login', { timeout: 60_000 }, () => {
     });
     const renewed = await node.call('POST', 'auth/token/renew-self', { token: Object(auth).client_token, body: {} });
     expect(renewed.status).toBe(200);
+  });
+
+  test("logs the agent in with the environment's credentials", async () => {
+    vi.stubEnv('AWS_ACCESS_KEY_ID', aws.homeWeb.accessKeyId);
+    vi.stubEnv('AWS_SECRET_ACCESS_KEY', aws.homeWeb.secretAccessKey);
+    vi.stubEnv('AWS_SESSION_TOKEN', aws.homeWeb.sessionToken);
+    const connection = { addresses: [node.files.http], caFile: node.caFile };
+    const client = openHttpClient(connection);
+    const session = openSession(client, { connection, login: { method: 'aws', role: 'web', serverId } });
+    onTestFinished(() => {
+      for (const name of ['ACCESS_KEY_ID', 'SECRET_ACCESS_KEY', 'SESSION_TOKEN']) vi.stubEnv(`AWS_${name}`, undefined);
+      session.close();
+      client.close();
+    });
+    expect(requireApplied(await session.request('read', 'auth/token/lookup-self'))['policies']).toContain('web');
   });
 
   test('rejects a wrong signature, and another principal', async () => {
