@@ -13,6 +13,13 @@ export type SubscriptionResult =
   /** `position` is the event ID from which to resume. */
   | { readonly kind: 'ended'; readonly code: number; readonly reason: string; readonly position: string };
 
+interface EventListeners {
+  /** Called when the node has accepted the subscription. */
+  readonly onOpen?: () => void;
+  readonly onEvent: (event: string) => void;
+  readonly signal: AbortSignal;
+}
+
 /**
  * Receives events over a WebSocket until the node closes it or `signal` aborts. Passes each event to `onEvent` as one
  * line of JSON. Rejects if `onEvent` throws or an event is not valid JSON.
@@ -20,7 +27,7 @@ export type SubscriptionResult =
 export function subscribeToEvents(
   { address, agent }: HttpNodeConnectionPool,
   request: { readonly target: string; readonly headers: { readonly [name: string]: string } },
-  { onEvent, signal }: { readonly onEvent: (event: string) => void; readonly signal: AbortSignal },
+  { onOpen, onEvent, signal }: EventListeners,
 ): Promise<SubscriptionResult> {
   return new Promise((resolve, reject) => {
     const { target, headers } = request;
@@ -43,6 +50,7 @@ export function subscribeToEvents(
     const stop = (): void => socket.close(1000);
     signal.addEventListener('abort', stop);
     socket.on('upgrade', ({ headers: responseHeaders }) => recordActivity(responseHeaders['x-lockstep-events-after']));
+    socket.on('open', () => onOpen?.());
     socket.on('ping', (data) => recordActivity(data.toString()));
     socket.on('message', (data: Buffer) => {
       const text = data.toString();
@@ -54,7 +62,10 @@ export function subscribeToEvents(
         reject(error);
       }
     });
-    socket.on('unexpected-response', (_request, response) => readResponseBody(response, resolve));
+    socket.on('unexpected-response', (_request, response) => {
+      signal.removeEventListener('abort', stop);
+      readResponseBody(response, resolve);
+    });
     // Once the socket is open, the `close` handler reports failures.
     socket.on('error', (error) => {
       if (position === '')

@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { pickRenewalDelayMs, type RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { splitCertificates } from '@lockstep/client/rotation/trust-bundle';
 import { Secret } from '@lockstep/contract/secret';
+import type { WatchChanges } from '../sources/source.ts';
 import type { ItemHealth } from '../workload/item-health.ts';
 import type { BundleLocation, PolledBundle, TrustBundle, TrustBundles } from './trust-bundles.ts';
 
@@ -36,6 +37,7 @@ export interface RenewedCertificateOptions {
   readonly issue: (signal: AbortSignal) => Promise<IssuedCertificate>;
   readonly bundles: TrustBundles;
   readonly location: BundleLocation;
+  readonly changes: WatchChanges;
   readonly saved: SavedCertificate | undefined;
   readonly health: ItemHealth;
   readonly now: () => number;
@@ -47,6 +49,9 @@ export interface RenewedCertificateOptions {
  * is tainted. A new certificate is used only if the bundle has its root, and only after peers have had time to fetch that root.
  */
 export class RenewedCertificate {
+  /** The path at which the holders of the bundle report it. */
+  readonly reportPath: string;
+  readonly #stopWatching: () => void;
   readonly #options: RenewedCertificateOptions;
   readonly #polled: PolledBundle;
   readonly #unsubscribe: () => Promise<void>;
@@ -69,6 +74,10 @@ export class RenewedCertificate {
     const subscription = bundles.subscribe(location, () => this.#followBundle());
     this.#polled = subscription.bundle;
     this.#unsubscribe = subscription.unsubscribe;
+    const [eventPath, reportPath] =
+      location.kind === 'pki' ? ['trust-bundle', 'trust-bundle/report'] : ['trust_bundle/web', 'trust_bundle/report'];
+    this.reportPath = `${location.mount}/${reportPath}`;
+    this.#stopWatching = options.changes(`${location.mount}/${eventPath}`, () => this.#polled.wake());
     this.#loop = health.startLoop(action, (signal) => this.#renew(signal));
     this.#setBundle(this.#polled.current ?? this.#bundle);
   }
@@ -88,6 +97,7 @@ export class RenewedCertificate {
   }
 
   async stop(): Promise<void> {
+    this.#stopWatching();
     await Promise.all([this.#loop.stop(), this.#unsubscribe()]);
   }
 

@@ -82,6 +82,11 @@ export class PolledBundle {
     }));
   }
 
+  /** Polls now, or again after the poll in progress. */
+  wake(): void {
+    this.#loop.wake();
+  }
+
   async stop(): Promise<void> {
     this.#stopped.abort();
     await this.#loop.stop();

@@ -1,8 +1,10 @@
+import { hostname } from 'node:os';
 import type { Client, ClientOptions } from '@lockstep/client/client';
 import { openHttpClient } from '@lockstep/client/http-client';
+import { BundleReports } from '../bundle-report/bundle-reports.ts';
 import { SvidMinter } from '../certificates/svid-minter.ts';
 import { TrustBundles } from '../certificates/trust-bundles.ts';
-import type { WatchChanges } from '../sources/source.ts';
+import { ChangeFeeds } from '../changes/change-feed.ts';
 import type { Log } from './item-health.ts';
 import { limitRequests } from './limit-requests.ts';
 import { refreshIntervalMsDefault } from './limits.ts';
@@ -15,16 +17,20 @@ export interface AgentContextOptions {
   readonly log: Log;
   /** Interval between reads of a trust bundle, or of a secret without a lease. Defaults to one minute. */
   readonly refreshIntervalMs?: number | undefined;
-  readonly changes?: WatchChanges | undefined;
+  /** Names this agent in the status of a rotation. Defaults to the machine's name. */
+  readonly hostName?: string;
 }
 
-/** What the workloads of one agent share: connections, trust bundles and batches of SVID requests. */
+/** What the workloads of one agent share: connections, subscriptions, trust bundles and batches of SVID requests. */
 export interface AgentContext extends AgentContextOptions {
   /** Close it after the last workload has stopped. */
   readonly client: Client;
   readonly refreshIntervalMs: number;
   readonly bundles: TrustBundles;
   readonly minter: SvidMinter;
+  readonly hostName: string;
+  readonly changes: ChangeFeeds;
+  readonly reports: BundleReports;
 }
 
 export function openAgentContext(options: AgentContextOptions): AgentContext {
@@ -36,5 +42,8 @@ export function openAgentContext(options: AgentContextOptions): AgentContext {
     refreshIntervalMs,
     bundles: new TrustBundles(refreshIntervalMs),
     minter: new SvidMinter(),
+    hostName: options.hostName ?? hostname(),
+    changes: new ChangeFeeds(connection, options.log),
+    reports: new BundleReports(options.log),
   };
 }

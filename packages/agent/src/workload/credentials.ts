@@ -1,11 +1,13 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { splitCertificates } from '@lockstep/client/rotation/trust-bundle';
+import type { BundleHolder, BundleSequences } from '../bundle-report/bundle-reports.ts';
 import { requestCertificate } from '../certificates/pki-certificate.ts';
 import { RenewedCertificate, type RenewedCertificateOptions } from '../certificates/renewed-certificate.ts';
 import { mintJwtSvid } from '../certificates/svid-minter.ts';
 import type { CertificateRequest, FileSource } from '../files/file-spec.ts';
 import type { LoginMethod } from '../login/login-methods.ts';
 import { getTrustDomain, type IdentitySource, type SpiffeIdentity } from '../socket/identity.ts';
+import type { WatchChanges } from '../sources/source.ts';
 import type { AgentContext } from './context.ts';
 import type { ItemHealth } from './item-health.ts';
 import { revocationDelayMsDefault } from './limits.ts';
@@ -38,6 +40,8 @@ export interface CredentialsHooks {
 /** Keeps the SVID, the token, the certificates and the secrets of one workload current. Each is retried by itself. */
 export class WorkloadCredentials {
   readonly retired: RetiredCredentials;
+  readonly bundleHolder: BundleHolder;
+  readonly #changes: WatchChanges;
   readonly #context: AgentContext;
   readonly #hooks: CredentialsHooks;
   readonly #identity: string;
@@ -80,6 +84,12 @@ export class WorkloadCredentials {
     }
     this.#reader = this.#session?.client ?? this.#minter;
     this.#owner = this.#session === undefined ? 'host' : 'workload';
+    // The workloads of a host share its subscription and its reports, so the cluster's load does not grow with their number.
+    this.#changes = context.changes.getWatcher(this.#minter);
+    this.bundleHolder = context.reports.openHolder(
+      this.#minter,
+      login.kind === 'own' ? options.name : context.hostName,
+    );
     if (spiffe !== undefined) this.#startSvid(spiffe);
     for (const { source } of files) this.#startSource(source);
     this.retired = new RetiredCredentials({
@@ -112,6 +122,14 @@ export class WorkloadCredentials {
     const { spiffeId, chain: chainPem, key: keyPem, expiresMs } = certificate;
     const bundles = new Map(Object.entries(bundle.spiffe.domains)).set(getTrustDomain(spiffeId), bundle.spiffe.own);
     return { spiffeId, chainPem, keyPem, expiresMs, bundles };
+  }
+
+  getBundleSequences(): BundleSequences {
+    return new Map(
+      [...this.#certificates.values()].flatMap(({ current, reportPath }) =>
+        current ? [[reportPath, current.bundle.sequence]] : [],
+      ),
+    );
   }
 
   /** Returns what the socket serves. The workload chooses only the audience of a JWT-SVID. */
@@ -156,6 +174,7 @@ export class WorkloadCredentials {
     const secret = new SavedSecret(this.#context, {
       client: this.#reader,
       path: source.path,
+      changes: this.#changes,
       saved: this.#saved?.secrets[key],
       health: this.#hooks.getHealth(key),
       onChange: this.#hooks.onChange,
@@ -178,7 +197,15 @@ export class WorkloadCredentials {
     const saved = this.#saved?.certificates[key];
     this.#certificates.set(
       key,
-      new RenewedCertificate({ ...source, bundles, now, saved, health: getHealth(key), onChange }),
+      new RenewedCertificate({
+        ...source,
+        bundles,
+        changes: this.#changes,
+        now,
+        saved,
+        health: getHealth(key),
+        onChange,
+      }),
     );
   }
 

@@ -1,7 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { Secret } from '@lockstep/contract/secret';
-import { openSource, type Source, type SourceClient } from '../sources/source.ts';
+import { openSource, type Source, type SourceClient, type WatchChanges } from '../sources/source.ts';
 import type { AgentContext } from './context.ts';
 import type { ItemHealth } from './item-health.ts';
 
@@ -14,6 +14,7 @@ export interface SecretState {
 export interface SavedSecretOptions {
   readonly client: SourceClient;
   readonly path: string;
+  readonly changes: WatchChanges;
   readonly saved: SecretState | undefined;
   readonly health: ItemHealth;
   /** Called after each read and renewal. */
@@ -39,7 +40,7 @@ export class SavedSecret {
         path,
         signal,
         now: context.now,
-        changes: context.changes,
+        changes: options.changes,
         pollIntervalMs: context.refreshIntervalMs,
         saved: saved === undefined ? undefined : Secret.fromText(saved),
         onError: health.fail,

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
+import type { BundleSequences } from '../bundle-report/bundle-reports.ts';
 import { prepareWorkloadDirectory, publishFiles, removeWorkloadDirectory } from '../directory/workload-directory.ts';
 import { builtInNames } from '../files/file-spec.ts';
 import { openWorkloadSocket, type WorkloadSocket } from '../socket/workload-socket.ts';
@@ -30,6 +31,7 @@ export function startWorkload(context: AgentContext, options: WorkloadOptions): 
 /** The files in the directory, and the credentials that they replace. */
 interface Delivery extends FileSet {
   readonly replaced: readonly RetiredCredential[];
+  readonly sequences: BundleSequences;
 }
 
 class RunningWorkload implements Workload {
@@ -96,6 +98,8 @@ class RunningWorkload implements Workload {
     await this.#saveState().catch(this.#getHealth('directory').fail);
     await this.#socket?.close();
     this.#socket = undefined;
+    // A pod does not return, and its report would make every rotation wait for a day.
+    await this.#credentials.bundleHolder.close({ withdraw: revoke || login.kind === 'own' });
     if (!revoke) return;
     try {
       removeWorkloadDirectory(directory);
@@ -111,6 +115,8 @@ class RunningWorkload implements Workload {
     const { directory, access } = this.#options;
     const files = this.#renderer.render((source) => this.#credentials.getValue(source));
     const replaced = this.#credentials.retired.entries;
+    const sequences = this.#credentials.getBundleSequences();
+    this.#credentials.bundleHolder.register(sequences.keys());
     const waitMs = this.#getFirstDeliveryWaitMs();
     // The files are written even if the state cannot be, because it may be on another, full disk.
     const [saving] = await Promise.allSettled([this.#saveState()]);
@@ -121,7 +127,7 @@ class RunningWorkload implements Workload {
       if (files.contents.size > 0) this.#context.log('info', 'wrote the files', { workload: this.#options.name });
     }
     const isChanged = files.digest !== this.#delivery?.digest;
-    this.#delivery = { ...files, replaced };
+    this.#delivery = { ...files, replaced, sequences };
     // An unrelated event must not cut short the backoff of a failing reload command.
     if (isChanged || files.digest === this.#reloadedDigest) this.#loops.reload?.wake();
     if (this.#isDelivered()) this.#setReady();
@@ -147,6 +153,7 @@ class RunningWorkload implements Workload {
       this.#reloadedDigest = delivery.digest;
       if (isNeeded) this.#loops.directory?.wake();
     }
+    this.#credentials.bundleHolder.confirm(delivery.sequences);
     if (delivery.isComplete) this.#credentials.retired.schedule(delivery.replaced);
     return Infinity;
   }

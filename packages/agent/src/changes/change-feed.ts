@@ -1,0 +1,146 @@
+// Learns of changed secrets and trust bundles from the cluster's events. An event only causes a read, with the token of whoever
+// needs the value. Polling covers every event that is missed.
+import { randomInt } from 'node:crypto';
+import { loadTlsMaterial, parseAddress } from '@lockstep/client/addresses';
+import type { AuthenticatedClient } from '@lockstep/client/authenticated-client';
+import type { ClientOptions } from '@lockstep/client/client';
+import { buildRequestTarget } from '@lockstep/client/http-client';
+import { type SubscriptionResult, subscribeToEvents } from '@lockstep/client/http-events';
+import { openHttpNodeConnectionPool } from '@lockstep/client/http-exchange';
+import { resolveUndefinedOnAbort } from '@lockstep/client/attempts';
+import { pickRenewalDelayMs, RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
+import type { WatchChanges } from '../sources/source.ts';
+import type { Log } from '../workload/item-health.ts';
+import { notificationDelayMsMax, refusedSubscriptionDelayMs, resubscribeDelayMsMax } from './limits.ts';
+
+type Subscriber = Pick<AuthenticatedClient, 'getToken' | 'getTokenSignal'>;
+
+/** An agent's subscriptions. Each session has one while something watches, so all workloads of a host share the host's. */
+export class ChangeFeeds {
+  readonly #connection: ClientOptions;
+  readonly #log: Log;
+  readonly #feeds = new Map<Subscriber, ChangeFeed>();
+
+  constructor(connection: ClientOptions, log: Log) {
+    this.#connection = connection;
+    this.#log = log;
+  }
+
+  /** The number of subscriptions that a node has accepted. */
+  get connectedCount(): number {
+    return [...this.#feeds.values()].filter(({ isConnected }) => isConnected).length;
+  }
+
+  /** Returns a function that watches paths with the token of `session`. */
+  getWatcher(session: Subscriber): WatchChanges {
+    return (apiPath, notify) => {
+      const feed = this.#feeds.get(session) ?? new ChangeFeed(this.#connection, session, this.#log);
+      this.#feeds.set(session, feed);
+      const watch = { apiPath, notify };
+      feed.watches.add(watch);
+      return () => {
+        if (!feed.watches.delete(watch) || feed.watches.size > 0) return;
+        this.#feeds.delete(session);
+        feed.close();
+      };
+    };
+  }
+}
+
+class ChangeFeed {
+  readonly watches = new Set<{ readonly apiPath: string; readonly notify: () => void }>();
+  isConnected = false;
+  readonly #connection: ClientOptions;
+  readonly #session: Subscriber;
+  readonly #log: Log;
+  readonly #loop: RefreshLoop;
+  readonly #changedPaths = new Set<string>();
+  readonly #wake = (): void => this.#loop.wake(randomInt(resubscribeDelayMsMax));
+  #addressIndex: number;
+  /** The ID of the event after which the subscription resumes, on any node. */
+  #position = '';
+  #loggedMessage = '';
+
+  constructor(connection: ClientOptions, session: Subscriber, log: Log) {
+    this.#connection = connection;
+    this.#session = session;
+    this.#log = log;
+    this.#addressIndex = randomInt(connection.addresses.length);
+    // Requests report an outage, so a subscription that fails for the same reason is retried silently.
+    this.#loop = new RefreshLoop(
+      { action: 'subscribe', onError: () => undefined, run: (signal) => this.#run(signal) },
+      0,
+    );
+  }
+
+  close(): void {
+    this.#session.getTokenSignal().removeEventListener('abort', this.#wake);
+    void this.#loop.stop();
+  }
+
+  async #run(signal: AbortSignal): Promise<number> {
+    const token = await resolveUndefinedOnAbort(this.#session.getToken(), signal);
+    if (token === undefined) return Infinity;
+    const replaced = this.#session.getTokenSignal();
+    const result = await this.#subscribe(token, signal);
+    if (signal.aborted) return Infinity;
+    if (result.kind === 'ended') {
+      this.#position = result.position || this.#position;
+      return randomInt(resubscribeDelayMsMax);
+    }
+    if (result.kind === 'not-sent' || result.kind === 'lost') throw new Error(result.message);
+    if (result.status >= 500) throw new Error(`status ${result.status}`);
+    if (result.headers['x-lockstep-error'] === 'failed-precondition' && this.#position !== '') {
+      // The cluster no longer has the events that were missed.
+      this.#position = '';
+      for (const { apiPath } of this.watches) this.#noteChange(apiPath);
+      return randomInt(resubscribeDelayMsMax);
+    }
+    // The token may have been refused because it is revoked. The session's next request then replaces it.
+    if (replaced.aborted) return randomInt(resubscribeDelayMsMax);
+    replaced.addEventListener('abort', this.#wake, { once: true });
+    const reason =
+      result.status === 403 ? 'no policy allows read on sys/events/subscribe/*' : `status ${result.status}`;
+    this.#logChange(`polling for changes instead of subscribing: ${reason}`);
+    return pickRenewalDelayMs(2 * refusedSubscriptionDelayMs);
+  }
+
+  async #subscribe(token: string, signal: AbortSignal): Promise<SubscriptionResult> {
+    const { addresses, namespace = '' } = this.#connection;
+    this.#addressIndex = (this.#addressIndex + 1) % addresses.length;
+    const address = parseAddress(addresses[this.#addressIndex] ?? '', 8200);
+    const node = openHttpNodeConnectionPool(address, loadTlsMaterial(this.#connection));
+    const request = {
+      target: buildRequestTarget('sys/events/subscribe/*', { json: true, after: this.#position || undefined }),
+      headers: { 'X-Vault-Token': token, ...(namespace === '' ? {} : { 'X-Vault-Namespace': namespace }) },
+    };
+    const onOpen = (): void => {
+      this.isConnected = true;
+      this.#logChange('subscribed to changes');
+    };
+    const onEvent = (text: string): void => this.#noteChange(JSON.parse(text).data?.event?.metadata?.data_path);
+    try {
+      return await subscribeToEvents(node, request, { onOpen, onEvent, signal });
+    } finally {
+      this.isConnected = false;
+      node.agent.destroy();
+    }
+  }
+
+  #logChange(message: string): void {
+    if (message !== this.#loggedMessage) this.#log('info', message);
+    this.#loggedMessage = message;
+  }
+
+  /** Notifies the watchers of a path soon. Changes that arrive meanwhile cause no further read. */
+  #noteChange(path: string): void {
+    const listWatches = (): readonly { readonly notify: () => void }[] =>
+      [...this.watches].filter(({ apiPath }) => apiPath === path);
+    if (this.#changedPaths.has(path) || listWatches().length === 0) return;
+    this.#changedPaths.add(path);
+    setTimeout(() => {
+      this.#changedPaths.delete(path);
+      for (const { notify } of listWatches()) notify();
+    }, randomInt(notificationDelayMsMax)).unref();
+  }
+}

@@ -1,0 +1,6 @@
+/** A change is announced after a random delay of up to this, so that a fleet does not read the secret at the same moment. */
+export const notificationDelayMsMax = 2_000;
+/** A subscription that has ended resumes after a random delay of up to this, so that a node's subscribers return apart. */
+export const resubscribeDelayMsMax = 5_000;
+/** Average delay after a policy or a limit has refused a subscription. Each attempt costs a TLS handshake and an audit line. */
+export const refusedSubscriptionDelayMs: number = 15 * 60_000;
