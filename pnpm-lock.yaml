@@ -246,6 +246,9 @@ importers:
 
   benchmarks:
     dependencies:
+      '@lockstep/agent':
+        specifier: workspace:*
+        version: link:../packages/agent
       '@lockstep/client':
         specifier: workspace:*
         version: link:../packages/client

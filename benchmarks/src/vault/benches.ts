@@ -28,7 +28,7 @@ const usage = `  ${scenarios.join(' | ')}
               address that speaks Vault's API. pki-issue generates P-256 keys on the server; mixed is half reads, and has no transit;
               pki-sign-rsa* sign a CSR with an RSA CA; kv-list lists 1,000 keys; tls-connect is kv-read with a full
               TLS handshake for each request (HTTP only); *-single have one client; database-creds creates PostgreSQL users;
-              fleet is 1,000 clients that each connect, log in by Kubernetes, have a CSR signed and disconnect, 500 times
+              pod-start is 1,000 clients that each connect, log in by Kubernetes, have a CSR signed and disconnect, 500 times
               a second in total (HTTP only)
     --seconds 20      how long to measure, after warming up
     --connections 64  concurrent clients, one connection each (gRPC clients share one per node)

@@ -19,17 +19,17 @@ export const scenarios = [
   'approle-login',
   'kubernetes-login',
   'database-creds',
-  'fleet',
+  'pod-start',
   'mixed',
 ] as const;
 export type Scenario = (typeof scenarios)[number];
 
 /** Scenarios that open a connection for each operation, which the gRPC client does not do. */
-export const httpOnlyScenarios: readonly Scenario[] = ['tls-connect', 'fleet'];
+export const httpOnlyScenarios: readonly Scenario[] = ['tls-connect', 'pod-start'];
 
 /** Returns a scenario's default number of clients, and its default rate if it is an open loop. */
 export function getDefaultLoad(scenario: Scenario): { readonly connections: number; readonly perSecond?: number } {
-  if (scenario === 'fleet') return { connections: 1_000, perSecond: 500 };
+  if (scenario === 'pod-start') return { connections: 1_000, perSecond: 500 };
   return { connections: scenario.endsWith('-single') ? 1 : 64 };
 }
 
@@ -109,7 +109,7 @@ export async function setUpScenarios(
     'approle-login': await setUpAppRole(admin),
     'kubernetes-login': logInByKubernetes,
     'database-creds': () => ({ method: 'GET', path: `${namePrefix}-database/creds/load`, token }),
-    fleet: (n) => ({ ...logInByKubernetes(n), next: (body) => buildSignRequestAfterLogin(body, csr, n) }),
+    'pod-start': (n) => ({ ...logInByKubernetes(n), next: (body) => buildSignRequestAfterLogin(body, csr, n) }),
   };
   return (scenario) => (scenario === 'mixed' ? mixRequests(factories) : factories[scenario]);
 }
@@ -147,7 +147,7 @@ function requestCertificates(endpoint: string, fields: { readonly csr?: string }
   });
 }
 
-/** Builds the second request of a `fleet` client: it has a CSR signed with its new token, and disconnects. */
+/** Builds the second request of a `pod-start` client: it has a CSR signed with its new token, and disconnects. */
 function buildSignRequestAfterLogin(loginResponse: string, csr: string, n: number): VaultRequest {
   const [, token = ''] = /"client_token": ?"([^"]+)"/.exec(loginResponse) ?? [];
   return { ...requestCertificates('pki/sign', { csr }, token)(n), closesConnection: true };

@@ -1,0 +1,47 @@
+// A process that simulates a part of the fleet. It answers each message of its parent with its counts.
+import {
+  type AgentLogin,
+  type FleetSettings,
+  type SimulatedAgent,
+  startSimulatedAgent,
+  type WorkloadRecord,
+} from './simulated-agent.ts';
+
+export interface FleetMessage {
+  readonly start?: { readonly settings: FleetSettings; readonly logins: readonly AgentLogin[] };
+  /** The current version of the secret. */
+  readonly secretVersion: number;
+  /** The current trust bundle in PEM. */
+  readonly bundle: string;
+}
+
+export interface FleetCounts {
+  /** Workloads with an SVID that arrived under the current trust bundle. */
+  readonly certified: number;
+  /** Workloads with the current version of the secret. */
+  readonly informed: number;
+  /** Agents whose subscription is open. */
+  readonly subscribed: number;
+  readonly svids: number;
+  readonly lapses: number;
+  readonly failures: number;
+}
+
+let agents: readonly SimulatedAgent[] = [];
+
+process.on('message', ({ start, secretVersion, bundle }: FleetMessage) => {
+  if (start !== undefined) agents = start.logins.map((login) => startSimulatedAgent(start.settings, login));
+  const records = agents.flatMap((agent) => agent.records);
+  const sum = (read: (record: WorkloadRecord) => number | boolean): number =>
+    records.reduce((total, record) => total + Number(read(record)), 0);
+  const counts: FleetCounts = {
+    certified: sum((record) => record.bundle === bundle),
+    informed: sum((record) => record.secretVersion === secretVersion),
+    subscribed: agents.reduce((total, { context }) => total + context.changes.connectedCount, 0),
+    svids: sum((record) => record.svidCount),
+    lapses: sum((record) => record.lapseCount),
+    failures: sum((record) => record.failureCount),
+  };
+  process.send?.(counts);
+});
+process.on('disconnect', () => process.exit(0));

@@ -1,0 +1,228 @@
+// Measures a cluster under a fleet of agents: a cold start, a changed secret, steady renewal, a killed leader and a taint.
+import type { Client, JsonObject } from '@lockstep/client/client';
+import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { requestOrThrow } from '@lockstep/test/faults/grants/request-or-throw';
+import { readCpuSeconds } from '@lockstep/test/support/cpu-time';
+import { roundToHundredths } from '@lockstep/test/support/histogram';
+import { describeMachine } from '@lockstep/test/support/machine';
+import { fetchNodeMetrics } from '@lockstep/test/support/node-metrics';
+import { openFailoverClient } from '@lockstep/test/support/pki-cluster';
+import { requireStringField } from '@lockstep/test/support/require-string-field';
+import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
+import { pause } from '@lockstep/test/support/wait';
+import type { Benchmark } from '../benches.ts';
+import { FleetProcesses } from './fleet-processes.ts';
+import type { AgentLogin } from './simulated-agent.ts';
+
+interface FleetOptions {
+  readonly agents: number;
+  readonly workloads: number;
+  readonly readers: number;
+  readonly processes: number;
+  readonly ttlSeconds: number;
+}
+
+export const fleetBenchmark: Benchmark = {
+  usage: `  fleet       agents with their own connections, logins and subscriptions: the time until every workload has its certificate,
+              the steady rate, and the reaction to a changed secret, a killed leader and a tainted CA
+    --agents 1000     number of agents
+    --workloads 10    workloads of each agent, each with an SVID
+    --readers 1       how many of them also log in and read a secret
+    --processes 2     processes that simulate the agents
+    --ttl 120         lifetime of an SVID in seconds. The steady rate is measured for half of it, in which each is renewed once
+`,
+  options: ['agents', 'workloads', 'readers', 'processes', 'ttl'],
+  run: (args, report) => {
+    const workloads = args.count('workloads', 10, 100);
+    const options = {
+      agents: args.count('agents', 1_000, 4_000),
+      workloads,
+      readers: args.count('readers', 1, workloads),
+      processes: args.count('processes', 2, 64),
+      ttlSeconds: args.count('ttl', 120, 3_600),
+    };
+    return benchFleet(options, report);
+  },
+};
+
+async function benchFleet(options: FleetOptions, report: (line: string) => void): Promise<object> {
+  await using resources = new AsyncDisposableStack();
+  const { path } = resources.adopt(createTemporaryFolder('lockstep-bench-'), (folder) => folder.remove());
+  const config = { directory: path, nodes: 3, basePort: 18_600, plainHttp: false };
+  const cluster = resources.adopt(await DevCluster.start(config, { report }), (one) => one.stop());
+  const root = resources.adopt(openFailoverClient(cluster, cluster.nodes, 'http'), (one) => one.close());
+  const fleet = resources.adopt(new FleetProcesses(options.processes), (one) => one.stop());
+  const logins = await configureCluster(root, options);
+  const phases = new FleetPhases({ cluster, root, fleet, options });
+  const measure = async (name: string, run: () => Promise<object>): Promise<object> => {
+    const before = await readCosts(cluster, fleet);
+    const result = { ...(await run()), ...subtractCosts(await readCosts(cluster, fleet), before) };
+    report(`${name}: ${JSON.stringify(result)}`);
+    return { [name]: result };
+  };
+  await phases.prepare();
+  return {
+    bench: 'fleet',
+    ...options,
+    ...(await measure('cold_start', () => phases.start(logins))),
+    ...(await measure('changed_secret', () => phases.changeSecret())),
+    ...(await measure('steady', () => phases.renew())),
+    ...(await measure('killed_leader', () => phases.killLeader())),
+    ...(await measure('taint', () => phases.taint())),
+    machine: describeMachine(),
+  };
+}
+
+interface FleetParts {
+  readonly cluster: DevCluster;
+  readonly root: Client;
+  readonly fleet: FleetProcesses;
+  readonly options: FleetOptions;
+}
+
+class FleetPhases {
+  readonly #parts: FleetParts;
+  readonly #goals;
+
+  constructor(parts: FleetParts) {
+    this.#parts = parts;
+    const { agents, workloads, readers } = parts.options;
+    this.#goals = {
+      certificates: ['all_certificates_seconds', 'certified', agents * workloads],
+      secrets: ['all_secrets_seconds', 'informed', agents * readers],
+      subscriptions: ['all_subscribed_seconds', 'subscribed', agents],
+    } as const;
+  }
+
+  async prepare(): Promise<void> {
+    await this.#writeSecret(1);
+    await this.#expectCurrentBundle();
+  }
+
+  async start(logins: readonly AgentLogin[]): Promise<object> {
+    const { cluster, fleet, options } = this.#parts;
+    const connection = { addresses: cluster.nodes.map(({ http }) => http), caFile: cluster.files.caFile };
+    const startedMs = performance.now();
+    await fleet.start({ connection, workloads: options.workloads, readers: options.readers }, logins);
+    return await fleet.timeGoals(Object.values(this.#goals), startedMs);
+  }
+
+  async changeSecret(): Promise<object> {
+    const startedMs = performance.now();
+    await this.#writeSecret(2);
+    return await this.#parts.fleet.timeGoals([this.#goals.secrets], startedMs);
+  }
+
+  async renew(): Promise<object> {
+    const { fleet, options } = this.#parts;
+    const before = await fleet.count();
+    await pause(options.ttlSeconds * 500);
+    const svids = (await fleet.count()).svids - before.svids;
+    return { svids_per_second: Math.round(svids / (options.ttlSeconds / 2)) };
+  }
+
+  /** The secret changes while the leader's subscribers are disconnected, so they must resume from their positions. */
+  async killLeader(): Promise<object> {
+    const { cluster, fleet } = this.#parts;
+    const leader = await cluster.waitForLeader();
+    const startedMs = performance.now();
+    await leader.process.kill();
+    await this.#writeSecret(3);
+    const writeSeconds = roundToHundredths((performance.now() - startedMs) / 1_000);
+    const times = await fleet.timeGoals([this.#goals.secrets, this.#goals.subscriptions], startedMs);
+    return { first_write_seconds: writeSeconds, ...times };
+  }
+
+  /** The remaining two nodes replace every SVID. */
+  async taint(): Promise<object> {
+    const startedMs = performance.now();
+    await requestOrThrow(this.#parts.root, ['write', 'spiffe/rotation/taint']);
+    await this.#expectCurrentBundle();
+    const times = await this.#parts.fleet.timeGoals([this.#goals.certificates], startedMs);
+    const { data } = await requestOrThrow(this.#parts.root, ['read', 'spiffe/rotation']);
+    return { ...times, reporters: data['reporter_count'] };
+  }
+
+  async #writeSecret(version: number): Promise<void> {
+    const { root, fleet } = this.#parts;
+    await requestOrThrow(root, ['write', 'secret/data/fleet', { data: { version } }]);
+    fleet.expected = { ...fleet.expected, secretVersion: version };
+  }
+
+  async #expectCurrentBundle(): Promise<void> {
+    const { root, fleet } = this.#parts;
+    const { raw = [] } = await requestOrThrow(root, ['read', 'spiffe/trust_bundle/pem']);
+    fleet.expected = { ...fleet.expected, bundle: Buffer.from(raw).toString() };
+  }
+}
+
+const hostPolicy = `
+path "spiffe/role/hosts/mint*" { capabilities = ["update"] }
+path "spiffe/trust_bundle/report" { capabilities = ["update"] }
+path "sys/events/subscribe/*" { capabilities = ["read"] }
+${['spiffe/trust_bundle/web', 'secret/data/fleet']
+  .map((path) => `path "${path}" {\n  capabilities = ["list", "subscribe"]\n  subscribe_event_types = ["*"]\n}`)
+  .join('\n')}`;
+const setupConcurrency = 32;
+
+/** Creates the mounts and policies, and an AppRole role for each agent, so that each has an entity of its own. */
+async function configureCluster(root: Client, { agents, ttlSeconds }: FleetOptions): Promise<readonly AgentLogin[]> {
+  const write = async (path: string, data: JsonObject): Promise<JsonObject> =>
+    (await requestOrThrow(root, ['write', path, data])).data;
+  await write('sys/mounts/spiffe', { type: 'spiffe' });
+  await write('spiffe/config', { trust_domain: 'example.org', jwt_signing_algorithm: 'ES256' });
+  const template = '/host/{{identity.entity.id}}/{{workload.name}}';
+  await write('spiffe/role/hosts', { template, allowed_workloads: '*', ttl: ttlSeconds });
+  await write('sys/policies/acl/hosts', { policy: hostPolicy });
+  await write('sys/policies/acl/workloads', { policy: 'path "secret/data/fleet" { capabilities = ["read"] }' });
+  for (const type of ['approle', 'spiffe']) await write(`sys/auth/${type}`, { type });
+  await write('auth/spiffe/config', {
+    trust_domain: 'example.org',
+    profile: 'local',
+    mount: 'spiffe',
+    audience: 'lockstep',
+  });
+  await write('auth/spiffe/role/workloads', { workload_id_patterns: 'host/*', token_policies: 'workloads' });
+  const logins: AgentLogin[] = [];
+  const names = Array.from({ length: agents }, (_, index) => `host-${index}`).values();
+  const createRoles = async (): Promise<void> => {
+    for (const name of names) {
+      await write(`auth/approle/role/${name}`, { role_id: name, token_policies: 'hosts' });
+      const secretId = requireStringField(await write(`auth/approle/role/${name}/secret-id`, {}), 'secret_id');
+      logins.push({ name, roleId: name, secretId });
+    }
+  };
+  await Promise.all(Array.from({ length: setupConcurrency }, createRoles));
+  return logins;
+}
+
+/** Cumulative costs by name, for each running process. */
+type Costs = ReadonlyMap<string, { readonly [name: string]: number }>;
+
+async function readCosts(cluster: DevCluster, fleet: FleetProcesses): Promise<Costs> {
+  const { failures, lapses } = await fleet.count();
+  const agentSeconds = fleet.children.reduce((sum, { pid = 0 }) => sum + (readCpuSeconds(pid) ?? 0), 0);
+  const costs = new Map<string, { readonly [name: string]: number }>();
+  for (const node of cluster.nodes.filter(({ process }) => process.isRunning)) {
+    const metrics = [...(await fetchNodeMetrics(cluster, node))];
+    const sum = (prefix: string): number =>
+      metrics.reduce((total, [name, value]) => total + (name.startsWith(prefix) ? value : 0), 0);
+    costs.set(node.name, {
+      requests: sum('lockstep_requests_total'),
+      shed_requests: sum('lockstep_requests_shed_total'),
+      shed_connections: sum('lockstep_connections_shed_total'),
+      elections: sum('lockstep_raft_elections_total'),
+      node_cpu_seconds: readCpuSeconds(node.process.pid ?? 0) ?? 0,
+    });
+  }
+  return costs.set('agents', { agent_cpu_seconds: agentSeconds, agent_errors: failures, expired_svids: lapses });
+}
+
+/** Sums the increase of each cost over the processes that still run. */
+function subtractCosts(after: Costs, before: Costs): object {
+  const totals = new Map<string, number>();
+  for (const [owner, costs] of after)
+    for (const [name, value] of Object.entries(costs))
+      totals.set(name, roundToHundredths((totals.get(name) ?? 0) + value - (before.get(owner)?.[name] ?? 0)));
+  return Object.fromEntries(totals);
+}

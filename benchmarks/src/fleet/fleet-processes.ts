@@ -1,0 +1,76 @@
+import { type ChildProcess, fork } from 'node:child_process';
+import { once } from 'node:events';
+import { nodeJsArguments } from '@lockstep/dev-cluster/runtime-options';
+import { roundToHundredths } from '@lockstep/test/support/histogram';
+import { pause } from '@lockstep/test/support/wait';
+import type { FleetCounts, FleetMessage } from './agent-process.ts';
+import type { AgentLogin, FleetSettings } from './simulated-agent.ts';
+
+const pollIntervalMs = 200;
+const waitMsMax = 300_000;
+
+/** The processes that simulate the agents. */
+export class FleetProcesses {
+  /** What the workloads should have. The counts compare with it. */
+  expected: Omit<FleetMessage, 'start'> = { secretVersion: 1, bundle: 'none' };
+  readonly children: readonly ChildProcess[];
+
+  constructor(count: number) {
+    const program = new URL('agent-process.ts', import.meta.url);
+    this.children = Array.from({ length: count }, () => fork(program, { execArgv: [...nodeJsArguments] }));
+  }
+
+  /** Starts all agents at once. */
+  async start(settings: FleetSettings, logins: readonly AgentLogin[]): Promise<void> {
+    await this.#ask((index) => ({ settings, logins: logins.filter((_, at) => at % this.children.length === index) }));
+  }
+
+  async count(): Promise<FleetCounts> {
+    const answers = await this.#ask(() => undefined);
+    const sum = (name: keyof FleetCounts): number => answers.reduce((total, counts) => total + counts[name], 0);
+    return {
+      certified: sum('certified'),
+      informed: sum('informed'),
+      subscribed: sum('subscribed'),
+      svids: sum('svids'),
+      lapses: sum('lapses'),
+      failures: sum('failures'),
+    };
+  }
+
+  /**
+   * Waits until each count has its goal.
+   *
+   * @returns For each count, the seconds from `startedMs`, on the `performance.now` clock, until it last reached its goal.
+   */
+  async timeGoals(
+    goals: readonly (readonly [label: string, name: keyof FleetCounts, goal: number])[],
+    startedMs: number,
+  ): Promise<{ readonly [label: string]: number }> {
+    const reached = new Map<string, number>();
+    for (;;) {
+      const counts = await this.count();
+      const elapsedMs = performance.now() - startedMs;
+      for (const [label, name, goal] of goals)
+        if (counts[name] < goal) reached.delete(label);
+        else if (!reached.has(label)) reached.set(label, roundToHundredths(elapsedMs / 1_000));
+      if (reached.size === goals.length) return Object.fromEntries(reached);
+      if (elapsedMs > waitMsMax) throw new Error(`waited for ${goals.join('; ')}, but have ${JSON.stringify(counts)}`);
+      await pause(pollIntervalMs);
+    }
+  }
+
+  stop(): void {
+    for (const child of this.children) child.kill();
+  }
+
+  #ask(getStart: (index: number) => FleetMessage['start']): Promise<readonly FleetCounts[]> {
+    return Promise.all(
+      this.children.map(async (child, index) => {
+        child.send({ ...this.expected, start: getStart(index) });
+        const [counts] = await once(child, 'message', { signal: AbortSignal.timeout(waitMsMax) });
+        return counts;
+      }),
+    );
+  }
+}

@@ -1,0 +1,86 @@
+import { openSession } from '@lockstep/agent/login/session';
+import { type AgentContext, openAgentContext } from '@lockstep/agent/workload/context';
+import { WorkloadCredentials } from '@lockstep/agent/workload/credentials';
+import { ItemHealth } from '@lockstep/agent/workload/item-health';
+import type { HostSession, WorkloadOptions } from '@lockstep/agent/workload/options';
+import type { ClientOptions } from '@lockstep/client/client';
+import { requireStringField } from '@lockstep/test/support/require-string-field';
+import { shuffle } from '@lockstep/test/support/wait';
+
+export interface FleetSettings {
+  readonly connection: ClientOptions;
+  readonly workloads: number;
+  /** How many of the workloads also log in with their SVID, and read `secret/fleet`. */
+  readonly readers: number;
+}
+
+export interface AgentLogin {
+  readonly name: string;
+  readonly roleId: string;
+  readonly secretId: string;
+}
+
+/** What a workload has received. Times are in milliseconds since the Unix epoch. */
+export interface WorkloadRecord {
+  svidCount: number;
+  svidExpiresMs: number;
+  /** The number of SVIDs that arrived after their predecessor had expired. */
+  lapseCount: number;
+  /** The trust bundle in PEM, at the time that the SVID arrived. */
+  bundle: string;
+  secretVersion: number;
+  failureCount: number;
+}
+
+export interface SimulatedAgent {
+  readonly context: AgentContext;
+  readonly records: readonly WorkloadRecord[];
+}
+
+const secretSource = { kind: 'secret', path: 'secret/fleet' } as const;
+
+/** Starts the agent's own code for connections, logins, renewal, subscriptions and reports. It writes no files and opens no sockets. */
+export function startSimulatedAgent(settings: FleetSettings, { name, roleId, secretId }: AgentLogin): SimulatedAgent {
+  // `lockstep agent` also starts at a random address.
+  const connection = { ...settings.connection, addresses: shuffle(settings.connection.addresses, Math.random) };
+  const context = openAgentContext({ connection, now: Date.now, log: () => undefined, hostName: name });
+  const login = { method: 'approle', roleId: () => roleId, secretId: () => secretId } as const;
+  const host = openSession(context.client, { connection, login, onError: () => undefined });
+  const records = Array.from({ length: settings.workloads }, (_, index) =>
+    startWorkload(context, buildOptions(host, `workload-${index}`, index < settings.readers)),
+  );
+  return { context, records };
+}
+
+function buildOptions(host: HostSession, name: string, isReader: boolean): WorkloadOptions {
+  return {
+    name,
+    directory: '',
+    stateDirectory: '',
+    access: { kind: 'agent' },
+    login: { kind: 'host', host },
+    spiffe: { mount: 'spiffe', role: 'hosts', workload: { name } },
+    files: isReader ? [{ name: 'fleet.json', source: secretSource, format: { kind: 'json' } }] : [],
+    hasTokenFile: false,
+  };
+}
+
+function startWorkload(context: AgentContext, options: WorkloadOptions): WorkloadRecord {
+  const record = { svidCount: 0, svidExpiresMs: 0, lapseCount: 0, bundle: '', secretVersion: 0, failureCount: 0 };
+  let chain = '';
+  const credentials: WorkloadCredentials = new WorkloadCredentials(context, options, undefined, {
+    getHealth: () => new ItemHealth((error) => (record.failureCount += Number(error !== undefined))),
+    onChange: () => {
+      credentials.bundleHolder.confirm(credentials.getBundleSequences());
+      record.secretVersion = Number(credentials.getValue(secretSource)?.fields['version'] ?? 0);
+      const identity = credentials.getSpiffeIdentity();
+      if (identity === undefined || identity.chainPem === chain) return;
+      chain = identity.chainPem;
+      record.lapseCount += Number(record.svidCount > 0 && record.svidExpiresMs < Date.now());
+      record.svidCount += 1;
+      record.svidExpiresMs = identity.expiresMs;
+      record.bundle = requireStringField(credentials.getValue({ kind: 'svid' })?.fields ?? {}, 'trust_bundle');
+    },
+  });
+  return record;
+}
