@@ -7,7 +7,7 @@ import { type BenchmarkOutput, withBenchmarkScenarios } from './bench-scenario.t
 import { LoadClientPool, type LoadClientOptions } from './clients.ts';
 import { buildLoadTestPlotSeries } from './page.ts';
 import { basePorts, type RunningBenchmarkCluster } from '@lockstep/test/support/targets/running-target';
-import type { Scenario } from './scenarios.ts';
+import { getBatchSize, getOpenBaoScenario, type Scenario } from './scenarios.ts';
 import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
 import { startOpenBao } from '@lockstep/test/support/targets/start-openbao';
 import { type LoadSummary, summarizeLoadResult } from './summary.ts';
@@ -38,7 +38,11 @@ export async function runClusterComparison(
     const first = { directory: `${folder.path}/lockstep`, nodes: options.nodes, basePort: basePorts.first };
     targets.push(await startLockstep(first, report));
     targets.push(await startOther(options, `${folder.path}/other`, report));
-    const compared = await compareClusters(targets, options, report);
+    const compared = await compareClusters(
+      targets,
+      { ...options, ...('bao' in options.other ? { getOtherScenario: getOpenBaoScenario } : {}) },
+      report,
+    );
     const { nodes, seconds, rounds, getLoad } = options;
     return {
       result: {
@@ -61,7 +65,10 @@ export async function runClusterComparison(
   }
 }
 
-type RoundOptions = Pick<ClusterComparisonOptions, 'scenarios' | 'seconds' | 'rounds' | 'getLoad'>;
+type RoundOptions = Pick<ClusterComparisonOptions, 'scenarios' | 'seconds' | 'rounds' | 'getLoad'> & {
+  /** Returns the scenario that the second cluster runs. Defaults to that of the first. */
+  readonly getOtherScenario?: (scenario: Scenario) => Scenario;
+};
 
 /** Sets up the scenarios on two running clusters, and measures the clusters in turn. */
 export async function compareClusters(
@@ -71,15 +78,21 @@ export async function compareClusters(
 ): Promise<readonly Comparison[]> {
   const [one, other] = targets;
   if (one === undefined || other === undefined) throw new Error('expected two clusters');
+  const { getOtherScenario = (scenario) => scenario } = options;
   const compared: Comparison[] = [];
   await withBenchmarkScenarios(one, options.scenarios, async (firstRequests) => {
-    await withBenchmarkScenarios(other, options.scenarios, async (otherRequests) => {
+    await withBenchmarkScenarios(other, options.scenarios.map(getOtherScenario), async (otherRequests) => {
       for (const scenario of options.scenarios) {
         const clients = [
           new LoadClientPool(one, firstRequests(scenario), options.getLoad(scenario)),
-          new LoadClientPool(other, otherRequests(scenario), options.getLoad(scenario)),
+          new LoadClientPool(other, otherRequests(getOtherScenario(scenario)), options.getLoad(scenario)),
         ];
-        compared.push(await compare(scenario, { targets, clients }, { ...options, report }));
+        const comparison = await compare(scenario, { targets, clients }, { ...options, report });
+        const batchSizes = [scenario, getOtherScenario(scenario)].map(getBatchSize);
+        const certificates = batchSizes.some((size) => size > 1)
+          ? compareCertificateRates(comparison, targets, batchSizes, report)
+          : {};
+        compared.push({ ...comparison, figures: { ...certificates, ...comparison.figures } });
       }
     });
   });
@@ -138,6 +151,24 @@ async function compare(
     for (const [reason, count] of Object.entries(refusals.toJson()))
       report(`${scenario}: ${names[at]} failed ${count} times: ${reason}`);
   return { scenario, results, figures: summarizeRounds(names, results) };
+}
+
+/** Compares certificates instead of requests, for scenarios that return several in each response. */
+function compareCertificateRates(
+  { scenario, results }: Comparison,
+  targets: readonly RunningBenchmarkCluster[],
+  batchSizes: readonly number[],
+  report: Report,
+): object {
+  const rates = results.map((rounds, at) =>
+    rounds.map((round) => 60 * (batchSizes[at] ?? 1) * summarizeLoadResult(round).rate_per_second),
+  );
+  const medians = targets.map(({ name }, at) => [name, summarizeRatios(name, rates[at] ?? []).measured] as const);
+  const ratio = summarizeRatios('certificates a minute', computeClusterRatioPerRound(rates[0], rates[1], Number));
+  report(
+    `${scenario}: certificates a minute: ${medians.map((pair) => pair.join(' ')).join(', ')}; ratio ${ratio.measured}`,
+  );
+  return { certificates_per_minute: Object.fromEntries(medians), certificate_ratio: ratio };
 }
 
 function summarizeRounds(names: readonly string[], results: readonly (readonly LoadResult[])[]): object {

@@ -10,7 +10,7 @@ import { LoadClientPool, type LoadClientOptions } from './clients.ts';
 import { type LoadTestPlotSeries, buildLoadTestPlotSeries } from './page.ts';
 import { startTokenReviewServer } from './review-server.ts';
 import { basePorts, type RunningBenchmarkCluster } from '@lockstep/test/support/targets/running-target';
-import { type RequestFactory, type Scenario, setUpScenarios, tearDownScenarios } from './scenarios.ts';
+import { getBatchSize, type RequestFactory, type Scenario, setUpScenarios, tearDownScenarios } from './scenarios.ts';
 import { FailoverRecoveryTracker } from './recovery-tracker.ts';
 import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
 import { summarizeLoadResult } from './summary.ts';
@@ -161,8 +161,11 @@ async function cleanUpTarget(target: BenchmarkTarget): Promise<void> {
 }
 
 function buildOutput({ scenario, ...options }: ScenarioOptions, result: LoadResult, more: object): BenchmarkOutput {
+  const summary = summarizeLoadResult(result);
+  const size = getBatchSize(scenario);
+  const batches = size === 1 ? {} : { batch_size: size, certificates_per_minute: 60 * size * summary.rate_per_second };
   return {
-    result: { bench: scenario, ...options, machine: describeMachine(), ...summarizeLoadResult(result), ...more },
+    result: { bench: scenario, ...options, machine: describeMachine(), ...summary, ...batches, ...more },
     curves: [buildLoadTestPlotSeries(scenario, [result])],
   };
 }

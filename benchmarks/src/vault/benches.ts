@@ -28,6 +28,7 @@ const usage = `  ${scenarios.join(' | ')}
               address that speaks Vault's API. pki-issue generates P-256 keys on the server; mixed is half reads, and has no transit;
               pki-sign-rsa* sign a CSR with an RSA CA; kv-list lists 1,000 keys; tls-connect is kv-read with a full
               TLS handshake for each request (HTTP only); *-single have one client; database-creds creates PostgreSQL users;
+              spiffe-mint mints X.509-SVIDs for public keys, and spiffe-mint-csr for CSRs, in batches of ten (HTTP only);
               pod-start is 1,000 clients that each connect, log in by Kubernetes, have a CSR signed and disconnect, 500 times
               a second in total (HTTP only)
     --seconds 20      how long to measure, after warming up
@@ -57,7 +58,8 @@ export const vaultApiBenchmarks: { readonly [name: string]: Benchmark } = {
   ...Object.fromEntries(scenarios.map((scenario) => [scenario, scenarioBench])),
   against: {
     usage: `  against     alternate the same load between Lockstep and another cluster, and report ratios
-    bao               OpenBao, with equal settings: TLS, audit file, raft storage, a policy. --bao FILE names its program
+    bao               OpenBao, with equal settings: TLS, audit file, raft storage, a policy. --bao FILE names its program.
+                      For spiffe-mint*, OpenBao runs pki-sign-no-store, and certificates are compared
     options           Lockstep with other options for Node: --node-options "--max-semi-space-size=64"
     --scenarios LIST  comma-separated scenarios (default: all)
     --seconds 5       how long each is measured in one round

@@ -1,3 +1,4 @@
+import { generateKeyPairSync } from 'node:crypto';
 import type { DevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import type { AdminClient } from '@lockstep/test/support/targets/admin-client';
 import type { TokenReviewServer } from './review-server.ts';
@@ -8,6 +9,9 @@ export const scenarios = [
   'pki-sign',
   'pki-sign-rsa2048',
   'pki-sign-rsa4096',
+  'pki-sign-no-store',
+  'spiffe-mint',
+  'spiffe-mint-csr',
   'kv-read',
   'kv-write',
   'kv-read-single',
@@ -24,8 +28,18 @@ export const scenarios = [
 ] as const;
 export type Scenario = (typeof scenarios)[number];
 
-/** Scenarios that open a connection for each operation, which the gRPC client does not do. */
-export const httpOnlyScenarios: readonly Scenario[] = ['tls-connect', 'pod-start'];
+/** Scenarios that the gRPC client cannot send: they open a connection for each operation, or mint SVIDs. */
+export const httpOnlyScenarios: readonly Scenario[] = ['tls-connect', 'pod-start', 'spiffe-mint', 'spiffe-mint-csr'];
+
+const svidsPerBatch = 10;
+const mintsSvids = (scenario: Scenario): boolean => scenario.startsWith('spiffe-');
+
+/** Returns the number of results, such as certificates, in each response of a scenario. */
+export const getBatchSize = (scenario: Scenario): number => (mintsSvids(scenario) ? svidsPerBatch : 1);
+
+/** Returns the scenario that OpenBao runs in a comparison. It has no SPIFFE engine, and signs one CSR in each request. */
+export const getOpenBaoScenario = (scenario: Scenario): Scenario =>
+  mintsSvids(scenario) ? 'pki-sign-no-store' : scenario;
 
 /** Returns a scenario's default number of clients, and its default rate if it is an open loop. */
 export function getDefaultLoad(scenario: Scenario): { readonly connections: number; readonly perSecond?: number } {
@@ -56,6 +70,7 @@ const mounts = {
   pki: `sys/mounts/${namePrefix}-pki`,
   rsa2048: `sys/mounts/${namePrefix}-rsa2048`,
   rsa4096: `sys/mounts/${namePrefix}-rsa4096`,
+  spiffe: `sys/mounts/${namePrefix}-spiffe`,
   kv: `sys/mounts/${namePrefix}-kv`,
   transit: `sys/mounts/${namePrefix}-transit`,
   database: `sys/mounts/${namePrefix}-database`,
@@ -65,6 +80,7 @@ const mounts = {
 
 const policy = `path "${namePrefix}-pki/*" { capabilities = ["create", "update"] }
 path "${namePrefix}-rsa*" { capabilities = ["create", "update"] }
+path "${namePrefix}-spiffe/role/load/*" { capabilities = ["update"] }
 path "${namePrefix}-kv/metadata/*" { capabilities = ["list"] }
 path "${namePrefix}-database/creds/load" { capabilities = ["read"] }
 path "${namePrefix}-transit/*" { capabilities = ["update"] }
@@ -90,6 +106,7 @@ export async function setUpScenarios(
   // These steps take seconds, so they run only for the scenarios that need them.
   if (wanted.includes('pki-sign-rsa2048')) await setUpCa(admin, 'rsa2048', { key_type: 'rsa', key_bits: 2048 });
   if (wanted.includes('pki-sign-rsa4096')) await setUpCa(admin, 'rsa4096', { key_type: 'rsa', key_bits: 4096 });
+  if (wanted.some(mintsSvids)) await setUpSpiffe(admin);
   if (wanted.includes('kv-list')) await writeListedSecrets(admin);
   if (postgresql !== undefined) await setUpDatabase(admin, postgresql);
   const logInByKubernetes = await setUpKubernetes(admin, reviews);
@@ -99,6 +116,9 @@ export async function setUpScenarios(
     'pki-sign': requestCertificates('pki/sign', { csr }, token),
     'pki-sign-rsa2048': requestCertificates('rsa2048/sign', { csr }, token),
     'pki-sign-rsa4096': requestCertificates('rsa4096/sign', { csr }, token),
+    'pki-sign-no-store': requestCertificates('pki/sign', { csr }, token, 'unstored'),
+    'spiffe-mint': requestSvids({ public_key: generatePublicKey() }, token),
+    'spiffe-mint-csr': requestSvids({ csr }, token),
     'kv-read': readSecret,
     'kv-write': writeSecrets,
     'kv-read-single': readSecret,
@@ -130,6 +150,36 @@ async function setUpCa(
   await admin.request('POST', `${namePrefix}-${name}/root/generate/internal`, root);
   const role = { allow_any_name: true, key_type: 'ec', key_bits: 256, max_ttl: '72h' };
   await admin.request('POST', `${namePrefix}-${name}/roles/load`, role);
+  await admin.request('POST', `${namePrefix}-${name}/roles/unstored`, { ...role, no_store: true });
+}
+
+/** Mounts a trust domain with the role of a host that mints for its workloads. */
+async function setUpSpiffe(admin: AdminClient): Promise<void> {
+  await admin.request('POST', mounts.spiffe, { type: 'spiffe' });
+  await admin.request('POST', `${namePrefix}-spiffe/config`, { trust_domain: 'load.example.com' });
+  await admin.request('POST', `${namePrefix}-spiffe/role/load`, {
+    template: '/host/load/{{workload.name}}',
+    dns_names: '{{workload.name}}.load.example.com',
+    allowed_workloads: '*',
+    ttl: '1h',
+  });
+}
+
+function generatePublicKey(): string {
+  return generateKeyPairSync('ec', { namedCurve: 'P-256' })
+    .publicKey.export({ type: 'spki', format: 'pem' })
+    .toString();
+}
+
+function requestSvids(key: { readonly csr: string } | { readonly public_key: string }, token: string): RequestFactory {
+  return (n) => ({
+    method: 'POST',
+    path: `${namePrefix}-spiffe/role/load/mintx509`,
+    data: {
+      requests: Array.from({ length: svidsPerBatch }, (_, at) => ({ ...key, workload: { name: `n${n}-${at}` } })),
+    },
+    token,
+  });
 }
 
 /** Returns a PEM CSR for a P-256 key. The server's PKI engine generates the CSR, so that no other tool is needed. */
@@ -138,10 +188,15 @@ async function generateCsr(admin: AdminClient): Promise<string> {
   return await admin.requestField('csr', 'POST', `${namePrefix}-pki/intermediate/generate/internal`, wanted);
 }
 
-function requestCertificates(endpoint: string, fields: { readonly csr?: string }, token: string): RequestFactory {
+function requestCertificates(
+  endpoint: string,
+  fields: { readonly csr?: string },
+  token: string,
+  role = 'load',
+): RequestFactory {
   return (n) => ({
     method: 'POST',
-    path: `${namePrefix}-${endpoint}/load`,
+    path: `${namePrefix}-${endpoint}/${role}`,
     data: { ...fields, common_name: `n${n}.load.example.com`, ttl: '1h' },
     token,
   });
