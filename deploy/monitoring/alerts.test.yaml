@@ -87,15 +87,20 @@ tests:
         eval_time: 6m
         exp_samples:
           - { labels: '{alertname="LockstepDiskSpaceLow", instance="large"}', value: 1 }
-  - name: a blocked CA rotation and a missing signature raise alerts; a prepared successor does not
+  - name: a blocked or overdue CA rotation, a missing signature and a stale bundle raise alerts; a prepared successor does not
     interval: 1m
     input_series:
-      - { series: 'lockstep_pki_rotations{job="a", state="blocked"}', values: 1+0x61 }
-      - { series: 'lockstep_pki_rotations{job="b", state="awaiting-signature"}', values: 1+0x61 }
+      - { series: 'lockstep_mount_conditions{job="a", condition="rotation-blocked"}', values: 1+0x61 }
+      - { series: 'lockstep_mount_conditions{job="b", condition="awaiting-signature"}', values: 1+0x61 }
       - { series: 'lockstep_pki_rotations{job="c", state="prepared"}', values: 1+0x61 }
+      - { series: 'lockstep_pki_rotations{job="d", state="overdue"}', values: 0+0x61 }
+      - { series: 'lockstep_spiffe_rotations{job="d", state="overdue"}', values: 1+0x61 }
+      - { series: 'lockstep_mount_conditions{job="e", condition="bundle-refresh-failed"}', values: 1+0x61 }
     promql_expr_test:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
         eval_time: 61m
         exp_samples:
           - { labels: '{alertname="LockstepCaRotationBlocked", job="a"}', value: 1 }
           - { labels: '{alertname="LockstepCaAwaitsSignature", job="b"}', value: 1 }
+          - { labels: '{alertname="LockstepCaRotationBlocked", job="d"}', value: 1 }
+          - { labels: '{alertname="LockstepBundleRefreshFailing", job="e"}', value: 1 }

@@ -106,19 +106,31 @@ groups:
           summary: 'the {{ $labels.transport }} certificate of {{ $labels.instance }} expires within 7 days'
           description: 'Replace the files; no restart is needed: docs/operations/tls.md.'
       - alert: LockstepCaRotationBlocked
-        expr: max by (job) (lockstep_pki_rotations{state=~"blocked|overdue"}) > 0
+        expr: >-
+          max by (job) (
+            lockstep_mount_conditions{condition="rotation-blocked"} > 0
+            or lockstep_pki_rotations{state="overdue"} > 0
+            or lockstep_spiffe_rotations{state="overdue"} > 0
+          )
         for: 10m
         labels: { severity: ticket }
         annotations:
           summary: 'a CA of {{ $labels.job }} cannot rotate, and will expire'
-          description: '`lockstep pki rotation status -mount=PATH` names the problem. See docs/engines/ca-rotation.md.'
+          description: '`lockstep doctor` names the namespace and the mount. See docs/engines/ca-rotation.md.'
       - alert: LockstepCaAwaitsSignature
-        expr: max by (job) (lockstep_pki_rotations{state="awaiting-signature"}) > 0
+        expr: max by (job) (lockstep_mount_conditions{condition="awaiting-signature"}) > 0
         for: 1h
         labels: { severity: ticket }
         annotations:
           summary: 'the next CA of {{ $labels.job }} needs a signature from its external parent'
-          description: 'See "Rotate below an external CA" in docs/engines/ca-rotation.md.'
+          description: '`lockstep doctor` names the mount. See "Rotate below an external CA" in docs/engines/ca-rotation.md.'
+      - alert: LockstepBundleRefreshFailing
+        expr: max by (job) (lockstep_mount_conditions{condition="bundle-refresh-failed"}) > 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: '{{ $labels.job }} cannot fetch the SPIFFE bundle of another trust domain'
+          description: 'SVIDs of that domain stop verifying when it rotates its keys. `lockstep doctor` names the mount.'
       - alert: LockstepClockSkew
         expr: abs(lockstep_raft_clock_offset_seconds) > 10
         for: 10m

@@ -265,6 +265,28 @@ describe('other pages', () => {
     await cluster.call(consoleNode, 'DELETE', 'sys/mounts/rotating');
   });
 
+  browserTest("shows a SPIFFE mount's issuers, and a federation that fails", async (page) => {
+    const write = (path: string, body = {}): Promise<unknown> => cluster.call(consoleNode, 'POST', path, body);
+    await write('sys/mounts/fleet', { type: 'spiffe' });
+    await open(page, '#/engines/fleet/-issuers');
+    await page.getByRole('link', { name: 'Set the trust domain' }).waitFor();
+    await write('fleet/config', { trust_domain: 'example.org', jwt_signing_algorithm: 'ES256' });
+    await write('fleet/config', { key_lifetime: '30h' });
+    await write('fleet/federation/partner.example', { endpoint_url: 'https://127.0.0.1:1/', defer_bundle_fetch: true });
+    await expect
+      .poll(async () => (await cluster.call(consoleNode, 'GET', 'fleet/rotation')).text, { timeout: 20_000 })
+      .toContain('partner.example');
+    await open(page, '#/home');
+    await page.getByText('fleet/ cannot fetch the bundle of partner.example').waitFor();
+    await page.screenshot({ path: '/tmp/f42-home.png' });
+    await open(page, '#/engines/fleet');
+    await page.getByRole('link', { name: 'Issuers' }).click();
+    await page.getByText('The bundle of partner.example has never been fetched').waitFor();
+    for (const name of ['active', 'prepared']) await page.getByRole('cell', { name, exact: true }).waitFor();
+    await page.screenshot({ path: '/tmp/f42-issuers.png' });
+    await cluster.call(consoleNode, 'DELETE', 'sys/mounts/fleet');
+  });
+
   browserTest('explains access and rejects an invalid policy', async (page) => {
     await open(page, '#/access');
     await page.getByLabel('Path').fill('secret/data/web/app');

@@ -70,6 +70,10 @@ export const commandGroups: readonly CommandGroup[] = [
   { names: ['kv'], load: async ({ connect }) => (await import('./commands/kv.ts')).buildKvCommand(connect) },
   { names: ['pki'], load: async ({ connect }) => (await import('./commands/pki.ts')).buildPkiCommand(connect) },
   {
+    names: ['spiffe'],
+    load: async ({ connect }) => (await import('./commands/ca-rotation.ts')).buildSpiffeCommand(connect),
+  },
+  {
     names: ['database'],
     load: async ({ connect, exitWith }) =>
       (await import('./commands/database.ts')).buildDatabaseCommand(connect, exitWith),

@@ -10,3 +10,39 @@ export interface EngineGauge {
   /** Returns a number for each label value. Must read only a bounded part of the state. */
   readonly read: (state: ReadableState, nowMs: number) => Promise<{ readonly [value: string]: number }>;
 }
+
+/** Delay after which a rotation step counts as overdue. It exceeds any election or restart. */
+const rotationOverdueMs = 5 * 60_000;
+
+/** The progress of a mount's CA rotation. */
+export interface RotationSummary {
+  readonly stage: string;
+  /** Why the last step failed, or empty. */
+  readonly problem: string;
+  /** When the rotation's timer is due, in milliseconds since the Unix epoch, or 0 if it is not set. */
+  readonly dueMs: number;
+}
+
+/**
+ * Returns the gauge `lockstep_<kind>_rotations`, which counts an engine's mounts by the stage of their CA rotation.
+ *
+ * @param stages - The stages to count. A mount in any other stage is not counted.
+ */
+export function createRotationGauge(
+  kind: string,
+  stages: readonly string[],
+  summarize: (state: ReadableState) => RotationSummary,
+): EngineGauge {
+  return {
+    name: `lockstep_${kind}_rotations`,
+    help: `${kind.toUpperCase()} mounts with automatic CA rotation, by stage; a blocked or overdue one is counted only as such`,
+    label: 'state',
+    read: (state, nowMs) => {
+      const { stage, problem, dueMs } = summarize(state);
+      const isOverdue = dueMs > 0 && dueMs + rotationOverdueMs < nowMs;
+      const own = isOverdue ? 'overdue' : problem === '' ? stage : 'blocked';
+      const counts = [...stages, 'blocked', 'overdue'].map((name) => [name, Number(name === own)]);
+      return Promise.resolve(Object.fromEntries(counts));
+    },
+  };
+}

@@ -43,6 +43,8 @@ export class MemoryState {
       put: (key, value) => void writes.set(key, value),
       delete: (key) => void writes.set(key, undefined),
       wake: (key, atMs) => void wakes.set(key, atMs),
+      // Only a server reads conditions.
+      setCondition: () => {},
     });
     for (const [key, atMs] of wakes) {
       if (atMs === undefined) this.#schedule.delete(key);

@@ -1,3 +1,5 @@
+import type { MountCondition } from './mount-condition.ts';
+
 /**
  * The read-only view of a mount's state that handlers receive. Keys are relative to the mount. A decision commits only if
  * every key that was passed to `get` or `version` is unchanged; see `read-set.ts` for the exceptions.
@@ -34,6 +36,14 @@ export interface WritableState {
    * timer for that key. Pass undefined to cancel it. No value has to be stored at the key.
    */
   readonly wake: (key: string, atMs: number | undefined) => void;
+  /**
+   * Reports that a part of the mount needs an operator. Metrics and `lockstep doctor` then find it without reading every
+   * namespace. Pass undefined to clear the condition. Disabling the mount clears all of them.
+   *
+   * @param path - The API path, relative to the mount, whose response explains the condition. A mount must use a small,
+   * bounded number of paths.
+   */
+  readonly setCondition: (path: string, condition: MountCondition | undefined) => void;
 }
 
 /** A zero-length value, for storage keys whose presence alone carries the information, such as index entries. */

@@ -131,8 +131,6 @@ export const rotationTtlSecondsMin = 12;
 /** Shortest and longest interval at which rotation polls the parent mount, or repeats a failed step. */
 export const rotationIntervalMsMin = 1_000;
 export const rotationIntervalMsMax = 60_000;
-/** Delay after which the metrics report a rotation step as overdue. It exceeds any election or restart. */
-export const rotationOverdueMs: number = 5 * 60_000;
 /** Default time for which a compromised CA stays trusted after its replacement, so that clients can renew. */
 export const taintGraceSecondsDefault: number = 10 * 60;
 /** Maximum number of roles that are checked against the rotation's TTL. Longer certificates are shortened in any case. */

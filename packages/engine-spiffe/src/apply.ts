@@ -11,6 +11,7 @@ export function applySpiffeFact(state: WritableState, fact: SpiffeFact): undefin
     case 'issuersChanged':
       state.put(issuersKey, issuerSetCodec.encode(fact));
       state.wake(issuersKey, fact.dueMs);
+      state.setCondition('rotation', fact.problem === '' ? undefined : 'rotation-blocked');
       return undefined;
     case 'roleWritten':
       state.put(roleKey(fact.name), roleCodec.encode(fact));
@@ -23,11 +24,13 @@ export function applySpiffeFact(state: WritableState, fact: SpiffeFact): undefin
       if (state.get(key) === undefined) state.put(federationAddedKey, emptyValue);
       state.put(key, federationCodec.encode(fact));
       state.wake(key, fact.source?.refreshMs || undefined);
+      state.setCondition(key, fact.source?.lastError ? 'bundle-refresh-failed' : undefined);
       return undefined;
     }
     case 'federationDeleted':
       state.delete(federationKey(fact.trustDomain));
       state.wake(federationKey(fact.trustDomain), undefined);
+      state.setCondition(federationKey(fact.trustDomain), undefined);
       return undefined;
     case 'bundleReported':
       return applyBundleReportFact(state, fact);

@@ -25,7 +25,7 @@ import { federationKey, federationPrefix, issuersKey, roleKey, rolePrefix } from
 import { listedMax } from './limits.ts';
 import { mintJwt, mintJwtFields, mintX509, mintX509Fields } from './mint.ts';
 import { readRole, roleFields, roleNameFields, writeRole } from './roles.ts';
-import { listIssuerDetails, readRotation, rotateIssuers, taintIssuers } from './rotation.ts';
+import { listIssuerDetails, readRotation, rotateIssuers, rotationGauge, taintIssuers } from './rotation.ts';
 import {
   readOidcConfiguration,
   readOidcKeys,
@@ -80,6 +80,7 @@ export const spiffe: Engine = defineEngine<SpiffeFact>({
   irreplaceableLists: { issuers: 'private keys' },
   plainAuditFields: ['spiffe_id', 'serial_number', 'jti'],
   findTrustBundle,
+  gauges: [rotationGauge],
   facts: spiffeFacts,
   routes,
   apply: applySpiffeFact,

@@ -13,10 +13,10 @@ import {
   refreshBundleSource,
   updateBundleSource,
 } from '@lockstep/spiffe/bundle-source';
-import type { BundleSource } from '@lockstep/spiffe/bundle-source.generated';
 import { trustDomainField } from '@lockstep/spiffe/spiffe-id';
-import { federationCodec, type SpiffeFact } from './facts.generated.ts';
-import { federationAddedKey, federationKey, federationPrefix } from './keys.ts';
+import type { SpiffeFact } from './facts.generated.ts';
+import { findSource, listDomains } from './federation-records.ts';
+import { federationAddedKey, federationPrefix } from './keys.ts';
 import { federationsMax } from './limits.ts';
 import { findConfig, requireConfig } from './records.ts';
 import { formatOwnBundle, loadOwnBundle } from './trust-bundle.ts';
@@ -38,16 +38,6 @@ export const federationFields = refuseNulls({
   ),
   ...bundleSourceFields,
 });
-
-function findSource(state: ReadableState, domain: string): BundleSource | undefined {
-  const stored = state.get(federationKey(domain));
-  return stored === undefined ? undefined : federationCodec.decode(stored).source;
-}
-
-async function listDomains(state: ReadableState): Promise<readonly string[]> {
-  const keys = await state.keys({ prefix: federationPrefix, limit: federationsMax });
-  return keys.map((key) => key.slice(federationPrefix.length));
-}
 
 export async function writeFederation(
   call: Call,

@@ -6,7 +6,7 @@ export const rolePrefix = 'role/';
 export const roleKey = (name: string): string => `${rolePrefix}${name}`;
 
 export const federationPrefix = 'federation/';
-/** A `Federation`. Its refresh timer has the same key. */
+/** A `Federation`. Its refresh timer and its API path have the same key. */
 export const federationKey = (trustDomain: string): string => `${federationPrefix}${trustDomain}`;
 /** An empty value that is rewritten whenever a federation is added, so that the limit on their number holds. */
 export const federationAddedKey = 'federation-added';

@@ -3,12 +3,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ParentFact } from '@lockstep/contract/delegation';
 import type { Call, Decision } from '@lockstep/contract/engine';
+import { createRotationGauge, type EngineGauge } from '@lockstep/contract/engine-gauge';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import { describeReporters, hasLateReporters } from '@lockstep/x509/bundle-reports';
 import { describeDelay, planRotation, type RotationPlan } from '@lockstep/x509/rotation-schedule';
 import { formatSerial } from '@lockstep/x509/serials';
 import type { Config, Issuer, SpiffeFact } from './facts.generated.ts';
+import { listFailingFederations } from './federation-records.ts';
 import { parseIssuerCertificate } from './issuer.ts';
 import { issuersKey } from './keys.ts';
 import { parentCheckSecondsMax, refreshIntervalsBeforeUse } from './limits.ts';
@@ -132,14 +134,22 @@ export async function readRotation(call: Call): Promise<Decision<SpiffeFact>> {
     stage,
     next_step: nextStep,
     next_step_time: new Date(dueMs).toISOString(),
-    delayed_by: describeDelay(step, 'verifiers need time to fetch the new bundle'),
+    delayed_by: describeDelay(step, 'the time that verifiers need to fetch the new bundle'),
     problem: issuers.problem,
     active_issuer: getIssuerName(issuers.active),
+    issuer_expiration: new Date(issuers.active.endMs).toISOString(),
     next_issuer: issuers.next === undefined ? '' : getIssuerName(issuers.next),
     ...(await describeReporters(call.state, getRequiredSequence(call, issuers))),
+    failing_federations: await listFailingFederations(call.state),
   };
   return { reply: { data } };
 }
+
+export const rotationGauge: EngineGauge = createRotationGauge('spiffe', ['active', 'prepared'], (state) => {
+  if (state.get(issuersKey) === undefined) return { stage: 'unconfigured', problem: '', dueMs: 0 };
+  const { next, problem, dueMs } = requireIssuers(state);
+  return { stage: next === undefined ? 'active' : 'prepared', problem, dueMs };
+});
 
 export function listIssuerDetails(call: Call): Decision<SpiffeFact> {
   if (call.state.get(issuersKey) === undefined) throw new LockstepError('not-found', '');

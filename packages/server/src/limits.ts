@@ -184,6 +184,8 @@ export const revokedTokensPerCleanupMax = 128;
 export const dependentsPrefetchedPerTokenMax = 16;
 /** Maximum overdue keys that a metrics scrape counts in each index. A larger backlog is reported as this number. */
 export const overdueKeysCountedPerScrapeMax = 50_000;
+/** Maximum mounts in a response of `sys/mount-conditions`. */
+export const conditionMountsPerListMax = 100;
 /** Maximum disabled mounts purged per cleanup round. */
 export const mountsPurgedPerCleanupMax = 1;
 /**

@@ -5,6 +5,7 @@ import { stateValueBytesMax } from './limits.ts';
 import { validateStateKey, mountPrefix } from './state-key.ts';
 import type { VersionedValue } from './stored-value.ts';
 import { internalMountId } from './mounts.ts';
+import { setMountCondition } from './condition-index.ts';
 import { setJobRunTime } from './schedule-index.ts';
 
 interface UndoRecord {
@@ -85,6 +86,7 @@ export class LogEntryWriteBuffer {
       put: (key, value) => this.#put(mount, prefix, key, value),
       delete: (key) => this.#write(mount, prefix, key, undefined),
       wake: (key, atMs) => setJobRunTime(this.mount(internalMountId), { mount, key }, atMs),
+      setCondition: (path, condition) => setMountCondition(this.mount(internalMountId), { mount, path }, condition),
     };
     this.#mounts.set(mount, state);
     return state;

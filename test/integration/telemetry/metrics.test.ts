@@ -167,7 +167,19 @@ test('metrics have help text and a type, counters end in _total, and no label is
       for (const [, label = ''] of inBraces.matchAll(/(\w+)="/g)) if (metric.startsWith('lockstep_')) labels.add(label);
     }
   }
-  const known = ['code', 'kind', 'le', 'operation', 'outcome', 'seal', 'state', 'transport', 'version', 'within'];
+  const known = [
+    'code',
+    'condition',
+    'kind',
+    'le',
+    'operation',
+    'outcome',
+    'seal',
+    'state',
+    'transport',
+    'version',
+    'within',
+  ];
   expect([...labels].toSorted()).toEqual(known);
   for (const [name, type] of types)
     if (name.startsWith('lockstep_'))

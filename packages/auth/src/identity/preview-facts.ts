@@ -15,6 +15,7 @@ export function previewStateAfterFacts(
     put: (key, value) => changes.set(key, value),
     delete: (key) => changes.set(key, undefined),
     wake: () => {},
+    setCondition: () => {},
   };
   for (const fact of facts) applyIdentityFact(preview, fact);
   return { get: overlay(state) };

@@ -8,6 +8,7 @@ export function applySpiffeAuthFact(state: WritableState, fact: SpiffeauthFact):
     case 'configWritten':
       state.put(configStorageKey, configCodec.encode(fact));
       state.wake(configStorageKey, fact.source?.refreshMs || undefined);
+      state.setCondition('config', fact.source?.lastError ? 'bundle-refresh-failed' : undefined);
       return undefined;
     case 'roleWritten':
       state.put(roleStorageKey(fact.name), roleCodec.encode(fact));

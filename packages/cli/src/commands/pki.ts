@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { command, type SessionFactory } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
 import { printResponse, printKeys } from '../output.ts';
-import { buildRotationCommand } from './pki-rotation.ts';
+import { buildPkiRotationCommand } from './ca-rotation.ts';
 
 interface PkiOptions {
   readonly mount: string;
@@ -42,7 +42,7 @@ export function buildPkiCommand(connect: SessionFactory): Command {
         path: 'trust-bundle/pem',
       }),
     )
-    .addCommand(buildRotationCommand(connect));
+    .addCommand(buildPkiRotationCommand(connect));
 }
 
 function pkiSubcommand(name: string, summary: string, examples: readonly string[] = []): Command {

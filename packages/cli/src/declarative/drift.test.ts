@@ -1,5 +1,5 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { rootCertificates } from 'node:tls';
@@ -294,6 +294,18 @@ test('applies a SPIFFE mount below a PKI mount, whatever the order of its object
   };
   expect(await lockstep('apply', file)).toMatchObject({ code: 0 });
   expect(await lockstep('drift', file)).toEqual(noDrift);
+});
+
+test("applies and exports the SPIFFE guide's cluster file", async () => {
+  const guide = readFileSync(new URL('../../../../docs/engines/spiffe.md', import.meta.url), 'utf8');
+  const [, yaml = ''] = /```yaml\n(.*?)```/s.exec(guide) ?? [];
+  const file = yaml.replaceAll(/(?<!type: )\bspiffe\b/g, 'guide');
+  expect(await lockstep('config validate', file)).toMatchObject({ code: 0 });
+  expect(await lockstep('apply', file)).toMatchObject({ code: 0 });
+  expect(await lockstep('drift', file)).toEqual(noDrift);
+  const exported = (await lockstep('export')).out;
+  expect(Object.keys(parse(exported).objects)).toEqual(expect.arrayContaining(Object.keys(parse(file).objects)));
+  expect(await lockstep('drift', exported)).toEqual(noDrift);
 });
 
 test('one apply creates rotating CAs, also for a role that had no max_ttl', async () => {

@@ -20,5 +20,7 @@ test.each([
   [{ stage: 'disabled', issuer_expiration: '2027-01-01T00:00:00Z' }, []],
   [{ stage: 'disabled', issuer_expiration: '' }, []],
 ])('a rotation with %j: %j', (changed, levels) => {
-  expect(diagnoseRotation('pki', { ...rotating, ...changed }, now).map(({ level }) => level)).toEqual(levels);
+  expect(
+    diagnoseRotation({ type: 'pki', path: 'pki' }, { ...rotating, ...changed }, now).map(({ level }) => level),
+  ).toEqual(levels);
 });

@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { type ApiClient, getObjectField, isObject } from '../api.ts';
+import { type ApiClient, getObjectField, isObject, type NodeResponse } from '../api.ts';
 import { CliError } from '../failure.ts';
 import { formatValue } from '../output.ts';
 import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
@@ -9,36 +9,85 @@ const caNoticeMs = 30 * 24 * 3600_000;
 /** Delay after which a step counts as overdue. It exceeds any election or restart. */
 const overdueMs = 5 * 60_000;
 
-/** Checks the default issuer of each PKI mount that the token can see. */
+/**
+ * Checks the CA of each PKI and SPIFFE mount that the token can see in the root namespace, and reports the mounts of all
+ * namespaces that need an operator.
+ */
 export async function checkAuthorities(api: ApiClient, now: Date): Promise<readonly DoctorFinding[]> {
   const { data = {} } = await api.call('read', 'sys/internal/ui/mounts');
   const findings: DoctorFinding[] = [];
+  const diagnosedPaths = new Set<string>();
   for (const [path, mount] of Object.entries(getObjectField(data, 'secret') ?? {})) {
-    if (!isObject(mount) || mount['type'] !== 'pki') continue;
-    try {
-      const { data: status = {}, warnings } = await api.call('read', `${path}rotation`);
-      findings.push(...diagnoseRotation(path.slice(0, -1), status, now));
-      findings.push(
+    const type = isObject(mount) ? mount['type'] : undefined;
+    if (type !== 'pki' && type !== 'spiffe') continue;
+    const diagnose = ({ data: status = {}, warnings }: NodeResponse): readonly DoctorFinding[] => {
+      diagnosedPaths.add(`${path}rotation`);
+      return [
+        ...diagnoseRotation({ type, path: path.slice(0, -1) }, status, now),
         ...warnings.map((text) => createWarningFinding(`${path}: ${text}`, 'see docs/engines/ca-rotation.md')),
-      );
-    } catch (error) {
-      if (!(error instanceof CliError)) throw error;
-      // An older node, or the source Vault of a forwarded mount, has no such route.
-      if (error.status === 404) continue;
-      const reason = error.message.replaceAll(/\s+/g, ' ');
-      findings.push(
-        createWarningFinding(`the CA of ${path} was not checked: ${reason}`, `lockstep read ${path}rotation`),
-      );
-    }
+      ];
+    };
+    findings.push(...(await readAndDiagnose(api, `${path}rotation`, `the CA of ${path}`, diagnose)));
   }
-  return findings;
+  const others = await readAndDiagnose(
+    api,
+    'sys/mount-conditions',
+    'the state of namespaces and federations',
+    (response) => diagnoseConditions(response.data ?? {}, diagnosedPaths),
+  );
+  return [...findings, ...others];
+}
+
+/** Returns the findings for the response at `path`, or a warning if it cannot be read. */
+async function readAndDiagnose(
+  api: ApiClient,
+  path: string,
+  subject: string,
+  diagnose: (response: NodeResponse) => readonly DoctorFinding[],
+): Promise<readonly DoctorFinding[]> {
+  try {
+    return diagnose(await api.call('read', path));
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error;
+    // An older node, or the source Vault of a forwarded mount, has no such route.
+    if (error.status === 404) return [];
+    const reason = error.message.replaceAll(/\s+/g, ' ');
+    return [createWarningFinding(`${subject} was not checked: ${reason}`, `lockstep read ${path}`)];
+  }
+}
+
+const conditionDescriptions: { readonly [condition: string]: string } = {
+  'rotation-blocked': "the CA can't rotate",
+  'awaiting-signature': 'the next CA needs a signature from the external CA',
+  'bundle-refresh-failed': "the other trust domain's bundle can't be fetched",
+};
+
+/** Diagnoses the response of `sys/mount-conditions`, except for `diagnosedPaths` of the root namespace. */
+function diagnoseConditions(data: JsonObject, diagnosedPaths: ReadonlySet<string>): readonly DoctorFinding[] {
+  const { conditions, omitted } = data;
+  const findings = [conditions]
+    .flat()
+    .filter(isObject)
+    .flatMap(({ path, condition }) => {
+      const fullPath = formatValue(path);
+      if (diagnosedPaths.has(fullPath)) return [];
+      const createFinding = condition === 'rotation-blocked' ? createProblemFinding : createWarningFinding;
+      const description = conditionDescriptions[formatValue(condition)] ?? formatValue(condition);
+      return [createFinding(`${fullPath}: ${description}`, `lockstep read ${fullPath}`)];
+    });
+  const more = `${formatValue(omitted)} more CAs or federations need an operator`;
+  return omitted === 0 ? findings : [...findings, createWarningFinding(more, 'fix those above, and run doctor again')];
 }
 
 /** Diagnoses the response of `MOUNT/rotation`. */
-export function diagnoseRotation(mount: string, status: JsonObject, now: Date): readonly DoctorFinding[] {
+export function diagnoseRotation(
+  { type, path: mount }: { readonly type: 'pki' | 'spiffe'; readonly path: string },
+  status: JsonObject,
+  now: Date,
+): readonly DoctorFinding[] {
   const { stage, problem, issuer_expiration: expiration, next_step: step, next_step_time: time } = status;
   const ca = `the CA of ${mount}/`;
-  const command = `lockstep pki rotation status -mount=${mount}`;
+  const command = `lockstep ${type} rotation status -mount=${mount}`;
   const leftMs = Date.parse(formatValue(expiration)) - now.getTime();
   const expiry = `${leftMs > 0 ? 'expires' : 'expired'} at ${formatValue(expiration)}`;
   const createExpiryFinding = leftMs > 0 ? createWarningFinding : createProblemFinding;

@@ -9,6 +9,8 @@ export interface Issuer {
   readonly hasKey: boolean;
   readonly fromMs: number;
   readonly untilMs: number;
+  /** The state of a SPIFFE issuer, as the server names it. */
+  readonly stage?: string;
 }
 
 /** The status of automatic CA rotation. See `docs/engines/ca-rotation.md`. */
@@ -23,21 +25,28 @@ export interface Rotation {
   readonly csr: string;
   readonly retiringIds: readonly string[];
   readonly taintedIds: readonly string[];
+  readonly failingFederations: readonly FailingFederation[];
+}
+
+/** A federated trust domain whose bundle could not be refreshed. */
+interface FailingFederation {
+  readonly trustDomain: string;
+  readonly error: string;
+  /** NaN if no fetch has succeeded. */
+  readonly fetchedMs: number;
+}
+
+interface IssuerList {
+  readonly issuers: readonly Issuer[];
+  readonly omitted: number;
 }
 
 /** Maximum number of issuers that a page reads. Each takes a request. */
 const issuersShownMax = 30;
 
 /** Reads a mount's issuers, oldest first. If there are too many, those without a key are the first to be omitted. */
-export async function listIssuers(
-  request: Requester,
-  mount: string,
-  signal?: AbortSignal,
-): Promise<{ readonly issuers: readonly Issuer[]; readonly omitted: number }> {
-  const listed = await request(encodePath(`${mount}/issuers`), { query: { list: 'true' }, signal }).catch(
-    ignoreStatus(404),
-  );
-  const all = Object.entries(asObject(listed?.data['key_info']))
+export async function listIssuers(request: Requester, mount: string, signal?: AbortSignal): Promise<IssuerList> {
+  const all = Object.entries(await readIssuerDetails(request, mount, signal))
     .map(([id, value]) => {
       const { issuer_name: name, is_default: isDefault, key_id: keyId } = asObject(value);
       return { id, name: asString(name), isDefault: isDefault === true, hasKey: asString(keyId) !== '' };
@@ -52,13 +61,37 @@ export async function listIssuers(
   return { issuers: issuers.toSorted((a, b) => a.fromMs - b.fromMs), omitted: all.length - issuers.length };
 }
 
-/** Returns undefined if rotation is disabled, or if the token may not read its status. */
+/** Reads the issuers of a SPIFFE mount, oldest first. */
+export async function listSpiffeIssuers(request: Requester, mount: string, signal?: AbortSignal): Promise<IssuerList> {
+  const issuers = Object.entries(await readIssuerDetails(request, mount, signal)).map(([id, value]) => {
+    const { stage, created_time: from, not_after: until } = asObject(value);
+    const validity = { fromMs: Date.parse(asString(from)), untilMs: Date.parse(asString(until)) };
+    return {
+      id,
+      name: '',
+      isDefault: stage === 'active',
+      hasKey: stage !== 'retired',
+      stage: asString(stage),
+      ...validity,
+    };
+  });
+  return { issuers: issuers.toSorted((a, b) => a.fromMs - b.fromMs), omitted: 0 };
+}
+
+async function readIssuerDetails(request: Requester, mount: string, signal?: AbortSignal): Promise<JsonObject> {
+  const listed = await request(encodePath(`${mount}/issuers`), { query: { list: 'true' }, signal }).catch(
+    ignoreStatus(404),
+  );
+  return asObject(listed?.data['key_info']);
+}
+
+/** Returns undefined if rotation is disabled, if a SPIFFE mount is not configured, or if the token may not read its status. */
 export async function readRotation(
   request: Requester,
   mount: string,
   signal?: AbortSignal,
 ): Promise<Rotation | undefined> {
-  const response = await request(encodePath(`${mount}/rotation`), { signal }).catch(ignoreStatus(403, 404));
+  const response = await request(encodePath(`${mount}/rotation`), { signal }).catch(ignoreStatus(400, 403, 404));
   return response === undefined || response.data['stage'] === 'disabled' ? undefined : parseRotation(response.data);
 }
 
@@ -75,6 +108,11 @@ function parseRotation(data: JsonObject): Rotation {
     csr: asString(data['csr']),
     retiringIds: listIds('retiring'),
     taintedIds: listIds('tainted'),
+    failingFederations: asObjectArray(data['failing_federations']).map((federation) => ({
+      trustDomain: asString(federation['trust_domain']),
+      error: asString(federation['error']),
+      fetchedMs: Date.parse(asString(federation['fetched_time'])),
+    })),
   };
 }
 

@@ -60,7 +60,7 @@ export function CertificatesPage({ parts }: HashRoute): JSX.Element {
           Issuers
         </a>
       </nav>
-      {showsIssuers ? <IssuersView key={mount} mount={mount} /> : <Inventory key={mount} mount={mount} />}
+      {showsIssuers ? <IssuersView key={mount} mount={mount} type="pki" /> : <Inventory key={mount} mount={mount} />}
     </>
   );
 }

@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { type Issuer, listIssuers, readRotation, type Rotation } from '../api/issuers.ts';
+import { type Issuer, listIssuers, listSpiffeIssuers, readRotation, type Rotation } from '../api/issuers.ts';
 import { useSession } from '../api/session.ts';
 import { useQuery } from '../api/use-query.ts';
 import { CopyButton } from '../components/masked-value.tsx';
@@ -8,11 +8,11 @@ import { QueryResult } from '../components/query-result.tsx';
 import { formatLocalTime, useNow } from '../components/time.tsx';
 import { buildLink } from '../router.ts';
 
-/** Shows the issuers of a PKI mount on a common time axis, with the next step of their rotation. */
-export function IssuersView({ mount }: { readonly mount: string }): JSX.Element {
+/** Shows the issuers of a PKI or SPIFFE mount on a common time axis, with the next step of their rotation. */
+export function IssuersView({ mount, type }: { readonly mount: string; readonly type: 'pki' | 'spiffe' }): JSX.Element {
   const session = useSession();
   const [query] = useQuery(`issuers ${mount}`, async (signal) => ({
-    ...(await listIssuers(session.request, mount, signal)),
+    ...(await (type === 'pki' ? listIssuers : listSpiffeIssuers)(session.request, mount, signal)),
     rotation: await readRotation(session.request, mount, signal),
   }));
   return (
@@ -22,7 +22,11 @@ export function IssuersView({ mount }: { readonly mount: string }): JSX.Element 
           {rotation === undefined ? null : <RotationSummary rotation={rotation} />}
           {issuers.length === 0 ? (
             <EmptyState title="This mount has no issuer">
-              <a href={buildLink('setup', ['ca'])}>Set up a certificate authority</a>
+              {type === 'pki' ? (
+                <a href={buildLink('setup', ['ca'])}>Set up a certificate authority</a>
+              ) : (
+                <a href={buildLink('engines', [mount, 'config'])}>Set the trust domain</a>
+              )}
             </EmptyState>
           ) : (
             <Timeline issuers={issuers} rotation={rotation} />
@@ -41,7 +45,7 @@ const stepDescriptions: { readonly [step: string]: string } = {
 };
 
 function RotationSummary({ rotation }: { readonly rotation: Rotation }): JSX.Element {
-  const { nextStep, nextStepMs, delayedBy, problem, csr } = rotation;
+  const { nextStep, nextStepMs, delayedBy, problem, csr, failingFederations } = rotation;
   return (
     <>
       <p>
@@ -55,6 +59,12 @@ function RotationSummary({ rotation }: { readonly rotation: Rotation }): JSX.Ele
         </p>
       )}
       <ErrorMessage text={problem} />
+      {failingFederations.map(({ trustDomain, error, fetchedMs }) => (
+        <ErrorMessage
+          key={trustDomain}
+          text={`The bundle of ${trustDomain} ${Number.isNaN(fetchedMs) ? 'has never been fetched' : `was last fetched on ${formatLocalTime(fetchedMs)}`}: ${error}`}
+        />
+      ))}
     </>
   );
 }
@@ -111,12 +121,13 @@ function Timeline({ issuers, rotation }: TimelineProps): JSX.Element {
 }
 
 function describeState(
-  { id, isDefault, hasKey, untilMs }: Issuer,
+  { id, isDefault, hasKey, untilMs, stage }: Issuer,
   rotation: Rotation | undefined,
   nowMs: number,
 ): string {
   if (rotation?.taintedIds.includes(id) === true) return 'tainted';
   if (untilMs <= nowMs) return 'expired';
+  if (stage !== undefined) return stage;
   if (isDefault) return 'default';
   if (rotation?.nextIssuerId === id) return 'next';
   if (rotation?.retiringIds.includes(id) === true) return 'retiring';

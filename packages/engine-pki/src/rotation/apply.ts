@@ -1,10 +1,17 @@
 import type { FactApplyContext } from '@lockstep/contract/engine';
 import { assert } from '@lockstep/contract/errors';
+import type { MountCondition } from '@lockstep/contract/mount-condition';
 import type { WritableState } from '@lockstep/contract/state';
 import { applyBundleReportFact } from '@lockstep/x509/bundle-reports';
-import { delegationCodec, rotationConfigCodec, rotationProgressCodec } from '../facts.generated.ts';
+import {
+  delegationCodec,
+  type RotationProgress,
+  rotationConfigCodec,
+  rotationProgressCodec,
+} from '../facts.generated.ts';
 import type { RotationFact } from '../facts.ts';
 import { delegationPrefix, rotationConfigKey, rotationStorageKey } from '../keys.ts';
+import { readRotationConfig } from './records.ts';
 
 export function applyRotationFact(state: WritableState, fact: RotationFact): undefined {
   switch (fact.type) {
@@ -14,6 +21,7 @@ export function applyRotationFact(state: WritableState, fact: RotationFact): und
     case 'rotationAdvanced':
       state.put(rotationStorageKey, rotationProgressCodec.encode(fact));
       state.wake(rotationStorageKey, fact.dueMs === 0 ? undefined : fact.dueMs);
+      state.setCondition('rotation', findCondition(state, fact));
       return undefined;
     case 'delegationWritten':
       assert(fact.delegation !== undefined, 'the delegation must be present');
@@ -28,6 +36,11 @@ export function applyRotationFact(state: WritableState, fact: RotationFact): und
       fact satisfies never;
       return undefined;
   }
+}
+
+function findCondition(state: WritableState, { problem, next }: RotationProgress): MountCondition | undefined {
+  if (problem !== '') return 'rotation-blocked';
+  return next?.issuerId === '' && readRotationConfig(state).isEnabled ? 'awaiting-signature' : undefined;
 }
 
 /**

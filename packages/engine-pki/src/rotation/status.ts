@@ -1,6 +1,6 @@
 // Reports the stage of a rotation, its next step and what delays it.
 import type { Call, Decision, Reply } from '@lockstep/contract/engine';
-import type { EngineGauge } from '@lockstep/contract/engine-gauge';
+import { createRotationGauge, type EngineGauge } from '@lockstep/contract/engine-gauge';
 import type { JsonObject } from '@lockstep/contract/json';
 import { describeReporters } from '@lockstep/x509/bundle-reports';
 import { encodePem } from '@lockstep/x509/pem';
@@ -9,7 +9,6 @@ import { allowListHasWildcard, getAcmeConfig } from '../acme/acme-config.ts';
 import type { PkiFact, RotationConfig, RotationProgress } from '../facts.generated.ts';
 import { formatIsoTime } from '../iso-time.ts';
 import { buildReplyWithWarnings } from '../issuers/ca-certificate.ts';
-import { rotationOverdueMs } from '../limits.ts';
 import { loadRotationDraft, type RotationDraft } from './draft.ts';
 import { getLifetime, getRequiredSequence, planNextStep } from './plan.ts';
 import { readRotationConfig, readRotationProgress } from './records.ts';
@@ -96,19 +95,11 @@ export async function getRotationWarnings({ call, config, current }: RotationDra
 const pathLengthWarning =
   'the root has a max_path_length, which a chain with a cross certificate may exceed; every verifier must fetch trust-bundle before each activation';
 
-export const rotationGauge: EngineGauge = {
-  name: 'lockstep_pki_rotations',
-  help: 'PKI mounts with automatic CA rotation, by stage; a blocked or overdue one is counted only as such',
-  label: 'state',
-  read: (state, nowMs) => {
+export const rotationGauge: EngineGauge = createRotationGauge(
+  'pki',
+  ['active', 'awaiting-signature', 'prepared'],
+  (state) => {
     const progress = readRotationProgress(state);
-    const isOverdue = progress.dueMs > 0 && progress.dueMs + rotationOverdueMs < nowMs;
-    const own = isOverdue
-      ? 'overdue'
-      : progress.problem === ''
-        ? getStage(readRotationConfig(state), progress)
-        : 'blocked';
-    const states = ['active', 'awaiting-signature', 'prepared', 'blocked', 'overdue'];
-    return Promise.resolve(Object.fromEntries(states.map((name) => [name, Number(name === own)])));
+    return { ...progress, stage: getStage(readRotationConfig(state), progress) };
   },
-};
+);

@@ -3,6 +3,7 @@ import { findMountById } from '@lockstep/engine-system/mount-table';
 import { mountPendingDeletionStorageKey } from '@lockstep/engine-system/keys';
 import { jobDeferredCodec, type HostFact } from './facts.generated.ts';
 import { externalCallsAllowedStorageKey } from './external-calls.ts';
+import { clearMountConditions } from '@lockstep/storage/condition-index';
 import { jobRetryStorageKey, setJobRunTime, getJobRunTime } from '@lockstep/storage/schedule-index';
 import { applyIssuanceCount, applyIssuanceLimit } from './issuance-limits.ts';
 import { deleteIdempotencyRecord } from './idempotency.ts';
@@ -27,6 +28,7 @@ export function applyHostFact(writer: LogEntryWriteBuffer, fact: HostFact): unde
     }
     case 'mountPurged':
       writer.mount(getSiblingMounts(fact.mount).system).delete(mountPendingDeletionStorageKey(fact.mount));
+      clearMountConditions(writer.mount(internalMountId), fact.mount);
       return undefined;
     case 'jobCompleted': {
       const host = writer.mount(internalMountId);

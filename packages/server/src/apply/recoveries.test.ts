@@ -29,6 +29,7 @@ test('retains the latest recoveries up to the limit', () => {
     get: (key: string) => stored.get(key),
     put: (key: string, value: Uint8Array) => void stored.set(key, value),
     wake: () => expect.unreachable(),
+    setCondition: () => expect.unreachable(),
     delete: () => expect.unreachable(),
   };
   recordRecovery(state, undefined);

@@ -2,6 +2,7 @@ import type { Consensus } from '@lockstep/core/port';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { registerMemberGauges } from '../features/cluster/member-gauges.ts';
 import { registerOverdueWorkGauges } from '../features/usage/backlog-gauges.ts';
+import { registerMountConditionGauge } from '../features/usage/mount-conditions.ts';
 import { registerCircuitBreakerGauge, registerMountGauges } from '../features/usage/mount-gauges.ts';
 import { registerUsageGauges } from '../features/usage/usage-gauges.ts';
 import type { Host } from '../request/host.ts';
@@ -20,6 +21,7 @@ export function registerStateGauges(
   const isReporting = (): boolean =>
     consensus.status().raft.role === 'leader' && state.integrity.corruption === undefined;
   registerMountGauges(metrics.registry, { sealController, host, wallMs });
+  registerMountConditionGauge(metrics.registry, { sealController, host, wallMs });
   registerCircuitBreakerGauge(metrics.registry, () => host.countOpenCircuitBreakers());
   registerUsageGauges(metrics.registry, { sealController, host, wallMs }, isReporting);
   registerMemberGauges(metrics.registry, consensus);

@@ -2,7 +2,7 @@
 import { readValidityMs } from '../../api/certificate-validity.ts';
 import { readRotation } from '../../api/issuers.ts';
 import { asNumber, asObjectArray, asString } from '../../api/fields.ts';
-import { listMounts } from '../../api/mounts.ts';
+import { listMounts, type Mount } from '../../api/mounts.ts';
 import { encodePath, type Requester } from '../../api/request.ts';
 import { formatDuration } from '../../components/time.tsx';
 import { listEntries } from '../../forms/resources.ts';
@@ -69,7 +69,32 @@ interface Authority {
 }
 
 async function checkAuthorities(request: Requester, nowMs: number): Promise<Finding> {
-  const mounts = (await listMounts(request, 'secret')).filter(({ type }) => type === 'pki');
+  const mounts = await listMounts(request, 'secret');
+  const select = (wanted: string): readonly Mount[] => mounts.filter(({ type }) => type === wanted);
+  const [pki, spiffe] = [select('pki'), select('spiffe').slice(0, pkiMountsMax)];
+  const problems = (await Promise.all(spiffe.map(({ path }) => listSpiffeProblems(request, path)))).flat();
+  const expiry = await checkExpiry(request, pki, nowMs);
+  if (problems.length === 0)
+    return pki.length === 0 && spiffe.length > 0
+      ? { needsAttention: false, summary: 'No problem in SPIFFE mounts' }
+      : expiry;
+  const summary = `${count(problems.length, 'problem')} in SPIFFE mounts`;
+  return {
+    needsAttention: true,
+    summary: expiry.needsAttention ? `${expiry.summary}; ${summary}` : summary,
+    details: [...(expiry.details ?? []), ...problems],
+  };
+}
+
+async function listSpiffeProblems(request: Requester, mount: string): Promise<readonly string[]> {
+  const { problem = '', failingFederations = [] } = (await readRotation(request, mount)) ?? {};
+  return [
+    ...(problem === '' ? [] : [`${mount}/ cannot rotate: ${problem}`]),
+    ...failingFederations.map(({ trustDomain }) => `${mount}/ cannot fetch the bundle of ${trustDomain}`),
+  ];
+}
+
+async function checkExpiry(request: Requester, mounts: readonly Mount[], nowMs: number): Promise<Finding> {
   const lists = await Promise.all(
     mounts.slice(0, pkiMountsMax).map(({ path }) => listAuthorities(request, path, nowMs)),
   );

@@ -10,6 +10,7 @@ import { QueryResult } from '../../components/query-result.tsx';
 import { listEntries } from '../../forms/resources.ts';
 import { capitalize, listResourceTypes, pluralize, readMountDocument, type ResourceType } from '../../forms/schema.ts';
 import { buildLink } from '../../router.ts';
+import { IssuersView } from '../issuers.tsx';
 import { buildMountLink, getMountListLink } from './mount-list.tsx';
 import { MountSettings } from './mount-settings.tsx';
 import { ResourcePage } from './resource.tsx';
@@ -34,7 +35,7 @@ async function readMountContents(request: Requester, path: string, signal: Abort
   return { mount, types: listResourceTypes(document) };
 }
 
-const [configurationView, settingsView] = ['-configuration', '-settings'];
+const [issuersView, configurationView, settingsView] = ['-issuers', '-configuration', '-settings'];
 
 /**
  * Administers one mount. `parts` is `[VIEW]` for a tab, `[COLLECTION, NAME]` or `[CONFIGURATION]` for a resource, and
@@ -73,6 +74,7 @@ function MountOverview({ path, mount, types, parents, view, onChange }: Overview
   const configurations = types.filter(({ isCollection }) => !isCollection);
   const tabs = [
     ...collections.map((type) => ({ id: type.path, name: capitalize(pluralize(type.noun)) })),
+    ...(mount?.type === 'spiffe' ? [{ id: issuersView, name: 'Issuers' }] : []),
     ...(configurations.length === 0 ? [] : [{ id: configurationView, name: 'Configuration' }]),
     ...(mount === undefined ? [] : [{ id: settingsView, name: 'Mount settings' }]),
   ];
@@ -87,6 +89,7 @@ function MountOverview({ path, mount, types, parents, view, onChange }: Overview
         current={buildMountLink(path, [current])}
       />
       {collection === undefined ? null : <Collection key={current} type={collection} />}
+      {current === issuersView ? <IssuersView mount={path} type="spiffe" /> : null}
       {current === configurationView ? (
         <LinkList
           rows={configurations.map((type) => ({

@@ -22,6 +22,7 @@ import type { Acl } from '@lockstep/policy/acl';
 import { NamespaceId } from '@lockstep/contract/ids';
 import { notImplemented, rejectVaultFields } from '@lockstep/contract/vault-fields';
 import { apiDescriptionRoutes } from '../../request/describe/describe-routes.ts';
+import { createMountConditionsRoute } from '../usage/mount-conditions.ts';
 import { explainDenial } from './explain-denial.ts';
 import { denialIdLengthMax } from '../../request/audit/denials.ts';
 import { resolvePermissions, findValidToken } from '../../request/authenticate.ts';
@@ -54,6 +55,7 @@ export function capabilityRoutes(host: Authorizer): Engine {
         ...apiDescriptionRoutes(host),
       ]),
       ...readOnlySysRoutes(host),
+      createMountConditionsRoute(host),
     ],
     apply: neverRecorded,
   });

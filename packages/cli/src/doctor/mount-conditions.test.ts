@@ -1,0 +1,93 @@
+// Follows failures of CA rotation and federation from a real node to its metrics, `doctor` and `rotation status`.
+import { tmpdir } from 'node:os';
+import type { JsonObject } from '@lockstep/client/client';
+import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { run } from '../program.ts';
+
+const patience = { timeout: 20_000 };
+const unreachable = { endpoint_url: 'https://127.0.0.1:1/', defer_bundle_fetch: true };
+const trustDomain = { trust_domain: 'example.org', jwt_signing_algorithm: 'ES256' };
+let node: RealNode;
+beforeAll(async () => {
+  node = await openRealNode();
+});
+afterAll(() => node.close());
+
+async function write(path: string, body: JsonObject = {}): Promise<void> {
+  const response = await node.call('POST', path, { body });
+  expect(response.status, response.text).toBeLessThan(300);
+}
+
+async function lockstep(line: string): Promise<string> {
+  let out = '';
+  const print = (text: string): void => void (out += text);
+  const environment = { VAULT_ADDR: node.files.http, VAULT_TOKEN: node.rootToken };
+  const terminal = { print, printError: print, readStdin: async () => '', promptHidden: undefined };
+  return `${await run(line.split(' '), { ...terminal, environment, homeDirectory: tmpdir() })} ${out}`;
+}
+
+/** Returns the series of the rotation and condition gauges that are not zero. */
+async function scrape(): Promise<readonly string[]> {
+  const { text } = await node.call('GET', 'sys/metrics?format=prometheus');
+  return (text.match(/^lockstep_(mount_conditions|spiffe_rotations)\S+ [^0].*/gm) ?? []).toSorted();
+}
+
+test('reports blocked rotations in a namespace until they recover or the namespace is deleted', async () => {
+  await write('sys/namespaces/shop');
+  for (const [path, type] of Object.entries({ top: 'pki', pki: 'pki', spiffe: 'spiffe' }))
+    await write(`shop/sys/mounts/${path}`, { type });
+  await write('shop/top/root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '700h' });
+  const delegate = (mount: string): Promise<void> =>
+    write(`shop/top/delegations/${mount}`, { mount, common_name: mount, max_ttl: '48h' });
+  for (const mount of ['pki', 'spiffe']) await delegate(mount);
+  await write('shop/pki/config/rotation', { enabled: true, ttl: '48h', parent: 'top' });
+  await write('shop/spiffe/config', { ...trustDomain, parent: 'top' });
+  expect(await scrape()).toEqual([]);
+
+  for (const mount of ['pki', 'spiffe']) await node.call('DELETE', `shop/top/delegations/${mount}`);
+  node.advance(61_000);
+  await expect.poll(scrape, patience).toEqual(['lockstep_mount_conditions{condition="rotation-blocked"} 2']);
+  const report = await lockstep('doctor');
+  for (const mount of ['pki', 'spiffe']) expect(report).toContain(`shop/${mount}/rotation: the CA can't rotate`);
+  expect(await lockstep('read shop/spiffe/rotation')).toContain('no delegation');
+  expect((await node.call('GET', 'shop/sys/mount-conditions')).text).toContain('root namespace');
+
+  await delegate('spiffe');
+  await write('shop/pki/config/rotation', { parent: 'external' });
+  await write('shop/pki/rotation/start');
+  node.advance(61_000);
+  await expect.poll(scrape, patience).toEqual(['lockstep_mount_conditions{condition="awaiting-signature"} 1']);
+
+  await node.call('DELETE', 'sys/namespaces/shop');
+  const scrapeLater = (): Promise<readonly string[]> => {
+    node.advance(30_000);
+    return scrape();
+  };
+  await expect.poll(scrapeLater, patience).toEqual([]);
+});
+
+test('reports the stage of a SPIFFE mount, and the bundles that cannot be fetched', async () => {
+  await write('sys/mounts/spiffe', { type: 'spiffe' });
+  await write('sys/auth/spiffe', { type: 'spiffe' });
+  expect(await lockstep('doctor')).toContain('the mount has no trust domain');
+  await write('spiffe/config', trustDomain);
+  await write('spiffe/federation/partner.example', unreachable);
+  await write('auth/spiffe/config', { trust_domain: 'partner.example', profile: 'https_web_bundle', ...unreachable });
+  const active = 'lockstep_spiffe_rotations{state="active"} 1';
+  await expect
+    .poll(scrape, patience)
+    .toEqual(['lockstep_mount_conditions{condition="bundle-refresh-failed"} 2', active]);
+  const report = await lockstep('doctor');
+  expect(report).toContain('the CA of spiffe/ rotates; the next step is prepare');
+  for (const path of ['spiffe/federation/partner.example', 'auth/spiffe/config'])
+    expect(report).toContain(`${path}: the other trust domain's bundle can't be fetched`);
+  expect(await lockstep('spiffe rotation status')).toMatch(/stage +active.*partner.example, never fetched: \w/s);
+
+  await node.call('DELETE', 'spiffe/federation/partner.example');
+  await write('auth/spiffe/config', {
+    profile: 'static',
+    bundle: (await node.call('GET', 'spiffe/trust_bundle/pem')).text,
+  });
+  expect(await scrape()).toEqual([active]);
+});

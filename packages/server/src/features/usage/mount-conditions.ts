@@ -1,0 +1,53 @@
+// Reports the mounts of all namespaces that need an operator, as a gauge and as a list.
+import { createRouteFactory, type Route } from '@lockstep/contract/engine';
+import { getMountNamespace } from '@lockstep/contract/ids';
+import type { JsonObject } from '@lockstep/contract/json';
+import { mountConditions } from '@lockstep/contract/mount-condition';
+import { findMountById } from '@lockstep/engine-system/mount-table';
+import { countMountConditions, listMountConditions, type MountConditionEntry } from '@lockstep/storage/condition-index';
+import { internalMountId } from '@lockstep/storage/mounts';
+import { Gauge, type Registry } from 'prom-client';
+import { conditionMountsPerListMax } from '../../limits.ts';
+import type { StateReader } from '../../request/host-interfaces.ts';
+import { findScope } from '../../request/scope.ts';
+import type { GaugeDependencies } from './mount-gauges.ts';
+
+type HostState = Pick<StateReader, 'state'>;
+
+export function registerMountConditionGauge(registry: Registry, { sealController, host }: GaugeDependencies): void {
+  const gauge: Gauge<'condition'> = new Gauge({
+    name: 'lockstep_mount_conditions',
+    help: 'CA rotations and trust bundles that need an operator, in all namespaces; sys/mount-conditions lists them',
+    labelNames: ['condition'],
+    registers: [registry],
+    collect: () => {
+      if (sealController.isSealed) return gauge.reset();
+      const counts = countMountConditions(host.state(internalMountId));
+      for (const condition of mountConditions) gauge.set({ condition }, counts.get(condition) ?? 0);
+    },
+  });
+}
+
+export function createMountConditionsRoute(host: HostState): Route<never> {
+  return createRouteFactory<never>()({
+    operation: 'read',
+    path: 'mount-conditions',
+    summary: 'List the CA rotations and trust bundles that need an operator, in all namespaces',
+    fields: {},
+    handle: async () => {
+      const state = host.state(internalMountId);
+      const entries = await listMountConditions(state, conditionMountsPerListMax);
+      const total = [...countMountConditions(state).values()].reduce((sum, count) => sum + count, 0);
+      const conditions = entries.flatMap((entry) => formatEntry(host, entry));
+      return { reply: { data: { conditions, omitted: Math.max(0, total - entries.length) } } };
+    },
+  });
+}
+
+/** Returns nothing for a disabled mount whose data is not yet deleted. */
+function formatEntry(host: HostState, { mount: id, path, condition }: MountConditionEntry): readonly JsonObject[] {
+  const scope = findScope(host, getMountNamespace(id));
+  const mount = scope && findMountById(host.state(scope.mounts.system), id);
+  if (scope === undefined || mount === undefined) return [];
+  return [{ path: scope.path + mount.view.path + path, condition }];
+}
