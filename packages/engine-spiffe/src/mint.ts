@@ -18,7 +18,7 @@ import { mapYielding } from '@lockstep/contract/work-budget';
 import { DerReader } from '@lockstep/x509/der-reader';
 import { csrBytesMax, csrPemLengthMax } from '@lockstep/x509/limits';
 import { decodePem, encodePem } from '@lockstep/x509/pem';
-import { importPublicKey, type PublicKey, readPublicKey } from '@lockstep/x509/public-key';
+import { type PublicKey, readPublicKey, validatePublicKey } from '@lockstep/x509/public-key';
 import { formatSerial, generateSerial } from '@lockstep/x509/serials';
 import { verifyCsr } from '@lockstep/x509/verify-csr';
 import { renderClaims } from './claims-template.ts';
@@ -173,7 +173,7 @@ function parsePublicKey({ csr, public_key: pem }: FieldValues<typeof itemFields>
   const reader = new DerReader(decodePem(pem, { field, labels: ['PUBLIC KEY'], bytesMax: csrBytesMax }), field);
   const key = readPublicKey(reader, field);
   reader.finish();
-  importPublicKey(key, field);
+  validatePublicKey(key, field);
   return key;
 }
 

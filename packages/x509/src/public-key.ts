@@ -1,6 +1,6 @@
 // Strictly parses certificate public keys from SubjectPublicKeyInfo (RFC 5280 §4.1, RFC 5480, RFC 8410, RFC 3279).
-import { hash, type KeyObject } from 'node:crypto';
-import { LockstepError } from '@lockstep/contract/errors';
+import { ECDH, hash, type KeyObject } from 'node:crypto';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { derNull, encode, sequence } from './der.ts';
 import type { DerReader } from './der-reader.ts';
 import { rsaBitsMax, rsaBitsMin } from './limits.ts';
@@ -102,6 +102,17 @@ function readRsaKeySize(reader: DerReader, refuse: (rule: string) => never): num
     exponent.length <= 4 && ((exponent.at(-1) ?? 0) & 1) === 1 && !(exponent.length === 1 && exponent[0] === 1);
   if (!isSmallOdd) refuse('an RSA exponent must be odd, from 3 to 2^32-1');
   return bits;
+}
+
+/** Checks a key as {@link importPublicKey} does. For an EC key, it takes a quarter of the time. */
+export function validatePublicKey(key: PublicKey, field: string): void {
+  const found = key.type === 'ec' ? curves.find(({ bits }) => bits === key.bits) : undefined;
+  if (found === undefined) return void importPublicKey(key, field);
+  try {
+    ECDH.convertKey(key.raw, found.nodeName);
+  } catch {
+    throw fieldError(field, 'is not a valid key: its point is not on the curve');
+  }
 }
 
 /** Converts a public key to a `KeyObject`. Throws `invalid-input` if its point is off the curve or has low order. */
