@@ -278,12 +278,10 @@ describe('other pages', () => {
       .toContain('partner.example');
     await open(page, '#/home');
     await page.getByText('fleet/ cannot fetch the bundle of partner.example').waitFor();
-    await page.screenshot({ path: '/tmp/f42-home.png' });
     await open(page, '#/engines/fleet');
     await page.getByRole('link', { name: 'Issuers' }).click();
     await page.getByText('The bundle of partner.example has never been fetched').waitFor();
     for (const name of ['active', 'prepared']) await page.getByRole('cell', { name, exact: true }).waitFor();
-    await page.screenshot({ path: '/tmp/f42-issuers.png' });
     await cluster.call(consoleNode, 'DELETE', 'sys/mounts/fleet');
   });
 
