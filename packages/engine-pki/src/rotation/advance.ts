@@ -61,7 +61,7 @@ export function discardUnusableSuccessor(draft: RotationDraft): void {
   const { issuerId, keyId, predecessorId } = progress.next;
   const isUsable =
     issuerId === ''
-      ? config.parent === 'external' && call.state.get(caKeyStorageKey(keyId)) !== undefined
+      ? config.parent === 'external' && draft.hasKey(keyId)
       : next !== undefined &&
         next.issuer.record.mayIssue &&
         next.issuer.certificate.notAfterMs > call.now &&

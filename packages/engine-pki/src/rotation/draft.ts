@@ -93,6 +93,12 @@ export class RotationDraft {
     this.#issuers.delete(id);
   }
 
+  /** Reports whether a key is stored, or is added by this draft. */
+  hasKey(keyId: string): boolean {
+    const isAdded = this.#facts.some((fact) => fact.type === 'keyAdded' && fact.keyId === keyId);
+    return isAdded || this.call.state.get(caKeyStorageKey(keyId)) !== undefined;
+  }
+
   /** Deletes a stored key, unless an issuer uses it. */
   deleteUnusedKey(keyId: string): void {
     if (keyId === '' || this.issuers.some(({ issuer }) => issuer.record.keyId === keyId)) return;

@@ -192,6 +192,13 @@ describe('below an external CA', () => {
     return { space, child, sign };
   }
 
+  test('start publishes one CSR before it is due', async () => {
+    const { child } = await setUp();
+    const { data } = await child.request('write', 'rotation/start', {});
+    expect(data).toMatchObject({ stage: 'awaiting-signature' });
+    expect((await child.request('write', 'rotation/start', {})).data).toEqual(data);
+  });
+
   test('publishes a CSR, and continues after set-signed', async () => {
     const { space, child, sign } = await setUp();
     const firstId = await readIssuerId(child);
