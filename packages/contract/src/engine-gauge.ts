@@ -24,24 +24,24 @@ export interface RotationSummary {
 }
 
 /**
- * Returns the gauge `lockstep_<kind>_rotations`, which counts an engine's mounts by the stage of their CA rotation.
+ * Returns a gauge that counts an engine's mounts by the stage of their CA rotation.
  *
  * @param stages - The stages to count. A mount in any other stage is not counted.
  */
 export function createRotationGauge(
-  kind: string,
+  name: string,
   stages: readonly string[],
   summarize: (state: ReadableState) => RotationSummary,
 ): EngineGauge {
   return {
-    name: `lockstep_${kind}_rotations`,
-    help: `${kind.toUpperCase()} mounts with automatic CA rotation, by stage; a blocked or overdue one is counted only as such`,
+    name,
+    help: 'Mounts of the root namespace with automatic CA rotation, by stage; a blocked or overdue one is counted only as such',
     label: 'state',
     read: (state, nowMs) => {
       const { stage, problem, dueMs } = summarize(state);
       const isOverdue = dueMs > 0 && dueMs + rotationOverdueMs < nowMs;
       const own = isOverdue ? 'overdue' : problem === '' ? stage : 'blocked';
-      const counts = [...stages, 'blocked', 'overdue'].map((name) => [name, Number(name === own)]);
+      const counts = [...stages, 'blocked', 'overdue'].map((value) => [value, Number(value === own)]);
       return Promise.resolve(Object.fromEntries(counts));
     },
   };

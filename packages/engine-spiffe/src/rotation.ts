@@ -145,11 +145,15 @@ export async function readRotation(call: Call): Promise<Decision<SpiffeFact>> {
   return { reply: { data } };
 }
 
-export const rotationGauge: EngineGauge = createRotationGauge('spiffe', ['active', 'prepared'], (state) => {
-  if (state.get(issuersKey) === undefined) return { stage: 'unconfigured', problem: '', dueMs: 0 };
-  const { next, problem, dueMs } = requireIssuers(state);
-  return { stage: next === undefined ? 'active' : 'prepared', problem, dueMs };
-});
+export const rotationGauge: EngineGauge = createRotationGauge(
+  'lockstep_spiffe_rotations',
+  ['active', 'prepared'],
+  (state) => {
+    if (state.get(issuersKey) === undefined) return { stage: 'unconfigured', problem: '', dueMs: 0 };
+    const { next, problem, dueMs } = requireIssuers(state);
+    return { stage: next === undefined ? 'active' : 'prepared', problem, dueMs };
+  },
+);
 
 export function listIssuerDetails(call: Call): Decision<SpiffeFact> {
   if (call.state.get(issuersKey) === undefined) throw new LockstepError('not-found', '');

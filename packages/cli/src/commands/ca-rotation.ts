@@ -104,12 +104,11 @@ function listStatusRows({ data = {} }: NodeResponse): readonly TableRow[] {
     ),
     ...listIssuers('tainted', tainted, 'revoked'),
     ...listIssuers('retiring', retiring, 'deleted'),
-    ...(Array.isArray(failing) ? failing.filter(isObject) : [])
-      .map(
-        ({ trust_domain: domain, error, fetched_time: time }): TableRow => [
-          'failing_federation',
-          `${formatValue(domain)}, ${time === '' ? 'never fetched' : `last fetched at ${formatValue(time)}`}: ${formatValue(error)}`,
-        ],
-      ),
+    ...(Array.isArray(failing) ? failing.filter(isObject) : []).map(
+      ({ trust_domain: domain, error, fetched_time: time }): TableRow => [
+        'failing_federation',
+        `${formatValue(domain)}, ${time === '' ? 'never fetched' : `last fetched at ${formatValue(time)}`}: ${formatValue(error)}`,
+      ],
+    ),
   ];
 }

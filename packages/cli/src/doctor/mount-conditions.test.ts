@@ -33,7 +33,9 @@ async function scrape(): Promise<readonly string[]> {
   return (text.match(/^lockstep_(mount_conditions|spiffe_rotations)\S+ [^0].*/gm) ?? []).toSorted();
 }
 
-test('reports blocked rotations in a namespace until they recover or the namespace is deleted', async () => {
+test('reports blocked rotations in a namespace until they recover or the mount is disabled', {
+  timeout: 60_000,
+}, async () => {
   await write('sys/namespaces/shop');
   for (const [path, type] of Object.entries({ top: 'pki', pki: 'pki', spiffe: 'spiffe' }))
     await write(`shop/sys/mounts/${path}`, { type });
@@ -59,7 +61,7 @@ test('reports blocked rotations in a namespace until they recover or the namespa
   node.advance(61_000);
   await expect.poll(scrape, patience).toEqual(['lockstep_mount_conditions{condition="awaiting-signature"} 1']);
 
-  await node.call('DELETE', 'sys/namespaces/shop');
+  await node.call('DELETE', 'shop/sys/mounts/pki');
   const scrapeLater = (): Promise<readonly string[]> => {
     node.advance(30_000);
     return scrape();

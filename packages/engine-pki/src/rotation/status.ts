@@ -96,7 +96,7 @@ const pathLengthWarning =
   'the root has a max_path_length, which a chain with a cross certificate may exceed; every verifier must fetch trust-bundle before each activation';
 
 export const rotationGauge: EngineGauge = createRotationGauge(
-  'pki',
+  'lockstep_pki_rotations',
   ['active', 'awaiting-signature', 'prepared'],
   (state) => {
     const progress = readRotationProgress(state);
