@@ -234,6 +234,7 @@ it.each(['deploy/monitoring/alerts.yaml', 'deploy/monitoring/dashboard.json'])(
         'packages/server/src/telemetry/metrics',
         'packages/server/src/features/usage',
         'packages/engine-pki/src/rotation',
+        'packages/engine-spiffe/src',
       ],
     )
       .map(read)
