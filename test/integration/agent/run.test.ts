@@ -107,6 +107,14 @@ describe('lockstep run', { timeout: 60_000 }, () => {
     expect(await cluster.listLeases(path)).toEqual([]);
   });
 
+  it.each([
+    ['', /No token was given/],
+    ['hvs.expired', /check that the token has not expired/],
+  ])('explains the token %j', async (LOCKSTEP_TOKEN, message) => {
+    const result = await run('-env secret/app', 'echo started', { LOCKSTEP_TOKEN }).ended;
+    expect(result).toEqual({ status: 2, out: '', error: expect.stringMatching(message) });
+  });
+
   it('uses the namespace of the option or of the path', async () => {
     await cluster.write('sys/namespaces/shop');
     await cluster.write('shop/sys/mounts/kv', { type: 'kv-v2' });

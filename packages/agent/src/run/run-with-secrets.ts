@@ -1,7 +1,7 @@
-import type { AuthenticatedClient } from '@lockstep/client/authenticated-client';
 import type { Client, ClientOptions } from '@lockstep/client/client';
 import { openHttpClient } from '@lockstep/client/http-client';
 import { RequestError } from '@lockstep/client/request-error';
+import { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { openSession } from '../login/session.ts';
 import { openSource, type Source } from '../sources/source.ts';
 import { CommandProcess, type CommandResult, type Environment } from './command-process.ts';
@@ -60,7 +60,7 @@ class Run {
   readonly #startCancelled = new AbortController();
   readonly #requestsCancelled = new AbortController();
   readonly #warnedAtMs = new Map<string, number>();
-  #session: AuthenticatedClient | undefined;
+  #stopRenewal: (() => void) | undefined;
   #process: CommandProcess | undefined;
   #variables: ReadonlyMap<string, string> = new Map();
   /** Set while the command is being stopped for a restart. */
@@ -148,7 +148,7 @@ class Run {
     this.#cancelRequestsLater();
     await Promise.all([...this.#sources.values()].map((source) => source.close({ revoke: true })));
     await this.#background;
-    this.#session?.close();
+    this.#stopRenewal?.();
     this.#requestsCancelled.abort();
     this.#client.close();
   }
@@ -164,8 +164,16 @@ class Run {
     const hasLease = [...this.#sources.values()].some(({ expiresAtMs }) => expiresAtMs !== undefined);
     if (token === undefined || (!hasLease && restart === undefined)) return;
     const onError = (error: Error): void => (this.#hasEnded ? undefined : this.#warn(error));
-    this.#session = openSession(this.#client, { connection, login: { method: 'token', token: () => token }, onError });
-    this.#session.getToken().catch((error: Error) => onError(new Error(`cannot renew the token: ${error.message}`)));
+    const session = openSession(this.#client, { connection, login: { method: 'token', token: () => token }, onError });
+    // The session renews the token once it has looked it up, so only the lookup needs retries here.
+    const lookup = new RefreshLoop(
+      { action: 'renew the token', onError, run: () => session.getToken().then(() => Infinity) },
+      0,
+    );
+    this.#stopRenewal = () => {
+      void lookup.stop();
+      session.close();
+    };
   }
 
   #restartIfChanged(): void {

@@ -87,7 +87,8 @@ function explainRefusal({ code, message }: RefusedOutcome, { path, apiPath, engi
   }
   if (code !== 'denied') return message;
   const denialId = /lockstep policy explain ([\w-]+)/.exec(message)?.[1];
-  if (denialId === undefined) return message;
+  // Only a denial by a policy has an ID.
+  if (denialId === undefined) return `${message}; check that the token has not expired, and is valid in this namespace`;
   const alternative = engine === 'assumed-kv-v2' ? ` (or on "${path}", if the mount is not KV version 2)` : '';
   return `permission denied; the token needs the "read" capability on "${apiPath}"${alternative}; to see why, pass the denial ID to: lockstep policy explain ${denialId}`;
 }
