@@ -64,7 +64,7 @@ test('Prometheus, set up as in docs/operations/monitoring.md, has data for every
   });
   await node.waitUntilServing();
   await node.call('GET', 'no/such/mount');
-  await node.call('POST', 'sys/mounts/pki', { type: 'pki' });
+  for (const type of ['pki', 'spiffe']) await node.call('POST', `sys/mounts/${type}`, { type });
   const findEmptyQueries = async (): Promise<readonly Query[]> => {
     const found = await Promise.all(queries.map((query) => hasData(address, query)));
     return queries.filter((_query, at) => found[at] !== true);
