@@ -78,6 +78,8 @@ export class Machine {
   settings: JsonObject;
   agent: Agent | undefined;
   clockOffsetMs = 0;
+  /** Below what a file can set, so that the tests are fast. */
+  refreshIntervalMs = 200;
 
   private constructor(cluster: SecretsCluster, name: string) {
     this.#cluster = cluster;
@@ -113,15 +115,17 @@ export class Machine {
     writeFileSync(this.configFile, JSON.stringify({ ...this.settings, workloads }, undefined, 1));
   }
 
-  /** The refresh interval is below what a file can set, so that the tests are fast. */
-  readonly readConfig = (): AgentConfig => ({ ...readAgentConfig(this.configFile), refreshIntervalMs: 100 });
+  readonly readConfig = (): AgentConfig => ({
+    ...readAgentConfig(this.configFile),
+    refreshIntervalMs: this.refreshIntervalMs,
+  });
 
   get environment(): AgentEnvironment {
     return {
       connection: {
         ...this.#cluster.connection,
         addresses: this.readConfig().addresses ?? [],
-        deadlineMs: 5_000,
+
         attemptsMax: 2,
       },
       now: () => Date.now() + this.clockOffsetMs,

@@ -1,10 +1,11 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startAgent } from '@lockstep/agent/daemon/agent';
 import { readAgentStatus } from '@lockstep/agent/daemon/read-status';
 import type { JsonObject, Outcome } from '@lockstep/client';
+import { requireText } from '@lockstep/client/rotation/responses';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { enablePki, enableSpiffe, Machine, startAgentCluster } from './agent.fixture.ts';
 import type { SecretsCluster } from './secrets-cluster.fixture.ts';
@@ -40,7 +41,7 @@ const fromDatabase = (from: string): JsonObject => ({ 'db.json': { from, format:
 const openssl = (...args: readonly string[]): string =>
   execFileSync('openssl', args, { encoding: 'utf8', stdio: 'pipe' });
 
-describe.concurrent('the agent', () => {
+describe('the agent', () => {
   itOnMachine('delivers an SVID, a token, and files in each format', 'formats', async (machine) => {
     const app = { from: 'secret/shared/app' };
     const web = {
@@ -125,30 +126,19 @@ describe.concurrent('the agent', () => {
         'app.json': { from: 'secret/shared/app', format: 'json' },
         'web.pem': { from: 'pki/sign/web', common_name: 'a', format: 'pem' },
       };
+      const billing = { files: fromDatabase(host) };
       const workloads = {
-        orders: {
-          spiffe,
-          files,
-          reload: [
-            'sh',
-            '-c',
-            `cat "$LOCKSTEP_DIRECTORY/web.pem" "$LOCKSTEP_DIRECTORY"/*.json "$LOCKSTEP_DIRECTORY/token" "$LOCKSTEP_DIRECTORY/svid.pem" && echo >> ${reloads}`,
-          ],
-        },
-        billing: { files: fromDatabase(host) },
+        orders: { spiffe, files, reload: ['sh', '-c', `echo "$LOCKSTEP_WORKLOAD" >> ${reloads}`] },
+        billing,
       };
       const readAll = (): readonly string[] =>
         ['svid.pem', 'svid.key', 'bundle.pem', 'token', ...Object.keys(files), '../billing/db.json'].map((name) =>
           machine.read(`orders/${name}`),
         );
-      await machine.start(workloads);
+      await machine.start({ orders: { spiffe, files }, billing });
       await machine.waitUntilReady('orders', 'billing');
-      await machine.waitFor(
-        () =>
-          /"reloadedDigest":"[^"]/.test(machine.read('.agent/workloads/orders/state')) &&
-          existsSync(reloads) &&
-          machine.findItem('orders', 'reload')?.error === undefined,
-      );
+      await machine.reload(workloads);
+      await machine.waitFor(() => /"reloadedDigest":"[^"]/.test(machine.read('.agent/workloads/orders/state')));
       const before = readAll();
 
       const { settings } = machine;
@@ -166,7 +156,7 @@ describe.concurrent('the agent', () => {
       await machine.stop();
       expect(readAll()).toEqual(before);
       expect([...(await cluster.listLeases(own)), ...(await cluster.listLeases(host))]).toHaveLength(2);
-      expect(readFileSync(reloads, 'utf8')).toBe('\n');
+      expect(readFileSync(reloads, 'utf8')).toBe('orders\n');
 
       machine.clockOffsetMs = 2 * 3_600_000;
       machine.settings = { ...settings, address: 'https://127.0.0.1:1' };
@@ -312,6 +302,10 @@ describe.concurrent('the agent', () => {
       await cluster.write('secret/data/shared/failing', { data: { kye: 'other' } });
       await machine.waitFor(() => machine.findItem('orders', 'good')?.error !== undefined);
       expect(machine.read('orders/good')).toBe('hunter2');
+      await machine.start();
+      await machine.waitUntilReady('billing');
+      await machine.waitFor(() => machine.findItem('orders', 'reload')?.error !== undefined);
+      expect(machine.read('orders/good')).toBe('hunter2');
       writeFileSync(machine.configFile, 'login:\n  secret: "hunter2\n');
       await machine.agent?.reload(machine.readConfig);
       const status = await readAgentStatus(machine.getPath(''), { names: [], waitMs: 0 });
@@ -360,6 +354,35 @@ describe.concurrent('the agent', () => {
     },
   );
 
+  itOnMachine('delivers a new root before a certificate under it', 'new-root', async (machine) => {
+    await enablePki(cluster, 'new-root');
+    const web = { from: 'new-root/issue/web', common_name: 'a' };
+    machine.refreshIntervalMs = 60_000;
+    await machine.start({
+      web: { files: { cert: { ...web, field: 'chain' }, roots: { ...web, field: 'trust_bundle' } } },
+    });
+    await machine.waitUntilReady('web');
+    const old = machine.read('web/cert');
+    const root = await cluster.write('new-root/root/rotate/internal', {
+      common_name: 'Next',
+      key_type: 'ec',
+      ttl: '720h',
+    });
+    await cluster.write('new-root/config/issuers', { default: root['issuer_id'] });
+
+    machine.clockOffsetMs = 34 * 60_000;
+    await machine.start();
+    await machine.waitFor(() => machine.read('web/roots').includes(requireText(root, 'certificate')));
+    await machine.waitFor(
+      () => cluster.node.audited.split('\n').filter((line) => /"response".*new-root\/sign\/web/.test(line)).length >= 2,
+    );
+    await machine.stop();
+    expect(machine.read('web/cert')).toBe(old);
+
+    await machine.start();
+    await machine.waitFor(() => new X509Certificate(machine.read('web/cert')).issuer === 'CN=Next');
+  });
+
   itOnMachine('refuses a second agent on its directory or its state', 'locked', async (machine) => {
     machine.settings = { ...machine.settings, state_directory: 'state' };
     await machine.start({});
@@ -374,7 +397,7 @@ describe.concurrent('the agent', () => {
   });
 });
 
-describe.concurrent('a workload', () => {
+describe('a workload', () => {
   itOnMachine("cannot reach another's directory, or the agent's state", 'groups', async (machine) => {
     // Only root can act as other users. Any other user checks the modes that have this effect.
     const isRoot = process.getuid?.() === 0;

@@ -1,12 +1,13 @@
 // The agent of one machine: it logs in as the host, and runs the workloads of its configuration.
 import { once } from 'node:events';
+import { statSync } from 'node:fs';
 import type { RequestListener } from 'node:http';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { type AgentConfig, type AgentSettings, privateDirectoryName } from '../config/agent-config.ts';
-import { createTrustedDirectory, OpenDirectory } from '../directory/open-directory.ts';
+import { createTrustedDirectory } from '../directory/open-directory.ts';
 import { type AgentContext, type AgentContextOptions, openAgentContext } from '../workload/context.ts';
 import { createLoggedHealth, type ItemHealth } from '../workload/item-health.ts';
 import type { Workload, WorkloadSpec } from '../workload/options.ts';
@@ -174,6 +175,8 @@ export async function revokeAgent(settings: AgentSettings, environment: AgentEnv
 
 async function takeOverDirectories(settings: AgentSettings, { log }: AgentEnvironment): Promise<() => Promise<void>> {
   const deadlineMs = performance.now() + stopTimeoutMs;
+  // This fails for another user than the agent's, who should not stop it without being able to revoke.
+  createTrustedDirectory(settings.directory, 0o755);
   if ((await callAgent(join(settings.directory, privateDirectoryName), 'POST', '/stop')) !== undefined)
     log('info', 'waiting for the agent to stop');
   for (;;) {
@@ -199,9 +202,8 @@ async function lockDirectories(
   try {
     for (const path of new Set([join(directory, privateDirectoryName), stateDirectory])) {
       const realPath = createTrustedDirectory(path, 0o700);
-      const opened = OpenDirectory.open(realPath);
-      opened.setAccess({ mode: 0o700 });
-      opened.close();
+      if ((statSync(realPath).mode & 0o077) !== 0)
+        throw new Error(`other users can enter ${path}, which will hold keys and tokens; run chmod 700 ${path}`);
       releases.push(await lockDirectory(realPath, listener));
     }
     return unlock;

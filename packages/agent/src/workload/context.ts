@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
-import type { Client, ClientOptions } from '@lockstep/client/client';
-import { openHttpClient } from '@lockstep/client/http-client';
+import type { Client } from '@lockstep/client/client';
+import { type HttpClientOptions, openHttpClient } from '@lockstep/client/http-client';
 import { BundleReports } from '../bundle-report/bundle-reports.ts';
 import { SvidMinter } from '../certificates/svid-minter.ts';
 import { TrustBundles } from '../certificates/trust-bundles.ts';
@@ -11,7 +11,7 @@ import { refreshIntervalMsDefault } from './limits.ts';
 
 export interface AgentContextOptions {
   /** The cluster's addresses, its CA and the namespace. It must have no token. */
-  readonly connection: ClientOptions;
+  readonly connection: HttpClientOptions;
   /** Returns the time in milliseconds since the Unix epoch. */
   readonly now: () => number;
   readonly log: Log;

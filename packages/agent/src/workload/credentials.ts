@@ -140,7 +140,7 @@ export class WorkloadCredentials {
     };
   }
 
-  save(): Omit<WorkloadState, 'reloadedDigest'> {
+  save(): Omit<WorkloadState, 'files' | 'reloadedDigest'> {
     return {
       identity: this.#identity,
       owner: this.#owner,

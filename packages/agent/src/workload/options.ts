@@ -67,7 +67,7 @@ export interface Workload {
 export interface WorkloadStatus {
   readonly name: string;
   readonly directory: string;
-  /** Whether every file is delivered, and none has expired. */
+  /** Whether every file has the latest value of its source, and none has expired. */
   readonly isReady: boolean;
   readonly spiffeId: string | undefined;
   readonly items: readonly ItemStatus[];

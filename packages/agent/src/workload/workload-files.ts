@@ -1,4 +1,3 @@
-import type { FileContents } from '../directory/workload-directory.ts';
 import { builtInNames, type FileFormat } from '../files/file-spec.ts';
 import { renderFile } from '../files/render-file.ts';
 import type { SourceValue, ValueSource } from './credentials.ts';
@@ -44,37 +43,61 @@ export function listWorkloadFiles({ spiffe, files, hasTokenFile, login }: Worklo
 }
 
 export interface FileSet {
-  readonly contents: FileContents;
+  readonly files: readonly SavedFile[];
   readonly digest: string;
   /** Whether every file has the current value of its source. */
   readonly isComplete: boolean;
 }
 
-/** Renders a workload's files. A file that cannot be rendered keeps its previous content, and does not affect the others. */
+/** The JSON form of a rendered file. */
+export interface SavedFile {
+  readonly name: string;
+  /** Digest of the text that the file is made of. */
+  readonly digest: string;
+  readonly base64: string;
+}
+
+/**
+ * Renders a workload's files. A file that cannot be rendered keeps its previous content, also across a restart or a change of its
+ * source, and does not affect the others.
+ */
 export class FileRenderer {
   readonly #files: readonly WorkloadFile[];
   readonly #getHealth: (file: WorkloadFile) => ItemHealth;
-  readonly #rendered = new Map<string, { readonly text: string; readonly content: string | Uint8Array }>();
+  readonly #rendered = new Map<string, SavedFile>();
 
-  constructor(files: readonly WorkloadFile[], getHealth: (file: WorkloadFile) => ItemHealth) {
+  constructor(
+    files: readonly WorkloadFile[],
+    saved: readonly SavedFile[],
+    getHealth: (file: WorkloadFile) => ItemHealth,
+  ) {
     this.#files = files;
     this.#getHealth = getHealth;
+    for (const file of saved) this.#rendered.set(file.name, file);
   }
 
   render(getValue: (source: ValueSource) => SourceValue | undefined): FileSet {
     const isComplete = this.#files.map((file) => this.#renderFile(file, getValue(file.source))).every(Boolean);
+    const files = this.save();
     return {
-      contents: new Map([...this.#rendered].map(([name, { content }]) => [name, content])),
-      digest: computeDigest(JSON.stringify(this.#files.map(({ name }) => [name, this.#rendered.get(name)?.text]))),
+      files,
+      digest: computeDigest(JSON.stringify(files.map(({ name, digest }) => [name, digest]))),
       isComplete,
     };
   }
 
+  save(): readonly SavedFile[] {
+    return this.#files.flatMap(({ name }) => this.#rendered.get(name) ?? []);
+  }
+
   #renderFile(file: WorkloadFile, value: SourceValue | undefined): boolean {
     if (value === undefined) return false;
+    const { name, format } = file;
     try {
-      const { text, encode } = renderFile(file.format, value.fields);
-      if (text !== this.#rendered.get(file.name)?.text) this.#rendered.set(file.name, { text, content: encode() });
+      const { text, encode } = renderFile(format, value.fields);
+      const digest = computeDigest(text);
+      if (digest !== this.#rendered.get(name)?.digest)
+        this.#rendered.set(name, { name, digest, base64: Buffer.from(encode()).toString('base64') });
       this.#getHealth(file).succeed();
       return true;
     } catch (error) {

@@ -7,6 +7,7 @@ import type { Requester } from './options.ts';
 import type { SecretState } from './saved-secret.ts';
 import type { SavedToken } from './saved-session.ts';
 import { StateFile } from './state-file.ts';
+import type { SavedFile } from './workload-files.ts';
 
 export interface WorkloadState {
   /** Digest of the settings that select the workload's identity. Nothing is reused under another identity. */
@@ -18,6 +19,7 @@ export interface WorkloadState {
   readonly certificates: { readonly [key: string]: SavedCertificate | undefined };
   readonly secrets: { readonly [key: string]: SecretState | undefined };
   readonly retired: readonly RetiredCredential[];
+  readonly files: readonly SavedFile[];
   /** Digest of the files for which the reload command last succeeded. */
   readonly reloadedDigest: string;
 }

@@ -58,7 +58,7 @@ class RunningWorkload implements Workload {
     this.#stateFile = new StateFile(options.stateDirectory);
     const saved = this.#stateFile.read((message) => context.log('warn', message, { workload: options.name }));
     this.#reloadedDigest = saved?.reloadedDigest ?? '';
-    this.#renderer = new FileRenderer(this.#files, ({ name }) => this.#getHealth(`file ${name}`));
+    this.#renderer = new FileRenderer(this.#files, saved?.files ?? [], ({ name }) => this.#getHealth(`file ${name}`));
     this.#credentials = new WorkloadCredentials(context, options, saved, {
       getHealth: (key) => this.#getHealth(key),
       onChange: () => {
@@ -113,7 +113,7 @@ class RunningWorkload implements Workload {
   /** Saves the state and writes the files. The state comes first, so that no crash loses a lease that is in use. */
   async #deliver(): Promise<number> {
     const { directory, access } = this.#options;
-    const files = this.#renderer.render((source) => this.#credentials.getValue(source));
+    const rendered = this.#renderer.render((source) => this.#credentials.getValue(source));
     const replaced = this.#credentials.retired.entries;
     const sequences = this.#credentials.getBundleSequences();
     this.#credentials.bundleHolder.register(sequences.keys());
@@ -121,15 +121,19 @@ class RunningWorkload implements Workload {
     // The files are written even if the state cannot be, because it may be on another, full disk.
     const [saving] = await Promise.allSettled([this.#saveState()]);
     if (waitMs > 0) return waitMs;
-    if (files.digest !== this.#delivery?.digest || !existsSync(join(directory, '..data'))) {
+    if (rendered.digest !== this.#delivery?.digest || !existsSync(join(directory, '..data'))) {
       prepareWorkloadDirectory(directory, access);
-      await publishFiles(directory, access, files.contents);
-      if (files.contents.size > 0) this.#context.log('info', 'wrote the files', { workload: this.#options.name });
+      await publishFiles(
+        directory,
+        access,
+        new Map(rendered.files.map(({ name, base64 }) => [name, Buffer.from(base64, 'base64')])),
+      );
+      if (rendered.files.length > 0) this.#context.log('info', 'wrote the files', { workload: this.#options.name });
     }
-    const isChanged = files.digest !== this.#delivery?.digest;
-    this.#delivery = { ...files, replaced, sequences };
+    const isChanged = rendered.digest !== this.#delivery?.digest;
+    this.#delivery = { ...rendered, replaced, sequences };
     // An unrelated event must not cut short the backoff of a failing reload command.
-    if (isChanged || files.digest === this.#reloadedDigest) this.#loops.reload?.wake();
+    if (isChanged || rendered.digest === this.#reloadedDigest) this.#loops.reload?.wake();
     if (this.#isDelivered()) this.#setReady();
     if (saving.status === 'rejected') throw saving.reason;
     return this.#context.refreshIntervalMs;
@@ -148,7 +152,7 @@ class RunningWorkload implements Workload {
     if (delivery === undefined) return Infinity;
     const { reload } = this.#options;
     if (delivery.digest !== this.#reloadedDigest) {
-      const isNeeded = reload !== undefined && delivery.contents.size > 0;
+      const isNeeded = reload !== undefined && delivery.files.length > 0;
       if (isNeeded) await runReloadCommand(reload, this.#options, signal);
       this.#reloadedDigest = delivery.digest;
       if (isNeeded) this.#loops.directory?.wake();
@@ -173,13 +177,14 @@ class RunningWorkload implements Workload {
   }
 
   #isDelivered(): boolean {
-    const hasFiles = this.#delivery?.contents.size === this.#files.length;
+    const hasFiles = this.#delivery?.isComplete === true;
     return hasFiles && (this.#options.spiffe === undefined || this.#socket !== undefined);
   }
 
   #buildState(): WorkloadState {
     return {
       ...this.#credentials.save(),
+      files: this.#renderer.save(),
       reloadedDigest: this.#options.reload === undefined ? '' : this.#reloadedDigest,
     };
   }

@@ -81,6 +81,8 @@ async function runAgent(terminal: Terminal, options: AgentOptions): Promise<void
   const reload = (): void =>
     void starting.then((agent) => agent.reload(() => readAgentConfig(options.config))).catch(() => undefined);
   const stop = (): void => void starting.then((agent) => agent.stop()).catch(() => undefined);
+  // A closed log pipe must not stop the renewals.
+  process.stderr.on('error', () => undefined);
   process.on('SIGHUP', reload).once('SIGTERM', stop).once('SIGINT', stop);
   try {
     const agent = await starting;
@@ -94,12 +96,12 @@ async function runAgent(terminal: Terminal, options: AgentOptions): Promise<void
 
 /** An option takes precedence over the configuration, and the configuration over a variable. */
 function buildEnvironment(terminal: Terminal, options: GlobalOptions, settings: AgentSettings): AgentEnvironment {
-  if ((options.tlsSkipVerify ?? options.clientCert ?? options.clientKey ?? options.wrapTtl) !== undefined)
+  if ((options.clientCert ?? options.clientKey ?? options.wrapTtl) !== undefined)
     throw createLocalError(
-      'the agent does not support -tls-skip-verify, -client-cert, -client-key or -wrap-ttl',
-      'Set ca_cert and login in its configuration.',
+      'the agent does not support -client-cert, -client-key or -wrap-ttl',
+      'To log in with a certificate, set login in its configuration.',
     );
-  const { address, caFile, namespace } = resolveClientSettings(
+  const { address, caFile, namespace, skipVerify, serverName } = resolveClientSettings(
     { caCert: settings.caFile, namespace: settings.namespace, ...options },
     terminal,
   );
@@ -109,7 +111,9 @@ function buildEnvironment(terminal: Terminal, options: GlobalOptions, settings: 
   return {
     connection: {
       addresses: [...addresses.slice(first), ...addresses.slice(0, first)],
-      namespace,
+      namespace: namespace.slice(0, -1),
+      skipVerify,
+      serverName,
       ...(caFile === undefined ? {} : { caFile }),
     },
     now: Date.now,

@@ -1,0 +1,105 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, it } from 'vitest';
+import { buildLoginFields } from '../login/login-methods.ts';
+import { type AgentConfig, agentKeys, loginKeys, readAgentConfig } from './agent-config.ts';
+import { fileKeys } from './parse-files.ts';
+import { spiffeKeys, workloadKeys } from './parse-workloads.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'lockstep-agent-config-'));
+const file = join(folder, 'agent.yaml');
+afterAll(() => rmSync(folder, { recursive: true }));
+
+function parse(text: string): AgentConfig {
+  writeFileSync(file, text);
+  return readAgentConfig(file);
+}
+
+const login = 'login: { method: aws }\n';
+/** The text starts on line 4. */
+const workload = (text: string): string => `${login}workloads:\n  a:\n    ${text.replaceAll('\n', '\n    ')}\n`;
+/** The text starts on line 6. */
+const fileEntry = (text: string): string => workload(`files:\n  f:\n    ${text.replaceAll('\n', '\n    ')}`);
+
+describe('readAgentConfig', () => {
+  it.each([
+    ['', '1: login is required'],
+    ['- hunter2', '1: the document must be a mapping'],
+    [`${login}workloads:`, '2: workloads must be a mapping'],
+    [`${login}${login}`, '2: invalid YAML (duplicate key)'],
+    [`${login}workloads: "hunter2\\q"`, '2: invalid YAML (bad dq escape)'],
+    [`${login}workloads: *hunter2`, '2: invalid YAML (an alias'],
+    [`${login}worklods: {}`, '2: worklods is unknown here; the keys are address,'],
+    [`${login}address:\n  - 127.0.0.1\n  - https://user:hunter2@127.0.0.1`, '4: address.1 must be an address'],
+    [`${login}address: []`, '2: address must be a list that is not empty'],
+    [`${login}metrics_address: localhost`, '2: metrics_address must be an address'],
+    [`${login}refresh_interval: 0`, '2: refresh_interval must be a duration'],
+    [`${login}state_directory: /run/lockstep/a`, '2: state_directory must not contain directory, or be inside it'],
+    ['login:\n  method: approle\n  secret_id: hunter2', '3: login.secret_id is unknown here'],
+    ['login:\n  method: approle', '1: login needs either role_id or role_id_file'],
+    ['login:\n  method: cert\n  cert_file: a', '1: login.key_file is required'],
+    [`${login}workloads:\n  ../a: {}`, '3: workloads.../a must be named with'],
+    [`${login}workloads:\n  .agent: {}`, '3: workloads..agent must be named with'],
+    [workload('files: {}'), '3: workloads.a needs spiffe or files'],
+    [workload('spiffe:'), '4: workloads.a.spiffe must be a path'],
+    [workload('spiffe: hosts'), "4: workloads.a.spiffe must be a role's path"],
+    [workload('token: true'), '4: workloads.a.token needs spiffe'],
+    [workload('reload: systemctl reload a'), '4: workloads.a.reload must be a list'],
+    [workload('user: no-such-user'), '4: workloads.a.user is not a user of this machine'],
+    [workload('group: no-such-group'), '4: workloads.a.group is not a group of this machine'],
+    [workload('group: 4294967295'), '4: workloads.a.group is not a group of this machine'],
+    [
+      `${login}workloads:\n  a: &a { user: root, spiffe: s/role/r }\n  b: { group: 0, spiffe: s/role/r }`,
+      '4: workloads.b has the same group as a',
+    ],
+    [workload('files:\n  ../f: {}'), '5: workloads.a.files.../f must be named with'],
+    [
+      workload('spiffe: s/role/r\nfiles:\n  svid.key: {}'),
+      '6: workloads.a.files.svid.key is a file that the agent writes itself',
+    ],
+    [fileEntry('from: secret/a'), '5: workloads.a.files.f needs format, field or template'],
+    [fileEntry('from: secret/../a'), '6: workloads.a.files.f.from must be a path'],
+    [fileEntry('from: svid'), '6: workloads.a.files.f.from is svid, but the workload has no spiffe'],
+    [fileEntry('from: secret/a\nformat: xml'), '7: workloads.a.files.f.format must be one of env, json, pem, pkcs12'],
+    [
+      fileEntry('from: secret/a\nformat: json\npassword: hunter2'),
+      '8: workloads.a.files.f.password needs format: pkcs12',
+    ],
+    [fileEntry('from: secret/a\nformat: json\ntemplate: a'), '8: workloads.a.files.f.template cannot be combined'],
+    [fileEntry('from: secret/a\nttl: 1h'), '7: workloads.a.files.f.ttl needs a PKI role in from'],
+    [
+      fileEntry('from: pki/issue/web\nip_sans: [127.0.0.1,\n  a]'),
+      '8: workloads.a.files.f.ip_sans.1 must be an IP address',
+    ],
+  ])('names the line of the error in %j, and quotes no value', (text, message) => {
+    expect(() => parse(text)).toThrow(`${file}:${message}`);
+    expect(() => parse(text)).not.toThrow('hunter2');
+  });
+
+  it('keeps scalars as they are written, and merges anchors', () => {
+    const text = workload(
+      'files:\n  a: &a { from: pki/issue/web, common_name: no, format: pkcs12, password: 0123 }\n  b: { <<: *a, password: null }',
+    );
+    const [a, b] = parse(text).workloads[0]!.files;
+    expect([a, b]).toMatchObject([
+      { source: { commonName: 'no' }, format: { password: '0123' } },
+      { source: a!.source, format: { password: 'null' } },
+    ]);
+  });
+
+  it('reads a credential file beside the configuration at each login', async () => {
+    const config = parse('login: { method: jwt, role: hosts, jwt_file: jwt }\nworkloads: {}');
+    for (const jwt of ['first', 'second']) {
+      writeFileSync(join(folder, 'jwt'), `${jwt}\n`);
+      expect(await buildLoginFields(config.login)).toEqual({ role: 'hosts', jwt });
+    }
+  });
+});
+
+it('the reference describes every key, and has a valid example', () => {
+  const page = readFileSync(join(import.meta.dirname, '../../../../docs/delivery/agent-configuration.md'), 'utf8');
+  const keys = [...agentKeys, ...Object.entries(loginKeys).flat(2), ...workloadKeys, ...spiffeKeys, ...fileKeys];
+  expect(keys.filter((key) => !page.includes(`\`${key}\``))).toEqual([]);
+  expect(parse(/```yaml\n(.*?)```/s.exec(page)![1]!).workloads).not.toEqual([]);
+});

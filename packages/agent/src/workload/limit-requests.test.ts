@@ -1,0 +1,22 @@
+import type { Outcome } from '@lockstep/client/client';
+import { expect, it } from 'vitest';
+import { limitRequests } from './limit-requests.ts';
+import { requestsPerMountMax } from './limits.ts';
+
+it('queues the requests for a mount that hangs, and serves other mounts meanwhile', async () => {
+  const applied: Outcome = { kind: 'applied', data: {}, address: '' };
+  const database = Promise.withResolvers<Outcome>();
+  let started = 0;
+  const client = limitRequests({
+    request: (_, path) => (path.startsWith('pki/') ? Promise.resolve(applied) : (started++, database.promise)),
+  });
+  const hung = Array.from({ length: requestsPerMountMax }, () => [
+    client.request('read', 'database/creds/a'),
+    client.request('write', 'sys/leases/renew', { lease_id: 'database/creds/a/1' }),
+    client.request('write', 'sys/leases/revoke/database/creds/a/1'),
+  ]).flat();
+  expect(await client.request('write', 'pki/sign/web')).toBe(applied);
+  expect(started).toBe(requestsPerMountMax);
+  database.resolve(applied);
+  expect(await Promise.all(hung)).toEqual(hung.map(() => applied));
+});
