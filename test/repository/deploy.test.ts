@@ -8,6 +8,7 @@ import { listFilesByExtension, repositoryRoot } from '../../scripts/source-tree.
 // Validates each file in deploy/ with its native tool. `npm run test:system -- install` also runs the containers.
 const read = (path: string): string => readFileSync(join(repositoryRoot, path), 'utf8');
 const unit = 'deploy/systemd/lockstep.service';
+const agentUnit = 'deploy/systemd/lockstep-agent.service';
 const snapshots = 'deploy/systemd/lockstep-snapshot';
 const chart = 'deploy/helm/lockstep';
 
@@ -39,7 +40,10 @@ it.for([
 });
 
 it('the units pass systemd-analyze verify', (context) => {
-  const { stderr } = run(context, `systemd-analyze verify ${unit} ${snapshots}.service ${snapshots}.timer`);
+  const { stderr } = run(
+    context,
+    `systemd-analyze verify ${unit} ${agentUnit} ${snapshots}.service ${snapshots}.timer`,
+  );
   // Ignore errors about the executable, which is not installed on the test machine.
   expect(stderr.split('\n').filter((line) => line !== '' && !/is not executable/.test(line))).toEqual([]);
 });
