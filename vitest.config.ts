@@ -60,7 +60,7 @@ export default defineConfig({
           include: ['test/install/**/*.test.ts'],
           testTimeout: 400_000,
           hookTimeout: 400_000,
-          // `npm pack` temporarily replaces package.json files that other tests read.
+          globalSetup: 'test/install/setup-release.ts',
           fileParallelism: false,
         },
       },

@@ -99,7 +99,7 @@ export const systemTests: Tasks = {
     summary: 'Run the Python and Go examples against a cluster',
   },
   rotation: suiteTask(['rotation'], 'Run the example services through credential, CA and leader changes'),
-  install: suiteTask(['install'], 'Build, install and run the archive and the npm packages'),
+  install: suiteTask(['install'], 'Build, verify, install and run a release (needs Go and cosign)'),
 };
 
 /** The names that `npm run generate` accepts. */

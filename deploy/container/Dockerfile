@@ -1,17 +1,13 @@
-# In the root of the checkout: docker build -f deploy/container/Dockerfile -t lockstep .
+# The context is a folder with a release's server archive: docker build -f deploy/container/Dockerfile -t lockstep .lockstep/release
 # The digest is that of the multi-platform index. Update it with the Node version in package.json.
 ARG BASE_IMAGE=docker.io/library/node:24.21.0-bookworm-slim@sha256:d6aa754f16b3197301076f047b5def2f02ea1dbbc2ca920407d46d7ec7f87b20
 
-FROM ${BASE_IMAGE} AS build
-WORKDIR /src
-# Download the dependencies in a layer that changes only with the lock file.
-COPY pnpm-lock.yaml pnpm-workspace.yaml ./
-RUN npx --yes pnpm@12.21.0 fetch --ignore-scripts && rm -rf node_modules
-COPY . .
-# Any value leaves out the optional packages: --build-arg MINIMAL=1
-ARG MINIMAL=
-RUN npm run package -- --unpacked --out /opt ${MINIMAL:+--minimal} \
- && chmod -R a+rX,go-w /opt/lockstep
+FROM ${BASE_IMAGE} AS unpack
+COPY lockstep-*-linux-*.tar.gz /archives/
+WORKDIR /opt/lockstep
+# The base image has the same Node version as the archive.
+RUN tar -xzf /archives/*-"$(node -p process.arch)".tar.gz --strip-components=1 \
+ && rm -r node docs deploy examples
 
 FROM ${BASE_IMAGE}
 # Debian's mirrors keep only the current version of ca-certificates, so it cannot be pinned.
@@ -24,7 +20,7 @@ RUN apt-get update \
  && install -d -o 1000 -g 1000 -m 700 /var/lib/lockstep /var/log/lockstep
 # Trust the certificates in /etc/ssl/certs in addition to Node's own.
 ENV NODE_ENV=production NODE_USE_SYSTEM_CA=1
-COPY --from=build /opt/lockstep /opt/lockstep
+COPY --from=unpack /opt/lockstep /opt/lockstep
 ARG BASE_IMAGE
 ARG VERSION=0.1.0
 ARG REVISION=

@@ -1,5 +1,7 @@
+import { execFileSync } from 'node:child_process';
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { repositoryRoot } from '../source-tree.ts';
 
 export type DependencyVersions = { readonly [name: string]: string };
 
@@ -27,4 +29,12 @@ export function listInstalledPackages(folder: string): readonly string[] {
   return globSync('node_modules/{*,@*/*}/package.json', { cwd: folder })
     .map((file) => join(folder, file, '..'))
     .flatMap((found) => [found, ...listInstalledPackages(found)]);
+}
+
+/** Returns the fields that identify a build. `gitHead` is npm's name for the commit, and `lockstep version` prints it. */
+export function readReleaseVersion(): { readonly version: string; readonly gitHead: string } {
+  const git = (...args: readonly string[]): string =>
+    execFileSync('git', args, { cwd: repositoryRoot, encoding: 'utf8' }).trim();
+  const suffix = git('status', '--porcelain') === '' ? '' : '-dirty';
+  return { version: readManifest(repositoryRoot).version, gitHead: `${git('rev-parse', 'HEAD')}${suffix}` };
 }

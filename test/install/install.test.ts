@@ -1,47 +1,33 @@
-import { execFile, spawn, spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, globSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, existsSync, globSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { promisify } from 'node:util';
 import { startLedger } from '@lockstep/database-plugin/example/ledger-server.fixture';
 import { startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
 import { DynamicMembershipTestCluster } from '../support/dynamic-cluster.fixture.ts';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, inject, test } from 'vitest';
 import { extractShellScript } from '../docs/page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { listInstalledPackages, readManifest } from '../../scripts/package/manifests.ts';
-import { buildReleasePackages } from '../../scripts/package/pack.ts';
+import { buildServerArchives } from '../../scripts/package/build-server.ts';
+import { bash, readInstallSection } from './release.fixture.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'lockstep-install-'));
+const folder = inject('installFolder');
 const read = (page: string): string => readFileSync(join(repositoryRoot, 'docs', page), 'utf8');
-const section = (title: string): string =>
-  extractShellScript(
-    read('operations/install.md')
-      .split('\n## ')
-      .find((text) => text.startsWith(title)) ?? expect.unreachable(title),
-  );
-
-async function bash(script: string, cwd: string, env: NodeJS.ProcessEnv = {}): Promise<string> {
-  const options = { cwd, env: { ...process.env, ...env }, timeout: 380_000 };
-  return (await promisify(execFile)('bash', ['-ec', script], options)).stdout;
-}
 
 beforeAll(async () => {
-  buildReleasePackages(folder, true);
-  await bash(section('From the archive').replaceAll('/opt/', 'opt/'), folder);
-  const prefix = join(folder, 'npm');
-  await bash(section('With npm'), folder, { npm_config_prefix: prefix, PATH: `${prefix}/bin:${process.env['PATH']}` });
+  const minimal = mkdtempSync(join(folder, 'minimal-'));
+  await buildServerArchives(minimal, { architectures: [process.arch], isMinimal: true });
+  await bash(readInstallSection('From the archive').replaceAll('/opt/', `${folder}/minimal/`), minimal);
 });
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 describe.each([
-  ['the archive', 'opt/lockstep', 'opt/lockstep/bin'],
-  ['the npm package', 'npm/lib/node_modules/lockstep', 'npm/bin'],
-])('%s', (_name, path, bin) => {
+  ['the archive', 'opt/lockstep', true],
+  ['the minimal archive', 'minimal/lockstep', false],
+])('%s', (_name, path, hasCloudSdks) => {
   const installed = join(folder, path);
   // Keep the checkout's bundled Node off the PATH.
-  const env = { PATH: `${join(folder, bin)}:/usr/bin:/bin` };
+  const env = { PATH: `${join(installed, 'bin')}:/usr/bin:/bin` };
 
   test('runs a node with workers, gRPC and the console, which exits with 0 on SIGTERM', async () => {
     await using resources = new AsyncDisposableStack();
@@ -100,17 +86,15 @@ describe.each([
 
   test('has an SBOM that lists exactly the packages in it, at locked versions', async ({ annotate }) => {
     const id = ({ name, version }: { name: string; version: string }): string => `${name}@${version}`;
-    const found = listInstalledPackages(installed)
-      .map(readManifest)
-      .map(id)
-      .filter((name) => !name.startsWith('node-linux-'));
-    const node = existsSync(join(installed, 'node/bin/node')) ? [`node@${process.versions.node}`] : [];
+    const found = listInstalledPackages(installed).map(readManifest).map(id);
     const { components } = JSON.parse(readFileSync(join(installed, 'sbom.cdx.json'), 'utf8'));
-    expect(new Set(components.map(id))).toEqual(new Set([...found, ...node]));
+    expect(new Set(components.map(id))).toEqual(new Set([...found, `node@${process.versions.node}`]));
     const thirdParty = found.filter((name) => !name.startsWith('@lockstep/'));
     const lock = readFileSync(join(repositoryRoot, 'pnpm-lock.yaml'), 'utf8').replaceAll("'", '');
     expect(thirdParty.filter((name) => !lock.includes(`  ${name}:`))).toEqual([]);
-    expect(thirdParty.filter((name) => /^@(aws-sdk|azure|google-cloud)\/|^google-auth-library/.test(name))).toEqual([]);
+    expect(thirdParty.some((name) => /^@(aws-sdk|azure|google-cloud)\/|^google-auth-library/.test(name))).toBe(
+      hasCloudSdks,
+    );
     await annotate(`${thirdParty.length} third-party packages`);
   });
 
@@ -139,7 +123,7 @@ test('the minimal server has no high or critical advisory', ({ skip }) => {
 
 test.for([
   { tool: 'helm', script: extractShellScript(read('operations/kubernetes.md')), prints: /first-start-done/ },
-  { tool: 'docker-compose', script: section('As a container'), prints: /Sealed +false/ },
+  { tool: 'docker-compose', script: readInstallSection('As a container'), prints: /Sealed +false/ },
 ])(
   'the containers that $tool describes form a cluster, as the docs say',
   async ({ tool, script, prints }, { skip }) => {
@@ -147,7 +131,7 @@ test.for([
     if (spawnSync('bwrap', ['--unshare-user', '--ro-bind', '/', '/', 'true']).status !== 0)
       skip('bubblewrap cannot run here');
     const cwd = join(folder, tool);
-    cpSync(join(repositoryRoot, 'deploy'), join(cwd, 'deploy'), { recursive: true });
+    cpSync(join(folder, 'opt/lockstep/deploy'), join(cwd, 'deploy'), { recursive: true });
     const env = { HOME: cwd, STAND_INS: join(import.meta.dirname, 'containers.sh') };
     expect(await bash(`. "$STAND_INS"\n${script}`, cwd, env)).toMatch(prints);
   },
@@ -160,7 +144,7 @@ test("bundles and checks the tutorial's plugin that uses pg", async () => {
   const page = readFileSync(join(repositoryRoot, 'docs/engines/database-plugins.md'), 'utf8');
   const [, commands = '', source = ''] =
     /## Use a driver.*?```text\n(.*?)```.*?```ts\n(.*?)```/s.exec(page) ?? expect.unreachable();
-  const env = { PATH: `${join(folder, 'npm/bin')}:${process.env['PATH']}` };
+  const env = { PATH: `${join(folder, 'opt/lockstep/bin')}:${process.env['PATH']}` };
   await bash('lockstep plugin new ledger', folder, env);
   const cwd = join(folder, 'ledger');
   const connection = { host: '127.0.0.1', port: server.port, ...server.admin };

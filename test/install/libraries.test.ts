@@ -1,10 +1,10 @@
-// Packs the client and the plugin library with npm, and uses them in a project outside the repository.
+// Uses the released client and plugin library in a project outside the repository.
 import { execFile } from 'node:child_process';
 import { cpSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import { libraryNodeVersionMin } from '../../scripts/package/build-library.ts';
 import { readManifest } from '../../scripts/package/manifests.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
@@ -13,7 +13,10 @@ import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
 const project = mkdtempSync(join(tmpdir(), 'lockstep-libraries-'));
 const libraries = ['client', 'database-plugin'];
 const oldestNodePackage = `node-${process.platform}-${process.arch}`;
-const tarballs = new Map<string, string>();
+const { version: released } = readManifest(repositoryRoot);
+const tarballs = new Map(
+  libraries.map((name) => [name, join(inject('installFolder'), `release/lockstep-${name}-${released}.tgz`)]),
+);
 let node: RealNode;
 
 const read = (path: string): string => readFileSync(join(repositoryRoot, path), 'utf8');
@@ -62,13 +65,6 @@ void main();
 `;
 
 beforeAll(async () => {
-  for (const name of libraries) {
-    const folder = join(repositoryRoot, 'packages', name);
-    const manifest = readManifest(folder);
-    const output = await run('npm', ['pack', '--silent', '--pack-destination', project], folder);
-    tarballs.set(name, join(project, output.trim()));
-    expect(readManifest(folder)).toEqual(manifest);
-  }
   writeFileSync(join(project, 'package.json'), '{ "type": "module" }');
   const getVersion = (name: string): string => readManifest(join(repositoryRoot, 'test/node_modules', name)).version;
   const drivers = ['pg', '@types/pg', 'mysql2'].map((name) => `${name}@${getVersion(name)}`);

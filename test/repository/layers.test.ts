@@ -6,6 +6,7 @@ import { findCycle } from './find-cycle.ts';
 import {
   browserBundledPackages,
   dependenciesAllowedInExamples,
+  dependenciesAllowedInScripts,
   folderImportRules,
   allowedImports,
   cliFilesAllowedToImportServer,
@@ -121,6 +122,7 @@ describe('imports', () => {
     const undeclared = externalEdges.filter((edge) => {
       const name = getPackageName(edge.specifier);
       if (getWorkspaceMember(edge.from) === 'examples' && dependenciesAllowedInExamples.has(name)) return false;
+      if (getWorkspaceMember(edge.from) === 'scripts' && dependenciesAllowedInScripts.has(name)) return false;
       if (withoutManifest.includes(getWorkspaceMember(edge.from))) return !dependenciesAllowedInTests.has(name);
       const {
         dependencies = {},

@@ -204,5 +204,8 @@ export const dependenciesAllowedInTests: ReadonlySet<string> = new Set([
 /** Root dependencies that only the examples import. */
 export const dependenciesAllowedInExamples: ReadonlySet<string> = new Set(['pg']);
 
+/** Root dependencies that only the scripts import. */
+export const dependenciesAllowedInScripts: ReadonlySet<string> = new Set(['core-js-compat', 'rolldown']);
+
 /** Packages that are bundled for the browser, so their source may import devDependencies. */
 export const browserBundledPackages: ReadonlySet<string> = new Set(['console']);

@@ -147,7 +147,7 @@ export const entryPoints: readonly { readonly path: RegExp; readonly because: st
   },
   { path: /^scripts\/(run|setup)\.mjs$/, because: 'package.json starts it with the system Node' },
   {
-    path: /^scripts\/(test|test-system|fix|generate|package|pack-library|new)\.ts$/,
+    path: /^scripts\/(test|test-system|fix|generate|release|pack-library|new)\.ts$/,
     because: 'package.json starts it',
   },
   { path: /^test\/compatibility\/clients\//, because: 'test/compatibility/clients/main.ts starts it' },
@@ -155,5 +155,6 @@ export const entryPoints: readonly { readonly path: RegExp; readonly because: st
   { path: /^scripts\/postgresql\.ts$/, because: 'npm start, the demo and chaos start it as a process of its own' },
   { path: /^scripts\/unit-tests\.ts$/, because: 'scripts/test.ts starts it as a process of its own' },
   { path: /^test\/console\/screenshots\.ts$/, because: 'scripts/generate.ts starts it' },
+  { path: /^test\/install\/setup-release\.ts$/, because: 'vitest.config.ts names it' },
   { path: /^scripts\/grpc\.ts$/, because: 'scripts/grpc starts it' },
 ];

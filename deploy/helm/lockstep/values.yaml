@@ -31,7 +31,7 @@ server:
 
   image:
     registry: ''           # a prefix for the repository
-    repository: lockstep   # no image is published: build and push your own
+    repository: lockstep   # a released chart names the published image
     tag: ''                # default: the chart's appVersion
     pullPolicy: IfNotPresent
   ha:

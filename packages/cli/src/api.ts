@@ -8,7 +8,7 @@ import {
   type HttpNodeConnectionPool,
   openHttpNodeConnectionPool,
 } from '@lockstep/client/http-exchange';
-import { subscribeToEvents, type SubscriptionResult } from '@lockstep/client/http-events';
+import type { subscribeToEvents, SubscriptionResult } from '@lockstep/client/http-events';
 import { download, type StreamRequest, upload } from '@lockstep/client/http-streams';
 import { isRawNumber, parseExactJson } from '@lockstep/contract/json';
 import { remoteErrorExitCode, CliConnectionError, CliError, CliTlsError, createLocalError } from './failure.ts';
@@ -199,7 +199,9 @@ async function listenTo(
   target: string,
   options: Parameters<typeof subscribeToEvents>[2],
 ): Promise<Exclude<SubscriptionResult, { kind: 'response' }>> {
-  const result = await subscribeToEvents(node, { target, headers: buildHeaders(settings, 'read') }, options);
+  // Only a subscription needs the WebSocket library, which is slow to load.
+  const events = await import('@lockstep/client/http-events');
+  const result = await events.subscribeToEvents(node, { target, headers: buildHeaders(settings, 'read') }, options);
   if (result.kind !== 'response') return result;
   const request = `GET ${formatUrl(settings, target)}`;
   parseResponse({ request, settings }, result);

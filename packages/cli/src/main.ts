@@ -33,4 +33,8 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   process.exit(error.code === 'EPIPE' ? 0 : 1);
 });
 
-process.exitCode = await run(process.argv.slice(2), terminal);
+// The bundle is CommonJS, which has no top-level await. A command that never finishes must not exit with 0.
+process.exitCode = 1;
+void run(process.argv.slice(2), terminal).then((code) => {
+  process.exitCode = code;
+});

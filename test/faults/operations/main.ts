@@ -1,15 +1,15 @@
 // npm run test:system -- operations: runs a cluster's life cycle on the packaged build, behind HAProxy and under load.
-import { execFileSync } from 'node:child_process';
+import { mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { repositoryRoot } from '../../../scripts/source-tree.ts';
+import { buildServerArchives } from '../../../scripts/package/build-server.ts';
 import { haproxyProgram } from '../../support/haproxy.fixture.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { runOperatorProcedureTests } from './run-operations.ts';
 
 const usage = `usage: npm run test:system -- operations [--packages FOLDER]
 
-  --packages FOLDER   the output of npm run package (default: build the packages)
+  --packages FOLDER   the output of npm run release (default: build the packages)
 
 Needs haproxy, openssl and curl.
 `;
@@ -36,7 +36,8 @@ try {
   const packages = resolve(built ?? join(folder.path, 'packages'));
   if (built === undefined) {
     report('building the packages');
-    execFileSync('npm', ['run', 'package', '--', '--out', packages], { cwd: repositoryRoot, stdio: 'pipe' });
+    mkdirSync(packages);
+    await buildServerArchives(packages, { architectures: [process.arch], isMinimal: false });
   }
   await runOperatorProcedureTests({ packages, directory: folder.path, report });
   folder.remove();

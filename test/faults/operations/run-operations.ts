@@ -22,7 +22,7 @@ const writePauseMs = 150;
 const login = 'printf %s "$MIA_PASSWORD" | lockstep login -method=userpass username=mia password=-';
 
 interface OperationsOptions {
-  /** The output folder of `npm run package`. */
+  /** The output folder of `npm run release`. */
   readonly packages: string;
   readonly directory: string;
   readonly report: (line: string) => void;

@@ -1,4 +1,4 @@
-import { diff } from 'node:util';
+import * as util from 'node:util';
 import type { Json } from '@lockstep/client/client';
 import { formatValue } from '../output.ts';
 
@@ -13,9 +13,10 @@ export function formatFieldChange(
 ): string {
   const [before, after] = [toLines(now), toLines(desired)];
   const isDiff = typeof desired === 'string' && Math.max(before.length, after.length) > 1;
-  if (!isDiff || before.length + after.length > diffLinesMax)
+  // The CLI package also runs on Node 20, which has no `diff`.
+  if (!isDiff || typeof util.diff !== 'function' || before.length + after.length > diffLinesMax)
     return `    ${field}: ${formatValue(now)} → ${formatValue(desired)}\n`;
-  const lines = diff(before, after);
+  const lines = util.diff(before, after);
   const isShown = (at: number): boolean =>
     lines.slice(Math.max(0, at - contextLines), at + contextLines + 1).some(([server]) => server !== 0);
   const shown = lines.map(([server, line], at) => {

@@ -63,7 +63,8 @@ async function readIssuerRoots(client: Requester, mount: string, options: CallOp
 }
 
 /** Returns the SHA-256 digest of a certificate's DER, in hexadecimal. */
-export const computeFingerprint = (pem: string): string => createHash('sha256').update(new X509Certificate(pem).raw).digest('hex');
+export const computeFingerprint = (pem: string): string =>
+  createHash('sha256').update(new X509Certificate(pem).raw).digest('hex');
 
 /** Returns the root in `bundle` that is nearest to the leaf of `chain`, if any. All values are PEM. */
 export function findRoot(chain: string, bundle: string): string | undefined {

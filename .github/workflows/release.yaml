@@ -1,0 +1,121 @@
+# Publishes a release for a tag such as v0.1.0. docs/operations/releases.md lists the secrets that it needs.
+name: Release
+
+on:
+  push:
+    tags: ['v[0-9]+.[0-9]+.[0-9]+']
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - name: Check that the tag names this version
+        run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
+      - name: Allow user namespaces
+        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: .ci/run
+      - run: .ci/run install
+        env:
+          SUDO: sudo
+
+  publish:
+    needs: test
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    environment: release
+    permissions:
+      attestations: write
+      contents: write
+      id-token: write
+      packages: write
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+          package-manager-cache: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: examples/go/go.mod
+          cache: false
+      - uses: sigstore/cosign-installer@v4.0.0
+        with:
+          cosign-release: v3.0.4
+      - uses: docker/setup-qemu-action@v3
+      - uses: docker/setup-buildx-action@v3
+      # Install the dependencies in a step that has no secrets.
+      - run: npm run setup
+      - name: Choose the names
+        run: |
+          echo "VERSION=${GITHUB_REF_NAME#v}" >>"$GITHUB_ENV"
+          echo "IMAGE=ghcr.io/${GITHUB_REPOSITORY,,}" >>"$GITHUB_ENV"
+
+      - name: Build and sign the artifacts
+        run: npm run release -- --key env://COSIGN_KEY --image "$IMAGE" --go-module "github.com/$GITHUB_REPOSITORY/api"
+        env:
+          COSIGN_KEY: ${{ secrets.COSIGN_KEY }}
+          COSIGN_PASSWORD: ${{ secrets.COSIGN_PASSWORD }}
+      - uses: actions/attest-build-provenance@v3
+        with:
+          subject-checksums: .lockstep/release/SHA256SUMS
+
+      - uses: docker/login-action@v3
+        with:
+          registry: ghcr.io
+          username: ${{ github.actor }}
+          password: ${{ github.token }}
+      - id: image
+        uses: docker/build-push-action@v6
+        with:
+          context: .lockstep/release
+          file: deploy/container/Dockerfile
+          platforms: linux/amd64,linux/arm64
+          build-args: |
+            VERSION=${{ env.VERSION }}
+            REVISION=${{ github.sha }}
+            SOURCE=${{ github.server_url }}/${{ github.repository }}
+          tags: ${{ env.IMAGE }}:${{ env.VERSION }}
+          sbom: true
+          push: true
+      - name: Sign the image
+        run: cosign sign --yes --key env://COSIGN_KEY "$IMAGE@$DIGEST"
+        env:
+          COSIGN_KEY: ${{ secrets.COSIGN_KEY }}
+          COSIGN_PASSWORD: ${{ secrets.COSIGN_PASSWORD }}
+          DIGEST: ${{ steps.image.outputs.digest }}
+      - uses: actions/attest-build-provenance@v3
+        with:
+          subject-name: ${{ env.IMAGE }}
+          subject-digest: ${{ steps.image.outputs.digest }}
+          push-to-registry: true
+
+      - name: Publish the files
+        run: gh release create "$GITHUB_REF_NAME" --verify-tag --title "Lockstep $VERSION" --notes-file CHANGELOG.md .lockstep/release/*
+        env:
+          GH_TOKEN: ${{ github.token }}
+      # Go finds the module in the folder api/ under the tag api/VERSION. The commit belongs to no branch.
+      - name: Publish the Go module
+        run: |
+          mkdir api
+          tar -xzf .lockstep/release/lockstep-protos-*.tar.gz -C api --strip-components=2 "lockstep-protos-$VERSION/go"
+          git add api
+          git -c user.name=github-actions -c user.email=github-actions@users.noreply.github.com commit -m "api: add the Go stubs of $VERSION"
+          gh auth setup-git
+          git push origin "HEAD:refs/tags/api/$GITHUB_REF_NAME"
+        env:
+          GH_TOKEN: ${{ github.token }}
