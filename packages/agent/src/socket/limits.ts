@@ -4,8 +4,10 @@
 export const connectionsMax = 128;
 /** Maximum open calls on all connections. */
 export const callsMax = 256;
-/** Maximum size of a request. Envoy's requests list its extensions, in about 40 KiB. */
-export const requestBytesMax: number = 128 * 1024;
+/** Maximum size of a request. Envoy's requests list its extensions, in about 60 KiB. */
+export const requestBytesMax: number = 256 * 1024;
+/** Maximum fields of a request. Decoding the 131,072 empty strings that fit in one would block the event loop. */
+export const requestFieldsMax = 256;
 
 /** Sustained rate of input. Work other than reading is charged as the numbers of bytes below. */
 export const inputBytesPerSecond: number = 1024 * 1024;

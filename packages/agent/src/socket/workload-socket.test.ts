@@ -17,6 +17,7 @@ import {
   inputBytesPerSecond,
   jwtAudienceSetsMax,
   requestBytesMax,
+  requestFieldsMax,
 } from './limits.ts';
 import { envoySecret, streamSecrets, workloadApi } from './messages.ts';
 import { openWorkloadSocket } from './workload-socket.ts';
@@ -243,6 +244,12 @@ describe("a workload's flood", () => {
     const requests = Array.from({ length: jwtAudienceSetsMax + 1 }, (_, index) => fetchJwt(`${index}`));
     await expect(Promise.race(requests)).rejects.toMatchObject({ code: status.RESOURCE_EXHAUSTED });
     await expect.poll(() => state.mintCount).toBe(1);
+  });
+
+  it('of fields is refused before they are decoded', async () => {
+    const { fetchJwt } = await open();
+    expect(await fetchJwt(...Array(requestFieldsMax).fill('a'))).toBeDefined();
+    await expect(fetchJwt(...Array(requestFieldsMax + 1).fill('a'))).rejects.toThrow('Error deserializing request');
   });
 
   it('of large messages is refused or slowed down', async () => {

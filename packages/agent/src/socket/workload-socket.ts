@@ -1,6 +1,7 @@
 import { createServer, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { Server, ServerCredentials, ServerInterceptingCall, type ServerInterceptor, status } from '@grpc/grpc-js';
+import { WireError, WireReader } from '@lockstep/contract/wire';
 import type { AddMethod } from '../grpc-methods.ts';
 import { listenInDirectory } from '../listen-in-directory.ts';
 import type { IdentitySource } from './identity.ts';
@@ -14,6 +15,7 @@ import {
   messageChargeBytes,
   mintChargeBytes,
   requestBytesMax,
+  requestFieldsMax,
 } from './limits.ts';
 import { workloadApiPrefix } from './messages.ts';
 import { serveSecretDiscovery } from './secret-discovery.ts';
@@ -85,6 +87,7 @@ function createGrpcServer(source: IdentitySource, feed: IdentityFeed, pacer: Inp
     // Charge the decompressed size, which can be a thousand times the input.
     const requestDeserialize = (bytes: Buffer): unknown => {
       pacer.charge(messageChargeBytes + bytes.length);
+      checkFieldCount(bytes);
       return method.requestDeserialize(bytes);
     };
     server.addService({ method: { ...method, requestDeserialize } }, { method: handler });
@@ -93,6 +96,12 @@ function createGrpcServer(source: IdentitySource, feed: IdentityFeed, pacer: Inp
   serveSecretDiscovery(add, feed);
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
   return (connection) => injector.injectConnection(connection);
+}
+
+function checkFieldCount(message: Buffer): void {
+  const reader = new WireReader(message);
+  for (let count = 0; count < requestFieldsMax && !reader.isAtEnd; count++) reader.skip(reader.varint() % 8);
+  if (!reader.isAtEnd) throw new WireError(`the request has more than ${requestFieldsMax} fields`);
 }
 
 /** Returns the interceptor that every call passes before its request is read. */
