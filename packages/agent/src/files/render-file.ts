@@ -5,6 +5,7 @@ import { splitCertificates } from '@lockstep/client/rotation/trust-bundle';
 import { encodePkcs12KeyStore } from '@lockstep/x509/pkcs12';
 import { formatEnvFile } from '../format/env-file.ts';
 import { toVariables } from '../format/variables.ts';
+import { filesLengthMax } from '../workload/limits.ts';
 import type { FileFormat } from './file-spec.ts';
 
 export interface RenderedFile {
@@ -32,10 +33,20 @@ function renderText(format: Exclude<FileFormat, { readonly kind: 'pkcs12' }>, fi
     case 'field':
       return getField(fields, format.field);
     case 'template':
-      return format.text.replace(/\{\{\s*([^{}\s]+)\s*\}\}/g, (_, name: string) => getField(fields, name));
+      return renderTemplate(format.text, fields);
     default:
       return format satisfies never;
   }
+}
+
+function renderTemplate(text: string, fields: JsonObject): string {
+  let length = 0;
+  return text.replace(/\{\{\s*([^{}\s]+)\s*\}\}/g, (_, name: string) => {
+    const value = getField(fields, name);
+    length += value.length;
+    if (length > filesLengthMax) throw new Error(`the template yields more than ${filesLengthMax} characters`);
+    return value;
+  });
 }
 
 function renderKeyStore(

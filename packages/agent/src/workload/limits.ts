@@ -22,3 +22,5 @@ export const requestsPerMountMax = 4;
 export const requestQueueWaitMsMax = 10_000;
 /** Maximum files of one workload, apart from the built-in ones. Each change rewrites all of them. */
 export const filesPerWorkloadMax = 100;
+/** Maximum characters in all files of a workload. A pod's author chooses its files, and a template can repeat a large secret. */
+export const filesLengthMax: number = 4 * 1024 * 1024;

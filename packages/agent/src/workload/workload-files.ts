@@ -2,6 +2,7 @@ import { builtInNames, type FileFormat } from '../files/file-spec.ts';
 import { renderFile } from '../files/render-file.ts';
 import type { SourceValue, ValueSource } from './credentials.ts';
 import type { ItemHealth } from './item-health.ts';
+import { filesLengthMax } from './limits.ts';
 import type { WorkloadOptions } from './options.ts';
 import { computeDigest } from './state-file.ts';
 
@@ -95,6 +96,9 @@ export class FileRenderer {
     const { name, format } = file;
     try {
       const { text, encode } = renderFile(format, value.fields);
+      const others = this.save().filter((other) => other.name !== name);
+      if (others.reduce((sum, { base64 }) => sum + Buffer.byteLength(base64, 'base64'), text.length) > filesLengthMax)
+        throw new Error(`the workload's files would have more than ${filesLengthMax} characters`);
       const digest = computeDigest(text);
       if (digest !== this.#rendered.get(name)?.digest)
         this.#rendered.set(name, { name, digest, base64: Buffer.from(encode()).toString('base64') });
