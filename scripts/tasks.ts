@@ -26,6 +26,11 @@ export const systemTests: Tasks = {
     args: ['--suite=kubernetes', 'test/kubernetes/'],
     summary: 'Test against a real Kubernetes control plane (see test/README.md)',
   },
+  kubelet: {
+    file: 'test/kubelet/main.ts',
+    args: ['--suite=kubelet'],
+    summary: 'Test the CSI driver with a real kubelet in namespaces of its own (needs root; see test/README.md)',
+  },
   mysql: suiteTask(['mysql'], "Test the database engine against MySQL 8 (needs MySQL's mysqld on the PATH)"),
   mutants: { file: 'test/simulator/mutants/main.ts', summary: 'Check that the simulator detects deliberate bugs' },
   'etcd-cases': {
@@ -61,6 +66,10 @@ export const systemTests: Tasks = {
   },
   clients: { file: 'test/compatibility/clients/main.ts', summary: 'Run real Vault clients' },
   spiffe: { file: 'test/compatibility/spiffe/main.ts', summary: 'Use SVIDs with go-spiffe through root rotations' },
+  'workload-api': {
+    file: 'test/compatibility/workload-api/main.ts',
+    summary: "Use the agent's socket with go-spiffe and Envoy (needs Go and envoy)",
+  },
   differential: {
     file: 'test/compatibility/differential/main.ts',
     summary: 'Compare access decisions with OpenBao (needs bao)',

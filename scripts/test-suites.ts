@@ -84,6 +84,7 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
   harnesses: ['benchmarks', 'test/faults', 'test/repository/new-engine.test.ts', 'test/simulator'],
   install: ['test/install'],
   kubernetes: ['test/kubernetes'],
+  kubelet: ['test/kubelet'],
   rotation: ['packages/engine-pki/src/rotation/ten-years.test.ts', 'test/rotation'],
   mysql: ['packages/engine-database/src/mysql/mysql-server.test.ts'],
 };
@@ -102,6 +103,8 @@ export const allowedSkipCountsByFile: { readonly [file: string]: number } = {
   'test/install/install.test.ts': 1,
   // Listening on ports 80 and 443 requires root.
   'test/integration/node/acme-clients.test.ts': isRoot ? 0 : 2,
+  // A kubelet starts only where it can be isolated, which requires root and the right to create namespaces.
+  'test/kubelet/csi-driver.test.ts': 16,
   // Mounting a file system requires root.
   'test/integration/audit/trail-under-load.test.ts': isRoot ? 0 : 1,
 };

@@ -113,13 +113,13 @@ export class ControlPlane {
     closeSync(log);
   }
 
-  /** Polls until `condition` is true. Throws with the end of each log if a process exits or the deadline passes. */
+  /** Polls until `condition` is true. If a process exits or the deadline passes, throws with each log, newest first. */
   async waitFor(subject: string, condition: () => Promise<boolean>): Promise<void> {
     const deadline = performance.now() + controlPlaneTimeoutMs;
     while (!(await condition())) {
       if (performance.now() > deadline || !this.#children.every(isRunning)) {
         const logs = this.#children.map(({ spawnfile }) => this.readFile(`${basename(spawnfile)}.log`).slice(-2000));
-        throw new Error(`failed to wait for ${subject}:\n${logs.join('\n')}`);
+        throw new Error(`failed to wait for ${subject}:\n${logs.reverse().join('\n')}`);
       }
       await pause(pollIntervalMs);
     }
@@ -195,6 +195,7 @@ function startApiServer(plane: ControlPlane, etcdUrl: string): void {
     '--tls-cert-file=chain.crt',
     '--tls-private-key-file=server.key',
     '--authorization-mode=RBAC',
+    '--allow-privileged',
     '--token-auth-file=tokens.csv',
     `--service-account-issuer=${plane.url}`,
     '--service-account-key-file=service-account.key',

@@ -199,6 +199,35 @@ describe('the chart', () => {
     expect(stdout).not.toContain('kind: Secret');
   });
 
+  it("connects the CSI driver to the release's servers, and propagates its mounts to the node", (context) => {
+    const values = { csiDriver: { enabled: true }, server: { networkPolicy: { enabled: true, ingress: [] } } };
+    const { metadata, spec } = render(context, values, 'DaemonSet').template;
+    const [{ env, volumeMounts }] = spec.containers;
+    expect(env).toContainEqual({ name: 'LOCKSTEP_ADDR', value: 'https://x.default.svc:8200' });
+    expect(spec.volumes.at(-1).configMap.name).toBe('x-ca');
+    expect(spec.automountServiceAccountToken).toBe(false);
+    expect(volumeMounts.slice(0, 2)).toMatchObject([
+      { mountPath: '/var/lib/kubelet/pods', mountPropagation: 'Bidirectional' },
+      { mountPath: '/var/lib/kubelet/plugins/csi.lockstep', mountPropagation: 'Bidirectional' },
+    ]);
+    expect(render(context, values, 'NetworkPolicy').ingress[1].from).toEqual([
+      { podSelector: { matchLabels: metadata.labels } },
+    ]);
+    expect(metadata.labels).not.toMatchObject(render(context, values, 'Service').selector);
+  });
+
+  it('installs only the CSI driver if the server is disabled, and then needs an address', (context) => {
+    const external = `${template} --set server.enabled=false,csiDriver.enabled=true`;
+    expect(run(context, external).stderr).toContain('csiDriver.address is required');
+    const { stdout } = run(context, `${external},csiDriver.address=https://127.0.0.1:8200`);
+    expect(stdout.match(/^kind: .*/gm)?.sort()).toEqual(['kind: CSIDriver', 'kind: DaemonSet']);
+    expect(stdout).not.toContain('LOCKSTEP_CACERT');
+  });
+
+  it('keeps the servers if an upgrade reuses the values of a chart without the CSI driver', (context) => {
+    expect(render(context, { server: { enabled: null }, csiDriver: null }, 'StatefulSet').replicas).toBe(3);
+  });
+
   it.for([
     'server.ha.raft.config=x',
     'server.ha.enabled=false',

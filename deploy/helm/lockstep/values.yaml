@@ -4,7 +4,8 @@ global:
 fullnameOverride: ''   # default: the release's name
 
 server:
-  # The values up to `maintenance` are Lockstep's own.
+  enabled: true   # false installs only csiDriver, for a Lockstep cluster elsewhere
+  # The values from here to `maintenance` are Lockstep's own.
   # One seal or a list (docs/operations/seals.md). Without one, operators unseal each pod with key shares after each start.
   seal: null
   # Applied at the cluster's first start (docs/operations/cluster-file.md). Requires auto-unseal.
@@ -177,6 +178,28 @@ snapshots:
   resources: {}
   nodeSelector: {}
   tolerations: []
+
+# Gives pods their secrets and certificates as a volume (docs/delivery/kubernetes.md). It uses the server's image.
+csiDriver:
+  enabled: false
+  name: csi.lockstep   # the `driver` in a pod's volume
+  # The SPIFFE role that mints the pods' SVIDs, such as spiffe/role/pods. Default: only volumes that name a role get an SVID.
+  spiffe: ''
+  # The Kubernetes auth method that pods log in with, and the audience of their tokens.
+  authPath: kubernetes
+  audience: lockstep
+  # Lockstep's URL, and a ConfigMap with its CA under the key ca.crt. Default: those of this release.
+  # With an address and no ConfigMap, the driver trusts the public CAs.
+  address: ''
+  caConfigMapName: ''
+  metricsPort: null   # serves /metrics on the container port `metrics`, without TLS or a token
+  kubeletDirectory: /var/lib/kubelet
+  extraEnvironmentVars: {}   # for example { LOCKSTEP_NAMESPACE: team-a }
+  resources: { requests: { cpu: 10m, memory: 128Mi } }
+  annotations: {}
+  nodeSelector: { kubernetes.io/os: linux }
+  tolerations: [{ operator: Exists }]
+  priorityClassName: system-node-critical
 
 # For the Prometheus Operator (docs/operations/monitoring.md). `selectors` are the labels that your Prometheus selects by.
 serverTelemetry:

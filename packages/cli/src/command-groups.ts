@@ -33,6 +33,10 @@ export const commandGroups: readonly CommandGroup[] = [
     load: async (context) => (await import('./commands/agent.ts')).buildAgentCommand(context),
   },
   {
+    names: ['csi-driver'],
+    load: async ({ terminal }) => (await import('./commands/csi-driver.ts')).buildCsiDriverCommand(terminal),
+  },
+  {
     names: ['config'],
     load: async ({ terminal }) => (await import('./commands/server.ts')).buildConfigCommand(terminal),
   },

@@ -51,3 +51,9 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 app.kubernetes.io/name: lockstep-snapshot
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end -}}
+{{- /* Not empty unless server.enabled is false. `helm upgrade --reuse-values` from an earlier chart leaves that value unset. */ -}}
+{{- define "lockstep.hasServer" }}{{ if ne (toString .Values.server.enabled) "false" }}true{{ end }}{{ end -}}
+{{- define "lockstep.csiSelector" -}}
+app.kubernetes.io/name: lockstep-csi
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end -}}

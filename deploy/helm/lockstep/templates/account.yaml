@@ -1,3 +1,4 @@
+{{- if include "lockstep.hasServer" . }}
 {{- if .Values.server.serviceAccount.create }}
 apiVersion: v1
 kind: ServiceAccount
@@ -38,4 +39,5 @@ metadata:
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $reader }} }
 subjects:
   - { kind: ServiceAccount, name: {{ include "lockstep.account" . }}, namespace: {{ .Release.Namespace | quote }} }
+{{- end }}
 {{- end }}

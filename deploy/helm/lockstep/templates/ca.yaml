@@ -1,3 +1,4 @@
+{{- if include "lockstep.hasServer" . }}
 {{- if .Values.server.caConfigMap.enabled }}
 {{- $name := printf "%s-ca" (include "lockstep.name" .) }}
 # The leader writes the key ca.crt. The chart creates the object, because RBAC cannot restrict `create` to one name.
@@ -23,4 +24,5 @@ metadata:
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }} }
 subjects:
   - { kind: ServiceAccount, name: {{ include "lockstep.account" . }}, namespace: {{ .Release.Namespace | quote }} }
+{{- end }}
 {{- end }}

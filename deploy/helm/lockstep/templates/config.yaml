@@ -1,3 +1,4 @@
+{{- if include "lockstep.hasServer" . }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -38,4 +39,5 @@ metadata:
   annotations: { helm.sh/resource-policy: keep }
 data:
   secret: {{ if $known }}{{ index $known.data "secret" }}{{ else }}{{ randAlphaNum 43 | b64enc }}{{ end }}
+{{- end }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- if include "lockstep.hasServer" . }}
 {{- $ingress := .Values.server.ingress }}
 {{- if $ingress.enabled }}
 ---
@@ -43,10 +44,15 @@ spec:
     - from: [{ podSelector: { matchLabels: {{ include "lockstep.snapshotSelector" . | fromYaml | toJson }} } }]
       ports: [{ port: 8200 }]
     {{- end }}
+    {{- if (.Values.csiDriver).enabled }}
+    - from: [{ podSelector: { matchLabels: {{ include "lockstep.csiSelector" . | fromYaml | toJson }} } }]
+      ports: [{ port: 8200 }]
+    {{- end }}
     {{- include "lockstep.yaml" (list $ $policy.ingress) | nindent 4 }}
   {{- with $policy.egress }}
   egress:
     - to: [{ podSelector: {{ $pods }} }]
     {{- toYaml . | nindent 4 }}
   {{- end }}
+{{- end }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- if include "lockstep.hasServer" . }}
 # Client-facing Service. Routes only to ready pods.
 apiVersion: v1
 kind: Service
@@ -65,4 +66,5 @@ spec:
   maxUnavailable: {{ kindIs "invalid" $budget.maxUnavailable | ternary (max 1 (div (sub (int .Values.server.ha.replicas) 1) 2)) $budget.maxUnavailable }}
   selector:
     matchLabels: {{- include "lockstep.selector" . | nindent 6 }}
+{{- end }}
 {{- end }}

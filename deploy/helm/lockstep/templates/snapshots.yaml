@@ -1,3 +1,4 @@
+{{- if include "lockstep.hasServer" . }}
 {{- $job := .Values.snapshots }}
 {{- if $job.enabled }}
 {{- if not .Values.server.caConfigMap.enabled }}
@@ -92,4 +93,5 @@ spec:
             - name: snapshots
               persistentVolumeClaim: { claimName: {{ $job.storage.existingClaim | default $name }} }
             {{- end }}
+{{- end }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- if include "lockstep.hasServer" . }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -119,3 +120,4 @@ spec:
         {{- end }}
         resources: { requests: { storage: {{ $storage.size }} } }
     {{- end }}
+{{- end }}

@@ -1,3 +1,4 @@
+{{- if include "lockstep.hasServer" . }}
 {{- $monitor := .Values.serverTelemetry.serviceMonitor }}
 {{- if $monitor.enabled }}
 {{- if not $monitor.authorization }}
@@ -42,4 +43,5 @@ spec:
     {{- with $alerts.rules }}
     - { name: custom, rules: {{ toJson . }} }
     {{- end }}
+{{- end }}
 {{- end }}

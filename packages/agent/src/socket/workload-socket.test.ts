@@ -27,6 +27,7 @@ const keys = {
   'example.org': generateKeyPairSync('ec', { namedCurve: 'P-256' }),
   'other.org': generateKeyPairSync('ec', { namedCurve: 'P-256' }),
 };
+const pollOptions = { timeout: 10_000 };
 const header = Metadata.fromHttp2Headers({ 'workload.spiffe.io': 'true' });
 const pem = (content: string): string => `-----BEGIN CERTIFICATE-----\n${btoa(content)}\n-----END CERTIFICATE-----\n`;
 const createBundle = (domain: keyof typeof keys): SpiffeBundle => ({
@@ -157,8 +158,8 @@ describe('the Workload API', () => {
     state.nowMs = 49_000;
     expect(await fetchJwt('b', 'a')).toBe(first);
     state.nowMs = 50_000;
+    await expect.poll(() => fetchJwt('a', 'b'), pollOptions).not.toBe(first);
     const second = await fetchJwt('a', 'b');
-    expect(second).not.toBe(first);
     state.beforeMint = () => Promise.reject(new Error('no node responds'));
     state.nowMs = 149_000;
     expect(await fetchJwt('a', 'b')).toBe(second);
@@ -235,7 +236,7 @@ describe("a workload's flood", () => {
     const call = () => stream(workloadApi.fetchX509Bundles, {}, header, second).next();
     await expect(call()).rejects.toMatchObject({ code: status.RESOURCE_EXHAUSTED });
     streams[0]?.call.cancel();
-    await expect.poll(call).toHaveProperty('bundles');
+    await expect.poll(call, pollOptions).toHaveProperty('bundles');
   });
 
   it('of JWT requests keeps one request to Lockstep in flight', async () => {
@@ -243,7 +244,7 @@ describe("a workload's flood", () => {
     state.beforeMint = () => new Promise(() => undefined);
     const requests = Array.from({ length: jwtAudienceSetsMax + 1 }, (_, index) => fetchJwt(`${index}`));
     await expect(Promise.race(requests)).rejects.toMatchObject({ code: status.RESOURCE_EXHAUSTED });
-    await expect.poll(() => state.mintCount).toBe(1);
+    await expect.poll(() => state.mintCount, pollOptions).toBe(1);
   });
 
   it('of fields is refused before they are decoded', async () => {

@@ -95,7 +95,11 @@ async function runAgent(terminal: Terminal, options: AgentOptions): Promise<void
 }
 
 /** An option takes precedence over the configuration, and the configuration over a variable. */
-function buildEnvironment(terminal: Terminal, options: GlobalOptions, settings: AgentSettings): AgentEnvironment {
+export function buildEnvironment(
+  terminal: Terminal,
+  options: GlobalOptions,
+  settings: Partial<AgentSettings>,
+): AgentEnvironment {
   if ((options.clientCert ?? options.clientKey ?? options.wrapTtl) !== undefined)
     throw createLocalError(
       'the agent does not support -client-cert, -client-key or -wrap-ttl',

@@ -1,0 +1,110 @@
+// One volume of a pod. It has a tmpfs of its own, so that no secret reaches the node's disk:
+//
+//   state      the kubelet's last request
+//   workload/  the workload's keys, tokens and leases
+//   files/     the workload's directory, which is bound to the kubelet's target path
+//
+// The tmpfs outlives the driver's process, and it outlives the pod until the pod's token is revoked.
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { Secret } from '@lockstep/contract/secret';
+import type { AgentContext } from '../workload/context.ts';
+import type { Workload, WorkloadStatus } from '../workload/options.ts';
+import { StateFile } from '../workload/state-file.ts';
+import { startWorkload } from '../workload/workload.ts';
+import { revokeWorkload } from '../workload/workload-state.ts';
+import { firstDeliveryPollMs, firstDeliveryTimeoutMs, volumeBytesMax } from './limits.ts';
+import { bindDirectory, findMountedDevice, mountTmpfs, removeMount } from './mounts.ts';
+import type { DriverSettings, VolumeRequest } from './volume-request.ts';
+import { parseVolumeAttributes } from './volume-attributes.ts';
+
+type SavedRequest = Omit<VolumeRequest, 'token'> & { readonly token: string };
+
+export class PodVolume {
+  readonly #context: AgentContext;
+  readonly #settings: DriverSettings;
+  readonly #root: string;
+  readonly #file: StateFile<SavedRequest>;
+  #request: VolumeRequest | undefined;
+  #workload: Workload | undefined;
+  #stopping: Promise<void> | undefined;
+
+  /** @param root - The mount point of the volume's tmpfs. If it exists, the volume continues from its state. */
+  constructor(context: AgentContext, settings: DriverSettings, root: string) {
+    this.#context = context;
+    this.#settings = settings;
+    this.#root = root;
+    this.#file = new StateFile(root);
+    const saved = this.#file.read((message) => context.log('warn', message));
+    this.#request = saved && { ...saved, token: Secret.fromText(saved.token) };
+  }
+
+  /** Returns the kubelet's request if the volume is mounted at its target. Any other volume must be revoked. */
+  findPublishedRequest(): VolumeRequest | undefined {
+    const device = this.#request && findMountedDevice(this.#request.targetPath);
+    return device !== undefined && device === findMountedDevice(this.#root) ? this.#request : undefined;
+  }
+
+  /** Fills the volume, and then mounts it at its target. After a failure, the caller must revoke it. */
+  async publish(request: VolumeRequest): Promise<void> {
+    await mountTmpfs(this.#root, volumeBytesMax);
+    await this.#save(request);
+    await waitForFiles(this.start(request));
+    await bindDirectory(join(this.#root, 'files'), request.targetPath);
+  }
+
+  start({ name, attributes, token }: VolumeRequest): Workload {
+    const { role, ...spec } = parseVolumeAttributes(attributes, this.#settings);
+    const jwt = (): string => (this.#request?.token ?? token).revealText();
+    this.#workload = startWorkload(this.#context, {
+      ...spec,
+      name,
+      // A container may run as any user. On the node, only root can enter the parents of the directory and the target.
+      access: { kind: 'everyone' },
+      directory: join(this.#root, 'files'),
+      stateDirectory: join(this.#root, 'workload'),
+      login: { kind: 'own', login: { method: 'kubernetes', mount: this.#settings.authPath, role, jwt } },
+    });
+    return this.#workload;
+  }
+
+  status(): WorkloadStatus | undefined {
+    return this.#workload?.status();
+  }
+
+  /** Keeps the pod's newest token for the next login. Kubernetes does not let a pod's volume change otherwise. */
+  async replaceToken(token: Secret): Promise<void> {
+    if (this.#request !== undefined) await this.#save({ ...this.#request, token });
+  }
+
+  /** Stops renewal. The files and credentials stay valid. */
+  stop(): Promise<void> {
+    this.#stopping ??= this.#workload?.stop({ revoke: false });
+    return this.#stopping ?? Promise.resolve();
+  }
+
+  /** Stops the volume, revokes its credentials, and deletes its tmpfs. After a failure, it can be called again. */
+  async revoke(): Promise<void> {
+    await this.stop().catch((error: unknown) => this.#context.log('warn', `cannot stop a volume: ${String(error)}`));
+    rmSync(join(this.#root, 'files'), { recursive: true, force: true });
+    await revokeWorkload(this.#context, join(this.#root, 'workload'));
+    await removeMount(this.#root);
+  }
+
+  async #save(request: VolumeRequest): Promise<void> {
+    this.#request = request;
+    await this.#file.write({ ...request, token: request.token.revealText() });
+  }
+}
+
+/** Throws at the first failure, because the kubelet retries, and shows the reason among the pod's events. */
+async function waitForFiles(workload: Workload): Promise<void> {
+  const deadlineMs = performance.now() + firstDeliveryTimeoutMs;
+  while (await Promise.race([workload.ready.then(() => false), setTimeout(firstDeliveryPollMs, true)])) {
+    const failed = workload.status().items.find(({ error }) => error !== undefined);
+    if (failed !== undefined) throw new Error(`${failed.name}: ${failed.error}`);
+    if (performance.now() > deadlineMs)
+      throw new Error(`Lockstep did not deliver the files within ${firstDeliveryTimeoutMs / 1_000} s`);
+  }
+}

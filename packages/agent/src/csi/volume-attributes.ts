@@ -1,0 +1,62 @@
+// Parses a pod's `volumeAttributes`. Whoever can create a pod writes them, and the driver runs as root on the node. So they
+// select only what the pod's own token reads: no address, auth method, command, local path or `{{workload.…}}` value.
+import { status } from '@grpc/grpc-js';
+import { parseFiles } from '../config/parse-files.ts';
+import { ConfigError, parseSettings } from '../config/setting.ts';
+import { StatusError } from '../grpc-methods.ts';
+import type { SpiffeSpec, WorkloadSpec } from '../workload/options.ts';
+import { filesAttributeBytesMax } from './limits.ts';
+import type { DriverSettings, VolumeRequest } from './volume-request.ts';
+
+export interface VolumeSpec extends Pick<WorkloadSpec, 'spiffe' | 'files' | 'hasTokenFile'> {
+  /** The role of the Kubernetes auth method. */
+  readonly role: string;
+}
+
+const attributeNames = ['role', 'files', 'spiffe', 'federation', 'token'];
+
+/** @throws {StatusError} INVALID_ARGUMENT, naming the attribute. */
+export function parseVolumeAttributes(
+  attributes: VolumeRequest['attributes'],
+  defaults: Pick<DriverSettings, 'spiffe'>,
+): VolumeSpec {
+  try {
+    const unknown = Object.keys(attributes).find((name) => !attributeNames.includes(name));
+    if (unknown !== undefined)
+      throw new ConfigError(
+        `unknown attribute ${JSON.stringify(unknown.slice(0, 100))}; use ${attributeNames.join(', ')}`,
+      );
+    const {
+      role = '',
+      files = '',
+      spiffe: path = defaults.spiffe ?? '',
+      federation = 'false',
+      token = 'true',
+    } = attributes;
+    if (role === '') throw new ConfigError('role is required');
+    if (files.length > filesAttributeBytesMax)
+      throw new ConfigError(`files must have at most ${filesAttributeBytesMax} bytes`);
+    const [isFederated, hasTokenFile] = [parseBoolean('federation', federation), parseBoolean('token', token)];
+    if (isFederated && path === '') throw new ConfigError('federation needs spiffe');
+    const spiffe = path === '' ? undefined : { ...parseSpiffeRole(path), workload: {}, isFederated };
+    const specs = parseFiles(parseSettings(files, 'files'), { hasSpiffe: spiffe !== undefined, hasTokenFile });
+    if (spiffe === undefined && specs.length === 0 && !hasTokenFile) throw new ConfigError('the volume would be empty');
+    return { role, spiffe, files: specs, hasTokenFile };
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    throw new StatusError(status.INVALID_ARGUMENT, `volumeAttributes: ${error.message}`);
+  }
+}
+
+/** @throws {ConfigError} Unless `path` has the form `MOUNT/role/NAME`. */
+export function parseSpiffeRole(path: string): Pick<SpiffeSpec, 'mount' | 'role'> {
+  const [, mount, role] = /^(\w[\w.-]*(?:\/\w[\w.-]*)*)\/role\/(\w[\w.-]*)$/.exec(path) ?? [];
+  if (mount === undefined || role === undefined)
+    throw new ConfigError("spiffe must be a role's path, such as spiffe/role/pods");
+  return { mount, role };
+}
+
+function parseBoolean(name: string, value: string): boolean {
+  if (value !== 'true' && value !== 'false') throw new ConfigError(`${name} must be "true" or "false"`);
+  return value === 'true';
+}

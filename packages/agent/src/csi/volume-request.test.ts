@@ -1,0 +1,133 @@
+// test/kubelet has the tests that need mounts or a kubelet.
+import { inspect } from 'node:util';
+import { UnsecuredJWT } from 'jose';
+import { describe, expect, it } from 'vitest';
+import type { PublishRequest } from './messages.ts';
+import { parseVolumeAttributes } from './volume-attributes.ts';
+import { type DriverSettings, parseVolumeRequest } from './volume-request.ts';
+
+const settings: DriverSettings = {
+  name: 'csi.lockstep',
+  kubeletDirectory: '/var/lib/kubelet',
+  authPath: 'kubernetes',
+  audience: 'lockstep',
+  spiffe: 'spiffe/role/pods',
+};
+const targetPath = '/var/lib/kubelet/pods/uid-1/volumes/kubernetes.io~csi/secrets/mount';
+const createToken = (uid: string): string =>
+  new UnsecuredJWT({ 'kubernetes.io': { namespace: 'shop', pod: { name: 'orders', uid } } }).encode();
+const token = createToken('uid-1');
+const toEntry = (value: string) => ({ key: 'csi.storage.k8s.io/serviceAccount.tokens', value });
+const tokens = (jwt: string, audience = 'lockstep') => toEntry(JSON.stringify({ [audience]: { token: jwt } }));
+const parse = (request: Partial<PublishRequest>) =>
+  parseVolumeRequest({ targetPath, isReadOnly: true, secrets: [], context: [tokens(token)], ...request }, settings);
+
+describe("the kubelet's request", () => {
+  it.each(['context', 'secrets'])('may have the token in %s, and does not print it', (field) => {
+    const request = parse({ context: [], [field]: [tokens(token)] });
+    expect(request).toMatchObject({ name: 'shop/orders/secrets', attributes: {} });
+    expect(request.token.revealText()).toBe(token);
+    expect(inspect(request, { depth: 9 }) + JSON.stringify(request)).not.toContain(token);
+  });
+
+  it("takes the pod's name from its token, not from attributes", () => {
+    const context = [
+      tokens(token),
+      { key: 'csi.storage.k8s.io/pod.name', value: 'admin' },
+      { key: 'role', value: 'a' },
+    ];
+    const { name, attributes } = parse({ context });
+    expect([name, attributes]).toEqual(['shop/orders/secrets', { role: 'a' }]);
+  });
+
+  it.each<[string, Partial<PublishRequest>, string]>([
+    ['a writable volume', { isReadOnly: false }, 'readOnly'],
+    ['no token', { context: [] }, 'no token'],
+    ['a token for another audience', { context: [tokens(token, 'other')] }, 'no token'],
+    ['malformed tokens', { context: [toEntry(`${token}"}}`)] }, 'no token'],
+    ['a token that is bound to no pod', { context: [tokens(new UnsecuredJWT({}).encode())] }, 'no token'],
+    ["another pod's token", { context: [tokens(createToken('uid-2'))] }, 'not issued for this pod'],
+    ["another pod's token in a Secret", { secrets: [tokens(createToken('uid-2'))] }, 'not issued for this pod'],
+    ['other secrets', { secrets: [{ key: 'token', value: token }] }, 'nodePublishSecretRef'],
+    ['a target elsewhere', { targetPath: '/etc' }, "not a pod's volume"],
+    [
+      'a target that leaves the directory',
+      { targetPath: targetPath.replace('/pods', '/../pods') },
+      "not a pod's volume",
+    ],
+    ['a volume named ..', { targetPath: targetPath.replace('secrets', '..') }, "not a pod's volume"],
+  ])('is refused with %s, without quoting a token', (_, request, reason) => {
+    expect(() => parse(request)).toThrow(reason);
+    expect(() => parse(request)).not.toThrow('eyJ');
+  });
+});
+
+describe('volume attributes', () => {
+  const parseAttributes = (attributes: { readonly [name: string]: string }) =>
+    parseVolumeAttributes({ role: 'orders', ...attributes }, settings);
+
+  it("need only a role, and default to the driver's SPIFFE role", () => {
+    const spiffe = { mount: 'spiffe', role: 'pods', workload: {}, isFederated: false };
+    expect(parseAttributes({})).toEqual({ role: 'orders', spiffe, files: [], hasTokenFile: true });
+    expect(parseAttributes({ spiffe: '' }).spiffe).toBeUndefined();
+    expect(parseAttributes({ spiffe: 'a/b/role/c', federation: 'true', token: 'false' })).toMatchObject({
+      spiffe: { mount: 'a/b', role: 'c', isFederated: true },
+      hasTokenFile: false,
+    });
+  });
+
+  it.each([
+    'address',
+    'ca_cert',
+    'namespace',
+    'authPath',
+    'audience',
+    'login',
+    'workload',
+    'reload',
+    'directory',
+    'user',
+    'Role',
+    '__proto__',
+    '',
+  ])('cannot include "%s"', (name) => {
+    expect(() => parseAttributes({ [name]: 'a' })).toThrow(`unknown attribute "${name}"`);
+  });
+
+  it.each([
+    '../a',
+    '/etc/passwd',
+    'a/b',
+    'a/../../b',
+    '..',
+    '.',
+    '..data',
+    '',
+    'a\0',
+    'a\n',
+    'socket',
+    'svid.key',
+    'token',
+  ])('cannot name a file %j', (name) => {
+    const files = (key: string): string => JSON.stringify({ [key]: { from: 'apps/a', format: 'json' } });
+    expect(parseAttributes({ files: files('a') }).files).toHaveLength(1);
+    expect(() => parseAttributes({ files: files(name) })).toThrow('volumeAttributes: files:1:');
+  });
+
+  const merges = Array.from({ length: 40 }, (_, at) => `a${at + 1}: &a${at + 1} { <<: [*a${at}, *a${at}] }`);
+  it.each([
+    [{ role: '' }, 'role is required'],
+    [{ spiffe: '{ role: spiffe/role/hosts, workload: { name: admin } }' }, "spiffe must be a role's path"],
+    [{ spiffe: '../auth/role/a' }, "spiffe must be a role's path"],
+    [{ spiffe: '', federation: 'true' }, 'federation needs spiffe'],
+    [{ spiffe: '', token: 'false' }, 'would be empty'],
+    [{ token: '' }, 'token must be'],
+    [{ files: 'a: { from: apps/a, format: json }\nb: { from: apps/a, address: b }' }, 'files:2: b.address is unknown'],
+    [{ files: 'null' }, 'must be a mapping'],
+    [{ files: '#'.repeat(20_000) }, 'at most'],
+    [{ files: '['.repeat(16_000) }, 'invalid YAML'],
+    [{ files: ['a0: &a0 { from: a }', ...merges].join('\n') }, 'invalid YAML'],
+  ])('are refused: %#', (attributes, reason) => {
+    expect(() => parseAttributes(attributes)).toThrow(reason);
+  });
+});
