@@ -146,6 +146,6 @@ test('serves a hundred workloads with a few connections, and mints their SVIDs i
     .split('\n')
     .map((line) => `socket:[${line.trim().split(/\s+/)[9]}]`);
   const connections = sockets.filter((socket) => inodes.includes(socket)).length;
-  // At most four requests run for each of spiffe/, auth/, sys/ and secret/. The subscription to changes has its own connection.
-  expect(connections).toBeLessThanOrEqual(17);
+  // Five queues run four requests each, and the subscription to changes has its own connection.
+  expect(connections).toBeLessThanOrEqual(21);
 });

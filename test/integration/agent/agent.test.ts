@@ -1,12 +1,15 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Client, credentials, Metadata, type MethodDefinition } from '@grpc/grpc-js';
 import { startAgent } from '@lockstep/agent/daemon/agent';
 import { readAgentStatus } from '@lockstep/agent/daemon/read-status';
-import type { JsonObject, Outcome } from '@lockstep/client';
+import { workloadApi } from '@lockstep/agent/socket/messages';
+import { type JsonObject, type Outcome, requireApplied } from '@lockstep/client';
 import { requireText } from '@lockstep/client/rotation/responses';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { enablePki, enableSpiffe, Machine, startAgentCluster } from './agent.fixture.ts';
 import type { SecretsCluster } from './secrets-cluster.fixture.ts';
 
@@ -235,6 +238,7 @@ describe('the agent', () => {
     const role = await cluster.createRole('retired');
     await machine.start({ orders: { spiffe, files: fromDatabase(role) }, billing: { files: fromDatabase(role) } });
     await machine.waitUntilReady('orders', 'billing');
+    await machine.waitFor(() => machine.has('.agent/host/state') && machine.read('.agent/host/state').includes('"id"'));
     const tokens = [machine.read('orders/token'), /"id":"([^"]+)"/.exec(machine.read('.agent/host/state'))?.[1] ?? ''];
     for (const token of tokens) expect(await lookUpToken(token)).toMatchObject({ kind: 'applied' });
     await machine.revoke();
@@ -398,6 +402,55 @@ describe('the agent', () => {
 });
 
 describe('a workload', () => {
+  itOnMachine(
+    'gets only its own JWT-SVID from its socket, and federated bundles if they are configured',
+    'socket',
+    async (machine) => {
+      const { certificate: bundle } = requireApplied(await cluster.admin.request('read', 'pki/cert/ca'));
+      await cluster.write('spiffe/federation/partner.example', { profile: 'static', bundle });
+      await cluster.createPolicy('federation', ['spiffe/trust_bundle/map']);
+      await cluster.write('auth/approle/role/socket', { token_policies: 'hosts,federation' });
+      await machine.start({
+        orders: { spiffe: { role: spiffe, federation: true }, token: false },
+        billing: { spiffe, token: false },
+      });
+      await machine.waitUntilReady('orders', 'billing');
+      const call = async <Request, Response>(
+        name: string,
+        method: MethodDefinition<Request, Response>,
+        request: Request,
+      ): Promise<Response> => {
+        const client = new Client(`unix://${machine.getPath(`${name}/socket`)}`, credentials.createInsecure());
+        onTestFinished(() => client.close());
+        const header = Metadata.fromHttp2Headers({ 'workload.spiffe.io': 'true' });
+        const stream = client.makeServerStreamRequest(
+          method.path,
+          method.requestSerialize,
+          method.responseDeserialize,
+          request,
+          header,
+        );
+        return (
+          await once(
+            stream.on('error', () => undefined),
+            'data',
+          )
+        )[0];
+      };
+      const { svids } = await call('orders', workloadApi.fetchJwtSvid, { audience: ['lockstep'], spiffeId: '' });
+      expect(await cluster.admin.request('write', 'auth/spiffe/login', { jwt: svids[0]?.token })).toMatchObject({
+        auth: { metadata: { spiffe_id: 'spiffe://example.org/host/socket/orders' } },
+      });
+      const spiffeId = 'spiffe://example.org/host/socket/billing';
+      await expect(call('orders', workloadApi.fetchJwtSvid, { audience: ['lockstep'], spiffeId })).rejects.toThrow(
+        'PERMISSION_DENIED',
+      );
+      expect((await call('orders', workloadApi.fetchX509Bundles, {})).bundles).toHaveLength(2);
+      expect((await call('billing', workloadApi.fetchX509Bundles, {})).bundles).toHaveLength(1);
+      expect(machine.read('orders/bundle.pem')).toBe(machine.read('billing/bundle.pem'));
+    },
+  );
+
   itOnMachine("cannot reach another's directory, or the agent's state", 'groups', async (machine) => {
     // Only root can act as other users. Any other user checks the modes that have this effect.
     const isRoot = process.getuid?.() === 0;

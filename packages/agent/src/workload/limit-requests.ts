@@ -26,9 +26,13 @@ export function limitRequests(client: Requester): Requester {
   };
 }
 
-/** Returns the first segment of the path. A request about a lease counts toward the lease's mount. */
+/**
+ * Returns the first segment of the path. A request about a lease counts toward the lease's mount. JWT-SVIDs have a queue of their
+ * own, so that neither logins nor the workloads' requests delay an X.509-SVID.
+ */
 function getQueueKey(path: string, leaseId: unknown): string {
-  return (typeof leaseId === 'string' ? leaseId : path.replace(/^sys\/leases\/revoke\//, '')).split('/')[0] ?? '';
+  const [mount] = (typeof leaseId === 'string' ? leaseId : path.replace(/^sys\/leases\/revoke\//, '')).split('/');
+  return path.endsWith('/mintjwt') ? `${mount}/ for JWT-SVIDs` : `${mount}/`;
 }
 
 function waitForTurn(waiting: Set<() => void>): Promise<boolean> {
@@ -44,6 +48,6 @@ function waitForTurn(waiting: Set<() => void>): Promise<boolean> {
   });
 }
 
-function buildBusyOutcome(mount: string): Outcome {
-  return { kind: 'refused', code: 'unavailable', message: `earlier requests to ${mount}/ have not been answered` };
+function buildBusyOutcome(key: string): Outcome {
+  return { kind: 'refused', code: 'unavailable', message: `earlier requests to ${key} have not been answered` };
 }

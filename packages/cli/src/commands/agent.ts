@@ -1,4 +1,5 @@
 import { randomInt } from 'node:crypto';
+import { setFlagsFromString } from 'node:v8';
 import { type AgentSettings, readAgentConfig, readAgentSettings } from '@lockstep/agent/config/agent-config';
 import type { AgentEnvironment } from '@lockstep/agent/daemon/agent';
 import type { AgentStatus } from '@lockstep/agent/daemon/metrics';
@@ -74,6 +75,8 @@ function withOptions(
 }
 
 async function runAgent(terminal: Terminal, options: AgentOptions): Promise<void> {
+  // The agent is mostly idle, and its burst at the start would otherwise leave V8's young generation at its maximum size.
+  setFlagsFromString('--semi-space-growth-factor=1');
   const config = readAgentConfig(options.config);
   const environment = buildEnvironment(terminal, options, config);
   const starting = import('@lockstep/agent/daemon/agent').then(({ startAgent }) => startAgent(config, environment));

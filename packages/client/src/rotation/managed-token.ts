@@ -113,7 +113,9 @@ export class ManagedToken {
     try {
       response = await send(await this.#login.data());
     } catch (error) {
-      return { kind: 'refused', code: 'unavailable', message: `cannot read the login credentials: ${String(error)}` };
+      const message =
+        error instanceof RequestError ? error.message : `cannot read the login credentials: ${String(error)}`;
+      return { kind: 'refused', code: 'unavailable', message };
     }
     const outcome = await this.#completeMfa(response);
     if (outcome.kind !== 'applied') return outcome;
