@@ -282,14 +282,19 @@ test("keeps a policy's option for slashes, and ignores the slash that a quota's 
   expect(await read('sys/policies/acl/ci')).toMatchObject({ allow_slashes_in_identity_templates: true });
 });
 
-test('applies a SPIFFE mount below a PKI mount, whatever the order of its objects', async () => {
+test('applies a SPIFFE mount below two rotating intermediate CAs, whatever the order of their objects', async () => {
+  const pki = { type: 'pki' };
   const file = {
-    mounts: { 'fleet-root': { type: 'pki' }, fleet: { type: 'spiffe' } },
+    mounts: { 'fleet-root': pki, region: pki, site: pki, fleet: { type: 'spiffe' } },
     pki: { 'fleet-root': { common_name: 'Fleet', key_type: 'ec', ttl: '700h' } },
     objects: {
       'fleet/role/a': { template: '/a' },
-      'fleet/config': { trust_domain: 'example.org', parent: 'fleet-root', jwt_signing_algorithm: 'ES256' },
-      'fleet-root/delegations/a': { mount: 'fleet', common_name: 'Workloads', max_ttl: '48h' },
+      'fleet/config': { trust_domain: 'example.org', parent: 'site', jwt_signing_algorithm: 'ES256' },
+      'site/delegations/a': { mount: 'fleet', common_name: 'Workloads', max_ttl: '48h' },
+      'site/config/rotation': { enabled: true, ttl: '200h', parent: 'region/' },
+      'region/delegations/a': { mount: 'site', common_name: 'Site', max_ttl: '200h', max_path_length: 1 },
+      'region/config/rotation': { enabled: true, ttl: '600h', parent: 'fleet-root' },
+      'fleet-root/delegations/a': { mount: 'region', common_name: 'Region', max_ttl: '600h', max_path_length: 2 },
     },
   };
   expect(await lockstep('apply', file)).toMatchObject({ code: 0 });

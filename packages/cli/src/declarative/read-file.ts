@@ -250,14 +250,21 @@ function sortByDependency(
         : 2;
   // Rotation is enabled last, because it needs the CAs and delegations, and checks the roles and URLs.
   const rotations = objects.filter(({ path }) => path.endsWith('/config/rotation'));
+  // A mount with a parent, such as a trust domain, follows them, because the parent may obtain its first CA from its rotation.
+  const children = objects.flatMap(({ path, data }) =>
+    path.endsWith('/config') && getParentMount(data) !== undefined ? [path.slice(0, -'config'.length)] : [],
+  );
+  const isInChild = ({ path }: DeclaredResource): boolean => children.some((mount) => path.startsWith(mount));
+  const others = objects.filter((item) => !isConfiguration(item)).toSorted((a, b) => rank(a) - rank(b));
   return [
     ...(bySection.mounts ?? []),
     ...(bySection.auth ?? []),
     ...(bySection.policies ?? []),
     ...objects.filter((item) => isConfiguration(item) && !rotations.includes(item)),
     ...sortTopologically(bySection.pki ?? [], ({ issuer }) => [issuer], 'issuer chain'),
-    ...objects.filter((item) => !isConfiguration(item)).toSorted((a, b) => rank(a) - rank(b)),
-    ...rotations,
+    ...others.filter((item) => !isInChild(item)),
+    ...sortTopologically(rotations, (data) => [`${getParentMount(data)}/config/rotation`], 'parent'),
+    ...others.filter(isInChild),
     ...sortTopologically(identities, listMemberGroupPaths, 'membership'),
     ...['mfa-method', 'mfa-enforcement'].flatMap((kind) => (bySection.mfa ?? []).filter((item) => item.kind === kind)),
     ...(bySection.audit ?? []),
@@ -282,6 +289,10 @@ function sortTopologically(
     left = left.filter((item) => !next.includes(item));
   }
   return ordered;
+}
+
+function getParentMount({ parent }: JsonObject): string | undefined {
+  return typeof parent === 'string' && parent !== 'self' ? parent.replace(/\/+$/, '') : undefined;
 }
 
 function listMemberGroupPaths({ member_groups: names = [] }: JsonObject): readonly string[] {
