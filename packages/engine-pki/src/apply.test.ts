@@ -26,6 +26,7 @@ const issuer: fc.Arbitrary<Issuer> = fc.record({
   mayNotSignOcsp: fc.boolean(),
   formerIssuerIds: fc.constant([]),
   rotationStartMs: fc.constantFrom(0, 1),
+  hasSharedUrls: fc.boolean(),
   manualChain: fc.array(id, { maxLength: 2 }),
   revocationSignatureAlgorithm: fc.constant(''),
   revokedAtMs: fc.option(seconds, { nil: undefined }),

@@ -222,6 +222,8 @@ export interface Issuer {
   readonly formerIssuerIds: readonly string[];
   /** Time at which automatic rotation added the issuer, or 0 for any other issuer. Since fact version 6. */
   readonly rotationStartMs: number;
+  /** Whether it signed while `config/urls` named the mount's `ca` or `crl` path. Since fact version 6. */
+  readonly hasSharedUrls: boolean;
 }
 export const issuerCodec: wire.MessageCodec<Issuer> = wire.message({
   name: wire.text(1),
@@ -238,6 +240,7 @@ export const issuerCodec: wire.MessageCodec<Issuer> = wire.message({
   revokedAtMs: wire.optionalUint(12),
   formerIssuerIds: wire.repeatedText(13),
   rotationStartMs: wire.uint(14),
+  hasSharedUrls: wire.bool(15),
 });
 
 export interface IssuerUpdated {

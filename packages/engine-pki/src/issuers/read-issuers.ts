@@ -11,6 +11,7 @@ import { replyIfModified } from '../conditional-read.ts';
 import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import { crlConfigKey, defaultIssuerStorageKey, issuerPrefix } from '../keys.ts';
 import { issuersPerMountMax } from '../limits.ts';
+import { findSharedUrlIssuer } from '../rotation/mount-urls.ts';
 import {
   type ParsedIssuer,
   type ResolvedIssuer,
@@ -21,9 +22,9 @@ import {
 } from './load-issuer.ts';
 import { buildDerReply, emptyCertificateReply, buildPemReply } from '../certificates/read-certificates.ts';
 
-/** Returns the default issuer's certificate in DER, or an empty response if there is none. */
+/** Returns the certificate for a caIssuers URL in DER, or an empty response if there is no issuer. */
 export function readCaDer(call: Call): Decision<PkiFact> {
-  const issuer = findIssuer(call.state, 'default')?.issuer;
+  const issuer = findSharedUrlIssuer(call)?.issuer;
   if (issuer === undefined) return { reply: emptyCertificateReply };
   return replyIfIssuerModified(call, issuer, buildDerReply(issuer.record.certificate));
 }

@@ -34,7 +34,10 @@ export const issuerUpdateFields = {
 
 const usages: readonly string[] = ['read-only', 'issuing-certificates', 'crl-signing', 'ocsp-signing'];
 
-type Settings = Omit<Issuer, 'keyId' | 'certificate' | 'chain' | 'revokedAtMs' | 'formerIssuerIds' | 'rotationStartMs'>;
+type Settings = Omit<
+  Issuer,
+  'keyId' | 'certificate' | 'chain' | 'revokedAtMs' | 'formerIssuerIds' | 'rotationStartMs' | 'hasSharedUrls'
+>;
 const {
   keyId: _,
   certificate: __,
@@ -42,6 +45,7 @@ const {
   revokedAtMs: ____,
   formerIssuerIds: _____,
   rotationStartMs: ______,
+  hasSharedUrls: _______,
   ...initialSettings
 } = issuerCodec.initial;
 const defaults: Settings = { ...initialSettings, leafNotAfterBehavior: 'err', mayIssue: true };

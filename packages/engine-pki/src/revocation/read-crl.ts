@@ -27,6 +27,7 @@ import { replyIfModified } from '../conditional-read.ts';
 import { crlConfigKey, issuerStorageKey } from '../keys.ts';
 import { crlEntriesMax, crlShardCount } from '../limits.ts';
 import type { CrlConfig, PkiFact } from '../facts.generated.ts';
+import { findSharedUrlIssuer } from '../rotation/mount-urls.ts';
 import { getCrlSettings } from '../settings/crl-config.ts';
 import { getCompleteCrlVersion, getDeltaCrlVersion, type CrlVersion, encodeCrlNumber } from './crl-version.ts';
 import { getCrlAndOcspSignatureAlgorithm } from './revocation-algorithm.ts';
@@ -45,13 +46,18 @@ export const shardPathFields = {
   shard: integerField({ required: true, max: crlShardCount - 1, description: 'CRL shard number' }),
 };
 
-export const createCrlDerHandler = (kind: Kind): Read => createRawCrlHandler(kind, toDerReply);
-export const createCrlPemHandler = (kind: Kind): Read => createRawCrlHandler(kind, toPemReply);
+export const createCrlDerHandler = (kind: Kind): Read => createRawCrlHandler(kind, toDerReply, findSharedUrlIssuer);
+export const createCrlPemHandler = (kind: Kind): Read =>
+  createRawCrlHandler(kind, toPemReply, ({ state }) => findIssuer(state, 'default'));
 
-function createRawCrlHandler(kind: Kind, format: (crl: Crl, values: IssuerPathParams) => Reply): Read {
+function createRawCrlHandler(
+  kind: Kind,
+  format: (crl: Crl, values: IssuerPathParams) => Reply,
+  findDefault: (call: Call) => ResolvedIssuer | undefined,
+): Read {
   return async (call, values) => {
     const { issuer_ref: ref } = values;
-    const found = ref === undefined ? findIssuer(call.state, 'default') : requireIssuer(call.state, ref);
+    const found = ref === undefined ? findDefault(call) : requireIssuer(call.state, ref);
     if (found === undefined) return { reply: emptyCertificateReply };
     return await readCrl(call, found, kind, (crl) => format(crl, values));
   };

@@ -5,6 +5,8 @@ export const runScenario: RecordingScenario = async (send) => {
   const write = (path: string, data = {}): Promise<unknown> => send({ operation: 'write', path, data });
   for (const path of ['rotating-root', 'rotating-child']) await write(`sys/mounts/${path}`, { type: 'pki' });
   await write('rotating-root/root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '720h' });
+  await write('rotating-root/config/urls', { crl_distribution_points: 'http://pki.example.com/v1/rotating-root/crl' });
+  await write('rotating-root/config/urls', { crl_distribution_points: [] });
   await write('rotating-root/config/rotation', { enabled: true, ttl: '720h' });
   const delegation = {
     mount: 'rotating-child',

@@ -36,6 +36,8 @@ test('prepares, activates and retires a root on schedule', async () => {
   });
   const roots = await readRoots(root);
   expect(roots).toEqual([oldRoots[0], expect.any(String)]);
+  // Operators append the file to other bundles, so its last line must be complete.
+  expect(String((await root.request('read', 'trust-bundle/pem')).raw?.body)).toBe(`${roots.join('\n')}\n`);
   const oldLeaf = await issueLeaf(root);
 
   await space.pass(10 * dayMs);

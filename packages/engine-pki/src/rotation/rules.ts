@@ -82,7 +82,7 @@ export function requireIssuerSpecificUrls(urls: StoredUrls): void {
   if (field === undefined) return;
   throw new LockstepError(
     'invalid-input',
-    `rotation needs {{issuer_id}} in each of the ${field} of config/urls, and enable_templating=true; otherwise old certificates would point to the new issuer. If verifiers check CRLs, let the certificates with the present URLs expire before you enable rotation`,
+    `rotation needs {{issuer_id}} in each of the ${field} of config/urls, and enable_templating=true; otherwise old certificates would point to the new issuer`,
   );
 }
 

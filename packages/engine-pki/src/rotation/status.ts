@@ -82,7 +82,7 @@ export async function getRotationWarnings({ call, config, current }: RotationDra
     ...(sharedField === undefined
       ? []
       : [
-          `the default issuer has its own ${sharedField} without {{issuer_id}}; its successor uses config/urls instead, and a URL such as /crl then serves the successor`,
+          `the default issuer has its own ${sharedField} without {{issuer_id}}; its successor uses config/urls instead`,
         ]),
     ...(pinned.length > 0 ? [describePinnedRoles(pinned)] : []),
     ...(acme.isEnabled && !allowListHasWildcard(acme.allowedIssuers)

@@ -33,7 +33,7 @@ async function listTaintedFingerprints(call: Call): Promise<readonly string[]> {
 export async function readTrustBundlePem(call: Call): Promise<Decision<PkiFact>> {
   const { certificates, sequence } = await buildTrustBundle(call);
   if (certificates.length === 0) return { reply: emptyCertificateReply };
-  return replyIfModified(call, sequence, () => buildPemReply(certificates.join('\n')));
+  return replyIfModified(call, sequence, () => buildPemReply(`${certificates.join('\n')}\n`));
 }
 
 export async function reportTrustBundle(

@@ -11,6 +11,7 @@ import { resourceNameLengthMax, uriLengthMax } from '../limits.ts';
 import { type ClusterAddress, clusterAddressCodec, type PkiFact, type StoredUrls } from '../facts.generated.ts';
 import { readRotationConfig } from '../rotation/records.ts';
 import { requireIssuerSpecificUrls } from '../rotation/rules.ts';
+import { buildSharedUrlFacts } from '../rotation/mount-urls.ts';
 import { mergeUrls, urlTemplatingField, urlFields } from './urls.ts';
 
 export type IssuersConfig = FieldValues<typeof issuersConfigFields>;
@@ -93,7 +94,10 @@ export function readUrlsConfig(call: Call): Decision<PkiFact> {
 export function writeUrlsConfig(call: Call, values: UrlsConfig): Decision<PkiFact> {
   const urls = mergeUrls(getMountUrls(call.state), values, values.enable_templating);
   if (readRotationConfig(call.state).isEnabled) requireIssuerSpecificUrls(urls);
-  return { facts: [{ type: 'urlsConfigured', urls }], reply: { data: formatUrls(urls) } };
+  return {
+    facts: [{ type: 'urlsConfigured', urls }, ...buildSharedUrlFacts(call, urls)],
+    reply: { data: formatUrls(urls) },
+  };
 }
 
 function formatUrls(urls: StoredUrls): JsonObject {
