@@ -23,6 +23,7 @@ import * as engines from '../../support/migration/engine-scenarios.fixture.ts';
 import * as logins from '../../support/migration/login-scenarios.fixture.ts';
 import { type MountScenario, VaultApi } from '../../support/migration/mount-scenario.fixture.ts';
 import { clientInstallDirectory, installClient, vaultInstallation } from '../clients/runner/install.ts';
+import { fillRotatingPki } from './rotating-pki.ts';
 import { startStoredVault, type StoredVault } from './stored-vault.ts';
 
 /** Pause between a client's rounds, which leaves CPU time for the import. */
@@ -88,6 +89,7 @@ async function fill(source: VaultApi, resources: AsyncDisposableStack): Promise<
     await logins.fillAppRole(source),
     await engines.fillTransit(source),
     await engines.fillPki(source),
+    await fillRotatingPki(source),
     await engines.fillDatabase(source, postgresql),
     await logins.fillUserpass(source),
     await engines.fillKv(source),

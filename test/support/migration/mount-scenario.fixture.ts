@@ -24,9 +24,13 @@ export class VaultApi {
     this.#token = token;
   }
 
+  getNextAddress(): string {
+    return this.#addresses[this.requestCount++ % this.#addresses.length] ?? '';
+  }
+
   /** Returns the response's `auth` or `data`. Rejects with the status and body of an error response. */
   async request(method: string, path: string, body?: Fields): Promise<ResponseFields> {
-    const address = this.#addresses[this.requestCount++ % this.#addresses.length] ?? '';
+    const address = this.getNextAddress();
     const token = /\/login(?:\/|$)/.test(path) ? {} : { token: this.#token };
     const request = { address, caFile: '', method, path, withinMs: 60_000, ...token, ...(body && { body }) };
     const response = await sendAdminRequest(request);
