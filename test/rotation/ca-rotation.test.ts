@@ -1,19 +1,19 @@
 // Issues certificates from three nodes in real time, while a root and an intermediate CA rotate and leaders are killed.
-import { execFile } from 'node:child_process';
-import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { X509Certificate } from 'node:crypto';
+import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { type JsonObject, openClient, requireApplied } from '@lockstep/client';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { expect, test } from 'vitest';
+import { type ChainSample, verifyChains } from '../support/verify-chains.ts';
 import { pause } from '../support/wait.ts';
 
 /** The third of an intermediate CA's life that follows the activation must outlast an election on a busy machine. */
 const [rootTtl, childTtl, leafTtl] = ['135s', '45s', '15s'];
 
-test('every certificate verifies while CAs rotate and leaders are killed', {
+test('OpenSSL and Java verify every certificate while CAs rotate and leaders are killed', {
   timeout: 600_000,
 }, async ({ annotate }) => {
   await using resources = new AsyncDisposableStack();
@@ -43,24 +43,24 @@ test('every certificate verifies while CAs rotate and leaders are killed', {
   await write('pki/roles/web', { allow_any_name: true, key_type: 'ec', max_ttl: leafTtl });
 
   const issuers = new Set<string>();
-  let [verifiedCount, killCount, stages] = [0, 0, ''];
+  const samples: ChainSample[] = [];
+  const crossSigned: ChainSample[] = [];
+  let [killCount, stages] = [0, ''];
   let restart: Promise<void> | undefined;
   let roots: readonly unknown[] = [first['certificate']];
+  const firstRoot = new X509Certificate(String(roots[0]));
   do {
     const outcome = await client.request('write', 'pki/issue/web', { common_name: 'a.example.com' });
     // The node was killed during the call.
     if (outcome.kind === 'unknown') continue;
     const leaf = requireApplied(outcome);
     roots = requireApplied(await client.pki.getTrustBundle()).certificates;
-    writeFileSync(join(folder, 'roots'), roots.map(String).join('\n'));
-    writeFileSync(join(folder, 'chain'), [leaf['certificate'], leaf['ca_chain']].flat().map(String).join('\n'));
-    const issuedAt = String(Number(leaf['not_before']) + 30);
-    await promisify(execFile)(
-      'openssl',
-      ['verify', '-attime', issuedAt, '-CAfile', 'roots', '-untrusted', 'chain', 'chain'],
-      { cwd: folder },
-    );
-    verifiedCount++;
+    const chain = [leaf['certificate'], leaf['ca_chain']].flat().map(String);
+    const sample = { chain: chain.join('\n'), atSeconds: Number(leaf['not_before']) + 30 };
+    samples.push({ ...sample, roots: roots.map(String).join('\n') });
+    // Below the second root, either of the first two roots is enough.
+    if (roots.includes(first['certificate']) && !new X509Certificate(chain[1] ?? '').checkIssued(firstRoot))
+      crossSigned.push(...roots.slice(0, 2).map((root) => ({ ...sample, roots: String(root) })));
     issuers.add(JSON.stringify(leaf['issuing_ca']));
     const current = JSON.stringify([(await read('ca/rotation'))['stage'], (await read('pki/rotation'))['stage']]);
     if (current !== stages && restart === undefined) {
@@ -70,8 +70,12 @@ test('every certificate verifies while CAs rotate and leaders are killed', {
     await pause(200);
   } while (roots.includes(first['certificate']));
   await restart;
+  await verifyChains(samples);
+  await verifyChains(crossSigned);
   expect(issuers.size).toBeGreaterThanOrEqual(4);
-  await annotate(`${verifiedCount} certificates from ${issuers.size} intermediate CAs; ${killCount} leaders killed`);
+  await annotate(
+    `${samples.length} certificates (${crossSigned.length / 2} cross-signed) from ${issuers.size} intermediate CAs; ${killCount} leaders killed`,
+  );
 });
 
 async function restartLeader(cluster: DevCluster): Promise<void> {

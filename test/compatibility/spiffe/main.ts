@@ -1,10 +1,13 @@
 // npm run test:system -- spiffe: checks the SPIFFE engine and login against go-spiffe, and keeps two Go programs in mutual TLS
-// while the CAs rotate: in a mount with its own roots, and in one below a PKI mount.
+// while the CAs rotate: in a mount with its own roots, and in one below a PKI mount. OpenSSL and Java verify their chains too.
 import { type SpawnOptions, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { mkdtempDisposableSync, readFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { openRealNode } from '../../support/real-node.fixture.ts';
+import { verifyChains } from '../../support/verify-chains.ts';
 import { clientInstallDirectory, createGoInstallation, installClient } from '../clients/runner/install.ts';
 
 /** Deadline of each Go program. An issuer below the parent's second root becomes active after at most 110 seconds. */
@@ -60,11 +63,17 @@ async function run(mount: string, ...args: readonly string[]): Promise<boolean> 
 }
 
 async function runConversation(mount: string): Promise<boolean> {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'lockstep-spiffe-'));
+  const samples = join(folder.path, 'samples');
   const server = spawn(program, ['server'], { ...getOptions(mount), stdio: ['ignore', 'pipe', 'inherit'] });
   try {
     const { value: address } = await createInterface(server.stdout)[Symbol.asyncIterator]().next();
-    return typeof address === 'string' && (await run(mount, 'client', address));
+    if (typeof address !== 'string' || !(await run(mount, 'client', address, samples))) return false;
   } finally {
     server.kill();
   }
+  const lines = readFileSync(samples, 'utf8').trimEnd().split('\n');
+  await verifyChains(lines.map((line) => JSON.parse(line)));
+  console.log(`ok   ${mount}: OpenSSL and Java verify ${lines.length} chains`);
+  return true;
 }

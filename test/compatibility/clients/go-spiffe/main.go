@@ -53,7 +53,7 @@ func main() {
 	case "server":
 		serve()
 	case "client":
-		converse(os.Args[2])
+		converse(os.Args[2], get(os.Create(os.Args[3])))
 	}
 }
 
@@ -146,17 +146,25 @@ func serve() {
 }
 
 // Connects repeatedly, until both sides have used three CAs and two roots. Any failed handshake ends the program.
-func converse(address string) {
+// Writes each certificate of the server to samples, as a line of JSON for other verifiers.
+func converse(address string, samples io.Writer) {
 	s := newSource("client")
 	config := tlsconfig.MTLSClientConfig(s, s.bundles, tlsconfig.AuthorizeID(workload("server")))
 	own, peer, handshakes := newSigners(), newSigners(), 0
+	var sampled *x509.Certificate
 	for ; !own.hasRotated() || !peer.hasRotated(); handshakes++ {
 		own.add(s.svid.Load().Certificates)
 		connection := get(tls.Dial("tcp", address, config))
 		// In TLS 1.3, only a read shows that the server accepted the client's certificate.
 		get(connection.Write([]byte{1}))
 		get(io.ReadFull(connection, make([]byte, 1)))
-		peer.add(connection.ConnectionState().PeerCertificates)
+		chain := connection.ConnectionState().PeerCertificates
+		peer.add(chain)
+		if !chain[0].Equal(sampled) {
+			sampled = chain[0]
+			roots := get(s.bundles.GetX509BundleForTrustDomain(domain)).X509Authorities()
+			must(json.NewEncoder(samples).Encode(fields{"chain": encodeAll(chain), "roots": encodeAll(roots), "atSeconds": time.Now().Unix()}))
+		}
 		must(connection.Close())
 		time.Sleep(20 * time.Millisecond)
 	}
@@ -223,6 +231,13 @@ func newKey() crypto.Signer { return get(ecdsa.GenerateKey(elliptic.P256(), rand
 
 func encode(label string, der []byte) string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: label, Bytes: der}))
+}
+
+func encodeAll(certificates []*x509.Certificate) (text string) {
+	for _, certificate := range certificates {
+		text += encode("CERTIFICATE", certificate.Raw)
+	}
+	return text
 }
 
 func check(name string, isMet bool) {
