@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { type ChainSample, verifyChains } from '../support/verify-chains.ts';
 import {
   type ControlPlane,
   controlPlaneTimeoutMs,
@@ -98,7 +99,7 @@ async function configurePki(): Promise<void> {
   };
   await write('pki/roles/web', { ...role, require_cn: false });
   await write('pki/roles/named', role);
-  await write('sys/policies/acl/sign', { policy: 'path "pki/sign*" { capabilities = ["update"] }' });
+  await write('sys/policies/acl/sign', { policy: 'path "+/sign*" { capabilities = ["update"] }' });
 }
 
 async function write(path: string, body: { readonly [name: string]: unknown }): Promise<unknown> {
@@ -129,18 +130,20 @@ async function createCertificate(spec: KubernetesObject, issuer = 'lockstep'): P
   return name;
 }
 
-/**
- * Waits until cert-manager has issued the given revision of a Certificate. Verifies the key and chain in its Secret,
- * and returns the leaf. Throws if issuance fails.
- */
-async function waitForCertificate(name: string, revision = 1): Promise<X509Certificate> {
+/** Waits until cert-manager has issued the given revision of a Certificate, and returns a reader for its Secret. Throws if issuance fails. */
+async function waitForSecret(name: string, revision: number): Promise<(key: string) => string> {
   await plane.waitFor(`revision ${revision} of the certificate`, async () => {
     const { status } = await plane.request('GET', `${certManagerPath}/certificates/${name}`);
     if (getString(status, 'lastFailureTime') !== '') throw new Error(JSON.stringify(status));
     return Number(getString(status, 'revision')) >= revision;
   });
   const secret = await plane.request('GET', `${corePath}/secrets/${name}`);
-  const read = (key: string): string => atob(getString(secret, 'data', key));
+  return (key) => atob(getString(secret, 'data', key));
+}
+
+/** Verifies the key and chain of a Certificate's revision, and returns the leaf. */
+async function waitForCertificate(name: string, revision = 1): Promise<X509Certificate> {
+  const read = await waitForSecret(name, revision);
   const [leafPem = '', intermediatePem = ''] = read('tls.crt').split(/(?=-----BEGIN)/);
   const [leaf, intermediate] = [new X509Certificate(leafPem), new X509Certificate(intermediatePem)];
   expect(leaf.checkPrivateKey(createPrivateKey(read('tls.key')))).toBe(true);
@@ -160,6 +163,58 @@ test('issues and renews a certificate', async () => {
   expect(renewed.validToDate.getTime()).toBeGreaterThan(first.validToDate.getTime());
   expect(renewed.subjectAltName).toBe('DNS:shop.example.com');
 });
+
+test('keeps renewing while an intermediate CA and its root rotate', async ({ annotate }) => {
+  for (const mount of ['ca', 'rotating']) await write(`sys/mounts/${mount}`, { type: 'pki' });
+  await write('rotating/roles/web', { allow_any_name: true, require_cn: false, key_type: 'ec', max_ttl: '15s' });
+  await createIssuer('rotating', kubernetesAuth, 'rotating/sign/web');
+  await write('ca/root/generate/internal', {
+    common_name: 'Root',
+    key_type: 'ec',
+    ttl: '135s',
+    not_before_duration: '1s',
+  });
+  await write('ca/config/rotation', { enabled: true, ttl: '135s' });
+  await write('ca/delegations/rotating', { mount: 'rotating', common_name: 'Issuing', max_ttl: '45s' });
+  await write('rotating/config/rotation', { enabled: true, ttl: '45s', parent: 'ca' });
+  const name = await createCertificate({ dnsNames, renewBefore: '10s' }, 'rotating');
+
+  const samples: ChainSample[] = [];
+  const [intermediates, secretRoots] = [new Set<string>(), new Set<string>()];
+  // `ca.crt` changes only after the first root has expired.
+  while (secretRoots.size < 2) {
+    // The consumer's roots are older than the certificate.
+    const roots = await copyTrustBundle('rotating');
+    const read = await waitForSecret(name, samples.length + 1);
+    const leaf = new X509Certificate(read('tls.crt'));
+    samples.push({ chain: read('tls.crt'), roots, atSeconds: leaf.validFromDate.getTime() / 1000 + 30 });
+    intermediates.add(read('tls.crt').split(/(?=-----BEGIN)/)[1] ?? '');
+    secretRoots.add(read('ca.crt'));
+  }
+  await plane.request('DELETE', `${certManagerPath}/certificates/${name}`);
+  await verifyChains(samples);
+  expect(intermediates.size).toBeGreaterThanOrEqual(3);
+  await annotate(`${samples.length} certificates from ${intermediates.size} intermediate CAs`);
+});
+
+/** Runs the guide's commands that copy a mount's trust bundle to a ConfigMap, and returns the ConfigMap's roots. */
+async function copyTrustBundle(mount: string): Promise<string> {
+  const guide = readFileSync(join(import.meta.dirname, '../../docs/engines/cert-manager.md'), 'utf8');
+  const script = /^ {4}curl .*trust-bundle.*\n.*/m.exec(guide)?.[0].replace('/pki/', `/${mount}/`) ?? 'false';
+  const env = {
+    PATH: process.env['PATH'],
+    KUBECONFIG: plane.kubeconfig,
+    KUBECACHEDIR: plane.directory,
+    LOCKSTEP_ADDR: node.files.http,
+    LOCKSTEP_CACERT: node.caFile,
+  };
+  await promisify(execFile)('sh', ['-ec', script], { cwd: plane.directory, env });
+  return getString(
+    await plane.request('GET', '/api/v1/namespaces/default/configmaps/lockstep-roots'),
+    'data',
+    'roots.pem',
+  );
+}
 
 test.each([
   [
