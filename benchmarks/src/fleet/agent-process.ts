@@ -27,14 +27,21 @@ export interface FleetCounts {
   readonly failures: number;
 }
 
-let agents: readonly SimulatedAgent[] = [];
+answerParent([]);
 
-process.on('message', ({ start, secretVersion, bundle }: FleetMessage) => {
-  if (start !== undefined) agents = start.logins.map((login) => startSimulatedAgent(start.settings, login));
+function answerParent(agents: SimulatedAgent[]): void {
+  process.on('message', ({ start, ...expected }: FleetMessage) => {
+    if (start !== undefined) agents.push(...start.logins.map((login) => startSimulatedAgent(start.settings, login)));
+    process.send?.(count(agents, expected));
+  });
+  process.on('disconnect', () => process.exit(0));
+}
+
+function count(agents: readonly SimulatedAgent[], { secretVersion, bundle }: FleetMessage): FleetCounts {
   const records = agents.flatMap((agent) => agent.records);
   const sum = (read: (record: WorkloadRecord) => number | boolean): number =>
     records.reduce((total, record) => total + Number(read(record)), 0);
-  const counts: FleetCounts = {
+  return {
     certified: sum((record) => record.bundle === bundle),
     informed: sum((record) => record.secretVersion === secretVersion),
     subscribed: agents.reduce((total, { context }) => total + context.changes.connectedCount, 0),
@@ -42,6 +49,4 @@ process.on('message', ({ start, secretVersion, bundle }: FleetMessage) => {
     lapses: sum((record) => record.lapseCount),
     failures: sum((record) => record.failureCount),
   };
-  process.send?.(counts);
-});
-process.on('disconnect', () => process.exit(0));
+}
