@@ -108,6 +108,7 @@ export const systemTests: Tasks = {
     summary: 'Run the Python and Go examples against a cluster',
   },
   rotation: suiteTask(['rotation'], 'Run the example services through credential, CA and leader changes'),
+  agent: suiteTask(['agent'], 'Feed go-spiffe, Envoy and psql from the agent while everything rotates'),
   install: suiteTask(['install'], 'Build, verify, install and run a release (needs Go and cosign)'),
 };
 

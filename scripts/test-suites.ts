@@ -86,6 +86,7 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
   kubernetes: ['test/kubernetes'],
   kubelet: ['test/kubelet'],
   rotation: ['packages/engine-pki/src/rotation/ten-years.test.ts', 'test/rotation'],
+  agent: ['test/agent-story'],
   mysql: ['packages/engine-database/src/mysql/mysql-server.test.ts'],
 };
 

@@ -1,3 +1,8 @@
+// By default Envoy waits for up to 30 seconds before it reconnects, which is too long for the tests' certificates.
+const agent = {
+  cluster_name: 'agent',
+  retry_policy: { retry_back_off: { base_interval: '0.2s', max_interval: '1s' } },
+};
 const typePrefix = 'type.googleapis.com/envoy.extensions';
 
 /**
@@ -9,7 +14,7 @@ const typePrefix = 'type.googleapis.com/envoy.extensions';
 export function buildEnvoyConfig(socket: string, listeners: { readonly [secret: string]: string }): object {
   const discover = (name: string): object => ({
     name,
-    sds_config: { api_config_source: { api_type: 'GRPC', grpc_services: [{ envoy_grpc: { cluster_name: 'agent' } }] } },
+    sds_config: { api_config_source: { api_type: 'GRPC', grpc_services: [{ envoy_grpc: agent }] } },
   });
   const buildListener = ([secret, path]: readonly [string, string]): object => ({
     address: { pipe: { path } },

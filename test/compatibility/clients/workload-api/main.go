@@ -1,17 +1,21 @@
 // Uses the agent's sockets with go-spiffe, and connects to an Envoy that has its certificates from one of them.
 //
 // Arguments: the directory of the workloads, and the paths of Envoy's listeners that trust ROOTCA and ALL.
+// With "converse" in place of the first address, it connects to the second until its input ends.
 package main
 
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
 	"fmt"
 	"io"
 	"log"
 	"net"
 	"os"
 	"reflect"
+	"sync/atomic"
 	"time"
 
 	"github.com/spiffe/go-spiffe/v2/proto/spiffe/workload"
@@ -35,6 +39,10 @@ var (
 )
 
 func main() {
+	if os.Args[2] == "converse" {
+		converse(os.Args[3])
+		return
+	}
 	checkX509()
 	checkJWT()
 	checkEnvoy(os.Args[2], os.Args[3])
@@ -74,7 +82,7 @@ func checkEnvoy(own, all string) {
 	config := tlsconfig.MTLSClientConfig(source, source, tlsconfig.AuthorizeID(envoy))
 	serials, count := map[string]bool{}, 0
 	for ; len(serials) < 3; count++ {
-		serials[get(connect(own, config))] = true
+		serials[get(connect(own, config))[0].SerialNumber.String()] = true
 		get(connect(all, config))
 		time.Sleep(20 * time.Millisecond)
 	}
@@ -88,18 +96,45 @@ func checkEnvoy(own, all string) {
 	check("Envoy rejects a federated root for our domain", !accepts(all, "forger") && !accepts(own, "forger"))
 }
 
-// Returns the serial number of the server's certificate.
-func connect(address string, config *tls.Config) (string, error) {
+// Connects repeatedly, and then prints how many certificates each side has used. Any failed connection ends the program.
+func converse(address string) {
+	var isDone atomic.Bool
+	go func() {
+		io.Copy(io.Discard, os.Stdin)
+		isDone.Store(true)
+	}()
+	source := newSource("web")
+	config := tlsconfig.MTLSClientConfig(source, source, tlsconfig.AuthorizeID(envoy))
+	seen, counts, connections := map[string]bool{}, map[string]map[string]int{"client": {}, "envoy": {}}, 0
+	note := func(side string, chain []*x509.Certificate) {
+		ids := map[string][]byte{"leaves": chain[0].SubjectKeyId, "intermediates": chain[0].AuthorityKeyId, "roots": chain[len(chain)-1].AuthorityKeyId}
+		for kind, id := range ids {
+			if key := side + string(id); !seen[key] {
+				seen[key] = true
+				counts[side][kind]++
+			}
+		}
+	}
+	for ; !isDone.Load(); connections++ {
+		note("client", get(source.GetX509SVID()).Certificates)
+		note("envoy", get(connect(address, config)))
+		time.Sleep(20 * time.Millisecond)
+	}
+	json.NewEncoder(os.Stdout).Encode(map[string]any{"connections": connections, "client": counts["client"], "envoy": counts["envoy"]})
+}
+
+// Returns the server's certificates.
+func connect(address string, config *tls.Config) ([]*x509.Certificate, error) {
 	connection, err := tls.DialWithDialer(&net.Dialer{Timeout: time.Minute}, "unix", address, config)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	defer connection.Close()
 	// In TLS 1.3, only a read shows that the server accepted the client's certificate.
 	if _, err = connection.Write([]byte{1}); err == nil {
 		_, err = io.ReadFull(connection, make([]byte, 1))
 	}
-	return connection.ConnectionState().PeerCertificates[0].SerialNumber.String(), err
+	return connection.ConnectionState().PeerCertificates, err
 }
 
 func address(name string) string { return "unix://" + os.Args[1] + "/" + name + "/socket" }
