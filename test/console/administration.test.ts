@@ -10,7 +10,14 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
 import { runWithClusterFile } from './apply-cluster-file.ts';
-import { type ConsolePage, findChromium, logIn, openBrowser, openConsolePage } from './browser.ts';
+import {
+  type ConsolePage,
+  findChromium,
+  logIn,
+  openBrowser,
+  openConsolePage,
+  openSeparateConsolePage,
+} from './browser.ts';
 
 const executable = findChromium();
 const timeoutMs = 30_000;
@@ -384,7 +391,7 @@ describe('namespaces', () => {
   });
 
   browserTest('let a tenant administrator get a certificate and a database user', async () => {
-    const { page, errors } = await openConsolePage(context, node.files.http);
+    const { page, errors } = await openSeparateConsolePage(browser, node.files.http);
     await page.getByRole('tab', { name: 'User name' }).click();
     await page.getByRole('textbox', { name: 'User name' }).fill('tess');
     await fill(page, { Password: 'made-up', Namespace: 'shop' });

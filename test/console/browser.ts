@@ -30,6 +30,26 @@ export async function openConsolePage(context: BrowserContext, address: string):
   return { page, errors };
 }
 
+/** Opens the console in a new browser profile, which shares no cookie with other pages. */
+export async function openSeparateConsolePage(browser: Browser, address: string): Promise<ConsolePage> {
+  const permissions = ['clipboard-read', 'clipboard-write'];
+  const context = await browser.newContext({ ignoreHTTPSErrors: true, locale: 'en-GB', permissions });
+  context.setDefaultTimeout(60_000);
+  return await openConsolePage(context, address);
+}
+
+export async function logInWithPassword(page: Page, username: string, password: string): Promise<void> {
+  await page.getByRole('tab', { name: 'User name' }).click();
+  await page.getByRole('textbox', { name: 'User name' }).fill(username);
+  await page.getByLabel('Password').fill(password);
+  await page.getByRole('button', { name: 'Log in', exact: true }).click();
+}
+
+export async function logOut(page: Page): Promise<void> {
+  await page.getByRole('button', { name: 'Log out' }).click();
+  await page.getByRole('heading', { name: /^Log in to/ }).waitFor();
+}
+
 export async function logIn(page: Page, token: string): Promise<void> {
   await page.getByLabel('Token', { exact: true }).fill(token);
   await page.getByRole('button', { name: 'Log in', exact: true }).click();

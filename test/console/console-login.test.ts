@@ -9,7 +9,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { findChromium, logIn, openBrowser, type ConsolePage, openConsolePage } from './browser.ts';
+import {
+  findChromium,
+  logIn,
+  logInWithPassword,
+  logOut,
+  openBrowser,
+  type ConsolePage,
+  openConsolePage,
+} from './browser.ts';
 
 // Tests the console's initialization, unseal, OIDC login and MFA screens.
 const executable = findChromium();
@@ -104,6 +112,9 @@ browserTest('logs in with OIDC in a popup window', async (page) => {
   await page.getByText('oidc-ann').or(page.getByRole('alert')).waitFor();
   expect(await page.getByRole('alert').allTextContents()).toEqual([]);
   await other.close();
+  await page.reload();
+  await page.getByText('oidc-ann').waitFor();
+  await logOut(page);
 });
 
 browserTest('sends a password to the namespace of a link only after the user chooses it', async (page) => {
@@ -131,6 +142,9 @@ browserTest('sends a password to the namespace of a link only after the user cho
   await expect.poll(() => page.getByLabel('Mount path').inputValue(), { timeout: timeoutMs }).toBe('staff');
   expect(await submitPassword()).toEqual(['shop', '/v1/auth/staff/login/sam']);
   await page.getByRole('navigation', { name: 'Sections' }).waitFor();
+  await page.reload();
+  await page.getByRole('button', { name: 'Namespace shop' }).waitFor();
+  await logOut(page);
   await page.goto(`${node.files.http}/ui/`);
 });
 
@@ -144,14 +158,7 @@ browserTest('enrolls a user in login MFA, and asks for the code at the next logi
   });
   await write('auth/userpass/users/mia', { password: 'pw', token_policies: 'enroll' });
   const methodId = getAt(await write('identity/mfa/method/totp', { issuer: 'Acme' }), 'data.method_id');
-  const submitPassword = async (): Promise<void> => {
-    await page.reload();
-    await page.getByRole('tab', { name: 'User name' }).click();
-    await page.getByLabel('User name').fill('mia');
-    await page.getByLabel('Password').fill('pw');
-    await page.getByRole('button', { name: 'Log in', exact: true }).click();
-  };
-  await submitPassword();
+  await logInWithPassword(page, 'mia', 'pw');
   await page.getByRole('link', { name: 'Two-factor login' }).click();
   await page.getByRole('button', { name: 'Show QR code' }).click();
   await page.getByRole('button', { name: 'Show setup URL' }).click();
@@ -159,12 +166,15 @@ browserTest('enrolls a user in login MFA, and asks for the code at the next logi
   await page.waitForFunction("document.querySelector('img[alt^=QR]').naturalWidth > 100");
 
   await write('identity/mfa/login-enforcement/all', { mfa_method_ids: [methodId], auth_method_types: 'userpass' });
-  await submitPassword();
+  await logOut(page);
+  await logInWithPassword(page, 'mia', 'pw');
   await page.getByLabel('One-time code').fill('0');
   await page.getByRole('button', { name: 'Verify' }).click();
   await page.getByRole('alert').getByText('failed to validate TOTP passcode').waitFor();
   await page.getByLabel('One-time code').fill(computePasscode(url).replace(/.../, '$& '));
   await page.getByRole('button', { name: 'Verify' }).click();
+  await page.getByText('userpass-mia').waitFor();
+  await page.reload();
   await page.getByRole('button', { name: 'Show QR code' }).click();
   await page.getByRole('alert').getByText('You are already enrolled').waitFor();
 });
@@ -172,7 +182,7 @@ browserTest('enrolls a user in login MFA, and asks for the code at the next logi
 browserTest('pages and filters a folder of 10,000 secrets', async (page) => {
   await node.call('POST', 'sys/mounts/team', { body: { type: 'kv', options: { version: '2' } } });
   await fillFolder('team/data/devices', 10_000);
-  await page.reload();
+  await logOut(page);
   await logIn(page, node.rootToken);
   await page.evaluate("location.hash = '#/secrets/team/devices/'");
   await page.getByRole('button', { name: /Show 400 more of 9,600/ }).waitFor();

@@ -6,7 +6,15 @@ import { type DevPostgresql, enableDatabaseEngine, startDevPostgresql } from '@l
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import type { Browser, BrowserContext, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { findChromium, logIn, openBrowser, type ConsolePage, openConsolePage } from './browser.ts';
+import {
+  findChromium,
+  logIn,
+  openBrowser,
+  type ConsolePage,
+  openConsolePage,
+  openSeparateConsolePage,
+  logInWithPassword,
+} from './browser.ts';
 import { seedCluster } from './seed-cluster.ts';
 
 // Tests the console in a real browser against real nodes. Elements are located by their visible text and role.
@@ -323,19 +331,21 @@ describe('cluster failures', () => {
 
 describe('session', () => {
   browserTest('enforces policies and ends when the token is revoked', async () => {
-    const { page } = await openConsolePage(context, consoleNode.http);
-    await page.getByRole('tab', { name: 'User name' }).click();
-    await page.getByLabel('User name', { exact: true }).last().fill('ada');
-    await page.getByLabel('Password').fill('lovelace-1815');
-    await page.getByRole('button', { name: 'Log in', exact: true }).click();
+    const { page } = await openSeparateConsolePage(browser, consoleNode.http);
+    await logInWithPassword(page, 'ada', 'lovelace-1815');
     await page.getByText('userpass-ada').waitFor();
+    // The nodes share a host, so the browser sends each of them the cookie, as it would behind a load balancer.
+    for (const { http } of cluster.nodes) {
+      await page.goto(`${http}/ui/`);
+      await page.getByText('userpass-ada').waitFor();
+    }
     await open(page, '#/secrets/secret/billing/stripe');
     await page.getByText('You do not have access to this value').waitFor();
     await open(page, '#/secrets/secret/web/cdn-token');
     await waitForHeading(page, 'cdn-token');
     await cluster.call(consoleNode, 'POST', 'sys/leases/revoke-prefix/auth/userpass', {});
     await open(page, '#/access');
-    await page.getByText('Your token has expired or was revoked. Log in again.').waitFor();
+    await page.getByText('Your session has expired or was revoked. Log in again.').waitFor();
     await page.close();
   });
 
@@ -352,7 +362,8 @@ describe('session', () => {
     await foreignPage.close();
   });
 
-  browserTest('stores nothing in the browser', async (page) => {
+  browserTest('stores nothing in the browser for a root token', async (page) => {
+    expect(await context.cookies()).toEqual([]);
     expect(await page.evaluate('[localStorage.length, sessionStorage.length, document.cookie]')).toEqual([0, 0, '']);
     expect(page.url()).not.toContain(cluster.rootToken);
     await page.getByRole('button', { name: 'Log out' }).press('Enter');

@@ -1,9 +1,11 @@
 import type { JSX } from 'preact';
-import { useCallback, useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { type ApiResponse, callApi, ApiError } from './api/request.ts';
-import { type JsonObject, asNumber, asString } from './api/fields.ts';
+import { useMemo, useRef, useState } from 'preact/hooks';
+import { type ApiResponse, callApi, type Credentials, hasStatus } from './api/request.ts';
+import { asString } from './api/fields.ts';
+import { type Login, lookUpOwnToken } from './api/login.ts';
 import { isWithinNamespace, normalizeNamespace } from './api/namespace-path.ts';
-import { lookUpOwnToken, type Session, SessionContext } from './api/session.ts';
+import { type Session, SessionContext } from './api/session.ts';
+import { expiredMessage, useLogin } from './api/use-login.ts';
 import { useQuery } from './api/use-query.ts';
 import { Layout } from './layout.tsx';
 import { LoginPage } from './pages/login.tsx';
@@ -17,92 +19,63 @@ const pollIntervalMs = 3_000;
 export function Console(): JSX.Element {
   const [isWaiting, setWaiting] = useState(false);
   const [status] = useQuery('status', (signal) => callApi('sys/seal-status', { signal }, setWaiting), pollIntervalMs);
-  const [credentials, setCredentials] = useState<{ readonly token: string; readonly self: JsonObject }>();
-  const [logoutReason, setLogoutReason] = useState('');
-
-  const end = useCallback((reason = '') => {
-    setCredentials(undefined);
-    setLogoutReason(reason);
-  }, []);
-  const selected = useSelectedNamespace();
-  const session = useMemo(
-    () => credentials && createSession(credentials, selected, { setWaiting, end }),
-    [credentials, selected, end],
-  );
-  useExpiry(credentials?.self, end);
-
   // Keep the last known status during an outage, so that unsaved edits are not lost.
   const lastStatus = useRef<ApiResponse>(undefined);
   if (status.kind === 'loaded') lastStatus.current = status.value;
-  if (lastStatus.current === undefined)
-    return status.kind === 'failed' ? (
-      <ApiErrorNotice error={status.error} resource="this node" />
-    ) : (
-      <p class="connecting">Connecting …</p>
-    );
-  const { data } = lastStatus.current;
-  if (data['initialized'] !== true) return <UnsealPage status={data} />;
-  if (data['sealed'] === true) return <UnsealPage status={data} />;
-  if (session === undefined)
-    return (
-      <LoginPage clusterName={asString(data['cluster_name'])} logoutReason={logoutReason} onLogin={setCredentials} />
-    );
+  const data = lastStatus.current?.data;
+  const isNodeReady = data?.['initialized'] === true && data['sealed'] !== true;
+
+  const [state, { start, update, end }] = useLogin(isNodeReady);
+  const selected = useSelectedNamespace();
+  const session = useMemo(
+    () => (state.kind === 'logged-in' ? createSession(state.login, selected, { setWaiting, end }) : undefined),
+    [state, selected, end],
+  );
+
+  if (data === undefined && status.kind === 'failed')
+    return <ApiErrorNotice error={status.error} resource="this node" />;
+  if (data !== undefined && !isNodeReady) return <UnsealPage status={data} />;
+  if (state.kind === 'logged-out')
+    return <LoginPage clusterName={asString(data?.['cluster_name'])} logoutReason={state.reason} onLogin={start} />;
+  if (session === undefined) return <p class="connecting">Connecting …</p>;
   return (
     <SessionContext.Provider value={session}>
-      <Layout isWaiting={isWaiting} onTokenRenewed={(self) => setCredentials({ token: session.token, self })} />
+      <Layout isWaiting={isWaiting} onTokenRenewed={update} />
     </SessionContext.Provider>
   );
 }
 
 interface SessionCallbacks {
   readonly setWaiting: (isWaiting: boolean) => void;
-  readonly end: (reason?: string) => void;
+  readonly end: Session['end'];
 }
 
-function createSession(
-  { token, self }: { readonly token: string; readonly self: JsonObject },
-  selected: string,
-  { setWaiting, end }: SessionCallbacks,
-): Session {
+function createSession({ credentials, self }: Login, selected: string, { setWaiting, end }: SessionCallbacks): Session {
   const tokenNamespace = normalizeNamespace(asString(self['namespace_path']));
   const namespace = isWithinNamespace(selected, tokenNamespace) ? selected : tokenNamespace;
   return {
-    token,
+    credentials,
     self,
     namespace,
     tokenNamespace,
     end,
     request: async (path, options) => {
       try {
-        return await callApi(path, { namespace, ...options, token }, setWaiting);
+        return await callApi(path, { namespace, ...options, ...credentials }, setWaiting);
       } catch (error) {
         // A 403 means either an invalid token or a missing permission. Look up the token to find out which.
-        if (error instanceof ApiError && error.status === 403 && !(await isTokenValid(token)))
-          end('Your token has expired or was revoked. Log in again.');
+        if (hasStatus(error, 403) && !(await isTokenValid(credentials))) end(expiredMessage);
         throw error;
       }
     },
   };
 }
 
-async function isTokenValid(token: string): Promise<boolean> {
+async function isTokenValid(credentials: Credentials): Promise<boolean> {
   try {
-    return (await lookUpOwnToken(token)) !== undefined;
+    return (await lookUpOwnToken(credentials)) !== undefined;
   } catch {
     // The lookup itself failed, for example on a network error. Assume that the token is still valid.
     return true;
   }
-}
-
-function useExpiry(self: JsonObject | undefined, end: (reason: string) => void): void {
-  useEffect(() => {
-    const seconds = asNumber(self?.['ttl']);
-    if (seconds === 0) return undefined;
-    // Use the TTL instead of `expire_time`, because the browser's clock may differ from the cluster's.
-    const until = Date.now() + seconds * 1000;
-    const timer = setInterval(() => {
-      if (Date.now() > until) end('Your token has expired. Log in again.');
-    }, 1000);
-    return () => clearInterval(timer);
-  }, [self, end]);
 }

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
-import { type JsonObject, asObject, asNumber, asString } from './api/fields.ts';
+import { type JsonObject, asObject, asString } from './api/fields.ts';
 import { useSession } from './api/session.ts';
 import { useQuery } from './api/use-query.ts';
 import { AccessPage } from './pages/access.tsx';
@@ -19,7 +19,7 @@ import { SecretsPage } from './pages/secrets.tsx';
 import { TwoFactorPage } from './pages/two-factor.tsx';
 import { ClusterLogo, type ClusterLogoMember } from './components/cluster-logo.tsx';
 import { EmptyState } from './components/notices.tsx';
-import { ExpiryBar, useNow } from './components/time.tsx';
+import { SessionPanel } from './components/session-panel.tsx';
 import { navigate, buildLink, type HashRoute, selectNamespace, useHashRoute } from './router.ts';
 
 interface Section {
@@ -174,44 +174,5 @@ function SearchBox({ query }: { readonly query: string }): JSX.Element {
       />
       <kbd aria-hidden="true">/</kbd>
     </form>
-  );
-}
-
-function SessionPanel({ onTokenRenewed }: { readonly onTokenRenewed: (self: JsonObject) => void }): JSX.Element {
-  // The selected namespace may be locked or deleted, so manage the token in its own one.
-  const { self, request, end, tokenNamespace: namespace } = useSession();
-  const now = useNow(5000);
-  const until = Date.parse(asString(self['expire_time']));
-  const from = asNumber(self['creation_time']) * 1000;
-  const isExpiringSoon = until - now < (until - from) / 3;
-  const renewToken = async (): Promise<void> => {
-    await request('auth/token/renew-self', { method: 'POST', body: {}, namespace });
-    onTokenRenewed((await request('auth/token/lookup-self', { namespace })).data);
-  };
-  const logOut = async (): Promise<void> => {
-    // Do not revoke a root token on logout, because it may be the only one.
-    const isRoot = Array.isArray(self['policies']) && self['policies'].includes('root');
-    if (!isRoot)
-      await request('auth/token/revoke-self', { method: 'POST', body: {}, namespace }).catch(() => undefined);
-    end();
-  };
-  return (
-    <div class="session">
-      <span class="display-name">{asString(self['display_name']) || 'token'}</span>
-      {Number.isNaN(until) ? (
-        <span class="muted">{'id' in self ? 'never expires' : 'token details unavailable'}</span>
-      ) : (
-        <ExpiryBar fromMs={from} untilMs={until} />
-      )}
-      {self['renewable'] === true && isExpiringSoon ? (
-        <button type="button" class="quiet" onClick={() => void renewToken()}>
-          Stay logged in
-        </button>
-      ) : null}
-      {asString(self['entity_id']) === '' ? null : <a href={buildLink('two-factor')}>Two-factor login</a>}
-      <button type="button" class="quiet" onClick={() => void logOut()}>
-        Log out
-      </button>
-    </div>
   );
 }

@@ -68,7 +68,7 @@ export function useSelectedNamespace(): string {
   return namespace;
 }
 
-/** Opens a page of a namespace. Assigning to `location` would reload the console, which ends the session. */
+/** Opens a page of a namespace. Assigning to `location` would reload the console, which ends a login that is kept in memory. */
 export function selectNamespace(namespace: string, link: string = buildLink('home')): void {
   const search = namespace === '' ? '' : `?${new URLSearchParams({ namespace })}`;
   history.pushState(null, '', `${location.pathname}${search}${link}`);

@@ -16,7 +16,8 @@ export type KeyPurpose =
   | 'root-key'
   | 'member'
   | 'fencing'
-  | 'denial';
+  | 'denial'
+  | 'session';
 
 export const symmetricKeyBytes = 32;
 

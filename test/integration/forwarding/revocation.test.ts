@@ -1,6 +1,8 @@
 import { once } from 'node:events';
-import { get } from 'node:http';
+import { createServer, get, request as sendRequest } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { buildConsoleHeaders, startConsoleSession } from '../../support/console-session.fixture.ts';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 import { type OpenBaoDevServer, startOpenBaoDevServer } from '../../support/source-vault.fixture.ts';
 
@@ -161,3 +163,31 @@ test.each(['revoke-self', 'revoke', 'revoke-orphan'])(
     await expect.poll(listStatus, { timeout: 10_000 }).toBe(404);
   },
 );
+
+test("the console's session cookie is never sent to the source Vault", async () => {
+  const cookie = await startConsoleSession(node.files.http, (await issue('local')).token);
+  const received: string[] = [];
+  await using proxy = createServer((request, response) => {
+    received.push(JSON.stringify(request.headers));
+    const options = { method: request.method, headers: request.headers };
+    const forwarded = sendRequest(`${old?.address}${request.url}`, options, (answer) =>
+      answer.pipe(response.writeHead(answer.statusCode!, answer.headers)),
+    );
+    request.pipe(forwarded);
+  }).listen(0, '127.0.0.1');
+  await once(proxy, 'listening');
+  const address = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+  await call('local', 'PUT', 'sys/forwarding', { address, token: old?.rootToken });
+  await call('old', 'PUT', 'sys/mounts/legacy', { type: 'kv' });
+  await call('old', 'PUT', 'legacy/app', { key: 'value' });
+  await call('local', 'PUT', 'sys/forwarding/mounts/legacy', {});
+  const send = async (method: string, path: string): Promise<number> =>
+    (await fetch(`${node.files.http}/v1/${path}`, { method, headers: buildConsoleHeaders('session', cookie) })).status;
+  const paths = ['legacy/app', 'auth/token/lookup-self', 'sys/mounts', 'sys/key-status'];
+  const readAll = () => Promise.all(paths.map((path) => send('GET', path)));
+  expect(await readAll()).toEqual([200, 200, 200, 200]);
+  await send('DELETE', 'sys/console/session');
+  expect(await readAll()).toEqual([403, 403, 403, 403]);
+  expect(received.join()).toContain(old?.rootToken);
+  expect(received.join()).not.toContain(cookie.split('=')[1]);
+});

@@ -13,6 +13,7 @@ import { readConfig } from '@lockstep/server/node/config';
 import { openNode } from '@lockstep/server/node/open-node';
 import { createLogger } from '@lockstep/server/telemetry/log';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { buildConsoleHeaders } from '../../support/console-session.fixture.ts';
 import { fetchNodeMetrics } from '../../support/node-metrics.ts';
 import { openNodeClient, pkiRoleName, setUpPki } from '../../support/pki-cluster.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
@@ -198,6 +199,25 @@ describe('a node with two request workers', { timeout: timeoutMs }, () => {
     await write(first, 'rotated', 'new key');
     expect(await readOnBoth('rotated')).toEqual(['new key', 'new key']);
     await expectTwoWorkers();
+  });
+
+  it("accepts the console's session cookie until the other worker logs it out", async () => {
+    await succeed(first, 'PUT sys/policies/acl/reader', { policy: 'path "secret/*" { capabilities = ["read"] }' });
+    const { auth } = await succeed(first, 'POST auth/token/create', { policies: ['reader'] });
+    const send = async (agent: Agent, method: string, path: string, headers: { [name: string]: string }) => {
+      const sent = request(`${node.http}/v1/${path}`, { method, agent, headers }).end();
+      const [response] = (await once(sent, 'response')) as [IncomingMessage];
+      return { cookie: response.headers['set-cookie']?.[0]?.split(';')[0], text: (await buffer(response)).toString() };
+    };
+    await succeed(first, 'POST sys/rotate', {});
+    const token = { 'X-Vault-Token': (auth as Body)['client_token'] as string };
+    const { cookie } = await send(first, 'POST', 'sys/console/session', { ...buildConsoleHeaders('login'), ...token });
+    const headers = buildConsoleHeaders('session', cookie);
+    for (const agent of [first, second])
+      expect((await send(agent, 'GET', 'secret/data/fault/thread', headers)).text).toMatch(/"threadId":[1-9]/);
+    expect((await send(second, 'GET', 'auth/token/lookup-self', headers)).text).toContain('"id":""');
+    await send(first, 'DELETE', 'sys/console/session', headers);
+    expect((await send(second, 'GET', 'secret/data/fault/thread', headers)).text).toContain('permission denied');
   });
 
   it('holds no election while a handler blocks for five seconds', async () => {

@@ -11,6 +11,7 @@ import {
   readTokenRecordByAccessor,
   readTokenRecordByValue,
 } from './lookup.ts';
+import { isSessionCredential } from './session-credential.ts';
 import type { TokenEngineHost } from './token-host.ts';
 
 /** Returns the caller's token. Throws `denied` if it is invalid. */
@@ -59,7 +60,7 @@ export function findAnyTokenByAccessor(call: Call, accessor: string): Token | un
   return readTokenRecordByAccessor(call.state, call.namespace.id, accessor);
 }
 
-/** Returns the caller's token as text, for responses that echo it. */
+/** Returns the caller's token as text, for responses that echo it. Empty if the caller presented a session cookie. */
 export function revealCallerToken(call: Call): string {
-  return call.presentedToken?.revealText() ?? '';
+  return isSessionCredential(call.presentedToken) ? '' : (call.presentedToken?.revealText() ?? '');
 }

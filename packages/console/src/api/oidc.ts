@@ -1,4 +1,4 @@
-import { callApi } from './request.ts';
+import { callApi, type RequestOptions } from './request.ts';
 import { type JsonObject, asString } from './fields.ts';
 
 const channelName = 'lockstep-login';
@@ -6,7 +6,11 @@ const waitMs = 5 * 60_000;
 const closedSecondsMax = 3;
 
 /** Runs the OIDC login in a popup. Only the calling window receives the token. */
-export async function loginWithOidc(namespace: string, mount: string, role: string): Promise<JsonObject> {
+export async function loginWithOidc(
+  { namespace = '', consoleMode }: RequestOptions,
+  mount: string,
+  role: string,
+): Promise<JsonObject> {
   // Open the window before the first await, or the popup blocker rejects it.
   const popup = open('about:blank', 'lockstep-login', 'popup,width=520,height=680');
   if (popup === null) throw new Error('the login window was blocked; allow pop-ups for this page');
@@ -27,7 +31,7 @@ export async function loginWithOidc(namespace: string, mount: string, role: stri
     popup.location.href = address;
     const { state, code } = await callback;
     const query = { state, code, client_nonce: nonce };
-    const response = await callApi(`auth/${mount}/oidc/callback`, { query, namespace });
+    const response = await callApi(`auth/${mount}/oidc/callback`, { query, namespace, consoleMode });
     return response.auth ?? {};
   } finally {
     popup.close();

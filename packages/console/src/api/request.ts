@@ -2,9 +2,14 @@ import { type JsonObject, isJsonObject, asString, parseExactJson } from './field
 
 export type HttpMethod = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 
-export interface RequestOptions {
-  readonly method?: HttpMethod;
+export interface Credentials {
   readonly token?: string | undefined;
+  /** With `session`, the session cookie authenticates the request. With `login`, the response may set that cookie. */
+  readonly consoleMode?: 'login' | 'session' | undefined;
+}
+
+export interface RequestOptions extends Credentials {
+  readonly method?: HttpMethod;
   /** Path of the namespace, such as `team/dev`. Empty or absent for the root namespace. */
   readonly namespace?: string | undefined;
   /** Wraps the response in a single-use token with this TTL, such as `30m`. */
@@ -26,7 +31,7 @@ export interface ApiResponse {
 }
 
 /** Sends an authenticated request. `path` is relative to `/v1/`. */
-export type Requester = (path: string, options?: Omit<RequestOptions, 'token'>) => Promise<ApiResponse>;
+export type Requester = (path: string, options?: Omit<RequestOptions, keyof Credentials>) => Promise<ApiResponse>;
 
 /** A failed API request. `status` is 0 if no response was received. */
 export class ApiError extends Error {
@@ -86,10 +91,16 @@ function isNamespaceLocked(error: unknown): boolean {
  */
 const dotSegmentPattern = /(^|\/)(\.|%2e){1,2}(\/|$)/i;
 
-async function callApiOnce(
+async function callApiOnce(path: string, options: RequestOptions): Promise<ApiResponse> {
+  const text = await (await sendRequest(path, options)).text();
+  return parseResponse(text === '' ? {} : parseExactJson(text));
+}
+
+/** Sends one request, and returns the unread response. Throws an {@link ApiError} unless it is successful. */
+export async function sendRequest(
   path: string,
-  { method = 'GET', token, namespace = '', wrapTtl, query, body, signal }: RequestOptions,
-): Promise<ApiResponse> {
+  { method = 'GET', token, consoleMode, namespace = '', wrapTtl, query, body, signal }: RequestOptions,
+): Promise<Response> {
   if (dotSegmentPattern.test(path)) throw new ApiError(400, 'paths must not contain "." or ".." segments');
   if (/[^ -~]/.test(namespace)) throw new ApiError(400, 'a namespace path must consist of ASCII characters');
   const search = new URLSearchParams();
@@ -100,22 +111,23 @@ async function callApiOnce(
     headers: {
       'X-Vault-Request': 'true',
       ...(token === undefined ? {} : { 'X-Vault-Token': token }),
+      ...(consoleMode === undefined ? {} : { 'X-Lockstep-Console': consoleMode }),
       ...(namespace === '' ? {} : { 'X-Vault-Namespace': namespace }),
       ...(wrapTtl === undefined ? {} : { 'X-Vault-Wrap-TTL': wrapTtl }),
       ...(body === undefined ? {} : { 'Content-Type': contentType }),
     },
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     ...(signal === undefined ? {} : { signal }),
-    credentials: 'omit',
+    credentials: consoleMode === undefined ? 'omit' : 'same-origin',
     cache: 'no-store',
   }).catch((error: unknown) => {
     signal?.throwIfAborted();
     throw new ApiError(0, `no response from this node (${error instanceof Error ? error.message : 'unreachable'})`);
   });
-  const text = await response.text();
-  const json: unknown = text === '' ? {} : parseExactJson(text);
-  if (!response.ok) throw new ApiError(response.status, getErrorMessage(json, response.status), response.headers);
-  return parseResponse(json);
+  if (response.ok) return response;
+  // A load balancer's error page is not JSON.
+  const json: unknown = await response.json().catch(() => undefined);
+  throw new ApiError(response.status, getErrorMessage(json, response.status), response.headers);
 }
 
 export function parseResponse(json: unknown): ApiResponse {

@@ -41,7 +41,7 @@ export function NodeMetricsCharts(): JSX.Element {
     };
     poll();
     return () => controller.abort();
-  }, [session.token]);
+  }, []);
   const times = rates.map(({ atMs }) => atMs / 1000);
   return (
     <section>

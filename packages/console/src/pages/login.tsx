@@ -1,10 +1,10 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { callApi } from '../api/request.ts';
+import { callApi, type RequestOptions } from '../api/request.ts';
 import { type JsonObject, asObject, asString, isJsonObject } from '../api/fields.ts';
 import { isWithinNamespace, normalizeNamespace } from '../api/namespace-path.ts';
 import { loginWithOidc } from '../api/oidc.ts';
-import { lookUpOwnToken } from '../api/session.ts';
+import { completeLogin, CookieLostError, type Login, loginWithToken } from '../api/login.ts';
 import { toApiError, useQuery } from '../api/use-query.ts';
 import { TextField } from '../components/forms.tsx';
 import { ClusterLogo } from '../components/cluster-logo.tsx';
@@ -23,7 +23,7 @@ interface LoginProps {
   readonly clusterName: string;
   /** Reason that the previous session ended, or an empty string. */
   readonly logoutReason: string;
-  readonly onLogin: (credentials: { readonly token: string; readonly self: JsonObject }) => void;
+  readonly onLogin: (login: Login) => void;
 }
 
 export function LoginPage({ clusterName, logoutReason, onLogin }: LoginProps): JSX.Element {
@@ -31,19 +31,21 @@ export function LoginPage({ clusterName, logoutReason, onLogin }: LoginProps): J
   // Start in the root namespace whatever the URL says. A link must not choose who receives the credentials.
   const [namespaceText, setNamespaceText] = useState('');
   const namespace = normalizeNamespace(namespaceText);
+  const [acceptsCookie, setAcceptsCookie] = useState(navigator.cookieEnabled);
+  const options: RequestOptions = { namespace, consoleMode: acceptsCookie ? 'login' : undefined };
 
   const handleAuth = async (auth: JsonObject): Promise<void> => {
     if (isJsonObject(auth['mfa_requirement'])) return setMfaRequirement(auth['mfa_requirement']);
-    const token = asString(auth['client_token']);
-    if (token === '') throw new Error('the login response contains no token');
-    const self = await lookUpOwnToken(token);
-    if (self === undefined) throw new Error('This token has expired, was revoked, or belongs to another cluster.');
+    const login = await completeLogin(auth).catch((error: unknown) => {
+      if (error instanceof CookieLostError) setAcceptsCookie(false);
+      throw error;
+    });
     // Keep the namespace of a link if the user logs in above it, as with a company-wide login.
     if (!isWithinNamespace(getSelectedNamespace(), namespace)) selectNamespace(namespace, location.hash);
-    onLogin({ token, self });
+    onLogin(login);
   };
   const validate = async (body: JsonObject): Promise<void> =>
-    await handleAuth((await callApi('sys/mfa/validate', { method: 'POST', body, namespace })).auth ?? {});
+    await handleAuth((await callApi('sys/mfa/validate', { ...options, method: 'POST', body })).auth ?? {});
 
   return (
     <main class="auth-page">
@@ -51,7 +53,7 @@ export function LoginPage({ clusterName, logoutReason, onLogin }: LoginProps): J
       <h1>Log in to {clusterName === '' ? 'Lockstep' : clusterName}</h1>
       {logoutReason === '' ? null : <p role="status">{logoutReason}</p>}
       {mfaRequirement === undefined ? (
-        <CredentialsForm namespace={namespace} onAuth={handleAuth}>
+        <CredentialsForm options={options} onAuth={handleAuth}>
           <NamespaceField text={namespaceText} onChange={setNamespaceText} />
         </CredentialsForm>
       ) : (
@@ -104,7 +106,8 @@ function NamespaceField({
 }
 
 interface CredentialsFormProps {
-  readonly namespace: string;
+  /** The options of the login request. */
+  readonly options: RequestOptions;
   /** Receives the `auth` object of the response. */
   readonly onAuth: (auth: JsonObject) => Promise<void>;
   /** Fields that every method has. */
@@ -112,7 +115,8 @@ interface CredentialsFormProps {
 }
 
 /** The first step of a login. */
-function CredentialsForm({ namespace, onAuth, children }: CredentialsFormProps): JSX.Element {
+function CredentialsForm({ options, onAuth, children }: CredentialsFormProps): JSX.Element {
+  const { namespace = '' } = options;
   const [method, setMethod] = useState<LoginMethod>('token');
   const [errorMessage, setErrorMessage] = useState('');
   const [isBusy, setBusy] = useState(false);
@@ -125,7 +129,7 @@ function CredentialsForm({ namespace, onAuth, children }: CredentialsFormProps):
     setBusy(true);
     setErrorMessage('');
     try {
-      const auth = await authenticate(method, namespace, (name) => {
+      const auth = await authenticate(method, options, (name) => {
         const value = asString(form.get(name));
         return name === 'password' ? value : value.trim();
       });
@@ -225,18 +229,18 @@ function MethodFields({ method, mounts }: { readonly method: LoginMethod; readon
 
 async function authenticate(
   method: LoginMethod,
-  namespace: string,
+  options: RequestOptions,
   field: (name: string) => string,
 ): Promise<JsonObject> {
-  if (method === 'token') return { client_token: field('token') };
+  if (method === 'token') return await loginWithToken(field('token'), options.consoleMode);
   return method === 'oidc'
-    ? await loginWithOidc(namespace, field('mount'), field('role'))
-    : await loginByPassword(namespace, field);
+    ? await loginWithOidc(options, field('mount'), field('role'))
+    : await loginByPassword(options, field);
 }
 
-async function loginByPassword(namespace: string, field: (name: string) => string): Promise<JsonObject> {
+async function loginByPassword(options: RequestOptions, field: (name: string) => string): Promise<JsonObject> {
   const path = `auth/${field('mount')}/login/${encodeURIComponent(field('username'))}`;
-  return (await callApi(path, { method: 'POST', body: { password: field('password') }, namespace })).auth ?? {};
+  return (await callApi(path, { ...options, method: 'POST', body: { password: field('password') } })).auth ?? {};
 }
 
 /** Fetches the auth mounts that `listing_visibility` exposes to unauthenticated users. */

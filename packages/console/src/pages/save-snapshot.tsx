@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import { sendRequest } from '../api/request.ts';
 import { useSession } from '../api/session.ts';
 import { toApiError } from '../api/use-query.ts';
 import { ErrorMessage } from '../components/notices.tsx';
@@ -8,19 +9,12 @@ const idle = { isSaving: false, errorMessage: '' };
 
 /** Renders a button that downloads an encrypted snapshot of the cluster state. */
 export function SaveSnapshotSection(): JSX.Element {
-  const { token } = useSession();
+  const { credentials } = useSession();
   const [state, setState] = useState<{ readonly isSaving: boolean; readonly errorMessage: string }>(idle);
   const save = async (): Promise<void> => {
     setState({ isSaving: true, errorMessage: '' });
     try {
-      const response = await fetch('/v1/sys/storage/raft/snapshot', {
-        headers: { 'X-Vault-Token': token },
-        cache: 'no-store',
-      });
-      if (!response.ok)
-        throw new Error(
-          response.status === 403 ? 'permission denied' : `request failed with status ${response.status}`,
-        );
+      const response = await sendRequest('sys/storage/raft/snapshot', credentials);
       const link = document.createElement('a');
       link.href = URL.createObjectURL(await response.blob());
       link.download = `lockstep-${new Date().toISOString().slice(0, 16).replace(':', '')}.snapshot`;

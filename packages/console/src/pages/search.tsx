@@ -36,7 +36,7 @@ export function SearchPage({ query }: HashRoute): JSX.Element {
         setProgress((current) => ({ ...current, isDone: true, errorMessage: toApiError(error).message })),
     );
     return () => controller.abort();
-  }, [searchText, session.token]);
+  }, [searchText]);
   const { found, scanned: looked, isDone, errorMessage } = progress;
   return (
     <>

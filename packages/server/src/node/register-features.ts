@@ -12,6 +12,7 @@ import { policyEngine } from '@lockstep/policy/engine';
 import { internalMountId, clusterMounts, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { registeredEngines } from '../apply/mount-engines.ts';
 import { type MemberRouteDependencies, memberRoutes } from '../features/cluster/member-routes.ts';
+import { attachSessionCookie, sessionRoutes } from '../features/console/session-routes.ts';
 import { createWebhookRoutes } from '../features/events/webhooks/routes.ts';
 import { forwardRequest } from '../features/forwarding/forward-request.ts';
 import { ForwardingLimitersAndCaches } from '../features/forwarding/forwarding.ts';
@@ -61,6 +62,7 @@ export function registerFeatures(host: Host, options: FeatureOptions): HostFeatu
       { path: 'sys/', id: mounts.system, engine: clusterRoutes(host, options) },
       { path: 'sys/', id: mounts.system, engine: pluginRoutes(plugins) },
       { path: 'sys/', id: mounts.token, engine: wrappingRoutes(host), isNamespaced: true },
+      { path: 'sys/', id: mounts.token, engine: sessionRoutes(host) },
       { path: 'sys/', id: mounts.namespace, engine: namespaceRoutes(host) },
       { path: 'auth/token/', id: mounts.token, engine: host.tokenEngine, isNamespaced: true },
       { path: 'cubbyhole/', id: mounts.cubbyhole, engine: cubbyhole, isNamespaced: true },
@@ -90,6 +92,7 @@ export function registerFeatures(host: Host, options: FeatureOptions): HostFeatu
     },
     wrap: (context, reply) =>
       wrapReplyIfRequested(host, context, formatLegacyUnwrapReply(context.request, context.admitted.token, reply)),
+    attachSessionCookie: (context, reply) => attachSessionCookie(host, context, reply),
     databasePlugins: () => plugins.list(),
   };
 }

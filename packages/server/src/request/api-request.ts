@@ -23,7 +23,10 @@ export interface ApiRequest {
   readonly readExactData?: () => ApiRequest['data'];
   /** The unparsed body, for non-JSON content types (see `rawTypes` in http-request.ts). `data` is then empty. */
   readonly rawBody?: Uint8Array;
+  /** The client token, or the console's session cookie (see `isSessionCredential`). */
   readonly token: Secret | undefined;
+  /** Set if the console sent the request. With `login`, a login returns a session cookie instead of its token. */
+  readonly consoleMode?: 'login' | 'session';
   readonly remoteAddress: string;
   /** Source port of the connection, or the port in its PROXY header. */
   readonly remotePort?: number | undefined;
@@ -66,7 +69,7 @@ export interface ApiRequest {
 
 /** A transport-independent response. Each listener converts it to its wire format. */
 export type ApiResponse =
-  | { readonly kind: 'reply'; readonly reply: Reply; readonly requestId: string }
+  | { readonly kind: 'reply'; readonly reply: Reply; readonly requestId: string; readonly sessionCookie?: string }
   /**
    * A status and a body without an envelope, as for `sys/health`, `sys/seal-status`, `sys/init`, `sys/unseal` and
    * `sys/leader`.

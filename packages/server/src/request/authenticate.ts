@@ -7,6 +7,7 @@ import {
   getTokenNamespace,
   readTokenRecordByValue,
 } from '@lockstep/auth/token/lookup';
+import { isSessionCredential } from '@lockstep/auth/token/session-credential';
 import { effectiveGroupsPerEntityMax } from '@lockstep/auth/identity/limits';
 import {
   type Identity,
@@ -34,6 +35,7 @@ import type { GrantIdentity, VersionedIdentity } from './caller-acl.ts';
 import type { Authorizer, StateReader, TokenVerifier } from './host-interfaces.ts';
 import { isPublicWrappingToken } from './wrapping/public-wrapping.ts';
 import { rootScope, type Scope, findScope, getRoutingState, isNamespaceLive, isWithin, readScope } from './scope.ts';
+import { openSessionCookie } from './session-cookie.ts';
 
 /** The only paths on which a public wrapping token identifies the caller. */
 const unwrapPaths = /^(?:sys\/wrapping\/(?:unwrap|lookup)|cubbyhole\/response)$/;
@@ -100,14 +102,16 @@ export function authenticatesConnection(host: TokenVerifier, presented: Secret, 
   return token !== undefined && !isPublicWrappingToken(token);
 }
 
-/** Returns the service or batch token for a presented secret, if it is valid. */
+/** Returns the service or batch token for a presented token or session cookie, if it is valid. */
 export function findValidToken(
   host: TokenVerifier,
   presented: Secret,
   nowMs: number,
   state: ReadableState = host.state(clusterMounts.token),
 ): Token | undefined {
-  const token = openBatchToken(host.tokens, state, { presented, nowMs }) ?? authenticateToken(state, presented, nowMs);
+  const token = isSessionCredential(presented)
+    ? openSessionCookie(host, state, presented, nowMs)
+    : (openBatchToken(host.tokens, state, { presented, nowMs }) ?? authenticateToken(state, presented, nowMs));
   if (token === undefined || !isNamespaceLive(host, getTokenNamespace(token))) return undefined;
   const rollbackMs = host.rollback.timeMs;
   const isInvalid = (item: Token): boolean =>

@@ -27,6 +27,11 @@ export interface HostFeatures {
   readonly externalTokens: SourceVaultTokenResolver;
   /** Runs before the response is audited. Returns the reply to send, wrapped if the client requested that. */
   readonly wrap: (context: RequestContext, reply: Reply) => Promise<Reply>;
+  /** Runs after the response is audited. Returns the reply to send, and the console's new session cookie, if any. */
+  readonly attachSessionCookie: (
+    context: RequestContext,
+    reply: Reply,
+  ) => { readonly reply: Reply; readonly sessionCookie?: string };
   readonly databasePlugins: Call['databasePlugins'];
   /** Set in a request worker. */
   readonly worker?: {

@@ -10,6 +10,7 @@ import type { WriteOutcome } from '../apply/pending-writes.ts';
 import type { FactRecord, TransactionExpectation } from '../apply/transaction.ts';
 import type { RequestAuditor } from './audit/request-auditor.ts';
 import type { AclCache } from './caller-acl.ts';
+import type { ClientHeldValueEncryptor } from './client-held-value-encryptor.ts';
 import type { HostFeatures } from './host-features.ts';
 
 /** Reads this node's copy of the replicated state. */
@@ -65,6 +66,7 @@ export interface LogWriter extends StateReader {
 /** Validates tokens and compiles their policies. */
 export interface TokenVerifier extends StateReader {
   readonly tokens: TokenEngineHost;
+  readonly sessionEncryptor: ClientHeldValueEncryptor;
   readonly acls: AclCache;
 }
 

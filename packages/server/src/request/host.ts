@@ -17,7 +17,7 @@ import { isExpectationMet } from '../apply/expectations.ts';
 import type { FactApplyResult } from '../apply/apply-transaction.ts';
 import { readLastRestoreOrRecovery } from '../apply/last-rollback.ts';
 import { areExternalCallsAllowed } from '../apply/external-calls.ts';
-import type { KeyringSource } from './client-held-value-encryptor.ts';
+import { ClientHeldValueEncryptor, type KeyringSource } from './client-held-value-encryptor.ts';
 import type { ReplicatedLog } from './replicated-log.ts';
 import { createTokenEngineHost } from './token-host.ts';
 import { revokeUndeliveredLease } from './pipeline/4-commit/revoke-undelivered-lease.ts';
@@ -79,6 +79,7 @@ export class Host implements Authorizer, EngineRunner {
   readonly authenticatedQueue: HandlerQueue = new HandlerQueue(authenticatedTimeBudgetPerTickMs);
   readonly features: HostFeatures;
   readonly tokens: TokenEngineHost;
+  readonly sessionEncryptor: ClientHeldValueEncryptor;
   readonly tokenEngine: Engine;
   readonly #options: HostOptions;
   readonly #outbound: OutboundAccess;
@@ -88,6 +89,7 @@ export class Host implements Authorizer, EngineRunner {
     this.audit = options.audit;
     this.loginFailures = options.loginFailures;
     this.tokens = createTokenEngineHost(this, options.sealController);
+    this.sessionEncryptor = new ClientHeldValueEncryptor(options.sealController, 'session');
     this.tokenEngine = createTokenEngine(this.tokens);
     this.#options = options;
     this.#outbound = new OutboundAccess({

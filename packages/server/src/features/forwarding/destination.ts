@@ -1,6 +1,7 @@
 import { derivePendingLoginId } from '@lockstep/auth/identity/mfa/pending-login';
 import { readPendingLogin } from '@lockstep/auth/identity/mfa/records';
 import { readTokenRecordByAccessor } from '@lockstep/auth/token/lookup';
+import { isSessionCredential } from '@lockstep/auth/token/session-credential';
 import { Secret } from '@lockstep/contract/secret';
 import type { ForwardedMount, SourceVault } from '@lockstep/engine-system/forwarding/facts.generated';
 import { readForwardedMounts, readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
@@ -44,7 +45,9 @@ export function resolveForwardingDestination(
   const vault = readSourceVaultConfig(state);
   if (vault === undefined) return undefined;
   const { path, token } = request;
-  const isLocalToken = token !== undefined && findValidToken(host, token, now) !== undefined;
+  // Even an invalid session cookie must not be sent to the source Vault.
+  const isLocalToken =
+    token !== undefined && (isSessionCredential(token) || findValidToken(host, token, now) !== undefined);
   const buildDestination = (mount: ForwardedMount | undefined): ForwardingDestination =>
     isLocalToken
       ? { vault, mount, as: 'cluster', token: Secret.fromText(vault.token) }

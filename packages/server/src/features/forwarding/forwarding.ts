@@ -1,3 +1,4 @@
+import { isSessionCredential } from '@lockstep/auth/token/session-credential';
 import type { Token } from '@lockstep/auth/token/lookup';
 import { readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
 import type { TimeMs } from '@lockstep/contract/ids';
@@ -48,7 +49,7 @@ export class ForwardingLimitersAndCaches {
     const { host } = this;
     const vault = readSourceVaultConfig(host.state(clusterMounts.forwarding));
     if (token === undefined || vault?.isTrusted !== true || !host.areExternalCallsAllowed()) return undefined;
-    if (findValidToken(host, token, now) !== undefined) return undefined;
+    if (isSessionCredential(token) || findValidToken(host, token, now) !== undefined) return undefined;
     const findPolicy = (name: string): LocalPolicy => findLocalPolicy(host, name);
     const found = await this.tokens.find(vault, token, { now, signal, address: remoteAddress, findPolicy });
     if (found !== undefined) await this.recordTokenUse(remoteAddress, now);

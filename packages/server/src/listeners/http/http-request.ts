@@ -15,6 +15,7 @@ import type { RequestOrigin } from '../proxy/forwarded-headers.ts';
 import { parseQuery } from '../query.ts';
 import { decodeRequestPath, parseRequestPath } from '../request-path.ts';
 import { getClientCertificateChain } from './client-chain.ts';
+import { parseConsoleSession } from './console-session.ts';
 import { getRequestMethod, getNetworkSocket } from './list-verb.ts';
 import { requestPathBytesMax } from '../../limits.ts';
 
@@ -53,12 +54,13 @@ export function parseRequestHead(request: IncomingMessage, origin: RequestOrigin
     throw new LockstepError('invalid-input', 'a write does not accept query parameters; send them in the body');
   const getChain = (): readonly Uint8Array[] =>
     origin.forwardedChain ?? getClientCertificateChain(getNetworkSocket(request));
+  const token = parseClientToken(header(request, 'x-vault-token'), request.headers.authorization);
   return {
     known: {
       operation,
       path,
       sentPath: /\/\/|\/$|%2f/i.test(target) ? decodeRequestPath(target) : undefined,
-      token: parseClientToken(header(request, 'x-vault-token'), request.headers.authorization),
+      ...parseConsoleSession(request.headers, { path, token }),
       remoteAddress: origin.address,
       remotePort: origin.port,
       clientCertificate: () => getChain()[0],

@@ -34,6 +34,7 @@ import { type BodyLimit, getContentLength, drainBody, hasBody, readBody } from '
 import { isEventUpgradeRequest, EventWebSocketServer } from './event-sockets.ts';
 import { type HttpReply, toHttpReply } from './http-reply.ts';
 import type { ConsoleHandler } from './console-pages.ts';
+import { buildSessionHeader } from './console-session.ts';
 import {
   parseRequestFields,
   allowedMethods,
@@ -254,7 +255,7 @@ function buildReply(
   // Only responses to writes carry `X-Vault-Index`, which clients send back to read their own writes.
   const isWritten = !isRead && apiResponse.kind === 'reply';
   const index = isWritten && stateIndex !== undefined ? ['X-Vault-Index', formatVaultIndexHeader(stateIndex)] : [];
-  return { ...reply, headers: [...reply.headers, ...index] };
+  return { ...reply, headers: [...reply.headers, ...index, ...buildSessionHeader(known, apiResponse)] };
 }
 
 /** Returns a signal that aborts if the connection closes before the response is complete. */

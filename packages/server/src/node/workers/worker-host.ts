@@ -90,6 +90,8 @@ function createWorkerFeatures(host: Host, main: MainThreadClient): HostFeatures 
     externalTokens: { getResolvedToken: () => undefined, find: requireMainThread, wasValid: requireMainThread },
     wrap: (context, reply) =>
       wrapReplyIfRequested(host, context, formatLegacyUnwrapReply(context.request, context.admitted.token, reply)),
+    // Logins and the session route are public, so they run on the main thread.
+    attachSessionCookie: (_context, reply) => ({ reply }),
     databasePlugins: requireMainThread,
   };
 }

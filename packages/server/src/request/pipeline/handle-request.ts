@@ -89,7 +89,8 @@ export async function handleRequest(host: Host, received: ApiRequest, trace?: Re
       const result = { reply: withWarnings(outcome.reply, admitted, request), leased: outcome.leased };
       const reply = await finalizeResponse(host, { request, admitted, deadline, audited, startMs, subject }, result);
       trace?.endStep('respond');
-      return { kind: 'reply', reply, requestId: request.requestId };
+      const sent = host.features.attachSessionCookie({ request, admitted, deadline }, reply);
+      return { kind: 'reply', ...sent, requestId: request.requestId };
     }
     throw new LockstepError(
       'contended',

@@ -1,0 +1,92 @@
+// Starts, resumes and ends a login. It is kept in a cookie that scripts cannot read, or else in the page's memory.
+import { asString, asStringArray, type JsonObject } from './fields.ts';
+import { ApiError, callApi, type Credentials, hasStatus } from './request.ts';
+
+export interface Login {
+  /** Has a token only if the login is kept in memory. */
+  readonly credentials: Credentials;
+  /** Response data of `auth/token/lookup-self`. */
+  readonly self: JsonObject;
+}
+
+const sessionPath = 'sys/console/session';
+const cookie: Credentials = { consoleMode: 'session' };
+
+/** Thrown if the token was replaced by a cookie that did not come back. */
+export class CookieLostError extends Error {
+  constructor() {
+    super('Your browser or a proxy dropped the session cookie. Log in again; that login lasts until you reload.');
+  }
+}
+
+export function usesCookie({ credentials }: Login): boolean {
+  return credentials.token === undefined;
+}
+
+/**
+ * Returns the token's properties from `lookup-self`. Returns an empty object if the token lacks permission, and
+ * undefined if the token is invalid. Both cases are HTTP 403.
+ */
+export async function lookUpOwnToken(credentials: Credentials): Promise<JsonObject | undefined> {
+  try {
+    return (await callApi('auth/token/lookup-self', credentials)).data;
+  } catch (error) {
+    if (!(error instanceof ApiError) || error.status !== 403) throw error;
+    return error.subcode === 'policy' ? {} : undefined;
+  }
+}
+
+/** Returns the login of the browser's session cookie, if it has a valid one. */
+export async function resumeLogin(): Promise<Login | undefined> {
+  const self = await lookUpOwnToken(cookie);
+  return self && { credentials: cookie, self };
+}
+
+/** Completes a login from the `auth` object of its response, whose token is empty if the response set the cookie. */
+export async function completeLogin(auth: JsonObject): Promise<Login> {
+  const token = asString(auth['client_token']);
+  const self = await lookUpOwnToken(token === '' ? cookie : { token });
+  // If the browser dropped the new cookie, it may have sent an older one.
+  const isOtherToken = 'accessor' in auth && self?.['accessor'] !== undefined && self['accessor'] !== auth['accessor'];
+  if (token === '' && (self === undefined || isOtherToken)) throw new CookieLostError();
+  if (self === undefined) throw new Error('This token has expired, was revoked, or belongs to another cluster.');
+  return { credentials: token === '' ? cookie : { token }, self };
+}
+
+/** Exchanges a token for a session cookie. Returns an `auth` object, which keeps a token that cannot have a cookie. */
+export async function loginWithToken(token: string, consoleMode: Credentials['consoleMode']): Promise<JsonObject> {
+  if (token === '') throw new Error('Enter a token.');
+  try {
+    if (consoleMode !== undefined) return (await callApi(sessionPath, { method: 'POST', token, consoleMode })).data;
+  } catch (error) {
+    if (!hasStatus(error, 400, 403, 404)) throw error;
+  }
+  return { client_token: token };
+}
+
+/** Restarts the cookie's idle limit. */
+export async function extendSession(): Promise<void> {
+  await callApi(sessionPath, { ...cookie, method: 'POST' });
+}
+
+/**
+ * Revokes the token, unless it is a root token, which may be the only one.
+ *
+ * @returns A message for the login page, or an empty string.
+ * @throws {ApiError} if no node responded, so that the browser still has the cookie.
+ */
+export async function logOut(login: Login, tokenNamespace: string): Promise<string> {
+  if (!usesCookie(login)) {
+    const options = { ...login.credentials, method: 'POST', body: {}, namespace: tokenNamespace } as const;
+    if (!asStringArray(login.self['policies']).includes('root'))
+      await callApi('auth/token/revoke-self', options).catch(() => undefined);
+    return '';
+  }
+  try {
+    await callApi(sessionPath, { ...cookie, method: 'DELETE' });
+    return '';
+  } catch (error) {
+    if (!(error instanceof ApiError) || error.code === undefined) throw error;
+    return `You are logged out of this browser, but your token may not be revoked: ${error.message}`;
+  }
+}

@@ -1,0 +1,101 @@
+import { useCallback, useEffect, useState } from 'preact/hooks';
+import { asNumber } from './fields.ts';
+import { extendSession, type Login, lookUpOwnToken, resumeLogin, usesCookie } from './login.ts';
+import { toApiError } from './use-query.ts';
+
+export type LoginState =
+  | { readonly kind: 'resuming' }
+  | { readonly kind: 'logged-out'; readonly reason: string }
+  | { readonly kind: 'logged-in'; readonly login: Login };
+
+export interface LoginControls {
+  readonly start: (login: Login) => void;
+  /** Replaces the token's properties, as after a renewal. */
+  readonly update: (self: Login['self']) => void;
+  readonly end: (reason?: string) => void;
+}
+
+export const expiredMessage = 'Your session has expired or was revoked. Log in again.';
+/** Interval between checks of the session, and the shortest interval between its extensions. */
+const sessionIntervalMs = 60_000;
+
+/** Holds the login. The session cookie is first tried when `isNodeReady` becomes true. */
+export function useLogin(isNodeReady: boolean): readonly [LoginState, LoginControls] {
+  const [state, setState] = useState<LoginState>({ kind: 'resuming' });
+  const login = state.kind === 'logged-in' ? state.login : undefined;
+  const isInMemory = login !== undefined && !usesCookie(login);
+  // All tabs share the cookie. A tab must not keep showing one user's pages while it sends another user's cookie.
+  const [otherTabs] = useState(() => new BroadcastChannel('lockstep-session'));
+  otherTabs.onmessage = () => isInMemory || setState({ kind: 'resuming' });
+
+  useEffect(() => {
+    if (!isNodeReady || state.kind !== 'resuming') return;
+    const settle = (next: LoginState): void => setState((current) => (current === state ? next : current));
+    resumeLogin().then(
+      (found) => settle(found === undefined ? { kind: 'logged-out', reason: '' } : { kind: 'logged-in', login: found }),
+      (error: unknown) => settle({ kind: 'logged-out', reason: toApiError(error).message }),
+    );
+  }, [isNodeReady, state]);
+
+  const start = (started: Login): void => {
+    setState({ kind: 'logged-in', login: started });
+    if (usesCookie(started)) otherTabs.postMessage('login');
+  };
+  const update = useCallback((self: Login['self']) => {
+    setState((now) => (now.kind === 'logged-in' ? { ...now, login: { ...now.login, self } } : now));
+  }, []);
+  const end = useCallback(
+    (reason = '') => {
+      setState({ kind: 'logged-out', reason });
+      if (!isInMemory) otherTabs.postMessage('logout');
+    },
+    [isInMemory],
+  );
+  useExpiry(login, { update, end });
+  useActivity(login !== undefined && !isInMemory);
+  return [state, { start, update, end }];
+}
+
+/** Ends the login when its token or cookie expires, so that an unattended page stops showing secrets. */
+function useExpiry(login: Login | undefined, { update, end }: Omit<LoginControls, 'start'>): void {
+  useEffect(() => {
+    if (login === undefined) return undefined;
+    // Use the TTL instead of `expire_time`, because the browser's clock may differ from the cluster's.
+    const expiresMs = Date.now() + (login.self['expire_time'] ? asNumber(login.self['ttl']) + 1 : Infinity) * 1000;
+    let checkMs = usesCookie(login) ? Math.min(expiresMs, Date.now() + sessionIntervalMs) : expiresMs;
+    let isCurrent = true;
+    const timer = setInterval(() => {
+      if (Date.now() < checkMs) return;
+      if (!usesCookie(login)) return end(expiredMessage);
+      // Another tab may have extended the cookie or renewed the token. The lookup extends neither.
+      checkMs = Date.now() + sessionIntervalMs;
+      lookUpOwnToken(login.credentials).then(
+        (self) => isCurrent && (self === undefined ? end(expiredMessage) : update(self)),
+        () => undefined,
+      );
+    }, 1000);
+    return () => {
+      isCurrent = false;
+      clearInterval(timer);
+    };
+  }, [login, update, end]);
+}
+
+/** Extends the session cookie when the page opens and on the user's input. Polling does not extend it. */
+function useActivity(hasCookie: boolean): void {
+  useEffect(() => {
+    if (!hasCookie) return undefined;
+    let extendedMs = 0;
+    const extend = (): void => {
+      if (Date.now() - extendedMs < sessionIntervalMs) return;
+      extendedMs = Date.now();
+      // `useExpiry` reports a session that has ended.
+      extendSession().catch(() => undefined);
+    };
+    const listening = new AbortController();
+    for (const type of ['pointerdown', 'keydown', 'wheel'])
+      addEventListener(type, extend, { capture: true, passive: true, signal: listening.signal });
+    extend();
+    return () => listening.abort();
+  }, [hasCookie]);
+}

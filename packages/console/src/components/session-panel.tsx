@@ -1,0 +1,48 @@
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import { asNumber, asString, type JsonObject } from '../api/fields.ts';
+import { logOut, usesCookie } from '../api/login.ts';
+import { useSession } from '../api/session.ts';
+import { toApiError } from '../api/use-query.ts';
+import { buildLink } from '../router.ts';
+import { ErrorMessage } from './notices.tsx';
+import { ExpiryBar, useNow } from './time.tsx';
+
+/** Shows the user and the token's remaining time, and renews or ends the login. */
+export function SessionPanel({ onTokenRenewed }: { readonly onTokenRenewed: (self: JsonObject) => void }): JSX.Element {
+  const session = useSession();
+  // The selected namespace may be locked or deleted, so manage the token in its own one.
+  const { self, request, end, tokenNamespace: namespace } = session;
+  const [errorMessage, setErrorMessage] = useState('');
+  const showError = (error: unknown): void => setErrorMessage(toApiError(error).message);
+  const now = useNow(5000);
+  const until = Date.parse(asString(self['expire_time']));
+  const from = asNumber(self['creation_time']) * 1000;
+  const isExpiringSoon = until - now < (until - from) / 3;
+  const renewToken = async (): Promise<void> => {
+    setErrorMessage('');
+    await request('auth/token/renew-self', { method: 'POST', body: {}, namespace });
+    onTokenRenewed((await request('auth/token/lookup-self', { namespace })).data);
+  };
+  return (
+    <div class="session">
+      <span class="display-name">{asString(self['display_name']) || 'token'}</span>
+      {Number.isNaN(until) ? (
+        <span class="muted">{'id' in self ? 'never expires' : 'token details unavailable'}</span>
+      ) : (
+        <ExpiryBar fromMs={from} untilMs={until} />
+      )}
+      {usesCookie(session) ? null : <small>A reload ends this login</small>}
+      {self['renewable'] === true && isExpiringSoon ? (
+        <button type="button" class="quiet" onClick={() => void renewToken().catch(showError)}>
+          Stay logged in
+        </button>
+      ) : null}
+      {asString(self['entity_id']) === '' ? null : <a href={buildLink('two-factor')}>Two-factor login</a>}
+      <button type="button" class="quiet" onClick={() => void logOut(session, namespace).then(end, showError)}>
+        Log out
+      </button>
+      <ErrorMessage text={errorMessage} />
+    </div>
+  );
+}
