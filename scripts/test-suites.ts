@@ -83,6 +83,7 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
   console: ['test/console'],
   harnesses: ['benchmarks', 'test/faults', 'test/repository/new-engine.test.ts', 'test/simulator'],
   install: ['test/install'],
+  image: ['test/image'],
   kubernetes: ['test/kubernetes'],
   kubelet: ['test/kubelet'],
   rotation: ['packages/engine-pki/src/rotation/ten-years.test.ts', 'test/rotation'],

@@ -105,7 +105,9 @@ jobs:
           push-to-registry: true
 
       - name: Publish the files
-        run: gh release create "$GITHUB_REF_NAME" --verify-tag --title "Lockstep $VERSION" --notes-file CHANGELOG.md .lockstep/release/*
+        run: |
+          notes="See the [changelog]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/CHANGELOG.md)."
+          gh release create "$GITHUB_REF_NAME" --verify-tag --title "Lockstep $VERSION" --notes "$notes" .lockstep/release/*
         env:
           GH_TOKEN: ${{ github.token }}
       # Go finds the module in the folder api/ under the tag api/VERSION. The commit belongs to no branch.

@@ -8,7 +8,6 @@ import {
   mkdirSync,
   mkdtempDisposableSync,
   readFileSync,
-  realpathSync,
   renameSync,
   rmSync,
   writeFileSync,
@@ -19,6 +18,7 @@ import { dirname, join } from 'node:path';
 import { listFilesByExtension, listImports, isTestFile, repositoryRoot, parseSourceFile } from '../source-tree.ts';
 import { createArchive } from './archive.ts';
 import { bundleCliForServer } from './bundle-cli.ts';
+import { copyDocs } from './copy-docs.ts';
 import {
   listInstalledPackages,
   readManifest,
@@ -49,11 +49,7 @@ export async function buildServerArchives(
   using work = mkdtempDisposableSync(join(tmpdir(), 'lockstep-server-'));
   const folder = join(work.path, 'lockstep');
   await buildProgramDirectory(folder, isMinimal);
-  const pages = execFileSync('git', ['ls-files', 'docs', 'deploy', 'examples/python', ':(glob)*.md'], {
-    cwd: repositoryRoot,
-    encoding: 'utf8',
-  });
-  for (const file of pages.trim().split('\n')) cpSync(realpathSync(join(repositoryRoot, file)), join(folder, file));
+  copyDocs(folder);
   const base = `lockstep-${readManifest(folder).version}${isMinimal ? '-minimal' : ''}`;
   cpSync(join(folder, 'sbom.cdx.json'), join(out, `${base}.cdx.json`));
   for (const architecture of architectures) {

@@ -1,5 +1,5 @@
 // Checks the release as a whole, and the artifacts that need no server.
-import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { version as serverVersion } from '@lockstep/server/version';
 import { expect, inject, test } from 'vitest';
@@ -56,6 +56,17 @@ test('both commands name the version and the commit', async () => {
       `Lockstep ${version} (commit ${commit})\n`,
     );
   expect(serverVersion).toBe(version);
+});
+
+test("every link in the archive's documentation leads to one of its files", () => {
+  const cwd = join(folder, 'opt/lockstep');
+  const targets = globSync(['*.md', '{docs,packages}/**/*.md'], { cwd }).flatMap((page) =>
+    [...readFileSync(join(cwd, page), 'utf8').matchAll(/\]\(([^\s)#:]+)[)#]/g)].map(([, link = '']) =>
+      join(page, '..', link),
+    ),
+  );
+  expect(targets).toContain('packages/client/README.md');
+  expect(targets.filter((target) => !existsSync(join(cwd, target)))).toEqual([]);
 });
 
 test('the arm64 archive has arm64 builds of Node and LevelDB', async () => {
