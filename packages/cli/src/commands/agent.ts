@@ -75,8 +75,9 @@ function withOptions(
 }
 
 async function runAgent(terminal: Terminal, options: AgentOptions): Promise<void> {
-  // The agent is mostly idle, and its burst at the start would otherwise leave V8's young generation at its maximum size.
+  // The agent is mostly idle, so V8 should not keep the heap that the burst at the start needs.
   setFlagsFromString('--semi-space-growth-factor=1');
+  setFlagsFromString('--optimize-for-size');
   const config = readAgentConfig(options.config);
   const environment = buildEnvironment(terminal, options, config);
   const starting = import('@lockstep/agent/daemon/agent').then(({ startAgent }) => startAgent(config, environment));
