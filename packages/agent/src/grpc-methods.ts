@@ -7,6 +7,7 @@ import {
   type UntypedHandleCall,
 } from '@grpc/grpc-js';
 import type { Codec } from '@lockstep/contract/wire';
+import { statusDetailsLengthMax } from './limits.ts';
 
 /** An error that a handler returns to its caller, with a gRPC status code. */
 export class StatusError extends Error {
@@ -18,10 +19,13 @@ export class StatusError extends Error {
   }
 }
 
-/** Returns the status for an error. Errors other than {@link StatusError} count as a failed dependency. */
+/**
+ * Returns the status for an error. Errors other than {@link StatusError} count as a failed dependency. A message may quote the
+ * caller's input, and grpc-js throws outside the handler if it has half of a surrogate pair.
+ */
 export const toStatus = (error: unknown): { readonly code: status; readonly details: string } => ({
   code: error instanceof StatusError ? error.code : status.UNAVAILABLE,
-  details: error instanceof Error ? error.message : String(error),
+  details: (error instanceof Error ? error.message : String(error)).slice(0, statusDetailsLengthMax).toWellFormed(),
 });
 
 /** @param path - Such as `/csi.v1.Node/NodeGetInfo`. */

@@ -2,10 +2,11 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Client, credentials, Metadata, type MethodDefinition, status } from '@grpc/grpc-js';
+import { Client, compressionAlgorithms, credentials, Metadata, type MethodDefinition, status } from '@grpc/grpc-js';
 import { Secret } from '@lockstep/contract/secret';
 import { SignJWT } from 'jose';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -18,6 +19,7 @@ import {
   jwtAudienceSetsMax,
   requestBytesMax,
   requestFieldsMax,
+  streamsMax,
 } from './limits.ts';
 import { envoySecret, streamSecrets, workloadApi } from './messages.ts';
 import { openWorkloadSocket } from './workload-socket.ts';
@@ -239,6 +241,31 @@ describe("a workload's flood", () => {
     await expect.poll(call, pollOptions).toHaveProperty('bundles');
   });
 
+  it('of refused streams that it never closes ends its connection', async () => {
+    const { path } = await open();
+    const closed = Array.from({ length: streamsMax / callsMax + 1 }, () => {
+      const session = connectHttp2('http://localhost', { createConnection: () => connect(path) });
+      onTestFinished(() => session.destroy());
+      const headers = {
+        ':method': 'POST',
+        ':path': workloadApi.fetchX509Svid.path,
+        'content-type': 'application/grpc',
+      };
+      for (let count = 0; count < callsMax; count++) session.request(headers).on('error', () => undefined);
+      return new Promise((resolve) => session.on('error', () => undefined).on('close', resolve));
+    });
+    await Promise.race(closed);
+  });
+
+  it('of compressed messages is refused before they are inflated', async () => {
+    const { path, stream } = await open();
+    const options = { 'grpc.default_compression_algorithm': compressionAlgorithms.gzip };
+    const client = new Client(`unix://${path}`, credentials.createInsecure(), options);
+    onTestFinished(() => client.close());
+    const response = stream(workloadApi.fetchX509Svid, {}, header, client).next();
+    await expect(response).rejects.toMatchObject({ code: status.UNIMPLEMENTED });
+  });
+
   it('of JWT requests keeps one request to Lockstep in flight', async () => {
     const { fetchJwt, state } = await open();
     state.beforeMint = () => new Promise(() => undefined);
@@ -265,6 +292,16 @@ describe("a workload's flood", () => {
       ((11 * 120_000 - inputBurstBytes) / inputBytesPerSecond) * 1_000,
     );
   });
+});
+
+it('survives an error message that quotes half of a surrogate pair', async () => {
+  const { stream } = await open();
+  const discovery = stream(streamSecrets, { resourceNames: [`${'a'.repeat(99)}😀`], responseNonce: '' });
+  await expect(discovery.next()).rejects.toThrow('unknown secret');
+  const token = [{ alg: 'ES256', crit: ['\uD800'] }, { sub: spiffeId }, {}]
+    .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
+    .join('.');
+  await expect(stream(workloadApi.validateJwtSvid, { audience: 'a', token }).next()).rejects.toThrow('is not valid');
 });
 
 it('replaces the socket of a previous process, which then cannot remove it', async () => {

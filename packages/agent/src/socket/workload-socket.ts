@@ -1,3 +1,4 @@
+import type { ServerHttp2Stream } from 'node:http2';
 import { createServer, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { Server, ServerCredentials, ServerInterceptingCall, type ServerInterceptor, status } from '@grpc/grpc-js';
@@ -16,6 +17,7 @@ import {
   mintChargeBytes,
   requestBytesMax,
   requestFieldsMax,
+  streamsMax,
 } from './limits.ts';
 import { workloadApiPrefix } from './messages.ts';
 import { serveSecretDiscovery } from './secret-discovery.ts';
@@ -84,7 +86,6 @@ function createGrpcServer(source: IdentitySource, feed: IdentityFeed, pacer: Inp
     return await source.mintJwt(audience);
   };
   const add: AddMethod = (method, handler) => {
-    // Charge the decompressed size, which can be a thousand times the input.
     const requestDeserialize = (bytes: Buffer): unknown => {
       pacer.charge(messageChargeBytes + bytes.length);
       checkFieldCount(bytes);
@@ -107,7 +108,13 @@ function checkFieldCount(message: Buffer): void {
 /** Returns the interceptor that every call passes before its request is read. */
 function createAdmission(pacer: InputPacer): ServerInterceptor {
   let callCount = 0;
+  let streamCount = 0;
   return ({ path }, call) => {
+    // grpc-js has no public way to limit half-closed streams or to refuse compression. Tests notice if these fields change.
+    const stream: ServerHttp2Stream = Reflect.get(call, 'stream');
+    const isCompressed = Reflect.get(call, 'incomingEncoding') !== 'identity';
+    stream.once('close', () => (streamCount -= 1));
+    if (++streamCount > streamsMax) stream.session?.destroy();
     let isCounted = false;
     return new ServerInterceptingCall(call, {
       start: (start) =>
@@ -118,6 +125,8 @@ function createAdmission(pacer: InputPacer): ServerInterceptor {
             // The header prevents server-side request forgery (SPIFFE Workload Endpoint §3). Envoy does not send it.
             if (path.startsWith(workloadApiPrefix) && metadata.get('workload.spiffe.io').join() !== 'true')
               return refuse(status.INVALID_ARGUMENT, 'the header "workload.spiffe.io: true" is required');
+            // grpc-js would create a decompressor for each message, however small, before any of them is charged.
+            if (isCompressed) return refuse(status.UNIMPLEMENTED, 'requests must not be compressed');
             if (callCount >= callsMax)
               return refuse(status.RESOURCE_EXHAUSTED, `this workload has ${callsMax} open calls`);
             callCount += 1;
