@@ -33,6 +33,9 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   process.exit(error.code === 'EPIPE' ? 0 : 1);
 });
 
+// By default, SIGUSR1 makes Node.js open a debugger that every local user can reach. Log rotation tools send that signal.
+process.on('SIGUSR1', () => undefined);
+
 // The bundle is CommonJS, which has no top-level await. A command that never finishes must not exit with 0.
 process.exitCode = 1;
 void run(process.argv.slice(2), terminal).then((code) => {

@@ -247,6 +247,17 @@ describe('lockstep run -restart', { timeout: 60_000 }, () => {
   });
 });
 
+it('lockstep agent opens no debugger on SIGUSR1', { timeout: 60_000 }, async () => {
+  writeFileSync(join(folder, 'agent.yaml'), 'directory: run\nlogin: { method: approle, role_id: none }\nworkloads: {}');
+  const { child, waitFor, ended } = lockstep('agent -config agent.yaml', [], { NODE_OPTIONS: '--inspect-port=0' });
+  await waitFor(/"started"/, 'error');
+  child.kill('SIGUSR1');
+  child.kill('SIGHUP');
+  await waitFor(/reloaded/, 'error');
+  child.kill('SIGTERM');
+  expect(await ended).toMatchObject({ status: 0, error: expect.not.stringMatching(/debugger|inspector/i) });
+});
+
 describe('lockstep kv', { timeout: 60_000 }, () => {
   it('copies a secret through .env text', async () => {
     const data = { lower_case: 'a b', PEM: 'one\ntwo\n', MIXED: `'"$\\n`, EMPTY: '' };

@@ -25,7 +25,6 @@ export interface RunOptions {
   readonly now: () => number;
 }
 
-/** Handling SIGUSR1 also keeps Node.js from opening its debugger, which would expose the token. */
 const forwardedSignals = ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGUSR1', 'SIGUSR2', 'SIGWINCH'] as const;
 /** Signals that a terminal sends to every process in the foreground, and so to the command as well. */
 const terminalSignals: ReadonlySet<string> = new Set(['SIGINT', 'SIGQUIT', 'SIGWINCH']);
