@@ -17,6 +17,14 @@ describe('formatEnvFile', () => {
     expect([...parseEnvFile(formatEnvFile(variables)).values()]).toEqual(values);
   });
 
+  it.each([
+    [{ ld_preload: '/tmp/a.so' }, '', 'LD_PRELOAD'],
+    [{ options: '--import=data:,' }, 'NODE', 'NODE_OPTIONS'],
+    [{ OPTIND: 'a[$(id)]' }, undefined, 'OPTIND'],
+  ])('refuses %j, which would run code', (fields, prefix, name) => {
+    expect(() => formatEnvFile(toVariables(fields, prefix))).toThrow(`would set ${name}, which is reserved`);
+  });
+
   it('is reversed by sh', () => {
     const input = `${formatEnvFile(variables)}printf '%s\\0' ${variables.map(({ name }) => `"$${name}"`).join(' ')}`;
     expect(execFileSync('sh', { input, encoding: 'utf8' }).split('\0').slice(0, -1)).toEqual(values);

@@ -1,3 +1,4 @@
+import { isReservedVariable } from '../format/reserved-variables.ts';
 import { variableNamePattern } from '../format/variables.ts';
 
 /** A mapping is malformed, or does not fit its secret. The message contains no value. */
@@ -13,15 +14,11 @@ export type Mapping = {
   | { readonly kind: 'field'; readonly name: string; readonly field: string }
 );
 
-/** Variables that tell Lockstep's and Vault's clients where to send their token. */
-export const connectionVariablePattern: RegExp =
-  /^(LOCKSTEP|VAULT|BAO)_(\w*ADDRS?|\w*PROXY\w*|CA(CERT\w*|PATH)|SKIP_VERIFY|TLS_SERVER_NAME)$/;
-
 /**
  * Parses the mappings of files and of `-env` options. An option replaces the lines that have the same name or prefix.
  *
- * A file has one mapping per line, and comments that start with `#`. It cannot choose the cluster, because it comes with
- * the application and the token belongs to the user.
+ * A file has one mapping per line, and comments that start with `#`. It cannot choose the cluster or set a reserved
+ * variable, because it may come from an untrusted repository, while the token and the command are the user's.
  *
  * @param options - Each is `PATH`, `PREFIX=PATH` or `NAME=PATH#FIELD`.
  * @throws {MappingError} With the option, or the file and line.
@@ -48,9 +45,9 @@ function parseFile(file: string, text: string): readonly Mapping[] {
     const content = line.replace(/(^|\s)#.*/s, '').trim();
     if (content === '') return [];
     const mapping = parseMapping(content, `${file}:${index + 1}`);
-    if (connectionVariablePattern.test(mapping.name ?? ''))
+    if (mapping.kind === 'field' && isReservedVariable(mapping.name))
       throw new MappingError(
-        `${mapping.origin}: a file cannot set ${mapping.name}, which decides where tokens are sent`,
+        `${mapping.origin}: a file cannot set ${mapping.name}, which is reserved; if you intend that, use -env`,
       );
     return [mapping];
   });
