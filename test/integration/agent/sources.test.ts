@@ -188,6 +188,16 @@ describe('a session', () => {
     await cluster.write('auth/token/lookup', { token });
   });
 
+  it('does not log in again at each denial if the token lacks the default policy', async () => {
+    const login = await createAppRole('no-default', 'secret/data/none');
+    await cluster.write('auth/approle/role/no-default', { token_no_default_policy: true });
+    const session = logIn(login);
+    await session.request('read', 'secret/data/denied');
+    const token = await session.getToken();
+    expect(await session.request('read', 'secret/data/denied')).toMatchObject({ code: 'denied' });
+    expect(await session.getToken()).toBe(token);
+  });
+
   it('logs in with a JWT at another mount path, and names that path in an error', async () => {
     const { publicKey, privateKey } = generateKeyPairSync('rsa', { modulusLength: 2_048 });
     await cluster.write('sys/auth/ci', { type: 'jwt' });

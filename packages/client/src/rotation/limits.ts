@@ -11,6 +11,8 @@ export const timerDelayMsMax: number = 24 * 3_600_000;
 /** Initial delay before a failed background task is retried. Doubles after each failure. */
 export const retryDelayMsInitial = 250;
 export const retryDelayMsMax = 30_000;
+/** Time for which denials do not cause a login, if the token could not look itself up when it was new. */
+export const unverifiableTokenKeepMs = 300_000;
 /** Default interval between reads of a trust bundle or a watched secret. */
 export const refreshIntervalMsDefault = 60_000;
 /** Minimum number of trust bundle reads per certificate lifetime, so that peers learn of a new root in time. */

@@ -9,6 +9,7 @@ import {
   reportError,
   type ScheduleTimer,
 } from './refresh-loop.ts';
+import { unverifiableTokenKeepMs } from './limits.ts';
 import { isTransientFailure } from './responses.ts';
 
 /**
@@ -33,6 +34,8 @@ interface Token {
   /** TTL at login, or 0 if the token does not expire. */
   readonly ttlSeconds: number;
   readonly isRenewable: boolean;
+  /** Until this time (`performance.now` clock), a denial does not count as a sign that the token has ended. */
+  readonly keptUntilMs: number;
 }
 
 /**
@@ -52,6 +55,7 @@ export class ManagedToken {
   #renewal: RefreshLoop | undefined;
   #replaced = new AbortController();
   #isClosed = false;
+  #hasDiscarded = false;
 
   constructor(client: Pick<Client, 'request'>, login: LoginConfig, schedule?: ScheduleTimer) {
     this.#client = client;
@@ -76,7 +80,9 @@ export class ManagedToken {
 
   /** Discards a token that the cluster has rejected, so that the next `get` logs in. */
   invalidate(id: string): void {
-    if (this.#current?.id === id) this.#setCurrent(undefined);
+    if (this.#current?.id !== id || performance.now() < this.#current.keptUntilMs) return;
+    this.#hasDiscarded = true;
+    this.#setCurrent(undefined);
   }
 
   close(): void {
@@ -122,13 +128,27 @@ export class ManagedToken {
     const { client_token: id, lease_duration: ttl = 0, renewable } = outcome.auth ?? {};
     if (typeof id !== 'string' || id === '')
       return { kind: 'refused', code: 'invalid-input', message: `${path} returned no token; use a login path` };
+    // A lookup would take one of a token's limited uses.
+    const isUnverifiable = !outcome.auth?.['num_uses'] && (await this.#isUnverifiable(id));
+    const keptUntilMs = isUnverifiable ? performance.now() + unverifiableTokenKeepMs : 0;
     if (this.#current !== undefined && this.#current.id !== id) {
       const expiresMs = performance.now() + this.#current.ttlSeconds * 1_000;
       this.#previous = [...this.#listUnexpired(), { id: this.#current.id, expiresMs }];
     }
-    this.#setCurrent({ id, ttlSeconds: Number(ttl), isRenewable: renewable === true });
+    this.#setCurrent({ id, ttlSeconds: Number(ttl), isRenewable: renewable === true, keptUntilMs });
     this.#login.onToken?.(id, Number(ttl));
     return id;
+  }
+
+  /**
+   * A token without the `default` policy cannot look itself up, so every denial looks like its revocation. Logging in each time
+   * would flood the cluster. The check is needed only once a token has been discarded.
+   */
+  async #isUnverifiable(token: string): Promise<boolean> {
+    if (!this.#hasDiscarded) return false;
+    const outcome = await this.#client.request('read', 'auth/token/lookup-self', {}, { token });
+    this.#hasDiscarded = outcome.kind !== 'applied';
+    return outcome.kind === 'refused' && outcome.code === 'denied';
   }
 
   async #completeMfa(outcome: Outcome): Promise<Outcome> {
