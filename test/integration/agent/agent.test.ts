@@ -387,6 +387,41 @@ describe('the agent', () => {
     await machine.waitFor(() => new X509Certificate(machine.read('web/cert')).issuer === 'CN=Next');
   });
 
+  itOnMachine("gives a workload's new group none of the previous group's credentials", 'regrouped', async (machine) => {
+    const role = await cluster.createRole('regrouped');
+    await machine.start({ orders: { spiffe, files: { key: { from: 'secret/shared/app', field: 'user' } } } });
+    await machine.waitUntilReady('orders');
+    const [key, token] = [machine.read('orders/svid.key'), machine.read('orders/token')];
+    const orders = { spiffe, group: process.getgid?.() ?? 0, revocation_delay: 0 };
+    await machine.reload({ orders: { ...orders, files: { key: { from: 'secret/denied', field: 'user' } } } });
+    await machine.waitFor(() => machine.has('orders/svid.key') && machine.read('orders/svid.key') !== key);
+    expect(machine.has('orders/key')).toBe(false);
+    await machine.reload({ orders: { ...orders, files: fromDatabase(role) } });
+    await machine.waitFor(async () => (await lookUpToken(token)).kind === 'refused');
+  });
+
+  itOnMachine('renews in time if the clock is behind, or is set back', 'behind', async (machine) => {
+    machine.clockOffsetMs = -5 * 3_600_000;
+    await machine.start({ orders: { spiffe, token: false } });
+    await machine.waitUntilReady('orders');
+    for (const minutes of [34, -60]) {
+      const key = machine.read('orders/svid.key');
+      machine.clockOffsetMs += minutes * 60_000;
+      await machine.waitFor(() => machine.read('orders/svid.key') !== key);
+    }
+  });
+
+  itOnMachine('limits the size of the secrets that it keeps for a workload', 'large', async (machine) => {
+    const names = ['a', 'b', 'c', 'd', 'e', 'f'];
+    const data = { small: 'a', large: 'a'.repeat(750_000) };
+    await Promise.all(names.map((name) => cluster.write(`secret/data/shared/large-${name}`, { data })));
+    const files = names.map((name) => [name, { from: `secret/shared/large-${name}`, field: 'small' }]);
+    machine.refreshIntervalMs = 60_000;
+    await machine.start({ orders: { files: Object.fromEntries(files) } });
+    await machine.waitFor(() => names.filter((name) => machine.has(`orders/${name}`)).length === names.length - 1);
+    await machine.waitFor(() => machine.logged.join().includes("the workload's secrets would have more"));
+  });
+
   itOnMachine('refuses a second agent on its directory or its state', 'locked', async (machine) => {
     machine.settings = { ...machine.settings, state_directory: 'state' };
     await machine.start({});

@@ -10,6 +10,7 @@ import { encodePem } from '@lockstep/x509/pem';
 import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { writeCsr } from '@lockstep/x509/write-csr';
 import type { CertificateRequest } from '../files/file-spec.ts';
+import type { FairQueue } from '../workload/fair-queue.ts';
 import type { Requester } from '../workload/options.ts';
 import { sendRequest } from '../workload/send-request.ts';
 import type { IssuedCertificate } from './renewed-certificate.ts';
@@ -18,10 +19,13 @@ import type { IssuedCertificate } from './renewed-certificate.ts';
 export async function requestCertificate(
   client: Requester,
   request: CertificateRequest,
-  signal: AbortSignal,
+  { signal, keyQueue }: { readonly signal: AbortSignal; readonly keyQueue: FairQueue },
 ): Promise<IssuedCertificate> {
   const [type = '', bits = '0'] = request.keyType.split('-');
-  const { publicKey, privateKey } = await generateKey(type, Number(bits));
+  const generate = (): Promise<KeyPairKeyObjectResult> => generateKey(type, Number(bits));
+  const pair = await (type === 'rsa' ? keyQueue.run(client, () => signal, generate) : generate());
+  if (pair === undefined) throw signal.reason;
+  const { publicKey, privateKey } = pair;
   const record = { type, bits: Number(bits), pkcs8: privateKey.export({ type: 'pkcs8', format: 'der' }) };
   const content = {
     subject: sequence(),

@@ -20,6 +20,8 @@ export interface IssuedCertificate {
 }
 
 export interface HeldCertificate extends IssuedCertificate {
+  /** Both times are by the local clock. */
+  readonly receivedAtMs: number;
   readonly renewAtMs: number;
   /** The bundle's `jwtKeyIds` before the certificate was issued. */
   readonly jwtKeyIds: readonly string[];
@@ -132,9 +134,11 @@ export class RenewedCertificate {
     return Math.min((this.#current?.renewAtMs ?? 0) - now(), this.#polled.intervalMs);
   }
 
-  #isDue({ renewAtMs, issuerFingerprint = '', jwtKeyIds }: HeldCertificate): boolean {
+  #isDue({ receivedAtMs, renewAtMs, issuerFingerprint = '', jwtKeyIds }: HeldCertificate): boolean {
     return (
       this.#options.now() >= renewAtMs ||
+      // The clock was set back, so `renewAtMs` may come after the expiry.
+      this.#options.now() < receivedAtMs ||
       this.#bundle?.taintedFingerprints.includes(issuerFingerprint) === true ||
       jwtKeyIds.some((id) => this.#bundle?.jwtKeyIds.includes(id) !== true)
     );
@@ -146,7 +150,9 @@ export class RenewedCertificate {
     const nowMs = this.#options.now();
     if (issued.expiresMs <= nowMs)
       throw new Error("the new certificate has already expired; check this machine's clock");
-    return { ...issued, jwtKeyIds, renewAtMs: nowMs + pickRenewalDelayMs(issued.expiresMs - nowMs) };
+    // A clock that is behind would make the lifetime appear longer than it is.
+    const lifetimeMs = issued.expiresMs - Math.max(nowMs, Date.parse(new X509Certificate(issued.chain).validFrom));
+    return { ...issued, jwtKeyIds, receivedAtMs: nowMs, renewAtMs: nowMs + pickRenewalDelayMs(lifetimeMs) };
   }
 
   /** Returns how long `next` must wait for peers to fetch its root. It waits for at most half of the current one's remaining time. */

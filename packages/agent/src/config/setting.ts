@@ -17,9 +17,10 @@ interface Origin {
  * Parses a YAML or JSON document. Every scalar is text, so a value such as `0123` or `no` stays as it is written.
  *
  * @param name - Names the document in errors.
+ * @param aliasesMax - Maximum uses of an anchor. By default, a thousand workloads can share one.
  * @throws {ConfigError} If the syntax is invalid.
  */
-export function parseSettings(text: string, name: string): Setting {
+export function parseSettings(text: string, name: string, aliasesMax = 10_000): Setting {
   const lines = new LineCounter();
   const document = parseDocument(text, { schema: 'failsafe', merge: true, lineCounter: lines, prettyErrors: false });
   const [error] = [...document.errors, ...document.warnings];
@@ -29,8 +30,7 @@ export function parseSettings(text: string, name: string): Setting {
   }
   const origin = { name, document, lines };
   try {
-    // A thousand workloads may share an anchor.
-    return new Setting(origin, [], document.toJS({ mapAsMap: true, maxAliasCount: 10_000 }) ?? new Map());
+    return new Setting(origin, [], document.toJS({ mapAsMap: true, maxAliasCount: aliasesMax }) ?? new Map());
   } catch {
     const line = lines.linePos(Math.max(0, text.search(/(^|[\s[{])\*\S/) + 1)).line;
     throw new ConfigError(`${name}:${line}: invalid YAML (an alias here or below has no anchor, or expands too far)`);

@@ -5,7 +5,7 @@ import { parseFiles } from '../config/parse-files.ts';
 import { ConfigError, parseSettings } from '../config/setting.ts';
 import { StatusError } from '../grpc-methods.ts';
 import type { SpiffeSpec, WorkloadSpec } from '../workload/options.ts';
-import { filesAttributeBytesMax } from './limits.ts';
+import { expandedFilesLengthMax, filesAliasesMax, filesAttributeBytesMax } from './limits.ts';
 import type { DriverSettings, VolumeRequest } from './volume-request.ts';
 
 export interface VolumeSpec extends Pick<WorkloadSpec, 'spiffe' | 'files' | 'hasTokenFile'> {
@@ -39,7 +39,10 @@ export function parseVolumeAttributes(
     const [isFederated, hasTokenFile] = [parseBoolean('federation', federation), parseBoolean('token', token)];
     if (isFederated && path === '') throw new ConfigError('federation needs spiffe');
     const spiffe = path === '' ? undefined : { ...parseSpiffeRole(path), workload: {}, isFederated };
-    const specs = parseFiles(parseSettings(files, 'files'), { hasSpiffe: spiffe !== undefined, hasTokenFile });
+    const document = parseSettings(files, 'files', filesAliasesMax);
+    const specs = parseFiles(document, { hasSpiffe: spiffe !== undefined, hasTokenFile });
+    if (JSON.stringify(specs).length > expandedFilesLengthMax)
+      throw new ConfigError('the aliases in files expand too far');
     if (spiffe === undefined && specs.length === 0 && !hasTokenFile) throw new ConfigError('the volume would be empty');
     return { role, spiffe, files: specs, hasTokenFile };
   } catch (error) {

@@ -114,6 +114,8 @@ describe('volume attributes', () => {
     expect(() => parseAttributes({ files: files(name) })).toThrow('volumeAttributes: files:1:');
   });
 
+  const repeatName = (count: number): string =>
+    `a: { from: pki/issue/a, format: pem, alt_names: [&a ${'a'.repeat(6_000)}${',*a'.repeat(count)}] }`;
   const merges = Array.from({ length: 40 }, (_, at) => `a${at + 1}: &a${at + 1} { <<: [*a${at}, *a${at}] }`);
   it.each([
     [{ role: '' }, 'role is required'],
@@ -125,6 +127,8 @@ describe('volume attributes', () => {
     [{ files: 'a: { from: apps/a, format: json }\nb: { from: apps/a, address: b }' }, 'files:2: b.address is unknown'],
     [{ files: 'null' }, 'must be a mapping'],
     [{ files: '#'.repeat(20_000) }, 'at most'],
+    [{ files: repeatName(3_000) }, 'expands too far'],
+    [{ files: repeatName(90) }, 'expand too far'],
     [{ files: '['.repeat(16_000) }, 'invalid YAML'],
     [{ files: ['a0: &a0 { from: a }', ...merges].join('\n') }, 'invalid YAML'],
   ])('are refused: %#', (attributes, reason) => {

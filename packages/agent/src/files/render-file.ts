@@ -5,7 +5,7 @@ import { splitCertificates } from '@lockstep/client/rotation/trust-bundle';
 import { encodePkcs12KeyStore } from '@lockstep/x509/pkcs12';
 import { formatEnvFile } from '../format/env-file.ts';
 import { toVariables } from '../format/variables.ts';
-import { filesLengthMax } from '../workload/limits.ts';
+import { filesBytesMax } from '../workload/limits.ts';
 import type { FileFormat } from './file-spec.ts';
 
 export interface RenderedFile {
@@ -44,7 +44,7 @@ function renderTemplate(text: string, fields: JsonObject): string {
   return text.replace(/\{\{\s*([^{}\s]+)\s*\}\}/g, (_, name: string) => {
     const value = getField(fields, name);
     length += value.length;
-    if (length > filesLengthMax) throw new Error(`the template yields more than ${filesLengthMax} characters`);
+    if (length > filesBytesMax) throw new Error(`the template yields more than ${filesBytesMax} bytes`);
     return value;
   });
 }

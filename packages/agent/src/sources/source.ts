@@ -39,6 +39,8 @@ export interface SourceOptions extends BackgroundOptions {
   readonly onChange?: (() => unknown) | undefined;
   /** Called after each later read or renewal that succeeds, also if nothing has changed. It must not throw. */
   readonly onRefresh?: (() => void) | undefined;
+  /** Throws to reject the fields of a read, which then counts as failed. */
+  readonly checkFields?: ((fields: JsonObject) => void) | undefined;
   /** Triggers a read of a secret that has no lease. Polling continues as a fallback. */
   readonly changes?: WatchChanges | undefined;
   /** Average interval between reads of a secret that has no lease. Defaults to one minute. */
@@ -226,6 +228,7 @@ export class Source {
     this.#location = undefined;
     const response = await readSecret(this.#client, location, { idempotencyKey: this.#idempotencyKey, signal });
     const { fields, lease, rotationDelayMs = Infinity } = response;
+    this.#options.checkFields?.(fields);
     [this.#location, this.#fields, this.#idempotencyKey] = [location, fields, randomUUID()];
     const ttlSeconds = lease?.durationSeconds ?? 0;
     this.#setLease(lease && { id: lease.id, ttlSeconds, expiresAtMs: sentAtMs + ttlSeconds * 1_000, owner });

@@ -5,9 +5,10 @@ import { BundleReports } from '../bundle-report/bundle-reports.ts';
 import { SvidMinter } from '../certificates/svid-minter.ts';
 import { TrustBundles } from '../certificates/trust-bundles.ts';
 import { ChangeFeeds } from '../changes/change-feed.ts';
+import { FairQueue } from './fair-queue.ts';
 import type { Log } from './item-health.ts';
 import { limitRequests } from './limit-requests.ts';
-import { refreshIntervalMsDefault } from './limits.ts';
+import { refreshIntervalMsDefault, rsaGenerationsMax } from './limits.ts';
 
 export interface AgentContextOptions {
   /** The cluster's addresses, its CA and the namespace. It must have no token. */
@@ -28,6 +29,8 @@ export interface AgentContext extends AgentContextOptions {
   readonly refreshIntervalMs: number;
   readonly bundles: TrustBundles;
   readonly minter: SvidMinter;
+  /** Admits the generation of RSA keys. */
+  readonly keyQueue: FairQueue;
   readonly hostName: string;
   readonly changes: ChangeFeeds;
   readonly reports: BundleReports;
@@ -42,6 +45,7 @@ export function openAgentContext(options: AgentContextOptions): AgentContext {
     refreshIntervalMs,
     bundles: new TrustBundles(refreshIntervalMs),
     minter: new SvidMinter(),
+    keyQueue: new FairQueue(rsaGenerationsMax),
     hostName: options.hostName ?? hostname(),
     changes: new ChangeFeeds(connection, options.log),
     reports: new BundleReports(options.log),

@@ -10,7 +10,7 @@ import { getTrustDomain, type IdentitySource, type SpiffeIdentity } from '../soc
 import type { WatchChanges } from '../sources/source.ts';
 import type { AgentContext } from './context.ts';
 import type { ItemHealth } from './item-health.ts';
-import { revocationDelayMsDefault } from './limits.ts';
+import { revocationDelayMsDefault, secretsBytesMax } from './limits.ts';
 import type { HostSession, SpiffeSpec, WorkloadOptions } from './options.ts';
 import { RetiredCredentials } from './retired-credentials.ts';
 import { SavedSecret } from './saved-secret.ts';
@@ -54,6 +54,7 @@ export class WorkloadCredentials {
   readonly #reader: HostSession;
   readonly #certificates = new Map<string, RenewedCertificate>();
   readonly #secrets = new Map<string, SavedSecret>();
+  #secretBytes: ReadonlyMap<string, number> = new Map();
 
   constructor(
     context: AgentContext,
@@ -140,7 +141,7 @@ export class WorkloadCredentials {
     };
   }
 
-  save(): Omit<WorkloadState, 'files' | 'reloadedDigest'> {
+  save(): Omit<WorkloadState, 'files' | 'access' | 'reloadedDigest'> {
     return {
       identity: this.#identity,
       owner: this.#owner,
@@ -175,6 +176,7 @@ export class WorkloadCredentials {
       client: this.#reader,
       path: source.path,
       changes: this.#changes,
+      checkFields: (fields) => this.#reserveBytes(key, fields),
       saved: this.#saved?.secrets[key],
       health: this.#hooks.getHealth(key),
       onChange: this.#hooks.onChange,
@@ -183,10 +185,18 @@ export class WorkloadCredentials {
     this.#secrets.set(key, secret);
   }
 
+  /** The state holds whole secrets, however little the files use. If it did not fit its volume, no new token could be saved. */
+  #reserveBytes(key: string, fields: JsonObject): void {
+    const sizes = new Map(this.#secretBytes).set(key, Buffer.byteLength(JSON.stringify(fields)));
+    if ([...sizes.values()].reduce((sum, bytes) => sum + bytes) > secretsBytesMax)
+      throw new Error(`the workload's secrets would have more than ${secretsBytesMax} bytes`);
+    this.#secretBytes = sizes;
+  }
+
   #startPkiCertificate(key: string, request: CertificateRequest): void {
     this.#startCertificate(key, {
       action: `obtain a certificate from ${request.mount}/sign/${request.role}`,
-      issue: (signal) => requestCertificate(this.#reader, request, signal),
+      issue: (signal) => requestCertificate(this.#reader, request, { signal, keyQueue: this.#context.keyQueue }),
       location: { kind: 'pki', mount: request.mount, client: this.#context.client },
     });
   }
@@ -229,13 +239,22 @@ function buildSvidLogin(host: HostSession, spiffe: SpiffeSpec): LoginMethod {
 
 function describeIdentity(
   { connection }: AgentContext,
-  { login, spiffe }: WorkloadOptions,
+  { login, spiffe, access }: WorkloadOptions,
   needsToken: boolean,
 ): string {
   // JSON omits the functions that read credentials.
   const caller = login.kind === 'own' ? login.login : { hasToken: spiffe !== undefined && needsToken };
   return computeDigest(
-    JSON.stringify([connection.namespace, caller, spiffe?.mount, spiffe?.role, spiffe?.workload, spiffe?.login]),
+    // The previous group may have copied the keys and tokens, so another group gets new ones.
+    JSON.stringify([
+      connection.namespace,
+      access,
+      caller,
+      spiffe?.mount,
+      spiffe?.role,
+      spiffe?.workload,
+      spiffe?.login,
+    ]),
   );
 }
 

@@ -20,3 +20,16 @@ it('queues the requests for a mount that hangs, and serves other mounts meanwhil
   database.resolve(applied);
   expect(await Promise.all(hung)).toEqual(hung.map(() => applied));
 });
+
+it("sends a token's request before another token's backlog", async () => {
+  const tokens: unknown[] = [];
+  const client = limitRequests({
+    request: async (_operation, _path, _data, options) => {
+      tokens.push(options?.token);
+      return { kind: 'applied', data: {}, address: '' };
+    },
+  });
+  const send = (token: string) => client.request('read', 'database/creds/a', {}, { token });
+  await Promise.all([...Array.from({ length: 100 }, () => send('flood')), send('other')]);
+  expect([tokens.length, tokens.indexOf('other')]).toEqual([101, requestsPerMountMax + 1]);
+});

@@ -1,26 +1,25 @@
 import type { Outcome } from '@lockstep/client/client';
+import { FairQueue } from './fair-queue.ts';
 import { requestQueueWaitMsMax, requestsPerMountMax } from './limits.ts';
 import type { Requester } from './options.ts';
 
 /**
  * Limits the requests in flight, so that a hundred workloads share a few connections. Each mount has its own limit, so a database
- * that hangs delays no certificate.
+ * that hangs delays no certificate. Tokens take turns, so a workload with many files cannot starve the others.
  */
 export function limitRequests(client: Requester): Requester {
-  const queues = new Map<string, { running: number; readonly waiting: Set<() => void> }>();
+  const queues = new Map<string, FairQueue>();
   return {
     request: async (operation, path, data, options) => {
       const key = getQueueKey(path, data?.['lease_id']);
-      const queue = queues.get(key) ?? { running: 0, waiting: new Set() };
+      const queue = queues.get(key) ?? new FairQueue(requestsPerMountMax);
       queues.set(key, queue);
-      if (queue.running < requestsPerMountMax) queue.running += 1;
-      else if (!(await waitForTurn(queue.waiting))) return buildBusyOutcome(key);
+      const send = (): Promise<Outcome> => client.request(operation, path, data, options);
       try {
-        return await client.request(operation, path, data, options);
+        const outcome = await queue.run(options?.token, () => AbortSignal.timeout(requestQueueWaitMsMax), send);
+        return outcome ?? buildBusyOutcome(key);
       } finally {
-        const [next] = queue.waiting;
-        if (next !== undefined) next();
-        else if (--queue.running === 0) queues.delete(key);
+        if (queue.isIdle && queues.get(key) === queue) queues.delete(key);
       }
     },
   };
@@ -33,19 +32,6 @@ export function limitRequests(client: Requester): Requester {
 function getQueueKey(path: string, leaseId: unknown): string {
   const [mount] = (typeof leaseId === 'string' ? leaseId : path.replace(/^sys\/leases\/revoke\//, '')).split('/');
   return path.endsWith('/mintjwt') ? `${mount}/ for JWT-SVIDs` : `${mount}/`;
-}
-
-function waitForTurn(waiting: Set<() => void>): Promise<boolean> {
-  return new Promise((resolve) => {
-    const end = (isAdmitted: boolean): void => {
-      waiting.delete(admit);
-      clearTimeout(timer);
-      resolve(isAdmitted);
-    };
-    const admit = (): void => end(true);
-    const timer = setTimeout(end, requestQueueWaitMsMax, false);
-    waiting.add(admit);
-  });
 }
 
 function buildBusyOutcome(key: string): Outcome {

@@ -22,5 +22,11 @@ export const requestsPerMountMax = 4;
 export const requestQueueWaitMsMax = 10_000;
 /** Maximum files of one workload, apart from the built-in ones. Each change rewrites all of them. */
 export const filesPerWorkloadMax = 100;
-/** Maximum characters in all files of a workload. A pod's author chooses its files, and a template can repeat a large secret. */
-export const filesLengthMax: number = 4 * 1024 * 1024;
+/** Maximum size of all files of a workload. A pod's author chooses its files, and a template can repeat a large secret. */
+export const filesBytesMax: number = 4 * 1024 * 1024;
+/** Size of the text after which one delivery renders no further file. It includes the files that were too large. */
+export const renderedBytesMax: number = 2 * filesBytesMax;
+/** Maximum size of all secrets of a workload, as JSON. */
+export const secretsBytesMax: number = 4 * 1024 * 1024;
+/** Maximum RSA keys that are generated at once. Each occupies for seconds one of the four threads that also write files. */
+export const rsaGenerationsMax = 1;

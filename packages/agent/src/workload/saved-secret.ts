@@ -15,6 +15,7 @@ export interface SavedSecretOptions {
   readonly client: SourceClient;
   readonly path: string;
   readonly changes: WatchChanges;
+  readonly checkFields: (fields: JsonObject) => void;
   readonly saved: SecretState | undefined;
   readonly health: ItemHealth;
   /** Called after each read and renewal. */
@@ -41,6 +42,7 @@ export class SavedSecret {
         signal,
         now: context.now,
         changes: options.changes,
+        checkFields: options.checkFields,
         pollIntervalMs: context.refreshIntervalMs,
         saved: saved === undefined ? undefined : Secret.fromText(saved),
         onError: health.fail,

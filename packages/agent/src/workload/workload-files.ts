@@ -2,7 +2,7 @@ import { builtInNames, type FileFormat } from '../files/file-spec.ts';
 import { renderFile } from '../files/render-file.ts';
 import type { SourceValue, ValueSource } from './credentials.ts';
 import type { ItemHealth } from './item-health.ts';
-import { filesLengthMax } from './limits.ts';
+import { filesBytesMax, renderedBytesMax } from './limits.ts';
 import type { WorkloadOptions } from './options.ts';
 import { computeDigest } from './state-file.ts';
 
@@ -60,12 +60,13 @@ export interface SavedFile {
 
 /**
  * Renders a workload's files. A file that cannot be rendered keeps its previous content, also across a restart or a change of its
- * source, and does not affect the others.
+ * source, and does not affect the others unless it is far too large.
  */
 export class FileRenderer {
   readonly #files: readonly WorkloadFile[];
   readonly #getHealth: (file: WorkloadFile) => ItemHealth;
   readonly #rendered = new Map<string, SavedFile>();
+  #renderedBytes = 0;
 
   constructor(
     files: readonly WorkloadFile[],
@@ -78,6 +79,7 @@ export class FileRenderer {
   }
 
   render(getValue: (source: ValueSource) => SourceValue | undefined): FileSet {
+    this.#renderedBytes = 0;
     const isComplete = this.#files.map((file) => this.#renderFile(file, getValue(file.source))).every(Boolean);
     const files = this.save();
     return {
@@ -95,10 +97,13 @@ export class FileRenderer {
     if (value === undefined) return false;
     const { name, format } = file;
     try {
+      if (this.#renderedBytes > renderedBytesMax) throw new Error('an earlier file of the workload is too large');
       const { text, encode } = renderFile(format, value.fields);
+      const bytes = Buffer.byteLength(text);
+      this.#renderedBytes += bytes;
       const others = this.save().filter((other) => other.name !== name);
-      if (others.reduce((sum, { base64 }) => sum + Buffer.byteLength(base64, 'base64'), text.length) > filesLengthMax)
-        throw new Error(`the workload's files would have more than ${filesLengthMax} characters`);
+      if (others.reduce((sum, { base64 }) => sum + Buffer.byteLength(base64, 'base64'), bytes) > filesBytesMax)
+        throw new Error(`the workload's files would have more than ${filesBytesMax} bytes`);
       const digest = computeDigest(text);
       if (digest !== this.#rendered.get(name)?.digest)
         this.#rendered.set(name, { name, digest, base64: Buffer.from(encode()).toString('base64') });

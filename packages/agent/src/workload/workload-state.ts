@@ -1,6 +1,7 @@
 // What a workload keeps across restarts, and how all of it is revoked.
 import { RequestError } from '@lockstep/client/request-error';
 import type { SavedCertificate } from '../certificates/renewed-certificate.ts';
+import type { DirectoryAccess } from '../directory/workload-directory.ts';
 import { revokeLease } from '../sources/lease.ts';
 import type { AgentContext } from './context.ts';
 import type { Requester } from './options.ts';
@@ -20,6 +21,8 @@ export interface WorkloadState {
   readonly secrets: { readonly [key: string]: SecretState | undefined };
   readonly retired: readonly RetiredCredential[];
   readonly files: readonly SavedFile[];
+  /** Who could read `files`. Nobody else receives them. */
+  readonly access: DirectoryAccess;
   /** Digest of the files for which the reload command last succeeded. */
   readonly reloadedDigest: string;
 }

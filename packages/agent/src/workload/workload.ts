@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import type { BundleSequences } from '../bundle-report/bundle-reports.ts';
 import { prepareWorkloadDirectory, publishFiles, removeWorkloadDirectory } from '../directory/workload-directory.ts';
@@ -58,7 +59,8 @@ class RunningWorkload implements Workload {
     this.#stateFile = new StateFile(options.stateDirectory);
     const saved = this.#stateFile.read((message) => context.log('warn', message, { workload: options.name }));
     this.#reloadedDigest = saved?.reloadedDigest ?? '';
-    this.#renderer = new FileRenderer(this.#files, saved?.files ?? [], ({ name }) => this.#getHealth(`file ${name}`));
+    const savedFiles = saved !== undefined && isDeepStrictEqual(saved.access, options.access) ? saved.files : [];
+    this.#renderer = new FileRenderer(this.#files, savedFiles, ({ name }) => this.#getHealth(`file ${name}`));
     this.#credentials = new WorkloadCredentials(context, options, saved, {
       getHealth: (key) => this.#getHealth(key),
       onChange: () => {
@@ -185,6 +187,7 @@ class RunningWorkload implements Workload {
     return {
       ...this.#credentials.save(),
       files: this.#renderer.save(),
+      access: this.#options.access,
       reloadedDigest: this.#options.reload === undefined ? '' : this.#reloadedDigest,
     };
   }
