@@ -242,6 +242,7 @@ test('keeps the newest token of a republish, also from `secrets`, and never fail
 test.for([
   ['address', { ...attributes, address: 'https://127.0.0.1:1' }, /unknown attribute.*address/],
   ['command', { ...attributes, reload: 'touch /run/reloaded' }, /unknown attribute.*reload/],
+  ['surrogate', { role: 'orders', files: '"\\uD800": { from: apps/orders, format: json }' }, /must be named/],
   ['escape', { role: 'orders', files: '../../escaped: { from: apps/orders, format: json }' }, /escaped/],
   [
     'denied',

@@ -2,10 +2,8 @@
 
 /** Maximum connections. Each process of a workload may have one, and some servers fork a process for each core. */
 export const connectionsMax = 128;
-/** Maximum open calls on all connections. */
+/** Maximum open calls on all connections. An ended call counts until the client closes its stream. */
 export const callsMax = 256;
-/** Maximum HTTP/2 streams on all connections. The stream of an ended call keeps its headers until the client closes it. */
-export const streamsMax: number = 2 * callsMax;
 /** Maximum size of a request. Envoy's requests list its extensions, in about 60 KiB. */
 export const requestBytesMax: number = 256 * 1024;
 /** Maximum fields of a request. Decoding the 131,072 empty strings that fit in one would block the event loop. */

@@ -19,7 +19,6 @@ import {
   jwtAudienceSetsMax,
   requestBytesMax,
   requestFieldsMax,
-  streamsMax,
 } from './limits.ts';
 import { envoySecret, streamSecrets, workloadApi } from './messages.ts';
 import { openWorkloadSocket } from './workload-socket.ts';
@@ -241,20 +240,18 @@ describe("a workload's flood", () => {
     await expect.poll(call, pollOptions).toHaveProperty('bundles');
   });
 
-  it('of refused streams that it never closes ends its connection', async () => {
-    const { path } = await open();
-    const closed = Array.from({ length: streamsMax / callsMax + 1 }, () => {
-      const session = connectHttp2('http://localhost', { createConnection: () => connect(path) });
-      onTestFinished(() => session.destroy());
-      const headers = {
-        ':method': 'POST',
-        ':path': workloadApi.fetchX509Svid.path,
-        'content-type': 'application/grpc',
-      };
-      for (let count = 0; count < callsMax; count++) session.request(headers).on('error', () => undefined);
-      return new Promise((resolve) => session.on('error', () => undefined).on('close', resolve));
-    });
-    await Promise.race(closed);
+  it('of ended calls is limited, if it never closes their streams', async () => {
+    const { path, fetchJwt } = await open();
+    const session = connectHttp2('http://localhost', { createConnection: () => connect(path) });
+    onTestFinished(() => session.destroy());
+    const headers = { ':method': 'POST', ':path': streamSecrets.path, 'content-type': 'application/grpc' };
+    const sendOversizedHeader = (): Promise<unknown> => {
+      const stream = session.request(headers).on('error', () => undefined);
+      stream.write(Buffer.from('00ffffff00', 'hex'));
+      return once(stream, 'response');
+    };
+    await Promise.all(Array.from({ length: callsMax }, sendOversizedHeader));
+    await expect(fetchJwt('a')).rejects.toMatchObject({ code: status.RESOURCE_EXHAUSTED });
   });
 
   it('of compressed messages is refused before they are inflated', async () => {
@@ -292,6 +289,20 @@ describe("a workload's flood", () => {
       ((11 * 120_000 - inputBurstBytes) / inputBytesPerSecond) * 1_000,
     );
   });
+});
+
+it.each([
+  ['RST_STREAM', '000004 03 00 00000001 00000002'],
+  ['GOAWAY', '000008 07 00 00000000 00000000 00000001'],
+])('survives a %s frame in the read that opens a stream', async (_, frame) => {
+  const { path, fetchJwt } = await open();
+  // RFC 9113, section 4.1: length, type, flags, stream and payload.
+  const frames = ['000000 04 00 00000000', '000006 01 04 00000001 838684010161', frame];
+  const connection = connect(path).on('error', () => undefined);
+  connection.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
+  connection.resume().end(Buffer.from(frames.join('').replaceAll(' ', ''), 'hex'));
+  await once(connection, 'close');
+  expect(await fetchJwt('a')).toBeDefined();
 });
 
 it('survives an error message that quotes half of a surrogate pair', async () => {

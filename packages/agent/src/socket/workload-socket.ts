@@ -1,25 +1,22 @@
-import type { ServerHttp2Stream } from 'node:http2';
 import { createServer, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { Server, ServerCredentials, ServerInterceptingCall, type ServerInterceptor, status } from '@grpc/grpc-js';
+import { Server } from '@grpc/grpc-js';
 import { WireError, WireReader } from '@lockstep/contract/wire';
 import type { AddMethod } from '../grpc-methods.ts';
 import { listenInDirectory } from '../listen-in-directory.ts';
+import { createCallAdmission } from './call-admission.ts';
 import type { IdentitySource } from './identity.ts';
 import { IdentityFeed } from './identity-feed.ts';
 import { InputPacer } from './input-pacer.ts';
 import { JwtSvidCache } from './jwt-svids.ts';
 import {
-  callsMax,
   connectionChargeBytes,
   connectionsMax,
   messageChargeBytes,
   mintChargeBytes,
   requestBytesMax,
   requestFieldsMax,
-  streamsMax,
 } from './limits.ts';
-import { workloadApiPrefix } from './messages.ts';
 import { serveSecretDiscovery } from './secret-discovery.ts';
 import { serveWorkloadApi } from './workload-api.ts';
 
@@ -76,9 +73,7 @@ export async function openWorkloadSocket(options: WorkloadSocketOptions): Promis
 /** Returns a function that serves gRPC on a connection. */
 function createGrpcServer(source: IdentitySource, feed: IdentityFeed, pacer: InputPacer): (connection: Duplex) => void {
   const server = new Server({
-    interceptors: [createAdmission(pacer)],
     'grpc.enable_channelz': 0,
-    'grpc.max_concurrent_streams': callsMax,
     'grpc.max_receive_message_length': requestBytesMax,
   });
   const mint: IdentitySource['mintJwt'] = async (audience) => {
@@ -95,50 +90,11 @@ function createGrpcServer(source: IdentitySource, feed: IdentityFeed, pacer: Inp
   };
   serveWorkloadApi(add, feed, new JwtSvidCache(mint, feed.now));
   serveSecretDiscovery(add, feed);
-  const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
-  return (connection) => injector.injectConnection(connection);
+  return createCallAdmission(server, pacer);
 }
 
 function checkFieldCount(message: Buffer): void {
   const reader = new WireReader(message);
   for (let count = 0; count < requestFieldsMax && !reader.isAtEnd; count++) reader.skip(reader.varint() % 8);
   if (!reader.isAtEnd) throw new WireError(`the request has more than ${requestFieldsMax} fields`);
-}
-
-/** Returns the interceptor that every call passes before its request is read. */
-function createAdmission(pacer: InputPacer): ServerInterceptor {
-  let callCount = 0;
-  let streamCount = 0;
-  return ({ path }, call) => {
-    // grpc-js has no public way to limit half-closed streams or to refuse compression. Tests notice if these fields change.
-    const stream: ServerHttp2Stream = Reflect.get(call, 'stream');
-    const isCompressed = Reflect.get(call, 'incomingEncoding') !== 'identity';
-    stream.once('close', () => (streamCount -= 1));
-    if (++streamCount > streamsMax) stream.session?.destroy();
-    let isCounted = false;
-    return new ServerInterceptingCall(call, {
-      start: (start) =>
-        start({
-          onReceiveMetadata: (metadata, next) => {
-            const refuse = (code: status, details: string): void => call.sendStatus({ code, details });
-            pacer.charge(messageChargeBytes);
-            // The header prevents server-side request forgery (SPIFFE Workload Endpoint §3). Envoy does not send it.
-            if (path.startsWith(workloadApiPrefix) && metadata.get('workload.spiffe.io').join() !== 'true')
-              return refuse(status.INVALID_ARGUMENT, 'the header "workload.spiffe.io: true" is required');
-            // grpc-js would create a decompressor for each message, however small, before any of them is charged.
-            if (isCompressed) return refuse(status.UNIMPLEMENTED, 'requests must not be compressed');
-            if (callCount >= callsMax)
-              return refuse(status.RESOURCE_EXHAUSTED, `this workload has ${callsMax} open calls`);
-            callCount += 1;
-            isCounted = true;
-            next(metadata);
-          },
-          // grpc-js calls this at the end of every call.
-          onCancel: () => {
-            if (isCounted) callCount -= 1;
-            isCounted = false;
-          },
-        }),
-    });
-  };
 }
