@@ -6,3 +6,5 @@ export const stopTimeoutMs = 90_000;
 export const controlPollIntervalMs = 100;
 /** Maximum connections to the metrics listener, which every local user can reach. They must not use up the file descriptors. */
 export const metricsConnectionsMax = 16;
+/** Time for which the metrics are reused. One read from a socket can hold thousands of requests, which would block renewals. */
+export const metricsCacheMs = 1_000;

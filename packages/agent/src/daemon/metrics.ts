@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { ItemStatus, WorkloadStatus } from '../workload/options.ts';
-import { controlTimeoutMs, metricsConnectionsMax } from './limits.ts';
+import { controlTimeoutMs, metricsCacheMs, metricsConnectionsMax } from './limits.ts';
 
 export interface AgentStatus {
   /** What belongs to the agent itself: `login`, `configuration` and `revocation`. */
@@ -15,9 +15,15 @@ export async function serveMetrics(
   { host, port }: { readonly host: string; readonly port: number },
   getStatus: () => AgentStatus,
 ): Promise<() => void> {
+  let cached = { body: Buffer.alloc(0), expiresMs: -Infinity };
+  const getBody = (): Buffer => {
+    if (performance.now() >= cached.expiresMs)
+      cached = { body: Buffer.from(formatMetrics(getStatus())), expiresMs: performance.now() + metricsCacheMs };
+    return cached.body;
+  };
   const server = createServer((request, response) => {
     if (request.url?.split('?')[0] !== '/metrics') response.writeHead(404).end();
-    else response.writeHead(200, { 'content-type': 'text/plain; version=0.0.4' }).end(formatMetrics(getStatus()));
+    else response.writeHead(200, { 'content-type': 'text/plain; version=0.0.4' }).end(getBody());
   });
   server.maxConnections = metricsConnectionsMax;
   server.timeout = controlTimeoutMs;
