@@ -18,7 +18,7 @@ import type { NodeStateMachine } from '../apply/state-machine.ts';
 import type { Metrics } from '../telemetry/metrics/metrics.ts';
 import { createRestorePeerTransport, createSnapshotSource } from '../features/snapshots/open-snapshots.ts';
 import type { RestoreInstaller } from '../features/snapshots/restore/restore-installer.ts';
-import { logConsensusEvent } from '../telemetry/consensus-log.ts';
+import { logConsensusEvent, logPeerEvent } from '../telemetry/consensus-log.ts';
 import { quorumCheckIntervalMs } from '../telemetry/limits.ts';
 import { QuorumStatusLogger } from '../telemetry/quorum-log.ts';
 
@@ -83,6 +83,7 @@ export async function openConsensus(dependencies: ConsensusDependencies): Promis
   if (hasPeers(config, opened)) machine.checkLogGap(stored.snapshot.index);
   const timings = config.raftTimings ?? defaultRaftTimings;
   let events: PeerEvents | undefined;
+  let isJoining = (): boolean => config.isJoining;
   const { peers, pullSnapshot } = await openGrpcPeers({
     self: { node: config.node.id, clusterId: config.clusterId, incarnation: identity.incarnation },
     listen: { host: config.peer.host, port: config.peer.port },
@@ -98,7 +99,7 @@ export async function openConsensus(dependencies: ConsensusDependencies): Promis
       proveRefusal: (to, rejection) => events?.proveRefusal?.(to, rejection),
     },
     snapshot: createSnapshotSource({ machine, restores, log }),
-    log: ({ kind, ...fields }) => logConsensusEvent(log.named('raft'), `peer-${kind}`, fields),
+    log: (event) => logPeerEvent(log.named('raft'), event, isJoining()),
   });
   driverResources.defer(() => peers.close());
   const consensus = startNode({
@@ -130,6 +131,7 @@ export async function openConsensus(dependencies: ConsensusDependencies): Promis
     onMemberRequest: dependencies.memberQueries.onMemberRequest,
     ...(disk.quarantine === undefined ? {} : { quarantine: disk.quarantine }),
   });
+  isJoining = () => consensus.status().membershipStatus === 'joining';
   driverResources.move();
   restores.connect(createRestorePeerTransport(consensus, pullSnapshot));
   return { consensus, pull: pullSnapshot };

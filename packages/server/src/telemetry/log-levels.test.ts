@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { describe, expect, test } from 'vitest';
-import { logConsensusEvent } from './consensus-log.ts';
+import { logConsensusEvent, logPeerEvent } from './consensus-log.ts';
 import {
   leaderlessChecksBeforeWarning,
   startupLeaderlessChecksBeforeWarning,
@@ -65,6 +65,12 @@ test.each([
   const { log, lines } = openLog();
   logConsensusEvent(log, event, { ...fields, node: 7 });
   expect(JSON.parse(lines.join(''))).toMatchObject({ level, event, node: 'a', peer: 7 });
+});
+
+test('a refused peer is a warning only after the node has joined', () => {
+  const { log, events } = openLog();
+  for (const isJoining of [true, false]) logPeerEvent(log, { kind: 'refused' }, isJoining);
+  expect(events()).toEqual(['info peer-refused', 'warn peer-refused']);
 });
 
 test('a task that fails during an election is a warning, but corruption and bugs are errors', () => {
