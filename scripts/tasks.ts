@@ -121,7 +121,12 @@ export const generatorTasks: Tasks = {
   'api-docs': {
     file: vitest,
     args: ['run', 'test/docs/api-page.test.ts', '--update'],
-    summary: 'Update docs/reference/api.md from the routes',
+    summary: 'Update the API reference in docs/reference from the routes',
+  },
+  'cli-docs': {
+    file: vitest,
+    args: ['run', 'packages/cli/src/reference-page.test.ts', '--update'],
+    summary: 'Update docs/reference/cli.md from the commands',
   },
   'config-docs': {
     file: vitest,

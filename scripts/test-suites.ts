@@ -46,6 +46,7 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
     'packages/auth/src/cert/pkits.test.ts',
     'packages/auth/src/ldap/engine.test.ts',
     'packages/cli/src/commands/snapshot.test.ts',
+    'packages/cli/src/completion/shells.test.ts',
     'packages/cli/src/haproxy-diagnosis.test.ts',
     'packages/cli/src/import',
     'packages/cli/src/snapshots/schedule.test.ts',

@@ -1,11 +1,13 @@
 import { isObject } from '@lockstep/contract/fields';
 import { listMountTypes } from '../support/mount-types.fixture.ts';
 import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
+import { listOperations, renderApiPages, renderSudoPaths } from './api-pages.ts';
 
-// Checks docs/reference/api.md against a node's OpenAPI document. `npm run generate -- api-docs` regenerates it.
+// Checks the files that derive from a node's OpenAPI document. `npm run generate -- api-docs` regenerates them.
 const timeoutMs = 120_000;
 let node: RealNode;
 
@@ -18,38 +20,23 @@ beforeAll(async () => {
 }, timeoutMs);
 afterAll(async () => await node?.close(), timeoutMs);
 
-it('docs/reference/api.md lists every API path', { timeout: timeoutMs }, async () => {
+it('the API reference lists every path and field, and the CLI knows which paths need sudo', {
+  timeout: timeoutMs,
+}, async () => {
   const { body } = await node.call('GET', 'sys/internal/specs/openapi');
   const paths = Object.entries(isObject(body['paths']) ? body['paths'] : {}).filter(
     ([path]) => !path.startsWith('/secret/') && !path.startsWith('/sys/internal/help'),
   );
-  await expect(renderPage(paths)).toMatchFileSnapshot(join(repositoryRoot, 'docs/reference/api.md'));
-});
-
-function renderPage(paths: readonly (readonly [string, unknown])[]): string {
-  const byMount = Map.groupBy(paths, ([path]) => (/^\/(auth\/[^/]+|[^/]+)\//.exec(path) ?? [])[1] ?? '');
-  const sections = [...byMount].map(([mount, rows]) =>
-    [`## ${mount}/`, '', '| path | | |', '| --- | --- | --- |', ...rows.flatMap(renderRows)].join('\n'),
+  const operations = paths.flatMap(([path, item]) => listOperations(path.slice(1), item));
+  const pages = renderApiPages(operations);
+  for (const [file, text] of pages)
+    await expect(text).toMatchFileSnapshot(join(repositoryRoot, 'docs/reference', file));
+  await expect(renderSudoPaths(operations)).toMatchFileSnapshot(
+    join(repositoryRoot, 'packages/cli/src/sudo-paths.generated.ts'),
   );
-  return `# API reference
-
-All paths under \`/v1/\`, with each engine and login method mounted under the name of its kind. Each node also documents the request
-fields: \`sys/internal/specs/openapi\` is an OpenAPI document, and \`?help=1\` on any path explains that one.
-
-${sections.join('\n\n')}
-`;
-}
-
-function renderRows([path, item]: readonly [string, unknown]): readonly string[] {
-  return Object.entries(isObject(item) ? item : {}).flatMap(([method, operation]) => {
-    if (!isObject(operation)) return [];
-    const row = (verb: string, summary: unknown): string =>
-      `| \`${path.slice(1)}\` | ${verb} | ${String(summary).replaceAll('|', '\\|')} |`;
-    const parameters = Array.isArray(operation['parameters']) ? operation['parameters'].filter(isObject) : [];
-    const listings = parameters.filter(({ name, schema }) => /^(list|scan)$/.test(String(name)) && isObject(schema));
-    return [
-      ...(operation['x-vault-list'] === true ? [] : [row(method.toUpperCase(), operation['summary'])]),
-      ...listings.map(({ name, description }) => row(String(name).toUpperCase(), description)),
-    ];
-  });
-}
+  const files = readdirSync(join(repositoryRoot, 'docs/reference/api'));
+  expect(
+    files.filter((file) => !pages.has(`api/${file}`)),
+    'pages of removed engines',
+  ).toEqual([]);
+});

@@ -64,7 +64,8 @@ describe('package.json', () => {
 it('docs/README.md links to every page', () => {
   const index = read('docs/README.md');
   const unlisted = listFilesByExtension(['.md'], ['docs']).filter(
-    (page) => !index.includes(`](${page.slice('docs/'.length)})`),
+    // reference/api.md links to the generated pages in reference/api.
+    (page) => !page.startsWith('docs/reference/api/') && !index.includes(`](${page.slice('docs/'.length)})`),
   );
   expect(unlisted).toEqual(['docs/README.md']);
 });

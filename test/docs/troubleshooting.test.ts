@@ -22,6 +22,6 @@ test('the commands of docs/operations/troubleshooting.md work', { timeout: 240_0
   const command = 'lockstep() { node "$COMMAND_LINE" "$@"; }';
   const { stdout } = await promisify(execFile)('bash', ['-c', `${command}\n${script}`], { cwd, env });
   expect(stdout).toMatch(/^request +debug$/m);
-  expect(stdout).toMatch(/^reason +the password is wrong$/m);
+  expect(stdout).toMatch(/ auth\/userpass\/ +ann .* the password is wrong$/m);
   expect(stdout).toContain('"missing": []');
 });

@@ -11,9 +11,18 @@ import {
 import type { subscribeToEvents, SubscriptionResult } from '@lockstep/client/http-events';
 import { download, type StreamRequest, upload } from '@lockstep/client/http-streams';
 import { isRawNumber, parseExactJson } from '@lockstep/contract/json';
-import { remoteErrorExitCode, CliConnectionError, CliError, CliTlsError, createLocalError } from './failure.ts';
+import {
+  remoteErrorExitCode,
+  CliEmptyResultError,
+  CliError,
+  createLocalError,
+  RequestPreviewedError,
+} from './failure.ts';
 import { resolveNamespacePath } from './namespace-path.ts';
+import { buildRequestFailure, createConnectionError } from './request-failure.ts';
 import type { ClientSettings } from './settings.ts';
+import { defaultPort, restrictTokenToAddress } from './token-source.ts';
+import { getErrorCode } from './user-files.ts';
 
 /** A successful API response. */
 export interface NodeResponse {
@@ -58,15 +67,17 @@ export interface ApiClient {
     query: JsonObject,
     options: { readonly onEvent: (event: string) => void; readonly signal: AbortSignal },
   ) => Promise<Exclude<SubscriptionResult, { kind: 'response' }>>;
-  /** Returns a client for another node, with the same settings. */
+  /** Returns a client for another node, with the same settings. It has no token that was stored for another address. */
   readonly at: (address: string) => ApiClient;
+  /** Like `at`, but keeps the token. The address must be one that this client's cluster reported for a member. */
+  readonly atMember: (address: string) => ApiClient;
+  /** Returns a client for requests whose responses the command itself needs. They are never wrapped or previewed. */
+  readonly forLookup: () => ApiClient;
   /** Returns a client for the same node that uses another token. */
   readonly withToken: (token: string | undefined) => ApiClient;
   /** Returns a client for another namespace, by a path relative to this one: `child`, `..`, or `/` for the root. */
   readonly inNamespace: (path: string) => ApiClient;
 }
-
-const defaultPort = 8200;
 
 /** Creates a client that connects on first use. Throws if the address is invalid or a TLS file is unreadable. */
 export function createApiClient(settings: ClientSettings): ApiClient {
@@ -81,8 +92,11 @@ export function createApiClient(settings: ClientSettings): ApiClient {
     upload: async (path, body) => await uploadTo({ node, settings: current }, path, body),
     listen: async (path, query, options) =>
       await listenTo({ node, settings: current }, buildRequestTarget(path, query), options),
-    at: (address) => createApiClient({ ...current, address }),
-    withToken: (token) => apiFor({ ...current, token }),
+    at: (address) => createApiClient(restrictTokenToAddress({ ...current, address })),
+    atMember: (address) => createApiClient({ ...current, address }),
+    forLookup: () => apiFor({ ...current, wrapTtl: undefined, preview: undefined }),
+    withToken: (token) =>
+      apiFor({ ...current, token, tokenSource: { kind: token === undefined ? 'none' : 'command' } }),
     inNamespace: (path) => apiFor({ ...current, namespace: resolveNamespacePath(current.namespace, path) }),
   });
   return apiFor(settings);
@@ -136,17 +150,19 @@ async function call(
   data: JsonObject,
 ): Promise<NodeResponse> {
   const takesBody = operation === 'write' || operation === 'patch';
-  const target = buildRequestTarget(
-    path.replace(/^\/+/, '').replace(/^v1\//, ''),
-    takesBody ? {} : { ...data, ...buildListQuery(operation) },
-  );
-  const result = await sendHttpRequest(node, {
+  const apiPath = path.replace(/^\/+/, '').replace(/^v1\//, '');
+  const target = buildRequestTarget(apiPath, takesBody ? {} : { ...data, ...buildListQuery(operation) });
+  const request = {
     method: methods[operation],
     target,
     headers: buildHeaders(settings, operation),
     body: takesBody ? JSON.stringify(data) : undefined,
-    timeoutMs: settings.timeoutMs,
-  });
+  };
+  if (settings.preview !== undefined) {
+    const { formatRequestPreview } = await import('./request-preview.ts');
+    throw new RequestPreviewedError(formatRequestPreview({ ...request, operation, path: apiPath }, settings));
+  }
+  const result = await sendHttpRequest(node, { ...request, timeoutMs: settings.timeoutMs });
   return parseResponse(
     { request: `${methods[operation]} ${formatUrl(settings, target)}`, settings },
     requireResponse(result, { settings, takesBody }),
@@ -310,85 +326,14 @@ export function isObject(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value) && !isRawNumber(value);
 }
 
-interface FailedRequest {
-  readonly request: string;
-  readonly status: number;
-  readonly code: string;
-  readonly field: string;
-  readonly subcode: string;
-}
-
-function buildRequestFailure(
-  { request, status, code, field, subcode }: FailedRequest,
-  errors: readonly unknown[],
-  settings: ClientSettings,
-): CliError {
-  const lines = errors.length === 0 ? [notFoundText(status)] : errors.map((item) => `* ${String(item)}`);
-  const namespace = settings.namespace === '' ? '' : `Namespace: ${settings.namespace}\n`;
-  const message = `${namespace}${request}\nCode: ${status}${code === '' ? '' : ` (${code}${field === '' ? '' : `, field ${field}`})`}. Errors:\n\n${lines.join('\n')}`;
-  return new CliError(
-    remoteErrorExitCode,
-    message,
-    loginHint(request, status) ?? namespaceHint(subcode) ?? refusalHint(status, code, settings),
-    { status, field: field === '' ? undefined : field },
-  );
-}
-
-function notFoundText(status: number): string {
-  return status === 404 ? '* not found' : '* no reason given';
-}
-
-/** Returns a troubleshooting hint for a login request that failed with status 403. */
-function loginHint(request: string, status: number): string | undefined {
-  const [, mount] = /\/v1\/auth\/(.+?)\/login(?:\/|$)/.exec(request) ?? [];
-  return mount === undefined || status !== 403
-    ? undefined
-    : `Is the method mounted at auth/${mount}/? Use -path for another mount path.`;
-}
-
-function namespaceHint(subcode: string): string | undefined {
-  return subcode === 'unknown-namespace'
-    ? 'Check -namespace and LOCKSTEP_NAMESPACE, BAO_NAMESPACE or VAULT_NAMESPACE. lockstep namespace scan lists the namespaces.'
-    : undefined;
-}
-
-function refusalHint(status: number, code: string, settings: ClientSettings): string | undefined {
-  if (status === 403 && settings.token === undefined) return 'No token was given: set LOCKSTEP_TOKEN (or VAULT_TOKEN).';
-  if (status === 403 && settings.namespace !== '')
-    return "A token works only in its own namespace and below: lockstep token lookup shows it, and the token's policies.";
-  if (status === 403)
-    return "The token's policies do not allow it, or it belongs to another namespace: lockstep token lookup shows both.";
-  if (code === 'sealed') return 'Unseal the node: lockstep unseal.';
-  if (code === 'namespace-locked') return 'Unlock it with its key: lockstep namespace unlock.';
-  if (code === 'not-initialized') return 'Initialize the cluster once: lockstep init.';
-  if (code === 'no-leader') return 'The cluster has no quorum: run lockstep status on each node.';
-  if (code === 'disk-full') return 'See docs/operations/disk.md. Reads, deletes and revocations still work.';
-  if (code === 'outcome-unknown') return 'The request may or may not have been applied: read before you try again.';
-  if (status === 404) return 'Run lockstep list to see the existing paths.';
-  return undefined;
-}
-
-export function createConnectionError(message: string, { address }: ClientSettings): CliError {
-  const tlsHint = /ECONNREFUSED|ENOTFOUND/.test(message) ? undefined : findTlsHint(message);
-  if (tlsHint !== undefined) return new CliTlsError(remoteErrorExitCode, message, tlsHint);
-  const hint = /ECONNREFUSED/.test(message)
-    ? `Is a node running at ${address}? Set LOCKSTEP_ADDR or --address for another.`
-    : 'Set LOCKSTEP_ADDR or --address to a node that can be reached.';
-  return new CliConnectionError(remoteErrorExitCode, message, hint);
-}
-
-function findTlsHint(message: string): string | undefined {
-  if (/EPROTO|wrong version number|packet length/i.test(message))
-    return 'The node may speak plain HTTP: try an address with http://.';
-  if (/self.signed|unable to (get|verify)|issuer|SELF_SIGNED/i.test(message))
-    return "The node's certificate is signed by an authority that is not known here: set LOCKSTEP_CACERT or --ca-cert to its certificate.";
-  if (/altnames|Hostname\/IP/i.test(message))
-    return 'The certificate is for another name: use that name in the address, or set LOCKSTEP_TLS_SERVER_NAME.';
-  if (/has.expired|not.yet.valid/i.test(message))
-    return "Renew the node's certificate, or correct this machine's clock.";
-  return /certificate|CERT_|ERR_SSL|SSL routines/.test(message)
-    ? "Check the node's TLS settings and LOCKSTEP_CACERT."
-    : undefined;
+/** Sends a list request. Returns undefined for an empty list, for which a node responds with 404. */
+export async function listIfAny(api: ApiClient, path: string): Promise<NodeResponse | undefined> {
+  try {
+    return await api.call('list', path);
+  } catch (error) {
+    if (error instanceof CliEmptyResultError) return undefined;
+    throw error;
+  }
 }
 
 /** Reads a file, or stdin for `-`. This keeps secrets out of command-line arguments. */
@@ -400,8 +345,7 @@ export function readFile(source: string): string {
   try {
     return readFileSync(source, 'utf8');
   } catch (cause) {
-    const code = cause instanceof Error && 'code' in cause ? String(cause.code) : 'unreadable';
-    throw createLocalError(`cannot read the file ${source} (${code})`);
+    throw createLocalError(`cannot read the file ${source} (${getErrorCode(cause)})`);
   }
 }
 

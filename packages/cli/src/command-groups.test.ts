@@ -32,5 +32,5 @@ it.each([
   ['--address', allNames],
 ])('loads only the commands that "%s" needs', async (args, expected) => {
   const program = await buildProgram(args.split(' '), terminal, ignore);
-  expect(program.commands.map((cmd) => cmd.name())).toEqual(expected);
+  expect(program.commands.map((cmd) => cmd.name()).toSorted()).toEqual(expected.toSorted());
 });

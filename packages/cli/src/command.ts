@@ -1,12 +1,19 @@
 import { Command } from 'commander';
 import { type ApiClient, createApiClient } from './api.ts';
 import { createLocalError } from './failure.ts';
-import { type OutputFormat, type GlobalOptions, resolveOutputFormat, resolveClientSettings } from './settings.ts';
+import {
+  type ClientSettings,
+  type OutputFormat,
+  type GlobalOptions,
+  resolveOutputFormat,
+  resolveClientSettings,
+} from './settings.ts';
 import type { Terminal } from './terminal.ts';
 
 /** The API client and output settings available to a command's action. */
 export interface CommandSession {
   readonly api: ApiClient;
+  readonly settings: ClientSettings;
   readonly format: OutputFormat;
   readonly terminal: Terminal;
   /** Sets the exit code that the process uses when the command finishes. */
@@ -19,8 +26,10 @@ export type SessionFactory = (command: Command, overrides?: GlobalOptions) => Co
 export function createSessionFactory(terminal: Terminal, exitWith: (code: number) => void): SessionFactory {
   return (command, overrides) => {
     const options: GlobalOptions = { ...command.optsWithGlobals(), ...overrides };
+    const settings = resolveClientSettings(options, terminal);
     return {
-      api: createApiClient(resolveClientSettings(options, terminal)),
+      api: createApiClient(settings),
+      settings,
       format: resolveOutputFormat(options, terminal),
       terminal,
       exitWith,
@@ -50,4 +59,9 @@ export function command(name: string, summary: string, examples: readonly string
   return examples.length === 0
     ? cmd
     : cmd.addHelpText('after', `\nExamples:\n${examples.map((item) => `  ${item}`).join('\n')}`);
+}
+
+/** Returns a command's name with those of its parents, such as `kv get`. The program's path is empty. */
+export function getCommandPath(cmd: Command): string {
+  return cmd.parent === null ? '' : `${getCommandPath(cmd.parent)} ${cmd.name()}`.trimStart();
 }

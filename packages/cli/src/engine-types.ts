@@ -7,7 +7,8 @@ import { CliError } from './failure.ts';
  * server is too old to publish it. The first request has no token, so the document lists no paths and is small. If a
  * proxy or a rate limit refuses it, the request is repeated with the client's token.
  */
-export async function readEngineTypes(api: ApiClient): Promise<JsonObject | undefined> {
+export async function readEngineTypes(client: ApiClient): Promise<JsonObject | undefined> {
+  const api = client.forLookup();
   const path = 'sys/internal/specs/openapi';
   const { data = {} } = await api
     .withToken(undefined)

@@ -26,6 +26,9 @@ export class CliError extends Error {
   }
 }
 
+/** A 404 response without a reason, which is how a node reports an empty list. */
+export class CliEmptyResultError extends CliError {}
+
 /** A failure to connect to the node. The request was not sent. */
 export class CliConnectionError extends CliError {}
 
@@ -35,3 +38,6 @@ export class CliTlsError extends CliConnectionError {}
 export function createLocalError(message: string, hint?: string): CliError {
   return new CliError(localErrorExitCode, message, hint);
 }
+
+/** Ends a command successfully in place of a request. The message is the request's description, for stdout. */
+export class RequestPreviewedError extends Error {}

@@ -188,12 +188,8 @@ describe('diagnosis through HAProxy alone', { timeout: 180_000 }, () => {
     expect(doctor).toContain('problem: node-1: its clock is 30 s off');
     expect(doctor).toContain("problem: node-2 can't reload its http certificate");
     expect(doctor).toContain('warning: node-3: its disk is low');
-    expect(
-      logins
-        .match(/^(user|node) +\S+/gm)
-        ?.join(' ')
-        .replaceAll(/(user|node) +/g, ''),
-    ).toBe('ann node-1 bob node-2 cem node-3 dan node-3');
+    const failures = [...logins.matchAll(/^\S+ +\S*auth\/\S+ +(\w+) +\S+ +(node-\d) /gm)];
+    expect(failures.flatMap((match) => match.slice(1)).join(' ')).toBe('ann node-1 bob node-2 cem node-3 dan node-3');
   });
 
   test('names a sealed node', async () => {

@@ -55,6 +55,13 @@ export function formatValue(value: Json | undefined): string {
   return typeof value === 'object' ? JSON.stringify(value) : String(value);
 }
 
+/** Like `formatValue`, for text from clients or external systems, which may have line breaks or escape sequences. */
+export function formatPrintable(value: Json | undefined): string {
+  return formatValue(value)
+    .replaceAll(/\s*\n\s*/g, ' ')
+    .replaceAll(/[\p{Cc}\p{Cf}]/gu, '?');
+}
+
 export function toSortedRows(data: JsonObject): readonly TableRow[] {
   return Object.keys(data)
     .toSorted()
@@ -113,9 +120,9 @@ export function printField(terminal: Terminal, data: JsonObject | undefined, fie
   terminal.print(typeof value === 'string' ? value : JSON.stringify(value));
 }
 
-/** Prints the keys of a list response. */
-export function printKeys(terminal: Terminal, response: NodeResponse, format: OutputFormat): void {
-  const keys = response.data?.['keys'];
+/** Prints the keys of a list response, or an empty list. */
+export function printKeys(terminal: Terminal, response: NodeResponse | undefined, format: OutputFormat): void {
+  const keys = response?.data?.['keys'];
   const names = Array.isArray(keys) ? keys.map(String) : [];
   terminal.print(format === 'json' ? formatJson(names) : formatColumn('Keys', names));
 }

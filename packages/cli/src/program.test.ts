@@ -115,7 +115,7 @@ describe('usage errors exit with 1 and send no request', () => {
     ['login -method=oidc port=x', 'port must be a port, not "x"'],
     ['login a b', 'give one token'],
     ['status -client-cert=/nowhere', 'a client certificate needs both a certificate file and a key file'],
-    ['status -format=xml', 'format must be table or json, not "xml"'],
+    ['status -format=xml', 'format must be table, json or yaml, not "xml"'],
     ['status -address=ftp://a', 'address must be like'],
     ['status -address=http://a/b', 'address must be like'],
     ['status -ca-cert=/nowhere', 'cannot read the CA file /nowhere'],
@@ -173,7 +173,7 @@ describe('server errors exit with 2 and give a hint', () => {
   test('no token', async () => {
     respond = () => error('denied', 'missing client token');
     expect((await lockstep('read a', { environment: { VAULT_TOKEN: '' } })).err).toContain(
-      'No token was given: set LOCKSTEP_TOKEN',
+      'No token was given: run lockstep login, or set LOCKSTEP_TOKEN',
     );
   });
 

@@ -1,8 +1,10 @@
 // Entry point of the CLI. `command-groups.ts` lists the commands, and each has its own file in `commands/`.
-import { Command, CommanderError, Option } from 'commander';
-import { connectToRootNamespace, createSessionFactory } from './command.ts';
-import { commandGroups } from './command-groups.ts';
-import { localErrorExitCode, CliError, createLocalError } from './failure.ts';
+import { Command, CommanderError, type Option } from 'commander';
+import { connectToRootNamespace, createSessionFactory, getCommandPath } from './command.ts';
+import { commandGroups, helpHeadings } from './command-groups.ts';
+import { localErrorExitCode, CliError, createLocalError, RequestPreviewedError } from './failure.ts';
+import { addGlobalOptions, findFixedFormat, listGlobalOptions, requireSupportedOptions } from './global-options.ts';
+import { findFormatSetting } from './settings.ts';
 import type { Terminal } from './terminal.ts';
 
 /**
@@ -16,6 +18,7 @@ export async function run(args: readonly string[], terminal: Terminal): Promise<
   try {
     // Handle `--version` here. As a global option, it would also be matched in `kv get --version 2`.
     if (/^--?version$/.test(args[0] ?? '')) return await run(['version'], terminal);
+    if (args[0] === '__complete') return await printCandidates(args.slice(1), terminal);
     const normalized = normalizeLongOptions(args);
     const program = await buildProgram(normalized, terminal, (code) => {
       exitCode = code;
@@ -24,10 +27,23 @@ export async function run(args: readonly string[], terminal: Terminal): Promise<
     return exitCode;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : localErrorExitCode;
+    if (error instanceof RequestPreviewedError) {
+      terminal.print(error.message);
+      return 0;
+    }
     if (!(error instanceof CliError)) throw error;
     terminal.printError(`Error: ${error.message}\n${error.hint === undefined ? '' : `\n${error.hint}\n`}`);
     return error.exitCode;
   }
+}
+
+/** Serves the completion scripts. The last argument is the word at the cursor. */
+async function printCandidates(args: readonly string[], terminal: Terminal): Promise<number> {
+  const words = normalizeLongOptions(args.slice(0, -1));
+  const { formatCandidates } = await import('./completion/candidates.ts');
+  const program = await buildProgram(words, terminal, () => undefined);
+  terminal.print(await formatCandidates(program, { words, current: args.at(-1) ?? '' }, terminal));
+  return 0;
 }
 
 /** Converts Vault's single-dash long options to the double-dash form. Arguments after `--` are not options. */
@@ -39,40 +55,36 @@ function normalizeLongOptions(args: readonly string[]): readonly string[] {
 /** Builds the program with the commands that `args` can reach. Without arguments, it has every command. */
 export async function buildProgram(
   args: readonly string[],
-  terminal: Terminal,
+  output: Terminal,
   exitWith: (code: number) => void,
 ): Promise<Command> {
+  let { print } = output;
+  const terminal: Terminal = { ...output, print: (text) => print(text) };
   const connect = createSessionFactory(terminal, exitWith);
-  const program = new Command('lockstep')
+  const program = addGlobalOptions(new Command('lockstep'))
     .description('A secrets cluster: secrets, certificates and short-lived credentials.')
-    .addOption(new Option('--address <url>', "the node's address (LOCKSTEP_ADDR, VAULT_ADDR)"))
-    .addOption(
-      new Option('--ca-cert <file>', 'the CA certificate that verifies the node (LOCKSTEP_CACERT, VAULT_CACERT)'),
-    )
-    .addOption(
-      new Option('--client-cert <file>', 'the TLS client certificate (LOCKSTEP_CLIENT_CERT, VAULT_CLIENT_CERT)'),
-    )
-    .addOption(new Option('--client-key <file>', 'its private key (LOCKSTEP_CLIENT_KEY, VAULT_CLIENT_KEY)'))
-    .addOption(new Option('--namespace <path>', 'the namespace (LOCKSTEP_NAMESPACE, BAO_NAMESPACE, VAULT_NAMESPACE)'))
-    .addOption(new Option('--ns <path>', 'short for --namespace'))
-    .addOption(
-      new Option('--tls-skip-verify', "don't check the node's certificate (LOCKSTEP_SKIP_VERIFY, VAULT_SKIP_VERIFY)"),
-    )
-    .addOption(
-      new Option('--wrap-ttl <duration>', 'wrap the response in a single-use token with this TTL (see unwrap)'),
-    )
-    .addOption(
-      new Option('--format <table|json>', 'the output format (LOCKSTEP_FORMAT, VAULT_FORMAT); kv get also has env'),
-    )
-    .addHelpText('after', environmentHelp);
+    .addHelpText('after', environmentHelp)
+    .hook('preAction', async (_program, cmd) => {
+      requireSupportedOptions(cmd);
+      if (printsYaml(cmd, terminal)) print = (await import('./yaml-output.ts')).createYamlPrinter(output.print);
+    });
   const name = findCommandName(program, args);
   const named = commandGroups.filter(({ names }) => names.some((candidate) => candidate === name));
   const context = { terminal, connect, connectToCluster: connectToRootNamespace(connect), exitWith };
   // The help text and the suggestions for an unknown command need every command.
-  const commands = await Promise.all((named.length > 0 ? named : commandGroups).map(({ load }) => load(context)));
-  for (const cmd of commands.flat()) program.addCommand(cmd);
-  configureCommand(program, terminal);
+  const groups = named.length > 0 ? named : commandGroups;
+  for (const [section, heading] of Object.entries(helpHeadings)) {
+    const loading = groups.filter((group) => group.section === section).map(({ load }) => load(context));
+    for (const cmd of (await Promise.all(loading)).flat()) program.addCommand(cmd.helpGroup(heading));
+  }
+  configureCommand(program.commandsGroup(helpHeadings.shell).helpCommand(true), terminal);
   return program;
+}
+
+/** A field is printed as it is in every format, even if its value is JSON. */
+function printsYaml(cmd: Command, terminal: Terminal): boolean {
+  const isStructured = findFixedFormat(cmd) === undefined && cmd.getOptionValue('field') === undefined;
+  return isStructured && findFormatSetting(cmd.optsWithGlobals(), terminal) === 'yaml';
 }
 
 /** Returns the first argument that is neither a global option nor the value of one. */
@@ -84,7 +96,7 @@ function findCommandName(program: Command, args: readonly string[]): string | un
 }
 
 const environmentHelp = `
-The token is taken from LOCKSTEP_TOKEN, VAULT_TOKEN or ~/.vault-token, never from an option.
+The token is taken from LOCKSTEP_TOKEN, VAULT_TOKEN, the context or ~/.vault-token, never from an option.
 
 Examples:
   lockstep dev --nodes 3
@@ -94,12 +106,13 @@ Examples:
 
 /** Makes a command and its subcommands print through `terminal` and throw instead of exiting. */
 function configureCommand(cmd: Command, terminal: Terminal): void {
+  const path = cmd.parent === null ? '' : `${getCommandPath(cmd)} `;
   cmd
     .exitOverride()
     .configureOutput({ writeOut: terminal.print, writeErr: terminal.printError })
-    .showHelpAfterError(`(see lockstep ${getCommandPath(cmd)}--help)`)
-    .configureHelp({ showGlobalOptions: true });
-  if (!vaultCommandPath.test(getCommandPath(cmd)))
+    .showHelpAfterError(`(see lockstep ${path}--help)`)
+    .configureHelp({ showGlobalOptions: true, visibleGlobalOptions: () => [...listGlobalOptions(cmd)] });
+  if (!vaultCommandPath.test(path))
     for (const option of cmd.options) if (!isRepeatable(option)) rejectSecondValue(cmd, option);
   for (const inner of cmd.commands) configureCommand(inner, terminal);
 }
@@ -122,11 +135,4 @@ function rejectSecondValue(cmd: Command, option: Option): void {
   cmd.on(`option:${option.name()}`, (value: unknown) => {
     if (values.add(value).size > 1) throw createLocalError(`--${option.name()} can be given only once`);
   });
-}
-
-function getCommandPath(cmd: Command): string {
-  const names: string[] = [];
-  for (let current: Command | null = cmd; current !== null && current.parent !== null; current = current.parent)
-    names.unshift(current.name());
-  return names.length === 0 ? '' : `${names.join(' ')} `;
 }

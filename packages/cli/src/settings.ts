@@ -1,11 +1,14 @@
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { type NamedContext, readContext, readCurrentContextName } from './contexts.ts';
 import { createLocalError } from './failure.ts';
 import { parseNamespacePath } from './namespace-path.ts';
 import type { Terminal } from './terminal.ts';
+import { readTokenFile } from './token-file.ts';
+import { isSameAddress, restrictTokenToAddress, type TokenSource } from './token-source.ts';
 
 /** Options that every command accepts. */
 export interface GlobalOptions {
+  /** The name of a context, or the empty string for none. */
+  readonly context?: string;
   readonly address?: string;
   readonly caCert?: string | undefined;
   readonly clientCert?: string;
@@ -16,11 +19,16 @@ export interface GlobalOptions {
   readonly format?: string;
   readonly tlsSkipVerify?: boolean;
   readonly wrapTtl?: string;
+  readonly outputCurlString?: boolean;
+  readonly outputPolicy?: boolean;
 }
 
 export interface ClientSettings {
   readonly address: string;
+  /** The name of the context in use. */
+  readonly context: string | undefined;
   readonly token: string | undefined;
+  readonly tokenSource: TokenSource;
   readonly caFile: string | undefined;
   readonly certFile: string | undefined;
   readonly keyFile: string | undefined;
@@ -31,46 +39,95 @@ export interface ClientSettings {
   readonly timeoutMs: number;
   /** If set, responses are wrapped in a single-use token with this TTL. */
   readonly wrapTtl: string | undefined;
+  /** If set, the first request is printed in this form instead of being sent, and the command ends. */
+  readonly preview: 'curl' | 'policy' | undefined;
 }
 
+/** What a command prints. For YAML, it prints JSON, which `program.ts` converts. */
 export type OutputFormat = 'table' | 'json';
 
 const addressDefault = 'https://127.0.0.1:8200';
 const timeoutMsDefault = 60_000;
 
-/**
- * Resolves settings from options, then `LOCKSTEP_*`, then `VAULT_*` variables. The token falls back to
- * `~/.vault-token`.
- */
+/** Resolves settings from options, then `LOCKSTEP_*` and `VAULT_*` variables, then the context or the token file. */
 export function resolveClientSettings(options: GlobalOptions, terminal: Terminal): ClientSettings {
-  const fromEnvironment = (name: string): string | undefined => environmentValue(terminal, name);
-  return {
-    address: options.address ?? fromEnvironment('ADDR') ?? addressDefault,
-    token: fromEnvironment('TOKEN') ?? readTokenFile(terminal.homeDirectory),
-    caFile: options.caCert ?? fromEnvironment('CACERT'),
-    certFile: options.clientCert ?? fromEnvironment('CLIENT_CERT'),
-    keyFile: options.clientKey ?? fromEnvironment('CLIENT_KEY'),
+  const { context, environment } = selectContext(options, terminal);
+  const fromEnvironment = (name: string): string | undefined => environmentValue(environment, name);
+  return restrictTokenToAddress({
+    address: options.address ?? context?.address ?? fromEnvironment('ADDR') ?? addressDefault,
+    context: context?.name,
+    ...resolveToken(context, { ...terminal, environment }),
+    caFile: options.caCert ?? fromEnvironment('CACERT') ?? context?.caCert,
+    certFile: options.clientCert ?? fromEnvironment('CLIENT_CERT') ?? context?.clientCert,
+    keyFile: options.clientKey ?? fromEnvironment('CLIENT_KEY') ?? context?.clientKey,
     namespace: parseNamespacePath(findNamespaceSetting(options, terminal)),
     skipVerify: options.tlsSkipVerify ?? parseBoolean('SKIP_VERIFY', fromEnvironment('SKIP_VERIFY')),
-    serverName: fromEnvironment('TLS_SERVER_NAME'),
-    timeoutMs: parseTimeoutMs(fromEnvironment('CLIENT_TIMEOUT')),
-    wrapTtl: options.wrapTtl ?? fromEnvironment('WRAP_TTL'),
-  };
+    serverName: fromEnvironment('TLS_SERVER_NAME') ?? context?.tlsServerName,
+    timeoutMs: parseTimeoutMs(environmentValue(terminal.environment, 'CLIENT_TIMEOUT')),
+    wrapTtl: options.wrapTtl ?? environmentValue(terminal.environment, 'WRAP_TTL'),
+    preview: options.outputPolicy === true ? 'policy' : options.outputCurlString === true ? 'curl' : undefined,
+  });
 }
 
-/** Returns the namespace that an option or variable names, as it was given. */
-export function findNamespaceSetting(options: GlobalOptions, { environment }: Terminal): string | undefined {
+type Environment = Terminal['environment'];
+
+/**
+ * Returns the context in use, and the variables that apply with it. An address turns off the current context, but not
+ * one that is named. Variables that are set together with another address describe another cluster, so none applies.
+ */
+function selectContext(
+  options: GlobalOptions,
+  { environment, homeDirectory }: Terminal,
+): { readonly context: NamedContext | undefined; readonly environment: Environment } {
+  const address = environmentValue(environment, 'ADDR');
+  const name =
+    options.context ??
+    (environment['LOCKSTEP_CONTEXT'] || undefined) ??
+    ((options.address ?? address) === undefined ? readCurrentContextName(homeDirectory) : undefined);
+  if (name === undefined || name === '') return { context: undefined, environment };
+  const context = readContext(homeDirectory, name);
+  return { context, environment: address === undefined || isSameAddress(address, context.address) ? environment : {} };
+}
+
+function resolveToken(
+  context: NamedContext | undefined,
+  { environment, homeDirectory }: Terminal,
+): Pick<ClientSettings, 'token' | 'tokenSource'> {
+  const name = ['LOCKSTEP_TOKEN', 'VAULT_TOKEN'].find((variable) => Boolean(environment[variable]));
+  // The token may be another cluster's. The context's own token could have more access than the user expects.
+  if (name !== undefined && context !== undefined && environmentValue(environment, 'ADDR') === undefined)
+    throw createLocalError(
+      `${name} is set without an address, so it is not sent to the context "${context.name}"`,
+      `Unset it. To use it, set LOCKSTEP_ADDR=${context.address} and LOCKSTEP_CONTEXT=${context.name}.`,
+    );
+  if (name !== undefined) return { token: environment[name], tokenSource: { kind: 'variable', name } };
+  const { token, address } = context ?? readTokenFile(homeDirectory) ?? {};
+  if (token === undefined) return { token, tokenSource: { kind: 'none' } };
+  return { token, tokenSource: { kind: 'stored', context: context?.name, address } };
+}
+
+/** Returns the namespace that an option, a variable or the context names, as it was given. */
+export function findNamespaceSetting(options: GlobalOptions, terminal: Terminal): string | undefined {
+  const { context, environment } = selectContext(options, terminal);
   const { LOCKSTEP_NAMESPACE, BAO_NAMESPACE, VAULT_NAMESPACE } = environment;
-  return options.ns ?? options.namespace ?? (LOCKSTEP_NAMESPACE || BAO_NAMESPACE || VAULT_NAMESPACE || undefined);
+  const variable = LOCKSTEP_NAMESPACE || BAO_NAMESPACE || VAULT_NAMESPACE || undefined;
+  return options.ns ?? options.namespace ?? variable ?? context?.namespace;
 }
 
 export function resolveOutputFormat(options: GlobalOptions, terminal: Terminal): OutputFormat {
-  const format = options.format ?? environmentValue(terminal, 'FORMAT') ?? 'table';
-  if (format !== 'table' && format !== 'json') throw createLocalError(`format must be table or json, not "${format}"`);
-  return format;
+  const format = findFormatSetting(options, terminal);
+  if (format === 'table') return format;
+  if (format === 'json' || format === 'yaml') return 'json';
+  throw createLocalError(`format must be table, json or yaml, not "${format}"`);
 }
 
-function environmentValue({ environment }: Terminal, name: string): string | undefined {
+/** Returns the format that an option or variable names, without validating it. */
+export function findFormatSetting(options: GlobalOptions, { environment }: Terminal): string {
+  const format = options.format ?? environmentValue(environment, 'FORMAT') ?? 'table';
+  return format === 'yml' ? 'yaml' : format;
+}
+
+function environmentValue(environment: Environment, name: string): string | undefined {
   return environment[`LOCKSTEP_${name}`] || environment[`VAULT_${name}`] || undefined;
 }
 
@@ -86,14 +143,4 @@ function parseTimeoutMs(value: string | undefined): number {
   if (seconds === undefined || seconds === '0')
     throw createLocalError(`CLIENT_TIMEOUT must be seconds, like 60, not "${value}"`);
   return Number(seconds) * 1000;
-}
-
-/** Returns the path of the token file, which is shared with `vault login`. */
-export function getTokenFilePath(home: string): string {
-  return join(home, '.vault-token');
-}
-
-function readTokenFile(home: string): string | undefined {
-  const file = getTokenFilePath(home);
-  return existsSync(file) ? readFileSync(file, 'utf8').trim() || undefined : undefined;
 }

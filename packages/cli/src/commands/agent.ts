@@ -110,7 +110,7 @@ export function buildEnvironment(
       'To log in with a certificate, set login in its configuration.',
     );
   const { address, caFile, namespace, skipVerify, serverName } = resolveClientSettings(
-    { caCert: settings.caFile, namespace: settings.namespace, ...options },
+    { caCert: settings.caFile, namespace: settings.namespace, ...options, context: '' },
     terminal,
   );
   const addresses = options.address === undefined ? (settings.addresses ?? [address]) : [address];

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { isObject } from '../api.ts';
 import { command, type CommandSession, type SessionFactory } from '../command.ts';
 import { CliError, remoteErrorExitCode } from '../failure.ts';
-import { formatJson, formatTable, formatValue } from '../output.ts';
+import { formatJson, formatMultiColumnTable, formatPrintable, formatTable, formatValue } from '../output.ts';
 
 /** Fields that a failed login must match, ignoring case. */
 interface LoginFailureFilter {
@@ -14,7 +14,7 @@ interface LoginFailureFilter {
 }
 
 /** Maximum number of failed logins in table output. JSON output is not limited. */
-const tableRowsMax = 10;
+const tableRowsMax = 20;
 
 /** Builds the `lockstep auth explain` command. */
 export function buildAuthExplainCommand(connect: SessionFactory): Command {
@@ -23,7 +23,7 @@ export function buildAuthExplainCommand(connect: SessionFactory): Command {
     'lockstep auth explain -role=web',
     'lockstep auth explain 0b1f6c1e-5a0c-4d53-9d0b-7c1f0e6a2b34',
   ])
-    .argument('[request-id]', 'only the login with this request id')
+    .argument('[request-id]', 'show only this login, with all its fields')
     .option('--role <name>', 'only logins with this role')
     .option('--user <name>', 'only logins of this user')
     .option('--client <address>', 'only logins from this IP address')
@@ -50,7 +50,8 @@ export async function explainLoginFailures(session: CommandSession, filter: Logi
   if (failures.length === 0) return terminal.print(`No failed logins found${scope}. ${hint}\n`);
   if (failures.length > tableRowsMax)
     terminal.printError(`Showing the latest ${tableRowsMax} of ${failures.length}; use -format=json for all.\n`);
-  terminal.print(failures.slice(-tableRowsMax).map(formatFailure).join('\n'));
+  if (filter.request === undefined) terminal.print(formatFailures(failures.slice(-tableRowsMax)));
+  else terminal.print(failures.map(formatFailure).join('\n'));
 }
 
 /** Reads the failed logins of every member, and warns about those that gave no result. */
@@ -73,7 +74,18 @@ async function fetchLoginFailures({
 
 function formatFailure(failure: JsonObject): string {
   const names = ['reason', 'mount', 'role', 'user', 'client', 'time', 'node', 'request'];
-  // Sanitize names from certificates and tokens, because they may contain terminal escape sequences.
-  const sanitize = (name: string): string => formatValue(failure[name]).replaceAll(/[\p{Cc}\p{Cf}]/gu, '?');
-  return formatTable(names.filter((name) => failure[name] !== '').map((name) => [name, sanitize(name)]));
+  return formatTable(
+    names.filter((name) => failure[name] !== '').map((name) => [name, formatPrintable(failure[name])]),
+  );
+}
+
+/** Formats one line for each failure, without the columns that are empty in all of them. */
+function formatFailures(failures: readonly JsonObject[]): string {
+  const headings = ['Time', 'Mount', 'Role', 'User', 'Client', 'Node', 'Reason'].filter((heading) =>
+    failures.some((failure) => failure[heading.toLowerCase()] !== ''),
+  );
+  const rows = failures.map((failure) =>
+    headings.map((heading) => formatPrintable(failure[heading.toLowerCase()]) || '-'),
+  );
+  return formatMultiColumnTable(headings, rows);
 }

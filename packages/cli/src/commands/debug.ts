@@ -11,7 +11,6 @@ import { checkCluster } from '../doctor/check-cluster.ts';
 import { diagnoseLocalFiles } from '../doctor/machine.ts';
 import { createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { formatJson } from '../output.ts';
-import { resolveClientSettings } from '../settings.ts';
 
 interface Options {
   readonly output?: string;
@@ -50,7 +49,7 @@ export function buildDebugCommand(connect: SessionFactory): Command {
     .option('--metrics-token-file <file>', 'read metrics with this token, which works while sealed or without a quorum')
     .action(async (options: Options, self: Command) => {
       const session = connect(self);
-      const settings = resolveClientSettings(self.optsWithGlobals(), session.terminal);
+      const { settings } = session;
       const timeoutMs = Math.min(settings.timeoutMs, requestTimeoutMsMax);
       const api = createApiClient({ ...settings, namespace: '', timeoutMs });
       await writeSupportBundle({ ...session, api }, options);

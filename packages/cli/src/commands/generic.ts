@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
 import { command, type SessionFactory } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
-import { printResponse, printKeys } from '../output.ts';
+import { formatJson, formatValue, printResponse, printKeys } from '../output.ts';
 
 interface FieldOption {
   readonly field?: string;
 }
 
-/** Builds `read`, `write`, `patch`, `list`, `scan` and `delete`, which work on any API path. */
+/** Builds `read`, `write`, `patch`, `list`, `scan`, `delete` and `path-help`, which work on any API path. */
 export function buildReadWriteCommands(connect: SessionFactory): readonly Command[] {
   const read = command('read', 'read any path', [
     'lockstep read pki/roles/web',
@@ -47,7 +47,7 @@ export function buildReadWriteCommands(connect: SessionFactory): readonly Comman
       const response = await api.call('delete', path, await parseKeyValues(args, terminal.readStdin));
       printResponse(terminal, response, { format, done: `Success! Data deleted (if it existed) at: ${path}` });
     });
-  return [read, write, patch(connect), ...listCommands(connect), remove];
+  return [read, write, patch(connect), ...listCommands(connect), remove, pathHelp(connect)];
 }
 
 function listCommands(connect: SessionFactory): readonly Command[] {
@@ -81,5 +81,18 @@ function patch(connect: SessionFactory): Command {
       const { api, format, terminal } = connect(self);
       const response = await api.call('patch', path, await parseKeyValues(args, terminal.readStdin));
       printResponse(terminal, response, { format, field: options.field, done: `Success! Data written to: ${path}` });
+    });
+}
+
+function pathHelp(connect: SessionFactory): Command {
+  return command('path-help', "show a path's operations and fields, or a mount's paths", [
+    'lockstep path-help pki',
+    'lockstep path-help pki/roles/web',
+  ])
+    .argument('<path>')
+    .action(async (path: string, _options: object, self: Command) => {
+      const { api, format, terminal } = connect(self);
+      const { body } = await api.call('read', path, { help: 1 });
+      terminal.print(format === 'json' ? formatJson(body) : `${formatValue(body?.['help']).trimEnd()}\n`);
     });
 }

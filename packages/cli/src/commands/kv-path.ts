@@ -60,7 +60,7 @@ export function requireKvV2(location: KvLocation): void {
 async function lookupMount({ api }: CommandSession, path: string): Promise<{ mount: string; hasVersions: boolean }> {
   const fallback = { mount: path.split('/', 1)[0] ?? path, hasVersions: true };
   try {
-    const { data } = await api.call('read', `sys/internal/ui/mounts/${path}`);
+    const { data } = await api.forLookup().call('read', `sys/internal/ui/mounts/${path}`);
     const mount = data?.['path'];
     if (data === undefined || typeof mount !== 'string' || !`${path}/`.startsWith(mount)) return fallback;
     return { mount: trimSlashes(mount), hasVersions: getObjectField(data, 'options')?.['version'] === '2' };

@@ -10,6 +10,7 @@ import { formatJson, printResponse, printField, printKeys, toSortedRows, formatT
 import { parseVersionList, parseWholeNumber } from '../option-values.ts';
 import type { GlobalOptions } from '../settings.ts';
 import { buildKvMetadataCommand } from './kv-metadata.ts';
+import { buildKvRollbackCommand } from './kv-rollback.ts';
 import { resolveKvV2Path, resolveKvLocation, createKvSubcommand, type KvMountOption, requireKvV2 } from './kv-path.ts';
 
 /** Builds the `lockstep kv` command, which reads and writes secrets in KV version 1 and 2 mounts. */
@@ -26,6 +27,7 @@ export function buildKvCommand(connect: SessionFactory): Command {
     .addCommand(remove(connect))
     .addCommand(versionsCommand(connect, 'undelete', 'restore deleted versions'))
     .addCommand(versionsCommand(connect, 'destroy', 'permanently remove the data of versions'))
+    .addCommand(buildKvRollbackCommand(connect))
     .addCommand(buildKvMetadataCommand(connect))
     .addCommand(enableVersioning(connect));
 }
@@ -94,7 +96,7 @@ function get(connect: SessionFactory): Command {
         const query = options.version === undefined ? {} : { version: options.version };
         const response = await session.api.call('read', location.path('data'), query);
         if (isEnvFormat) session.terminal.print(formatSecretAsEnv(response, location.hasVersions));
-        else if (location.hasVersions) printSecret(session, response, options.field);
+        else if (location.hasVersions && response.wrapInfo === undefined) printSecret(session, response, options.field);
         else printResponse(session.terminal, response, { format: session.format, field: options.field, done: '' });
       },
     );

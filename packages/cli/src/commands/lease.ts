@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
+import { isObject, listIfAny } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { createLocalError } from '../failure.ts';
-import { printResponse, printKeys } from '../output.ts';
+import { formatJson, formatMultiColumnTable, formatPrintable, printResponse, printKeys } from '../output.ts';
 
 interface RevokeOptions {
   readonly prefix?: boolean;
@@ -39,7 +40,7 @@ function list(connect: SessionFactory): Command {
     .action(async (prefix: string | undefined, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
       const path = `sys/leases/lookup/${prefix ?? ''}`.replace(/\/+$/, '');
-      printKeys(terminal, await api.call('list', path), format);
+      printKeys(terminal, await listIfAny(api, path), format);
     });
 }
 
@@ -86,13 +87,19 @@ function revoke(connect: SessionFactory): Command {
 
 function stuck(connect: SessionFactory): Command {
   return command('stuck', 'list leases whose revocation is failing, in this namespace and below', [
-    'lockstep lease stuck -format=json',
+    'lockstep lease stuck',
   ]).action(async (_options: object, self: Command) => {
     const { api, format, terminal } = connect(self);
-    printResponse(terminal, await api.call('read', 'sys/leases', { include_child_namespaces: true }), {
-      format,
-      done: '',
-    });
+    const { data = {}, body } = await api.call('read', 'sys/leases', { include_child_namespaces: true });
+    if (format === 'json') return terminal.print(formatJson(body));
+    if (data['paused'] === true)
+      terminal.printError('WARNING! Revocations are paused after a restore or recovery: see lockstep lease resume.\n');
+    const leases = [data['leases']].flat().filter(isObject);
+    if (leases.length === 0) return terminal.print('No leases are stuck.\n');
+    const rows = leases.map(({ namespace = '/', lease_id: id, attempts, first_failure: since, error }) =>
+      [namespace, id, attempts, since, error].map(formatPrintable),
+    );
+    terminal.print(formatMultiColumnTable(['Namespace', 'Lease', 'Attempts', 'Since', 'Error'], rows));
   });
 }
 

@@ -1,4 +1,3 @@
-import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
 import type { NodeResponse } from '../api.ts';
@@ -8,9 +7,10 @@ import { parseKeyValues } from '../key-values.ts';
 import { formatDuration } from '../declarative/duration.ts';
 import { collectRepeatedOption } from '../option-values.ts';
 import { formatJson, printResponse, printField, formatTable } from '../output.ts';
-import { getTokenFilePath } from '../settings.ts';
+import { describeTokenStore } from '../token-source.ts';
 import { loginWithMethod } from './login-methods.ts';
 import { completeLogin, parseMfaOptions } from './login-mfa.ts';
+import { requireTokenStore, storeToken } from './stored-token.ts';
 
 interface LoginOptions {
   readonly method: string;
@@ -24,7 +24,7 @@ interface LoginOptions {
 
 /** Builds the `lockstep login` command, which obtains or verifies a token and stores it for later commands. */
 export function buildLoginCommand(connect: SessionFactory): Command {
-  return command('login', 'log in, and store the token in ~/.vault-token for later commands', [
+  return command('login', 'log in, and store the token in the context or in ~/.vault-token', [
     'lockstep login',
     'lockstep login - < token.txt',
     'lockstep login -method=oidc role=people',
@@ -49,17 +49,21 @@ export function buildLoginCommand(connect: SessionFactory): Command {
     .option('--field <name>', 'print only this field (token, token_policies, …)')
     .action(async (input: readonly string[], options: LoginOptions, self: Command) => {
       const session = connect(self);
+      const isStored = options.store && options.tokenOnly !== true;
+      if (isStored) requireTokenStore(session);
       const { token, show } =
         options.method === 'token' ? await verifyToken(session, input) : await logIn(session, input, options);
-      if (options.store && options.tokenOnly !== true) storeToken(session, token);
+      if (isStored) storeToken(session, token);
       if (options.print && options.tokenOnly !== true && options.field === undefined && session.format === 'table')
-        session.terminal.printError(options.store ? successMessage : 'Success! The token below was not stored.\n\n');
+        session.terminal.printError(
+          isStored
+            ? `Success! You are logged in; the token is kept in ${describeTokenStore(session.settings.context)}.\n\n`
+            : 'Success! The token below was not stored.\n\n',
+        );
       if (options.tokenOnly === true) session.terminal.print(token);
       else if (options.print) show(options);
     });
 }
-
-const successMessage = 'Success! You are logged in; the token is kept in ~/.vault-token.\n\n';
 
 interface LoginResult {
   readonly token: string;
@@ -101,25 +105,6 @@ async function readToken(input: string | undefined, terminal: CommandSession['te
   if (typed.trim() === '')
     throw createLocalError('no token was given', 'Type it when asked for, or send it: lockstep login - < token.txt');
   return typed.trim();
-}
-
-/** Atomically replaces the token file with one that only its owner can read. */
-function storeToken({ terminal }: CommandSession, token: string): void {
-  const file = getTokenFilePath(terminal.homeDirectory);
-  const temporaryFile = `${file}.${process.pid}`;
-  try {
-    writeFileSync(temporaryFile, token, { mode: 0o600, flag: 'wx' });
-    renameSync(temporaryFile, file);
-  } catch (cause) {
-    rmSync(temporaryFile, { force: true });
-    const code = cause instanceof Error && 'code' in cause ? String(cause.code) : 'unwritable';
-    throw createLocalError(`cannot write the file ${file} (${code})`, 'Use --no-store, or set LOCKSTEP_TOKEN.');
-  }
-  const overridingVariable = ['LOCKSTEP_TOKEN', 'VAULT_TOKEN'].find(
-    (name) => (terminal.environment[name] ?? '') !== '',
-  );
-  if (overridingVariable !== undefined)
-    terminal.printError(`WARNING! ${overridingVariable} is set: later commands use it instead of the stored token.\n`);
 }
 
 function printLogin({ terminal, format }: CommandSession, response: NodeResponse, { field }: LoginOptions): void {

@@ -1,5 +1,7 @@
 import type { Command } from 'commander';
+import { getObjectField, isObject } from '../api.ts';
 import { command, connectToRootNamespace, type SessionFactory } from '../command.ts';
+import { formatJson, formatMultiColumnTable, formatValue } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 import { buildRaftAutopilotCommand } from './cluster-autopilot.ts';
 import { buildKeyShareCommands } from './key-shares.ts';
@@ -13,8 +15,29 @@ export function buildOperatorCommand(connect: SessionFactory, terminal: Terminal
   const operator = command('operator', 'Vault-compatible names for init, unseal, seal, snapshots and autopilot', []);
   for (const build of [buildSealCommands, buildKeyShareCommands, buildKeyringCommands])
     for (const cmd of build(connectToCluster)) if (cmd.name() !== 'status') operator.addCommand(cmd);
-  const raft = command('raft', 'snapshots and autopilot', ['lockstep operator raft snapshot save backup.snapshot'])
+  const raft = command('raft', 'peers, snapshots and autopilot', [
+    'lockstep operator raft snapshot save backup.snapshot',
+  ])
+    .addCommand(listPeers(connectToCluster))
     .addCommand(buildSnapshotCommand(connect, terminal))
     .addCommand(buildRaftAutopilotCommand(connectToCluster));
   return operator.addCommand(raft);
+}
+
+function listPeers(connect: SessionFactory): Command {
+  return command('list-peers', 'list the Raft peers; cluster members also shows their names and health', []).action(
+    async (_options: object, self: Command) => {
+      const { api, format, terminal } = connect(self);
+      const { data = {}, body } = await api.call('read', 'sys/storage/raft/configuration');
+      const rows = [getObjectField(data, 'config')?.['servers']]
+        .flat()
+        .filter(isObject)
+        .map(({ node_id: id, address, leader, voter }) =>
+          [id, address, leader === true ? 'leader' : 'follower', voter].map(formatValue),
+        );
+      terminal.print(
+        format === 'json' ? formatJson(body) : formatMultiColumnTable(['Node', 'Address', 'State', 'Voter'], rows),
+      );
+    },
+  );
 }

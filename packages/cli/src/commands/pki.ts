@@ -1,5 +1,6 @@
 import type { JsonObject, Operation } from '@lockstep/client/client';
 import type { Command } from 'commander';
+import { listIfAny } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
 import { printResponse, printKeys } from '../output.ts';
@@ -189,7 +190,7 @@ interface FixedPathCommandSpec {
 function listCommand(connect: SessionFactory, { name, summary, path }: FixedPathCommandSpec): Command {
   return pkiSubcommand(name, summary).action(async (options: PkiOptions, self: Command) => {
     const { api, format, terminal } = connect(self);
-    printKeys(terminal, await api.call('list', `${options.mount}/${path}`), format);
+    printKeys(terminal, await listIfAny(api, `${options.mount}/${path}`), format);
   });
 }
 

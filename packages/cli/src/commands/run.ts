@@ -8,10 +8,12 @@ import type { HttpClientOptions } from '@lockstep/client/http-client';
 import { RequestError } from '@lockstep/client/request-error';
 import { tryParseDuration } from '@lockstep/contract/duration';
 import type { Command } from 'commander';
-import { createApiClient, createConnectionError, readClientCertificate, readFile } from '../api.ts';
+import { createApiClient, readClientCertificate, readFile } from '../api.ts';
 import { command } from '../command.ts';
 import { CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { collectRepeatedOption } from '../option-values.ts';
+import { createConnectionError } from '../request-failure.ts';
+import { describeTokenSource } from '../token-source.ts';
 import { type ClientSettings, type GlobalOptions, resolveClientSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 
@@ -151,7 +153,6 @@ function toCliError(error: unknown, settings: ClientSettings): unknown {
   if (!(error instanceof RequestError)) return error;
   if (error.message.includes(': cannot connect to ')) return createConnectionError(error.message, settings);
   const message = settings.namespace === '' ? error.message : `${error.message}\nNamespace: ${settings.namespace}`;
-  const lacksToken = error.code === 'denied' && settings.token === undefined;
-  const hint = lacksToken ? 'No token was given: run lockstep login, or set LOCKSTEP_TOKEN.' : undefined;
+  const hint = error.code === 'denied' ? describeTokenSource(settings) : undefined;
   return new CliError(remoteErrorExitCode, message, hint);
 }

@@ -1,11 +1,9 @@
 import type { Json } from '@lockstep/client/client';
 import type { Command } from 'commander';
-import { createApiClient } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { createLocalError } from '../failure.ts';
 import { formatJson, printResponse } from '../output.ts';
 import { parseKeyValueOptions, collectRepeatedOption, parseWholeNumber } from '../option-values.ts';
-import { resolveClientSettings } from '../settings.ts';
 import { findInheritanceWarning } from './token-inheritance.ts';
 
 interface CreateOptions {
@@ -75,11 +73,7 @@ function create(connect: SessionFactory): Command {
       printResponse(terminal, response, { format, field: options.field, done: '' });
       // Without these options, the user has asked for a copy of their own access, or has chosen the entity.
       if ((options.policy ?? options.role) === undefined || options.entityAlias !== undefined) return;
-      const unwrapped = createApiClient({
-        ...resolveClientSettings(self.optsWithGlobals(), terminal),
-        wrapTtl: undefined,
-      });
-      const warning = await findInheritanceWarning(unwrapped, response, options);
+      const warning = await findInheritanceWarning(api.forLookup(), response, options);
       if (warning !== undefined) terminal.printError(warning);
     });
 }

@@ -107,7 +107,8 @@ export async function collectSupportBundle(
     remaining.flatMap(({ address, folder }) =>
       nodeSources.map((source) => {
         const usesMetricsToken = source === metricsSource && metricsToken !== undefined;
-        const connect = (): ApiClient => (usesMetricsToken ? api.at(address).withToken(metricsToken) : api.at(address));
+        const at = listed.some((member) => member['api_address'] === address) ? api.atMember : api.at;
+        const connect = (): ApiClient => (usesMetricsToken ? at(address).withToken(metricsToken) : at(address));
         return collect(contents, connect, folder, source);
       }),
     ),

@@ -14,12 +14,12 @@ export async function sendToLeader(
 ): Promise<NodeResponse> {
   const { data = {} } = await api.call('read', 'sys/leader');
   const leader = typeof data['leader_address'] === 'string' ? data['leader_address'] : '';
-  const isDirect = data['is_self'] !== true && leader !== '' && (await isReachable(api.at(leader)));
+  const isDirect = data['is_self'] !== true && leader !== '' && (await isReachable(api.atMember(leader)));
   const address = isDirect ? leader : api.address;
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     try {
       // Use a new connection, because a load balancer may select the node once for each.
-      return await send(api.at(address));
+      return await send(api.atMember(address));
     } catch (error) {
       if (!(error instanceof CliError) || error.status !== 307) throw error;
     }

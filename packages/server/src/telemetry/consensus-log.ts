@@ -40,7 +40,11 @@ export function logConsensusEvent(log: Logger, event: string, { node: peer, ...f
  * Logs an event of the peer transport. A joining node's member list may be older than those of its peers, so it refuses
  * the members that joined after it until it has caught up. That needs no action.
  */
-export function logPeerEvent(log: Logger, { kind, ...fields }: LogFields & { readonly kind: string }, isJoining: boolean): void {
+export function logPeerEvent(
+  log: Logger,
+  { kind, ...fields }: LogFields & { readonly kind: string },
+  isJoining: boolean,
+): void {
   if (kind === 'refused' && isJoining) log.info('peer-refused', fields);
   else logConsensusEvent(log, `peer-${kind}`, fields);
 }

@@ -163,7 +163,10 @@ function buildOperation(mountPath: string, route: DocumentedRoute, engine: Docum
   const takesBody = route.operation === 'write' || route.operation === 'patch';
   const words = `${mountPath}${route.operation}/${route.path}`.match(/[A-Za-z0-9]+/g) ?? [];
   const query = takesBody ? [] : fields.map(([name, field]) => ({ name, in: 'query', ...describeField(field) }));
+  // Vault's `x-vault-sudo` marks a whole path, although its operations may differ.
+  const sudo = route.needsSudo ? { 'x-lockstep-sudo': true } : {};
   const listing = {
+    ...sudo,
     name: route.operation,
     in: 'query',
     description: route.summary,
@@ -172,6 +175,7 @@ function buildOperation(mountPath: string, route: DocumentedRoute, engine: Docum
   };
   return {
     summary: route.summary,
+    ...sudo,
     operationId: words.join('-').toLowerCase(),
     tags: [engine.class === 'auth' ? 'auth' : mountPath === 'sys/' ? 'system' : 'secrets'],
     ...(isListOperation(route.operation) ? { 'x-vault-list': true, parameters: [...query, listing] } : {}),

@@ -1,0 +1,93 @@
+import type { Command } from 'commander';
+import { type ApiClient, getStringArrayField } from '../api.ts';
+import { command, type CommandSession, type SessionFactory } from '../command.ts';
+import { readContext, writeContext } from '../contexts.ts';
+import { CliError, createLocalError } from '../failure.ts';
+import { resolveClientSettings } from '../settings.ts';
+import type { Terminal } from '../terminal.ts';
+import { deleteTokenFile, readTokenFile, writeTokenFile } from '../token-file.ts';
+import { describeTokenSource, describeTokenStore, isSameAddress } from '../token-source.ts';
+
+/** Throws if `storeToken` could not store a token of the session's address. */
+export function requireTokenStore({ settings, terminal }: CommandSession): void {
+  const context = settings.context === undefined ? undefined : readContext(terminal.homeDirectory, settings.context);
+  if (context !== undefined && !isSameAddress(context.address, settings.address))
+    throw createLocalError(
+      `the context "${context.name}" is for ${context.address}, so it cannot store a token for ${settings.address}`,
+      'Remove --address, or use --no-store.',
+    );
+}
+
+/** Stores a token with its address, in the session's context or else in the token file. */
+export function storeToken(session: CommandSession, token: string): void {
+  const { settings, terminal } = session;
+  const { homeDirectory: home } = terminal;
+  // The context may have changed during an interactive login.
+  requireTokenStore(session);
+  try {
+    if (settings.context === undefined) writeTokenFile(home, token, settings.address);
+    else writeContext(home, { ...readContext(home, settings.context), token });
+  } catch (error) {
+    throw error instanceof CliError ? createLocalError(error.message, 'Use --no-store, or set LOCKSTEP_TOKEN.') : error;
+  }
+  if (settings.tokenSource.kind === 'variable')
+    terminal.printError(
+      `WARNING! ${settings.tokenSource.name} is set: later commands use it instead of the stored token.\n`,
+    );
+}
+
+/** Builds the `lockstep logout` command. */
+export function buildLogoutCommand(connect: SessionFactory): Command {
+  return command('logout', 'revoke and delete the token that login stored', [
+    'lockstep logout',
+    'lockstep logout -context=prod',
+  ])
+    .option('--no-revoke', 'only delete the token, so that its child tokens and leases stay valid')
+    .action(async ({ revoke }: { readonly revoke: boolean }, self: Command) => {
+      const { api, settings, terminal } = connect(self);
+      const { homeDirectory: home } = terminal;
+      const context = settings.context === undefined ? undefined : readContext(home, settings.context);
+      const { token, address = api.address } = context ?? readTokenFile(home) ?? {};
+      const store = describeTokenStore(context?.name);
+      if (settings.tokenSource.kind === 'variable')
+        terminal.printError(`WARNING! ${settings.tokenSource.name} is set. Its token is not affected.\n`);
+      if (token === undefined) return terminal.print(`There is no token in ${store}.\n`);
+      if (revoke && !isSameAddress(address, api.address))
+        throw createLocalError(`the token in ${store} is for ${address}`, `Add --address=${address}, or --no-revoke.`);
+      const outcome = revoke ? await revokeToken(api.forLookup().withToken(token)) : 'It was not revoked.';
+      if (context === undefined) deleteTokenFile(home);
+      else writeContext(home, { ...readContext(home, context.name), token: undefined });
+      terminal.print(`Success! Deleted the token in ${store}. ${outcome}\n`);
+    });
+}
+
+/** Revokes the client's token and describes the outcome. Throws if another attempt could succeed. */
+async function revokeToken(api: ApiClient): Promise<string> {
+  const isRefusal = (error: unknown): boolean => error instanceof CliError && [400, 403].includes(error.status ?? 0);
+  try {
+    const lookup = await api.call('read', 'auth/token/lookup-self').catch((error: unknown) => {
+      if (!isRefusal(error)) throw error;
+    });
+    // A root token may be the only way to administer the cluster.
+    if (getStringArrayField(lookup?.data ?? {}, 'policies').includes('root'))
+      return 'It is a root token, so it was not revoked; lockstep token revoke does that.';
+    await api.call('write', 'auth/token/revoke-self');
+    return 'It was revoked.';
+  } catch (error) {
+    if (isRefusal(error)) return 'It was not revoked: it has expired, is a batch token, or may not revoke itself.';
+    if (!(error instanceof CliError)) throw error;
+    throw new CliError(error.exitCode, error.message, 'The token is still stored. Try again, or use --no-revoke.');
+  }
+}
+
+/** Builds the `lockstep print` command. */
+export function buildPrintCommand(terminal: Terminal): Command {
+  const token = command('token', 'print the token that commands use', [
+    'LOCKSTEP_TOKEN=$(lockstep print token) lockstep step-down -address=https://node-2.example.com:8200',
+  ]).action((_options: object, self: Command) => {
+    const settings = resolveClientSettings(self.optsWithGlobals(), terminal);
+    if (settings.token === undefined) throw createLocalError('there is no token', describeTokenSource(settings));
+    terminal.print(`${settings.token}\n`);
+  });
+  return command('print', 'print the current token', []).addCommand(token);
+}

@@ -1,0 +1,76 @@
+import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { createLocalError } from './failure.ts';
+import { getConfigFolder, readOptionalFile, writePrivateFile } from './user-files.ts';
+
+/** The saved settings of one cluster. Each context has one file, so its address and its token change together. */
+export interface NamedContext {
+  readonly name: string;
+  readonly address: string;
+  readonly caCert?: string | undefined;
+  readonly clientCert?: string | undefined;
+  readonly clientKey?: string | undefined;
+  readonly tlsServerName?: string | undefined;
+  readonly namespace?: string | undefined;
+  readonly token?: string | undefined;
+}
+
+/** Returns a context. Throws if it does not exist. */
+export function readContext(home: string, name: string): NamedContext {
+  const context = findContext(home, name);
+  if (context !== undefined) return context;
+  throw createLocalError(`there is no context "${name}"`, 'lockstep context list shows the contexts.');
+}
+
+export function findContext(home: string, name: string): NamedContext | undefined {
+  const file = getContextPath(home, name);
+  const text = readOptionalFile(file);
+  if (text === undefined) return undefined;
+  const { address, ...rest } = parseStrings(text);
+  if (address !== undefined) return { ...rest, name, address };
+  throw createLocalError(`${file} is not a valid context`, `Delete it: lockstep context delete ${name}`);
+}
+
+export function writeContext(home: string, { name, ...content }: NamedContext): void {
+  writePrivateFile(getContextPath(home, name), `${JSON.stringify(content, undefined, 2)}\n`);
+}
+
+export function deleteContext(home: string, name: string): void {
+  rmSync(getContextPath(home, name), { force: true });
+  if (readCurrentContextName(home) === name) writeCurrentContextName(home, undefined);
+}
+
+export function listContextNames(home: string): readonly string[] {
+  const files = existsSync(getContextFolder(home)) ? readdirSync(getContextFolder(home)) : [];
+  return files.flatMap((file) => (file.endsWith('.json') ? [file.slice(0, -'.json'.length)] : [])).toSorted();
+}
+
+export function readCurrentContextName(home: string): string | undefined {
+  return readOptionalFile(getCurrentPath(home))?.trim() || undefined;
+}
+
+export function writeCurrentContextName(home: string, name: string | undefined): void {
+  writePrivateFile(getCurrentPath(home), `${name ?? ''}\n`);
+}
+
+const getCurrentPath = (home: string): string => join(getConfigFolder(home), 'current-context');
+const getContextFolder = (home: string): string => join(getConfigFolder(home), 'contexts');
+
+function getContextPath(home: string, name: string): string {
+  // Names have no capitals, because some file systems ignore case.
+  if (!/^[a-z0-9][a-z0-9._-]{0,63}$/.test(name))
+    throw createLocalError(`a context's name must have 1 to 64 of a-z, 0-9, ".", "_" and "-", not "${name}"`);
+  return join(getContextFolder(home), `${name}.json`);
+}
+
+/** Parses a JSON object of strings. Returns an empty object for anything else. */
+function parseStrings(text: string): { readonly [name: string]: string } {
+  try {
+    const entries = Object.entries(JSON.parse(text));
+    const strings = entries.flatMap(([name, value]) => (typeof value === 'string' ? [[name, value] as const] : []));
+    return strings.length === entries.length ? Object.fromEntries(strings) : {};
+  } catch {
+    // The parser's message may quote the token.
+    return {};
+  }
+}

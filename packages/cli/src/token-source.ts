@@ -1,0 +1,60 @@
+import { parseAddress } from '@lockstep/client/addresses';
+
+/** Where the token of a request came from. */
+export type TokenSource =
+  | { readonly kind: 'none' }
+  /** The command's input, or a response. */
+  | { readonly kind: 'command' }
+  | { readonly kind: 'variable'; readonly name: string }
+  /** A context, or else the token file. The token is sent only to `address`, if that is known. */
+  | { readonly kind: 'stored'; readonly context: string | undefined; readonly address: string | undefined };
+
+interface TokenSettings {
+  readonly address: string;
+  readonly token: string | undefined;
+  readonly tokenSource: TokenSource;
+}
+
+export const defaultPort = 8200;
+
+/** Removes a stored token from settings whose address is not the one for which it was stored. */
+export function restrictTokenToAddress<T extends TokenSettings>(settings: T): T {
+  const { tokenSource: source, address } = settings;
+  const isAllowed = source.kind !== 'stored' || source.address === undefined || isSameAddress(source.address, address);
+  return isAllowed ? settings : { ...settings, token: undefined };
+}
+
+/** Compares the scheme, host and port of two addresses. A malformed address equals only itself. */
+export function isSameAddress(first: string, second: string): boolean {
+  const normalize = (text: string): string => {
+    const { isPlain, host, port } = parseAddress(text, defaultPort);
+    return `${isPlain} ${host.toLowerCase()} ${port}`;
+  };
+  try {
+    return normalize(first) === normalize(second);
+  } catch {
+    // The client reports a malformed address when it connects.
+    return first === second;
+  }
+}
+
+/** Says where the token came from or why there is none, for an error's hint. */
+export function describeTokenSource({ token, tokenSource: source }: TokenSettings): string {
+  switch (source.kind) {
+    case 'none':
+      return 'No token was given: run lockstep login, or set LOCKSTEP_TOKEN (or VAULT_TOKEN).';
+    case 'command':
+      return 'The token was given to this command.';
+    case 'variable':
+      return `The token came from ${source.name}.`;
+    case 'stored':
+      if (token !== undefined) return `The token came from ${describeTokenStore(source.context)}.`;
+      return `No token was sent, because the one in ${describeTokenStore(source.context)} is for ${source.address}. Run lockstep login.\nIf this is the same cluster, set LOCKSTEP_TOKEN=$(lockstep print token -context=${source.context ?? ''} -address=${source.address}).`;
+    default:
+      return source satisfies never;
+  }
+}
+
+export function describeTokenStore(context: string | undefined): string {
+  return context === undefined ? '~/.vault-token' : `the context "${context}"`;
+}

@@ -1,0 +1,35 @@
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { createLocalError } from './failure.ts';
+
+/** Returns the folder of the user's contexts. */
+export function getConfigFolder(home: string): string {
+  return join(home, '.config', 'lockstep');
+}
+
+/** Returns a file's text, or undefined if the file does not exist or its folder is inaccessible. */
+export function readOptionalFile(file: string): string | undefined {
+  if (!existsSync(file)) return undefined;
+  try {
+    return readFileSync(file, 'utf8');
+  } catch (cause) {
+    throw createLocalError(`cannot read the file ${file} (${getErrorCode(cause)})`);
+  }
+}
+
+/** Atomically replaces a file with one that only its owner can read. */
+export function writePrivateFile(file: string, text: string): void {
+  const temporaryFile = `${file}.${process.pid}`;
+  try {
+    mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+    writeFileSync(temporaryFile, text, { mode: 0o600, flag: 'wx' });
+    renameSync(temporaryFile, file);
+  } catch (cause) {
+    if (existsSync(temporaryFile)) rmSync(temporaryFile);
+    throw createLocalError(`cannot write the file ${file} (${getErrorCode(cause)})`);
+  }
+}
+
+export function getErrorCode(cause: unknown): string {
+  return cause instanceof Error && 'code' in cause ? String(cause.code) : 'unknown error';
+}
