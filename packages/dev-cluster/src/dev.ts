@@ -1,9 +1,13 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { DevCluster, type DevNode } from './dev-cluster.ts';
 import { type DevPostgresql, enableDatabaseEngine, startDevPostgresql } from './dev-postgresql.ts';
 import { exitCodeInterrupted, onStopSignals } from '@lockstep/server/node/stop-signals';
+
+/** A source checkout has launchers in `scripts`. An installation has `lockstep` on the `PATH`, and no gRPC launcher. */
+const isCheckout = existsSync(join(import.meta.dirname, '../../../scripts/lockstep'));
+const cli = isCheckout ? 'scripts/lockstep' : 'lockstep';
 
 export interface DevOptions {
   readonly nodes: number;
@@ -130,11 +134,11 @@ ${rows.join('\n')}
   Root token  ${cluster.rootToken}
   Data        ${cluster.files.directory}${postgresql === undefined ? '' : `\n  PostgreSQL  127.0.0.1:${postgresql.port}, behind database/`}
 
-For \`bao\`, \`vault\` and \`scripts/lockstep\` in another terminal:
+For \`bao\`, \`vault\` and \`${cli}\` in another terminal:
 
   export ${formatClientEnv(cluster)}
-
-Try, in this checkout:
+${postgresql === undefined ? '' : `\nFor \`psql\`:\n\n  export PGHOST=127.0.0.1 PGPORT=${postgresql.port} PGDATABASE=postgres\n`}
+Try${isCheckout ? ', in this checkout' : ''}:
 
 ${buildExampleCommands(cluster, postgresql !== undefined)
   .map((command) => `  ${command}\n`)
@@ -158,9 +162,11 @@ function buildExampleCommands(cluster: DevCluster, hasDatabase: boolean): readon
   const settings = (address: string): string => formatClientEnv(cluster, address);
   return [
     `curl ${isPlain ? '' : `--cacert ${caFile} `}-H "X-Vault-Token: ${rootToken}" -d '{"data":{"hello":"world"}}' ${first.http}/v1/secret/data/greeting`,
-    `${settings(first.http)} scripts/lockstep kv get secret/greeting`,
-    `${settings(isPlain ? `http://${first.grpc}` : first.grpc)} scripts/grpc read secret/data/greeting`,
-    ...(hasDatabase ? [`${settings(first.http)} scripts/lockstep read database/creds/app`] : []),
+    `${settings(first.http)} ${cli} kv get secret/greeting`,
+    ...(isCheckout
+      ? [`${settings(isPlain ? `http://${first.grpc}` : first.grpc)} scripts/grpc read secret/data/greeting`]
+      : []),
+    ...(hasDatabase ? [`${settings(first.http)} ${cli} read database/creds/app`] : []),
   ];
 }
 
