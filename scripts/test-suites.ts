@@ -5,7 +5,12 @@ import { listFilesByExtension } from './source-tree.ts';
  * matching path, or to `unit` if none matches. `npm test` runs `unit` and `integration`; `npm run test:system` runs the others.
  */
 export const suitePaths: { readonly [suite: string]: readonly string[] } = {
-  unit: ['test/docs/configuration-page.test.ts', 'test/docs/docs.test.ts', 'test/simulator/scenarios'],
+  unit: [
+    'test/docs/configuration-page.test.ts',
+    'test/docs/docs.test.ts',
+    'test/docs/links.test.ts',
+    'test/simulator/scenarios',
+  ],
   integration: [
     'packages/cli',
     'packages/engine-database/src/crash-recovery.test.ts',

@@ -45,12 +45,6 @@ describe.each(pages)('%s', (page) => {
   it('names only paths that exist', () => {
     expect(extractPaths(text).filter((path) => !pathExists(path))).toEqual([]);
   });
-
-  it('has no broken relative links or images', () => {
-    const links = [...text.matchAll(/(?:\]\(| src(?:set)?=")(?!https?:|#)([^)#"]+)/g)].map(([, target = '']) => target);
-    const folder = join(page, '..');
-    expect(links.filter((target) => !existsSync(join(repositoryRoot, folder, target)))).toEqual([]);
-  });
 });
 
 describe('package.json', () => {

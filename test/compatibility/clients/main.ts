@@ -1,4 +1,4 @@
-// `npm run test:system -- clients` runs clients of Vault's API against a new cluster. docs/reference/clients.md describes the options.
+// `npm run test:system -- clients` runs clients of Vault's API against a new cluster. README.md describes the options.
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';

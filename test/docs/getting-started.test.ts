@@ -1,0 +1,32 @@
+// Runs the tutorial and the production guide against this checkout, laid out like a release. test/install uses a real one.
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, test } from 'vitest';
+import { repositoryRoot } from '../../scripts/source-tree.ts';
+import { docCommandEnv } from './page-commands.ts';
+import { runProductionGuide } from './production.fixture.ts';
+import { runTutorial } from './tutorial.fixture.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'lockstep-getting-started-'));
+const installation = join(folder, 'lockstep');
+
+beforeAll(() => {
+  mkdirSync(join(installation, 'bin'), { recursive: true });
+  const program = `'${process.execPath}' '${join(repositoryRoot, 'packages/cli/src/main.ts')}'`;
+  const launcher = `#!/bin/sh\nNODE_COMPILE_CACHE='${docCommandEnv.NODE_COMPILE_CACHE}' exec ${program} "$@"\n`;
+  writeFileSync(join(installation, 'bin/lockstep'), launcher, { mode: 0o755 });
+  for (const name of ['docs', 'deploy']) symlinkSync(join(repositoryRoot, name), join(installation, name));
+});
+afterAll(() => rmSync(folder, { recursive: true }));
+
+test('docs/tutorial.md gives no error, and prints what it says', { timeout: 180_000 }, () => runTutorial(installation));
+
+test('docs/operations/production.md installs a healthy cluster', { timeout: 360_000 }, async () => {
+  const pack = `tar -czf lockstep-0-linux-${process.arch}.tar.gz lockstep && sha256sum *.tar.gz > SHA256SUMS`;
+  execFileSync('sh', ['-c', pack], { cwd: folder });
+  // This archive is not signed.
+  symlinkSync('/bin/true', join(installation, 'bin/cosign'));
+  await runProductionGuide(folder, `${installation}/bin:/usr/bin:/bin`);
+});

@@ -1,0 +1,59 @@
+import { existsSync, globSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { expect, test } from 'vitest';
+import { copyDocs } from '../../scripts/package/copy-docs.ts';
+import { listFilesByExtension, repositoryRoot } from '../../scripts/source-tree.ts';
+
+const readProse = (file: string): string => readFileSync(file, 'utf8').replaceAll(/^ *```.*?^ *```$/gms, '');
+
+/** Returns the anchors of a page's headings, as GitHub derives them. */
+function listAnchors(file: string): readonly string[] {
+  const slugs = [...readProse(file).matchAll(/^#+ (.*)$/gm)].map(([, heading = '']) =>
+    heading
+      .toLowerCase()
+      .replaceAll(/\]\(.*?\)|[^\p{L}\p{N}_ -]/gu, '')
+      .replaceAll(' ', '-'),
+  );
+  return slugs.map((slug, index) => {
+    const earlier = slugs.slice(0, index).filter((other) => other === slug).length;
+    return earlier === 0 ? slug : `${slug}-${earlier}`;
+  });
+}
+
+/** Lists the relative links and images whose file or heading does not exist. Links to websites are not checked. */
+function listDeadLinks(root: string, pages: readonly string[]): readonly string[] {
+  return pages.flatMap((page) => {
+    const text = readProse(join(root, page)).replaceAll(/`[^`\n]*`/g, '');
+    const links = [...text.matchAll(/(?:\]\(| (?:src|srcset|href)=")(?!\w+:)([^)"\s]+)/g)].map(([, link = '']) => link);
+    const isDead = (link: string): boolean => {
+      const [path = '', anchor] = link.split('#');
+      const file = path === '' ? join(root, page) : join(root, dirname(page), path);
+      return !existsSync(file) || (anchor !== undefined && file.endsWith('.md') && !listAnchors(file).includes(anchor));
+    };
+    return links.filter(isDead).map((link) => `${page}: ${link}`);
+  });
+}
+
+test('the repository has no dead link', () => {
+  const folders = ['docs', 'packages', 'protos', 'benchmarks', 'deploy', 'test', 'examples'];
+  const pages = [...globSync('*.md', { cwd: repositoryRoot }), ...listFilesByExtension(['.md'], folders)];
+  expect(listDeadLinks(repositoryRoot, pages)).toEqual([]);
+});
+
+test("the server archive's documentation has no dead link", () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'lockstep-links-'));
+  copyDocs(folder.path);
+  const pages = globSync('**/*.md', { cwd: folder.path });
+  expect(pages).toContain('docs/tutorial.md');
+  expect(listDeadLinks(folder.path, pages)).toEqual([]);
+});
+
+test('a missing file, image or heading is a dead link', () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'lockstep-links-'));
+  const live = '[a](#1-the-run-command) [b](a.md#1-the-run-command-1) [c](https://example.com/x) `[d](code.md)`';
+  const dead = '[e](b.md) [f](a.md#comment) <img src="c.png">';
+  const heading = '# 1. The `run` command\n';
+  writeFileSync(join(folder.path, 'a.md'), `${heading}${heading}\`\`\`sh\n# comment\n\`\`\`\n${live} ${dead}`);
+  expect(listDeadLinks(folder.path, ['a.md'])).toEqual(['a.md: b.md', 'a.md: a.md#comment', 'a.md: c.png']);
+});
