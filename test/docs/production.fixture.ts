@@ -21,7 +21,16 @@ export async function runProductionGuide(release: string, path: string): Promise
   const script = `trap 'tail -n 5 "$SITE"/*/var/log/journal >&2' ERR\n${extractShellScript(page)}`;
   // All nodes end with the PID namespace.
   const sandbox = '--dev-bind / / --unshare-all --uid 0 --gid 0 --cap-add ALL --proc /proc --die-with-parent';
-  const args = [...sandbox.split(' '), '--bind', join(site.path, 'hosts'), '/etc/hosts', 'bash', '-c', script];
+  const args = [
+    ...sandbox.split(' '),
+    '--bind',
+    join(site.path, 'hosts'),
+    '/etc/hosts',
+    'bash',
+    '--norc',
+    '-c',
+    script,
+  ];
   const env = { PATH: `${join(import.meta.dirname, 'machines')}:${path}`, HOME: site.path, SITE: site.path };
   const { stdout } = await promisify(execFile)('bwrap', args, { cwd: release, env, timeout: 350_000 });
   expect(stdout).toContain('3 voters, of which 1 more may fail');

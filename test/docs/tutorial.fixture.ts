@@ -17,7 +17,7 @@ export async function runTutorial(installation: string): Promise<void> {
   const script = `trap 'kill $(jobs -p) 2> /dev/null; wait' ERR TERM\n${extractShellScript(page)}`;
   const env = { PATH: `${installation}/bin:/usr/bin:/bin`, HOME: home.path };
   const options = { cwd: home.path, env, timeout: 170_000 };
-  const { stdout, stderr } = await promisify(execFile)('bash', ['-c', script], options);
+  const { stdout, stderr } = await promisify(execFile)('bash', ['--norc', '-c', script], options);
   expect(stderr.replaceAll(/^lockstep dev: (starting|node-\d is the leader|all nodes|stopping).*\n/gm, '')).toBe('');
   const [, documented = ''] = /^```text\n(.*?)^```$/ms.exec(page) ?? expect.unreachable();
   expect(stdout).toMatch(new RegExp(documented.replace('…', '.+')));
