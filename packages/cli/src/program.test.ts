@@ -850,6 +850,15 @@ describe('initialization and unsealing', () => {
   });
 });
 
+test('lease stuck prints one line for each lease', async () => {
+  const lease = { lease_id: 'db/creds/a/1', attempts: 3, first_failure: 'monday', error: 'no\n  route\u001B' };
+  respond = () => reply({ leases: [lease, { ...lease, namespace: 'shop/' }] });
+  const rows = (await lockstep('lease stuck')).out.split('\n').slice(2, -1);
+  expect(rows.map((row) => row.split(/ {2,}/))).toEqual(
+    ['/', 'shop/'].map((namespace) => [namespace, 'db/creds/a/1', '3', 'monday', 'no route?']),
+  );
+});
+
 describe('help', () => {
   test.each([
     '',

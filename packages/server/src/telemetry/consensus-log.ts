@@ -45,7 +45,8 @@ export function logPeerEvent(
   { kind, ...fields }: LogFields & { readonly kind: string },
   isJoining: boolean,
 ): void {
-  if (kind === 'refused' && isJoining) log.info('peer-refused', fields);
+  const { node: peer, ...rest } = fields;
+  if (kind === 'refused' && isJoining) log.info('peer-refused', { peer, ...rest });
   else logConsensusEvent(log, `peer-${kind}`, fields);
 }
 

@@ -68,9 +68,12 @@ test.each([
 });
 
 test('a refused peer is a warning only after the node has joined', () => {
-  const { log, events } = openLog();
-  for (const isJoining of [true, false]) logPeerEvent(log, { kind: 'refused' }, isJoining);
-  expect(events()).toEqual(['info peer-refused', 'warn peer-refused']);
+  const { log, lines } = openLog();
+  for (const isJoining of [true, false]) logPeerEvent(log, { kind: 'refused', node: 7 }, isJoining);
+  expect(lines.map((line) => JSON.parse(line))).toMatchObject([
+    { level: 'info', event: 'peer-refused', node: 'a', peer: 7 },
+    { level: 'warn', event: 'peer-refused', node: 'a', peer: 7 },
+  ]);
 });
 
 test('a task that fails during an election is a warning, but corruption and bugs are errors', () => {
