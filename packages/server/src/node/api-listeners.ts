@@ -66,11 +66,14 @@ export async function startApiListeners(settings: ApiListenerSettings, hooks: Ap
   }
 }
 
-function toListenerOptions({
+/** Converts the settings that the HTTP and gRPC listeners share. */
+export function toListenerOptions({
   host,
   port,
   tls,
+  keyExchangeGroups,
   proxy,
-}: ListenerConfig): Pick<HttpListenerOptions, 'host' | 'port' | 'tls' | 'proxy'> {
-  return { host, port, proxy, tls: tls === undefined ? undefined : { cert: tls.certPem, key: tls.keyPem } };
+}: ListenerConfig): Pick<HttpListenerOptions, 'host' | 'port' | 'tls' | 'keyExchangeGroups' | 'proxy'> {
+  const credentials = tls === undefined ? undefined : { cert: tls.certPem, key: tls.keyPem };
+  return { host, port, keyExchangeGroups, proxy, tls: credentials };
 }

@@ -40,6 +40,8 @@ export interface ListenerConfig {
   readonly proxy?: ProxyConfig;
   /** True if `tls_min_version` is `tls13`. The gRPC listener always requires TLS 1.3. */
   readonly requiresTls13?: boolean;
+  /** `tls_key_exchange_preferences` as an OpenSSL group list. Undefined keeps the host's groups. */
+  readonly keyExchangeGroups?: string | undefined;
   /**
    * Whether generate-root works without a token on this HTTP listener. The inverse of the
    * `disable_unauthed_generate_root_endpoints` setting.

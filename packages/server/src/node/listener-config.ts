@@ -9,6 +9,7 @@ import {
   rejectConfigValue,
   createConfigSectionSchema,
 } from '../config-reader.ts';
+import { keyExchangePreferencesSchema } from './key-exchange-config.ts';
 import { findCertificateProblem } from './listener-certificate.ts';
 import { proxySettingSchemas, toProxyConfig } from './proxy-config.ts';
 
@@ -50,6 +51,9 @@ const httpKeys = {
     .enum(['tls12', 'tls13'], 'must be tls12 or tls13')
     .optional()
     .describe('Minimum TLS version. Default: `tls12`.'),
+  tls_key_exchange_preferences: keyExchangePreferencesSchema
+    .optional()
+    .describe("Allowed [key exchange groups](../operations/tls.md#choose-the-key-exchange). Default: the host's."),
   tls_disable: booleanSchema.nullish().describe('Serve without TLS. Requires `dev` and a loopback address.'),
   disable_unauthed_generate_root_endpoints: booleanSchema
     .optional()
@@ -108,6 +112,7 @@ function toListener(given: Settings): Omit<ListenerConfig, 'tls'> {
   return {
     ...given.address,
     proxy: toProxyConfig(given),
+    keyExchangeGroups: given.tls_key_exchange_preferences,
     requiresTls13: given.tls_min_version === 'tls13',
     allowsUnauthenticatedGenerateRoot: given.disable_unauthed_generate_root_endpoints === false,
   };

@@ -8,16 +8,11 @@ import type { ConnectionTracker } from '../connection-tracker.ts';
 import type { HandshakeQueue } from '../handshake-queue.ts';
 import { bindServer, type PortSharing } from '../port-sharing.ts';
 
-const secureContextOptions: SecureContextOptions = {
-  minVersion: 'TLSv1.3',
-  // Disable session tickets, because resuming a session would allow a certificate login without the private key.
-  secureOptions: constants.SSL_OP_NO_TICKET,
-};
-
 interface GrpcAcceptorOptions extends PortSharing {
   readonly host: string;
   readonly port: number;
   readonly tls?: { readonly key: string | Buffer; readonly cert: string | Buffer } | undefined;
+  readonly keyExchangeGroups?: string | undefined;
   readonly handshakes?: HandshakeQueue;
   readonly handshakeTimeoutMs?: number;
 }
@@ -37,8 +32,15 @@ export interface GrpcAcceptor {
 export async function startGrpcAcceptor(
   server: Server,
   connections: ConnectionTracker,
-  { host, port, threadCount, tls, handshakes, handshakeTimeoutMs = tlsHandshakeTimeoutMs }: GrpcAcceptorOptions,
+  options: GrpcAcceptorOptions,
 ): Promise<GrpcAcceptor> {
+  const { host, port, threadCount, tls, handshakes, handshakeTimeoutMs = tlsHandshakeTimeoutMs } = options;
+  const secureContextOptions: SecureContextOptions = {
+    minVersion: 'TLSv1.3',
+    ecdhCurve: options.keyExchangeGroups,
+    // Disable session tickets, because resuming a session would allow a certificate login without the private key.
+    secureOptions: constants.SSL_OP_NO_TICKET,
+  };
   catchGrpcStreamErrors(server);
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
   const onConnection = (socket: Socket): void => {

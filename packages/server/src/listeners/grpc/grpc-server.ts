@@ -62,6 +62,8 @@ export interface GrpcListenerOptions extends PortSharing {
    * loopback.
    */
   readonly tls?: { readonly key: string | Buffer; readonly cert: string | Buffer } | undefined;
+  /** OpenSSL group list for the TLS key exchange. By default, the host's OpenSSL configuration selects the groups. */
+  readonly keyExchangeGroups?: string | undefined;
   readonly proxy?: ProxyConfig | undefined;
   readonly handle: RequestHandler;
   readonly onRefused: RejectedRequestHandler;

@@ -73,6 +73,8 @@ export interface HttpListenerOptions extends PortSharing {
   readonly tls?: { readonly key: string | Buffer; readonly cert: string | Buffer } | undefined;
   /** Whether to reject TLS 1.2. By default it is accepted, as in Vault, because the Java driver needs it. */
   readonly requiresTls13?: boolean | undefined;
+  /** OpenSSL group list for the TLS key exchange. By default, the host's OpenSSL configuration selects the groups. */
+  readonly keyExchangeGroups?: string | undefined;
   /** Returns the TLS context for an SNI server name, or undefined to use the default certificate. */
   readonly contextFor?: (serverName: string) => Promise<SecureContext | undefined>;
   readonly proxy?: ProxyConfig | undefined;
@@ -345,6 +347,7 @@ function buildSecureContextOptions(options: HttpListenerOptions): SecureContextO
   return {
     ...options.tls,
     minVersion: options.requiresTls13 === true ? 'TLSv1.3' : 'TLSv1.2',
+    ecdhCurve: options.keyExchangeGroups,
     // Restrict TLS 1.2 to cipher suites with forward secrecy and authenticated encryption.
     ciphers: 'ECDHE+AESGCM:ECDHE+CHACHA20',
     // Disable renegotiation and session tickets. Tickets have three problems:

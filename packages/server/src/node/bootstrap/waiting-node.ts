@@ -3,10 +3,11 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, parseFields, textField, refuseNulls } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { encodePem } from '@lockstep/x509/pem';
-import type { DynamicMemberListenerConfig, DynamicMembershipConfig } from '../config.ts';
+import { toListenerOptions } from '../api-listeners.ts';
+import type { DynamicMemberListenerConfig, DynamicMembershipConfig, ListenerConfig, ListenerTls } from '../config.ts';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
 import { startGrpcListener } from '../../listeners/grpc/grpc-server.ts';
-import { type HttpListenerOptions, startHttpListener } from '../../listeners/http/http-server.ts';
+import { startHttpListener } from '../../listeners/http/http-server.ts';
 import { toErrorReply } from '../../request/pipeline/5-respond/response-format.ts';
 import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
 import { vaultApiVersion, version } from '../../version.ts';
@@ -60,14 +61,14 @@ export async function waitForJoinToken(
   const { requiresTls13 } = config.http;
   const http = await startHttpListener({
     ...common,
-    ...buildListenerOptions(config.http, temporaryTls),
+    ...toListenerOptions(withTemporaryTls(config.http, temporaryTls)),
     requiresTls13,
     streamedUploadPaths,
   });
   opened.defer(() => http.close());
   const grpc = await startGrpcListener({
     ...common,
-    ...buildListenerOptions(config.grpc, temporaryTls),
+    ...toListenerOptions(withTemporaryTls(config.grpc, temporaryTls)),
     isServing: () => false,
     nowMs: wallMs,
   });
@@ -76,25 +77,19 @@ export async function waitForJoinToken(
   return await joined.promise;
 }
 
-type Tls = { readonly cert: string; readonly key: string };
-
 /**
  * Creates a self-signed certificate for use until the node joins a cluster. The certificate does not prove the node's
  * identity. Operators must send join tokens only to addresses that they trust.
  */
-async function createTemporaryTls({ name, advertised }: DynamicMembershipConfig, nowMs: number): Promise<Tls> {
+async function createTemporaryTls({ name, advertised }: DynamicMembershipConfig, nowMs: number): Promise<ListenerTls> {
   const random = (size: number): Buffer => randomBytes(size);
   const key = await generateNodeKey(random);
   const certificate = createSelfSignedCertificate(key, { name, hosts: listAdvertisedHosts(advertised), nowMs, random });
-  return { cert: encodePem('CERTIFICATE', certificate), key: encodePem('PRIVATE KEY', key.pkcs8) };
+  return { certPem: encodePem('CERTIFICATE', certificate), keyPem: encodePem('PRIVATE KEY', key.pkcs8) };
 }
 
-function buildListenerOptions(
-  { host, port, tls, proxy }: DynamicMemberListenerConfig,
-  temporaryTls: Tls,
-): Pick<HttpListenerOptions, 'host' | 'port' | 'tls' | 'proxy'> {
-  if (tls === 'node-certificate') return { host, port, proxy, tls: temporaryTls };
-  return { host, port, proxy, tls: tls === undefined ? undefined : { cert: tls.certPem, key: tls.keyPem } };
+function withTemporaryTls(listener: DynamicMemberListenerConfig, temporaryTls: ListenerTls): ListenerConfig {
+  return { ...listener, tls: listener.tls === 'node-certificate' ? temporaryTls : listener.tls };
 }
 
 const notJoined = 'this node has not joined a cluster yet: send it a join token (lockstep cluster join)';
