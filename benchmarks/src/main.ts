@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { type Benchmark, benchmarks } from './benches.ts';
+import { keyExchangeGroup, restrictKeyExchange } from './key-exchange.ts';
 import { BenchmarkArgs, UsageError } from '@lockstep/test/support/benchmark-args';
 
 const usage = `usage: npm run bench -- NAME [options]
@@ -52,8 +53,10 @@ function parseCommandLine(benchmark: Benchmark): {
 
 const { choices: args, json } = parseCommandLine(bench);
 const report = (line: string): void => void process.stderr.write(`bench: ${line}\n`);
+restrictKeyExchange();
+report(`TLS clients offer only the group ${keyExchangeGroup}`);
 try {
-  const result = await bench.run(args, report);
+  const result = { ...(await bench.run(args, report)), client_key_exchange: keyExchangeGroup };
   const text = `${JSON.stringify(result, null, 2)}\n`;
   process.stdout.write(text);
   if (json !== undefined) writeFileSync(json, text);

@@ -1,4 +1,5 @@
 // A process that simulates a part of the fleet. It answers each message of its parent with its counts.
+import { restrictKeyExchange } from '../key-exchange.ts';
 import {
   type AgentLogin,
   type FleetSettings,
@@ -27,6 +28,7 @@ export interface FleetCounts {
   readonly failures: number;
 }
 
+restrictKeyExchange();
 answerParent([]);
 
 function answerParent(agents: SimulatedAgent[]): void {

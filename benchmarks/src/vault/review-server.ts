@@ -29,7 +29,8 @@ export async function startTokenReviewServer(ca: DevCa, nowMs: number): Promise<
     apiVersion: 'authentication.k8s.io/v1',
     status: { authenticated: true, user, audiences: [issuer] },
   });
-  const server = createServer({ cert, key }, (request, response) => {
+  // Accept the host's groups, although this process's clients offer only one.
+  const server = createServer({ cert, key, ecdhCurve: 'auto' }, (request, response) => {
     request.resume();
     request.on('end', () => response.writeHead(201, { 'Content-Type': 'application/json' }).end(review));
   });
