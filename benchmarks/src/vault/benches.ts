@@ -26,8 +26,9 @@ const commonOptions = ['seconds', 'connections', 'rate', 'transport', 'nodes', '
 const usage = `  ${scenarios.join(' | ')}
               throughput and latency: from real processes on this machine with TLS and audit on, or from any
               address that speaks Vault's API. pki-issue generates P-256 keys on the server; mixed is half reads, and has no transit;
-              pki-sign-rsa* sign a CSR with an RSA CA; kv-list lists 1,000 keys; tls-connect is kv-read with a full
-              TLS handshake for each request (HTTP only); *-single have one client; database-creds creates PostgreSQL users;
+              pki-sign-rsa* sign a CSR with an RSA CA; kv-read-large reads 40 kB; kv-list lists 1,000 keys;
+              tls-connect is kv-read with a full TLS handshake for each request (HTTP only); *-single have one client;
+              database-creds creates PostgreSQL users;
               spiffe-mint mints X.509-SVIDs for public keys, and spiffe-mint-csr for CSRs, in batches of ten (HTTP only);
               pod-start is 1,000 clients that each connect, log in by Kubernetes, have a CSR signed and disconnect, 500 times
               a second in total (HTTP only)

@@ -16,6 +16,7 @@ export const scenarios = [
   'kv-write',
   'kv-read-single',
   'kv-write-single',
+  'kv-read-large',
   'kv-list',
   'tls-connect',
   'transit-encrypt',
@@ -62,6 +63,8 @@ const secretCount = 200;
 /** Number of keys in each response of `kv-list`. */
 const listedKeyCount = 1_000;
 const secretLength = 256;
+/** Number and length of the secrets of `kv-read-large`. */
+const largeSecrets = { count: 20, length: 40_000 };
 const tokenTtl = '24h';
 
 /** Name prefix of the benchmark's mounts and policy. */
@@ -107,6 +110,7 @@ export async function setUpScenarios(
   if (wanted.includes('pki-sign-rsa2048')) await setUpCa(admin, 'rsa2048', { key_type: 'rsa', key_bits: 2048 });
   if (wanted.includes('pki-sign-rsa4096')) await setUpCa(admin, 'rsa4096', { key_type: 'rsa', key_bits: 4096 });
   if (wanted.some(mintsSvids)) await setUpSpiffe(admin);
+  if (wanted.includes('kv-read-large')) await writeLargeSecrets(admin);
   if (wanted.includes('kv-list')) await writeListedSecrets(admin);
   if (postgresql !== undefined) await setUpDatabase(admin, postgresql);
   const logInByKubernetes = await setUpKubernetes(admin, reviews);
@@ -123,6 +127,7 @@ export async function setUpScenarios(
     'kv-write': writeSecrets,
     'kv-read-single': readSecret,
     'kv-write-single': writeSecrets,
+    'kv-read-large': (n) => ({ method: 'GET', path: getLargeSecretPath(n), token }),
     'kv-list': () => ({ method: 'LIST', path: `${namePrefix}-kv/metadata/listed`, token }),
     'tls-connect': (n) => ({ ...readSecret(n), closesConnection: true }),
     ...(await setUpTransit(admin, token)),
@@ -231,6 +236,15 @@ async function setUpKv(admin: AdminClient, token: string): Promise<RequestFactor
     await admin.requestWithRetry(method, path, data);
   }
   return (n) => ({ method: 'GET', path: `${namePrefix}-kv/data/read-${n % secretCount}`, token });
+}
+
+const getLargeSecretPath = (n: number): string => `${namePrefix}-kv/data/large-${n % largeSecrets.count}`;
+
+async function writeLargeSecrets(admin: AdminClient): Promise<void> {
+  for (let n = 0; n < largeSecrets.count; n++)
+    await admin.request('POST', getLargeSecretPath(n), {
+      data: { secret: String(n).padStart(largeSecrets.length, 'x') },
+    });
 }
 
 async function writeListedSecrets(admin: AdminClient): Promise<void> {
