@@ -1,6 +1,7 @@
 import { tmpdir } from 'node:os';
 import type { BenchmarkArgs } from '@lockstep/test/support/benchmark-args';
 import { fleetBenchmark } from './fleet/bench-fleet.ts';
+import { layersBenchmark } from './layers/bench-layers.ts';
 import { benchLeases } from './leases/bench-leases.ts';
 import { benchRaft } from './raft/bench-raft.ts';
 import { benchCatchUp } from './raft/catch-up.ts';
@@ -29,6 +30,7 @@ export const benchmarks: { readonly [name: string]: Benchmark } = {
   ...vaultApiBenchmarks,
   ...scaleBenchmarks,
   fleet: fleetBenchmark,
+  layers: layersBenchmark,
   leases: {
     usage: `  leases      time to revoke many leases at once, and the effect on other requests
     --leases 100000   number of leases, all owned by one token that is then revoked
