@@ -195,6 +195,11 @@ export interface ClientOptions {
   /** Maximum attempts per request across all addresses. Defaults to 16. */
   readonly attemptsMax?: number;
   /**
+   * If set, the HTTP client waits before it connects again to a node that it could not reach: about a second at first, and at most this
+   * long. Meanwhile requests skip that node, or fail. Set it in long-running processes of a large fleet.
+   */
+  readonly connectBackoffMsMax?: number;
+  /**
    * With `each-write` (the default), every write has an idempotency key and is retried if its response is lost. With
    * `none`, a lost response yields `unknown`.
    */

@@ -1,4 +1,5 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { createServer as createTcpServer } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import type { Client, ClientOptions } from './client.ts';
 import { openHttpClient, buildRequestTarget } from './http-client.ts';
@@ -214,3 +215,28 @@ test('returns the body of sys/health at an error status', async () => {
     data: { standby: true },
   });
 });
+
+test.each([
+  [undefined, 20],
+  [60_000, 5],
+])(
+  'with connectBackoffMsMax %s, twenty requests try a node that refuses handshakes at most %s times',
+  async (connectBackoffMsMax, count) => {
+    let connectionCount = 0;
+    const refusing = createTcpServer((socket) => {
+      connectionCount += 1;
+      socket.destroy();
+    });
+    await new Promise<void>((resolve) => refusing.listen(0, '127.0.0.1', resolve));
+    opened.push(refusing);
+    const address = refusing.address();
+    const port = typeof address === 'object' && address !== null ? address.port : 0;
+    const client = createClient([`127.0.0.1:${port}`], {
+      attemptsMax: 1,
+      ...(connectBackoffMsMax && { connectBackoffMsMax }),
+    });
+    for (let n = 0; n < 20; n++) expect(await client.request('read', 'a')).toMatchObject({ code: 'unavailable' });
+    expect(connectionCount).toBeLessThanOrEqual(count);
+    expect(connectionCount).toBeGreaterThan(count - 5);
+  },
+);

@@ -11,6 +11,7 @@ import type {
   Operation,
   RefusedOutcome,
 } from './client.ts';
+import { ConnectBackoff } from './connect-backoff.ts';
 import {
   sendHttpRequest,
   type HttpRequestResult,
@@ -43,13 +44,17 @@ export function openHttpClient(options: HttpClientOptions): Client {
   const { serverName, skipVerify = false } = options;
   const tls = { ...loadTlsMaterial(options), skipVerify, ...(serverName === undefined ? {} : { serverName }) };
   const nodes = options.addresses.map((text) => openHttpNodeConnectionPool(parseAddress(text, defaultPort), tls));
+  const backoffs = nodes.map(() => new ConnectBackoff(options.connectBackoffMsMax ?? 0));
   const send = async <Data>(
     request: RequestParams,
     attemptContext: RequestAttemptParams,
   ): Promise<RequestAttemptResult<Data>> => {
     const node = nodes[attemptContext.address];
     if (node === undefined) throw new Error(`no address ${attemptContext.address}`);
-    return parseResponse(await sendHttpRequest(node, buildHttpRequest(request, attemptContext)), node, request);
+    const exchange = (): Promise<HttpRequestResult> => sendHttpRequest(node, buildHttpRequest(request, attemptContext));
+    // An overloaded node refuses new connections, but serves the established ones.
+    const backoff = Object.keys(node.agent.freeSockets).length > 0 ? undefined : backoffs[attemptContext.address];
+    return parseResponse(await (backoff?.run(exchange, attemptContext.signal) ?? exchange()), node, request);
   };
   return {
     request: (operation, path, data, requestOptions = {}) =>

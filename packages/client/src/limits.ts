@@ -23,3 +23,5 @@ export const resubscribeDelayMs = 250;
 export const eventBytesMax: number = 1024 * 1024;
 /** Idle timeout for an event stream: three of the node's 30-second ping intervals. */
 export const eventStreamIdleMsMax = 90_000;
+/** First delay after a failed connection, if `connectBackoffMsMax` is set. It doubles with each failure. */
+export const connectBackoffMsInitial = 1_000;

@@ -8,7 +8,7 @@ import { ChangeFeeds } from '../changes/change-feed.ts';
 import { FairQueue } from './fair-queue.ts';
 import type { Log } from './item-health.ts';
 import { limitRequests } from './limit-requests.ts';
-import { refreshIntervalMsDefault, rsaGenerationsMax } from './limits.ts';
+import { connectBackoffMsMax, refreshIntervalMsDefault, rsaGenerationsMax } from './limits.ts';
 
 export interface AgentContextOptions {
   /** The cluster's addresses, its CA and the namespace. It must have no token. */
@@ -38,7 +38,7 @@ export interface AgentContext extends AgentContextOptions {
 
 export function openAgentContext(options: AgentContextOptions): AgentContext {
   const { connection, refreshIntervalMs = refreshIntervalMsDefault } = options;
-  const client = openHttpClient(connection);
+  const client = openHttpClient({ connectBackoffMsMax, ...connection });
   return {
     ...options,
     client: { ...client, ...limitRequests(client) },

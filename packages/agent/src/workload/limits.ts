@@ -30,3 +30,5 @@ export const renderedBytesMax: number = 2 * filesBytesMax;
 export const secretsBytesMax: number = 4 * 1024 * 1024;
 /** Maximum RSA keys that are generated at once. Each occupies for seconds one of the four threads that also write files. */
 export const rsaGenerationsMax = 1;
+/** Maximum delay between attempts to connect to a node. A thousand agents then offer it about 170 TLS handshakes a second. */
+export const connectBackoffMsMax = 8_000;
