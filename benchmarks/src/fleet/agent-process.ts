@@ -1,4 +1,5 @@
-// A process that simulates a part of the fleet. It answers each message of its parent with its counts.
+// A process that simulates a part of the fleet. It answers each message of its parent with its counts and one current error.
+import { setImmediate } from 'node:timers/promises';
 import { restrictKeyExchange } from '../key-exchange.ts';
 import {
   type AgentLogin,
@@ -33,10 +34,22 @@ answerParent([]);
 
 function answerParent(agents: SimulatedAgent[]): void {
   process.on('message', ({ start, ...expected }: FleetMessage) => {
-    if (start !== undefined) agents.push(...start.logins.map((login) => startSimulatedAgent(start.settings, login)));
-    process.send?.(count(agents, expected));
+    if (start !== undefined) void startAgents(agents, start);
+    const errors = agents.flatMap(({ records }) => records.flatMap(({ error }) => error ?? []));
+    process.send?.({ ...count(agents, expected), error: errors[Math.floor(Math.random() * errors.length)] });
   });
   process.on('disconnect', () => process.exit(0));
+}
+
+/** Starts one agent in each turn of the event loop, so that this process keeps serving the handshakes of the others. */
+async function startAgents(
+  agents: SimulatedAgent[],
+  { settings, logins }: NonNullable<FleetMessage['start']>,
+): Promise<void> {
+  for (const login of logins) {
+    agents.push(startSimulatedAgent(settings, login));
+    await setImmediate();
+  }
 }
 
 function count(agents: readonly SimulatedAgent[], { secretVersion, bundle }: FleetMessage): FleetCounts {

@@ -51,7 +51,7 @@ async function benchFleet(options: FleetOptions, report: (line: string) => void)
   const config = { directory: path, nodes: 3, basePort: 18_600, plainHttp: false };
   const cluster = resources.adopt(await DevCluster.start(config, { report }), (one) => one.stop());
   const root = resources.adopt(openFailoverClient(cluster, cluster.nodes, 'http'), (one) => one.close());
-  const fleet = resources.adopt(new FleetProcesses(options.processes), (one) => one.stop());
+  const fleet = resources.adopt(new FleetProcesses(options.processes, report), (one) => one.stop());
   const logins = await configureCluster(root, options);
   const phases = new FleetPhases({ cluster, root, fleet, options });
   const measure = async (name: string, run: () => Promise<object>): Promise<object> => {
@@ -72,6 +72,9 @@ async function benchFleet(options: FleetOptions, report: (line: string) => void)
     machine: describeMachine(),
   };
 }
+
+/** Hundreds of agents share one event loop. With the default deadline, its delay would end requests that the cluster has answered. */
+const deadlineMs = 60_000;
 
 interface FleetParts {
   readonly cluster: DevCluster;
@@ -101,7 +104,7 @@ class FleetPhases {
 
   async start(logins: readonly AgentLogin[]): Promise<object> {
     const { cluster, fleet, options } = this.#parts;
-    const connection = { addresses: cluster.nodes.map(({ http }) => http), caFile: cluster.files.caFile };
+    const connection = { addresses: cluster.nodes.map(({ http }) => http), caFile: cluster.files.caFile, deadlineMs };
     const startedMs = performance.now();
     await fleet.start({ connection, workloads: options.workloads, readers: options.readers }, logins);
     return await fleet.timeGoals(Object.values(this.#goals), startedMs);

@@ -7,6 +7,7 @@ import type { FleetCounts, FleetMessage } from './agent-process.ts';
 import type { AgentLogin, FleetSettings } from './simulated-agent.ts';
 
 const pollIntervalMs = 200;
+const progressIntervalMs = 10_000;
 const waitMsMax = 300_000;
 
 /** The processes that simulate the agents. */
@@ -15,12 +16,16 @@ export class FleetProcesses {
   expected: Omit<FleetMessage, 'start'> = { secretVersion: 1, bundle: 'none' };
   readonly children: readonly ChildProcess[];
 
-  constructor(count: number) {
+  readonly #report: (line: string) => void;
+  #sampleError: string | undefined;
+
+  constructor(count: number, report: (line: string) => void) {
+    this.#report = report;
     const program = new URL('agent-process.ts', import.meta.url);
     this.children = Array.from({ length: count }, () => fork(program, { execArgv: [...nodeJsArguments] }));
   }
 
-  /** Starts all agents at once. */
+  /** Starts all agents as fast as the processes can. */
   async start(settings: FleetSettings, logins: readonly AgentLogin[]): Promise<void> {
     await this.#ask((index) => ({ settings, logins: logins.filter((_, at) => at % this.children.length === index) }));
   }
@@ -48,13 +53,17 @@ export class FleetProcesses {
     startedMs: number,
   ): Promise<{ readonly [label: string]: number }> {
     const reached = new Map<string, number>();
-    for (;;) {
+    for (let progressMs = progressIntervalMs; ; ) {
       const counts = await this.count();
       const elapsedMs = performance.now() - startedMs;
       for (const [label, name, goal] of goals)
         if (counts[name] < goal) reached.delete(label);
         else if (!reached.has(label)) reached.set(label, roundToHundredths(elapsedMs / 1_000));
       if (reached.size === goals.length) return Object.fromEntries(reached);
+      if (elapsedMs > progressMs) {
+        this.#report(`after ${Math.round(elapsedMs / 1_000)} s: ${JSON.stringify(counts)} ${this.#sampleError ?? ''}`);
+        progressMs = elapsedMs + progressIntervalMs;
+      }
       if (elapsedMs > waitMsMax) throw new Error(`waited for ${goals.join('; ')}, but have ${JSON.stringify(counts)}`);
       await pause(pollIntervalMs);
     }
@@ -69,6 +78,7 @@ export class FleetProcesses {
       this.children.map(async (child, index) => {
         child.send({ ...this.expected, start: getStart(index) });
         const [counts] = await once(child, 'message', { signal: AbortSignal.timeout(waitMsMax) });
+        this.#sampleError = counts.error;
         return counts;
       }),
     );

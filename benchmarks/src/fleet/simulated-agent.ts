@@ -30,6 +30,8 @@ export interface WorkloadRecord {
   bundle: string;
   secretVersion: number;
   failureCount: number;
+  /** The last error, until the workload has recovered from it. */
+  error?: string | undefined;
 }
 
 export interface SimulatedAgent {
@@ -66,10 +68,21 @@ function buildOptions(host: HostSession, name: string, isReader: boolean): Workl
 }
 
 function startWorkload(context: AgentContext, options: WorkloadOptions): WorkloadRecord {
-  const record = { svidCount: 0, svidExpiresMs: 0, lapseCount: 0, bundle: '', secretVersion: 0, failureCount: 0 };
+  const record: WorkloadRecord = {
+    svidCount: 0,
+    svidExpiresMs: 0,
+    lapseCount: 0,
+    bundle: '',
+    secretVersion: 0,
+    failureCount: 0,
+  };
   let chain = '';
   const credentials: WorkloadCredentials = new WorkloadCredentials(context, options, undefined, {
-    getHealth: () => new ItemHealth((error) => (record.failureCount += Number(error !== undefined))),
+    getHealth: () =>
+      new ItemHealth((error) => {
+        record.failureCount += Number(error !== undefined);
+        record.error = error;
+      }),
     onChange: () => {
       credentials.bundleHolder.confirm(credentials.getBundleSequences());
       record.secretVersion = Number(credentials.getValue(secretSource)?.fields['version'] ?? 0);
