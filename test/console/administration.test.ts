@@ -198,7 +198,10 @@ describe('generated forms', () => {
     await field(page, 'Type').selectOption('userpass');
     await press(page, 'Enable');
     await follow(page, 'New user');
-    await fill(page, { Name: 'ada', Password: 'lovelace-1815', 'Token policies': 'web, ops' });
+    await fill(page, { Name: 'ada', Password: 'lovelace-1815', 'Add to Token policies': 'web, ops' });
+    await press(page, 'Create');
+    expect(await page.locator('input:invalid').count()).toBe(1);
+    await field(page, 'Add to Token policies').press('Enter');
     await press(page, 'Create');
     await follow(page, 'ada');
     await fill(page, { 'Token TTL': '90m' });
@@ -212,6 +215,7 @@ describe('generated forms', () => {
 
   browserTest('create an entity with an alias, and add it to a group', async (page) => {
     await call('POST', 'auth/people/users/mia', { password: 'made-up' });
+    await call('POST', 'sys/policies/acl/auditor', { policy: '# Empty' });
     await follow(page, 'Identity');
     await follow(page, 'New entity');
     await fill(page, { Name: 'Mia', Metadata: 'team=shop' });
@@ -224,13 +228,17 @@ describe('generated forms', () => {
     await press(page, 'Create');
     await follow(page, 'Groups');
     await follow(page, 'New group');
-    await fill(page, { Name: 'auditors', Policies: 'audit' });
-    await field(page, 'Mia').press('Space');
+    await fill(page, { Name: 'auditors', 'Add to Policies': 'udi' });
+    await press(page, 'auditor');
+    await fill(page, { 'Add to Member entity IDs': 'mia at peo' });
+    await press(page, 'Mia (mia at people/)');
     await press(page, 'Create');
     await page.getByRole('link', { name: 'auditors' }).waitFor();
     expect((await call('POST', 'auth/people/login/mia', { password: 'made-up' })).auth.identity_policies).toEqual([
-      'audit',
+      'auditor',
     ]);
+    await follow(page, 'Entities');
+    await page.getByRole('link', { name: /ada at people\/$/ }).waitFor();
   });
 
   browserTest('disable a mount only after its path is typed', async (page) => {
@@ -381,7 +389,8 @@ describe('namespaces', () => {
     await field(page, 'Type').selectOption('userpass');
     await press(page, 'Enable');
     await follow(page, 'New user');
-    await fill(page, { Name: 'tess', Password: 'made-up', 'Token policies': 'admin' });
+    await fill(page, { Name: 'tess', Password: 'made-up', 'Add to Token policies': 'adm' });
+    await press(page, 'admin');
     await press(page, 'Create');
     await page.getByRole('link', { name: 'tess' }).waitFor();
     expect((await call('GET', 'sys/auth')).data).not.toHaveProperty('userpass/');

@@ -51,6 +51,7 @@ export async function logOut(page: Page): Promise<void> {
 }
 
 export async function logIn(page: Page, token: string): Promise<void> {
+  await page.getByRole('tab', { name: 'Token' }).click();
   await page.getByLabel('Token', { exact: true }).fill(token);
   await page.getByRole('button', { name: 'Log in', exact: true }).click();
   await page.getByRole('navigation', { name: 'Sections' }).waitFor();

@@ -139,7 +139,7 @@ browserTest('sends a password to the namespace of a link only after the user cho
   await page.getByRole('alert').waitFor();
 
   await page.getByRole('button', { name: 'Use this namespace' }).click();
-  await expect.poll(() => page.getByLabel('Mount path').inputValue(), { timeout: timeoutMs }).toBe('staff');
+  await page.getByRole('tab', { name: 'staff/' }).click();
   expect(await submitPassword()).toEqual(['shop', '/v1/auth/staff/login/sam']);
   await page.getByRole('navigation', { name: 'Sections' }).waitFor();
   await page.reload();
@@ -177,6 +177,26 @@ browserTest('enrolls a user in login MFA, and asks for the code at the next logi
   await page.reload();
   await page.getByRole('button', { name: 'Show QR code' }).click();
   await page.getByRole('alert').getByText('You are already enrolled').waitFor();
+});
+
+browserTest('offers the listed methods first', async (page) => {
+  await logOut(page);
+  await node.call('POST', 'sys/auth/people', { body: { type: 'userpass', config: { listing_visibility: 'unauth' } } });
+  await node.call('POST', 'auth/people/users/eve', { body: { password: 'pw' } });
+  await page.reload();
+  await page.getByRole('tab', { name: 'people/', selected: true }).waitFor();
+  expect(await page.getByRole('tab').allInnerTexts()).toEqual(['people/', 'Token']);
+  await page.getByLabel('Namespace').fill('shop');
+  await page.getByRole('tab', { name: 'staff/', selected: true }).waitFor();
+  expect(await page.evaluate('document.activeElement.name')).toBe('namespace');
+  await page.getByLabel('Namespace').clear();
+  await page.getByRole('tab', { name: 'people/', selected: true }).waitFor();
+  await page.getByRole('button', { name: 'Other methods' }).click();
+  await page.getByRole('tab', { name: 'OIDC' }).waitFor();
+  await page.getByLabel('User name').fill('eve');
+  await page.getByLabel('Password').fill('pw');
+  await page.keyboard.press('Enter');
+  await page.getByText('people-eve').waitFor();
 });
 
 browserTest('pages and filters a folder of 10,000 secrets', async (page) => {

@@ -119,6 +119,23 @@ describe('secrets', () => {
     await page.getByRole('button', { name: 'Show key' }).waitFor();
   });
 
+  browserTest('have editable metadata', async (page) => {
+    await open(page, '#/secrets/secret/web/cdn-token');
+    const save = async (values: { readonly [label: string]: string }): Promise<unknown> => {
+      await page.getByRole('button', { name: 'Edit metadata' }).click();
+      for (const [label, value] of Object.entries(values))
+        await page.getByRole('dialog').getByLabel(label, { exact: true }).fill(value);
+      await page.getByRole('button', { name: 'Save' }).click();
+      await page.getByRole('dialog').waitFor({ state: 'detached' });
+      const { body } = await cluster.call(consoleNode, 'GET', 'secret/metadata/web/cdn-token');
+      return body['data'];
+    };
+    expect(await save({ 'Max versions': '5' })).toMatchObject({ max_versions: 5, custom_metadata: { owner: 'shop' } });
+    expect(await save({ 'Custom metadata': 'owner=edge' })).toMatchObject({ max_versions: 5 });
+    await page.getByRole('list', { name: 'Custom metadata' }).getByText('owner edge').waitFor();
+    expect(JSON.stringify(await save({ 'Custom metadata': '' }))).not.toContain('owner');
+  });
+
   browserTest('are protected from concurrent edits by check-and-set', async (page) => {
     await open(page, '#/secrets/secret/orders/db?edit=yes');
     await page.getByLabel('Value of user').fill('mine');
@@ -242,9 +259,10 @@ describe('other pages', () => {
     await page.getByLabel('TTL').fill('2h');
     await page.getByRole('dialog').getByRole('button', { name: 'Issue' }).click();
     await page.getByRole('heading', { name: 'Certificate issued' }).waitFor();
+    const serial = await page.getByRole('dialog').locator('code').innerText();
     await page.getByRole('button', { name: 'Done' }).click();
     await page
-      .getByRole('row', { name: /shop\.example\.com/ })
+      .getByRole('row', { name: `shop.example.com ${serial}` })
       .getByRole('button', { name: 'Revoke' })
       .click();
     await page.getByRole('dialog').getByRole('button', { name: 'Revoke' }).click();

@@ -1,6 +1,11 @@
 // Uses the console in a real browser as a developer with a narrow policy.
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
 import {
   findChromium,
@@ -25,6 +30,13 @@ async function write(path: string, body: { readonly [name: string]: unknown } = 
 beforeAll(async () => {
   if (executable === undefined) return;
   [node, browser] = await Promise.all([openRealNode({ hasTls: true }), openBrowser(executable)]);
+  const documented = /```hcl\n# web.hcl\n([^`]*)/.exec(
+    readFileSync(join(repositoryRoot, 'docs/auth/policies.md'), 'utf8'),
+  );
+  await write('sys/policies/acl/web', { policy: documented![1] });
+  await write('sys/mounts/secret', { type: 'kv-v2' });
+  for (const name of ['web/db', 'web/signing-key', 'web/cdn/token', 'billing/db', 'shared/smtp'])
+    await write(`secret/data/${name}`, { data: { password: `made-up for ${name}` } });
   await write('sys/auth/userpass', { type: 'userpass' });
   for (const name of ['ada', 'bob'])
     await write(`auth/userpass/users/${name}`, { password: 'pw', token_policies: 'web' });
@@ -46,6 +58,94 @@ function browserTest(name: string, test: (page: Page) => Promise<void>): void {
 }
 
 const waitForUser = (page: Page, name: string): Promise<void> => page.getByText(`userpass-${name}`).waitFor();
+
+const listSections = (page: Page): Promise<string[]> =>
+  page.getByRole('navigation', { name: 'Sections' }).getByRole('link').allInnerTexts();
+const listActions = (page: Page): Promise<string[]> => page.locator('main button, main .button').allInnerTexts();
+const follow = (page: Page, name: string): Promise<void> =>
+  page.getByRole('link', { name, exact: true }).first().click();
+
+async function copy(page: Page, name: string, label = 'Copy'): Promise<string> {
+  await page.getByRole('button', { name: `${label} ${name}`, exact: true }).click();
+  await page.getByRole('button', { name: `Copied ${name}`, exact: true }).waitFor();
+  return await page.evaluate('navigator.clipboard.readText()');
+}
+
+async function search(page: Page, text: string): Promise<void> {
+  await page.getByLabel('Find a secret').fill(text);
+  await page.keyboard.press('Enter');
+  await page.getByRole('heading', { name: text }).waitFor();
+}
+
+describe('a narrow policy', () => {
+  browserTest('lets the developer find and copy a secret, and reload', async (page) => {
+    await logInWithPassword(page, 'ada', 'pw');
+    const mine = page.getByRole('region', { name: 'My secrets' }).getByRole('link');
+    await mine.first().waitFor();
+    expect((await mine.allInnerTexts()).slice(0, 2)).toEqual(['secret/web/db', 'secret/web/cdn/token']);
+    expect(await page.locator('main').innerText()).not.toMatch(/Not checked|Guided setup|signing-key|billing/);
+    expect(await listSections(page)).toEqual(['Home', 'Secrets', 'Tools']);
+
+    const line = await copy(page, 'for secret/web/db', 'Copy command');
+    const token = (await write('auth/userpass/login/ada', { password: 'pw' })).auth.client_token;
+    const env = {
+      PATH: process.env['PATH'],
+      LOCKSTEP_ADDR: node.files.http,
+      LOCKSTEP_CACERT: node.caFile,
+      LOCKSTEP_TOKEN: token,
+    };
+    const args = line.replace('COMMAND', 'printenv DB_PASSWORD').split(' ').slice(1);
+    const cli = join(repositoryRoot, 'packages/cli/src/main.ts');
+    expect((await promisify(execFile)(process.execPath, [cli, ...args], { env })).stdout).toBe('made-up for web/db\n');
+
+    for (const name of ['Secrets', 'secret/ versioned', 'web/', 'db']) await follow(page, name);
+    expect(await copy(page, 'password')).toBe('made-up for web/db');
+    await page.reload();
+    await page.getByRole('button', { name: 'Show password' }).waitFor();
+    await waitForUser(page, 'ada');
+    expect(await listActions(page)).toEqual(['Copy command', 'Show', 'Copy']);
+    await search(page, 'tok');
+    await follow(page, 'secret/web/cdn/token');
+    expect(await copy(page, 'password')).toBe('made-up for web/cdn/token');
+  });
+
+  browserTest('needs no list capability', async (page) => {
+    await write('sys/mounts/pki', { type: 'pki' });
+    await write('pki/root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '720h' });
+    await write('pki/roles/web', { allow_any_name: true, key_type: 'ec', ttl: '1h' });
+    await write('sys/mounts/database', { type: 'database' });
+    const policy = `path "secret/data/web/*" { capabilities = ["read"] }
+      path "secret/+/shared/smtp" { capabilities = ["read"] }
+      path "database/creds/orders" { capabilities = ["read"] }
+      path "pki/issue/web" { capabilities = ["update"] }`;
+    await write('sys/policies/acl/app', { policy });
+    await logIn(page, (await write('auth/token/create', { policies: ['app'] })).auth.client_token);
+    await page.locator('main code').first().waitFor();
+    expect(await page.locator('main code').allInnerTexts()).toEqual([
+      'lockstep run -env SMTP=secret/shared/smtp -- COMMAND',
+      'lockstep run -env NAME=secret/web/NAME -- COMMAND',
+      'lockstep run -env DB=database/creds/orders -- COMMAND',
+      'lockstep write pki/issue/web common_name=HOST',
+    ]);
+    expect(await listSections(page)).toEqual(['Home', 'Secrets', 'Certificates', 'Credentials', 'Tools']);
+    await follow(page, 'secret/web/*');
+    await page.getByLabel('Name of the secret').fill('db');
+    await page.keyboard.press('Enter');
+    expect(await copy(page, 'password')).toBe('made-up for web/db');
+    await search(page, 'cdn/token');
+    await page.getByRole('link', { name: 'secret/web/cdn/token' }).waitFor();
+
+    await follow(page, 'Credentials');
+    await page.getByText('database/orders').waitFor();
+    expect(await page.getByText('Leases').count()).toBe(0);
+    await follow(page, 'Certificates');
+    await page.getByRole('button', { name: 'Issue' }).click();
+    await page.getByLabel('Name', { exact: true }).fill('web.example.com');
+    await page.keyboard.press('Enter');
+    expect(await copy(page, 'the private key')).toContain('PRIVATE KEY');
+    expect(await page.getByRole('alert').count()).toBe(0);
+  });
+});
 
 describe('session', () => {
   browserTest('is hidden from scripts, and is shared by all tabs until logout', async (page) => {

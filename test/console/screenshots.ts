@@ -1,5 +1,5 @@
 // `npm run generate -- screenshots` captures the light and dark images for docs/operations/console.md.
-// With a folder as its argument, it captures every page there, for review.
+// With a folder as its argument, it captures every page there, for review. Further arguments select pages by name.
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import { enableDatabaseEngine, startDevPostgresql } from '@lockstep/dev-cluster/
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import type { Browser, Page } from 'playwright-core';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
-import { findChromium, logIn, openBrowser, openConsolePage } from './browser.ts';
+import { findChromium, logIn, logOut, openBrowser, openConsolePage } from './browser.ts';
 import { seedAdministration, seedCluster } from './seed-cluster.ts';
 
 interface Shot {
@@ -40,9 +40,11 @@ const otherShots: readonly Shot[] = [
   { name: 'mounts', hash: '#/secrets', ready: 'Team secrets' },
   { name: 'folder', hash: '#/secrets/secret/web/', ready: 'cdn-token' },
   { name: 'import', hash: '#/secrets/secret/web/cdn-token?edit=yes', ready: 'Import', prepare: (page) => click(page, 'Import .env') },
+  { name: 'metadata', hash: '#/secrets/secret/web/cdn-token', ready: 'Versions', prepare: (page) => click(page, 'Edit metadata') },
+  { name: 'issued', hash: '#/certificates/pki', ready: 'node-1.example.com', prepare: issueCertificate },
   { name: 'engines', hash: '#/engines', ready: 'Team secrets' },
   { name: 'enable', hash: '#/engines?enable=yes', ready: 'More settings' },
-  { name: 'mount', hash: '#/engines/pki', ready: 'web' },
+  { name: 'mount', hash: '#/engines/pki/roles', ready: 'web' },
   { name: 'configurations', hash: '#/engines/pki/-configuration', ready: 'config/urls' },
   { name: 'tune', hash: '#/engines/pki/-settings', ready: 'More settings' },
   { name: 'role', hash: '#/engines/pki/roles/web', ready: 'More settings', prepare: (page) => expand(page, 'More settings') },
@@ -51,8 +53,8 @@ const otherShots: readonly Shot[] = [
   { name: 'user', hash: '#/access/method/userpass/users/ada', ready: 'More settings' },
   { name: 'explain', hash: '#/access/why', ready: 'ID from the error' },
   { name: 'identity', hash: '#/identity', ready: 'Mia' },
-  { name: 'group', hash: '#/identity/group%2Fname/', ready: 'Mia' },
-  { name: 'enforcement', hash: '#/identity/mfa%2Flogin-enforcement/', ready: 'Mia' },
+  { name: 'group', hash: '#/identity/group%2Fname/', ready: 'Member entity IDs', prepare: pickMembers },
+  { name: 'enforcement', hash: '#/identity/mfa%2Flogin-enforcement/', ready: 'MFA method IDs' },
   { name: 'ca-guide', hash: '#/setup/ca?mount=services', ready: 'Mount path', prepare: (page) => click(page, 'Continue') },
   { name: 'kubernetes-guide', hash: '#/setup/kubernetes', ready: 'Mount path', prepare: (page) => click(page, 'Continue') },
   { name: 'transit', hash: '#/tools', ready: 'Plaintext', prepare: (page) => click(page, 'Encrypt') },
@@ -64,7 +66,18 @@ const otherShots: readonly Shot[] = [
   { name: 'tenant', hash: '#/namespaces/billing', ready: 'Custom metadata', prepare: (page) => click(page, 'Open') },
   { name: 'root-only', hash: '#/cluster', ready: 'root namespace' },
 ];
-const [reviewFolder] = process.argv.slice(2);
+/** Pages of a user with a narrow policy. Only the first is documented. */
+const developerShots: readonly Shot[] = [
+  { name: 'developer', hash: '#/home', ready: 'My certificate roles' },
+  { name: 'developer-folder', hash: '#/secrets/secret/', ready: 'web/' },
+  { name: 'developer-secret', hash: '#/secrets/secret/web/cdn-token', ready: 'Versions' },
+  { name: 'developer-unlisted', hash: '#/secrets/team/shop/', ready: 'Name of the secret' },
+  { name: 'developer-find', hash: '#/find?q=key', ready: 'found among' },
+  { name: 'developer-denied', hash: '#/secrets/secret/billing/stripe', ready: 'You do not have access' },
+  { name: 'developer-certificates', hash: '#/certificates', ready: 'Your policies' },
+  { name: 'developer-credentials', hash: '#/credentials', ready: 'database/app' },
+];
+const [reviewFolder, ...selectedNames] = process.argv.slice(2);
 const folder = reviewFolder ?? join(repositoryRoot, 'docs', 'images');
 const shots = reviewFolder === undefined ? documentedShots : [...documentedShots, ...otherShots];
 /** Duration of the load that populates the graphs. */
@@ -102,17 +115,27 @@ async function takeScreenshots(browser: Browser): Promise<void> {
     reducedMotion: 'reduce',
   });
   const { page } = await openConsolePage(context, cluster.nodes[0]?.http ?? '');
-  await page.getByRole('heading', { name: /^Log in to/ }).waitFor();
+  await page.getByText('Employee logins').waitFor();
   await capture(page, 'login');
+  await page.getByLabel('User name').fill('ada');
+  await page.getByLabel('Password').fill('lovelace-1815');
+  await click(page, 'Log in');
+  await captureAll(page, reviewFolder === undefined ? developerShots.slice(0, 1) : developerShots);
+  await logOut(page);
   await logIn(page, cluster.rootToken);
-  for (const { name, hash, ready, prepare } of shots) {
+  await captureAll(page, shots);
+  await context.close();
+}
+
+async function captureAll(page: Page, list: readonly Shot[]): Promise<void> {
+  for (const { name, hash, ready, prepare } of list) {
+    if (selectedNames.length > 0 && !selectedNames.includes(name)) continue;
     await page.evaluate(`location.hash = ${JSON.stringify(hash)}`);
     await page.locator('main').getByText(ready).first().waitFor();
     await prepare?.(page);
     await capture(page, name);
-    if (name === 'import' || name === 'picker') await page.keyboard.press('Escape');
+    if (await page.getByRole('dialog').isVisible()) await page.keyboard.press('Escape');
   }
-  await context.close();
 }
 
 async function capture(page: Page, name: string): Promise<void> {
@@ -134,6 +157,20 @@ async function getCredentials(page: Page): Promise<void> {
 async function showClusterFile(page: Page): Promise<void> {
   await expand(page, 'Cluster file');
   await page.getByRole('button', { name: 'Save' }).scrollIntoViewIfNeeded();
+}
+
+async function issueCertificate(page: Page): Promise<void> {
+  await click(page, 'Issue');
+  await page.getByLabel('Name', { exact: true }).fill('shop.example.com');
+  await page.keyboard.press('Enter');
+  await page.getByText('Certificate issued').waitFor();
+}
+
+async function pickMembers(page: Page): Promise<void> {
+  await page.getByLabel('Add to Policies').fill('we');
+  await click(page, 'web');
+  await page.getByLabel('Add to Member entity IDs').fill('a');
+  await page.getByRole('button', { name: 'Mia' }).waitFor();
 }
 
 async function wrapSecret(page: Page): Promise<void> {

@@ -33,6 +33,15 @@ path "secret/metadata/web/*" {
 path "secret/data/web/root-key" {
   capabilities = ["deny"]
 }
+path "team/data/shop/*" {
+  capabilities = ["read"]
+}
+path "database/creds/app" {
+  capabilities = ["read"]
+}
+path "pki/issue/web" {
+  capabilities = ["update"]
+}
 `;
 
 const secrets: { readonly [name: string]: string } = {
@@ -85,6 +94,7 @@ export async function seedAdministration(cluster: DevCluster): Promise<void> {
   await write('sys/quotas/namespace/shop', { max_leases: 10_000, max_mounts: 20 });
   await write('shop/sys/mounts/apps', { type: 'kv-v2' });
   for (const name of ['Ada', 'Mia']) await write(`identity/entity/name/${name}`, { policies: ['web'] });
+  await write('sys/auth/userpass/tune', { listing_visibility: 'unauth' });
   await write('sys/mounts/transit', { type: 'transit' });
   await write('transit/keys/orders', {});
   await write('sys/mounts/pki-legacy', { type: 'pki' });

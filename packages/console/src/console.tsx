@@ -4,6 +4,7 @@ import { type ApiResponse, callApi, type Credentials, hasStatus } from './api/re
 import { asString } from './api/fields.ts';
 import { type Login, lookUpOwnToken } from './api/login.ts';
 import { isWithinNamespace, normalizeNamespace } from './api/namespace-path.ts';
+import { unrestricted } from './api/permissions.ts';
 import { type Session, SessionContext } from './api/session.ts';
 import { expiredMessage, useLogin } from './api/use-login.ts';
 import { useQuery } from './api/use-query.ts';
@@ -58,6 +59,9 @@ function createSession({ credentials, self }: Login, selected: string, { setWait
     self,
     namespace,
     tokenNamespace,
+    // The layout reads the real permissions and mounts.
+    permissions: unrestricted,
+    mounts: [],
     end,
     request: async (path, options) => {
       try {

@@ -1,54 +1,18 @@
 import type { JSX } from 'preact';
-import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import { type JsonObject, asObject, asString } from './api/fields.ts';
-import { useSession } from './api/session.ts';
+import { unrestricted } from './api/permissions.ts';
+import { SessionContext, useSession } from './api/session.ts';
 import { useQuery } from './api/use-query.ts';
-import { AccessPage } from './pages/access.tsx';
-import { AuditPage } from './pages/audit.tsx';
-import { CertificatesPage } from './pages/certificates.tsx';
-import { ClusterPage } from './pages/cluster.tsx';
-import { CredentialsPage } from './pages/credentials.tsx';
-import { SetupPage } from './pages/guides/setup.tsx';
-import { HomePage } from './pages/home/home.tsx';
-import { EnginesPage, IdentityPage } from './pages/mounts/engines.tsx';
 import { NamespacePicker } from './pages/namespaces/namespace-picker.tsx';
-import { NamespacesPage } from './pages/namespaces/namespaces.tsx';
-import { ToolsPage } from './pages/tools/tools.tsx';
-import { SearchPage } from './pages/search.tsx';
-import { SecretsPage } from './pages/secrets.tsx';
-import { TwoFactorPage } from './pages/two-factor.tsx';
+import { type Access, homeSection, readAccess, type Section, sections } from './sections.ts';
 import { ClusterLogo, type ClusterLogoMember } from './components/cluster-logo.tsx';
 import { EmptyState } from './components/notices.tsx';
 import { SessionPanel } from './components/session-panel.tsx';
 import { navigate, buildLink, type HashRoute, selectNamespace, useHashRoute } from './router.ts';
 
-interface Section {
-  readonly section: string;
-  /** Text of the navigation link. A section without one is reached from other pages. */
-  readonly name?: string;
-  /** True for a page about the whole cluster, which other namespaces cannot access. */
-  readonly isRootOnly?: boolean;
-  readonly Page: (route: HashRoute) => JSX.Element;
-}
-
-const home: Section = { section: 'home', name: 'Home', Page: HomePage };
-const sections: readonly Section[] = [
-  home,
-  { section: 'secrets', name: 'Secrets', Page: SecretsPage },
-  { section: 'certificates', name: 'Certificates', Page: CertificatesPage },
-  { section: 'credentials', name: 'Credentials', Page: CredentialsPage },
-  { section: 'tools', name: 'Tools', Page: ToolsPage },
-  { section: 'engines', name: 'Engines', Page: EnginesPage },
-  { section: 'access', name: 'Access', Page: AccessPage },
-  { section: 'identity', name: 'Identity', Page: IdentityPage },
-  { section: 'namespaces', name: 'Namespaces', Page: NamespacesPage },
-  { section: 'audit', name: 'Audit', Page: AuditPage },
-  { section: 'cluster', name: 'Cluster', Page: ClusterPage, isRootOnly: true },
-  { section: 'find', Page: SearchPage },
-  { section: 'setup', Page: SetupPage },
-  { section: 'two-factor', Page: TwoFactorPage },
-];
 const pollIntervalMs = 3_000;
+const unknownAccess: Access = { ...unrestricted, mounts: [] };
 
 interface LayoutProps {
   readonly isWaiting: boolean;
@@ -56,11 +20,41 @@ interface LayoutProps {
 }
 
 /** Renders the navigation, cluster status and session status around the current page. */
-export function Layout({ isWaiting, onTokenRenewed }: LayoutProps): JSX.Element {
+export function Layout(props: LayoutProps): JSX.Element {
   const route = useHashRoute();
+  const session = useSession();
+  const [query, refresh] = useQuery(session.namespace, (signal) => readAccess(session, signal));
+  // Policies and mounts may change during a session.
+  const hasNavigated = useRef(false);
+  useEffect(() => {
+    if (hasNavigated.current) refresh();
+    hasNavigated.current = true;
+  }, [[route.section, ...route.parts].join('/')]);
+  // After a failure, as in a locked namespace, each page reports its own error.
+  const access = query.kind === 'loading' ? undefined : query.kind === 'loaded' ? query.value : unknownAccess;
+  const restricted = useMemo(
+    () => ({ ...session, permissions: access ?? unrestricted, mounts: access?.mounts ?? [] }),
+    [session, access],
+  );
+  return (
+    <SessionContext.Provider value={restricted}>
+      <Frame {...props} route={route} access={access} />
+    </SessionContext.Provider>
+  );
+}
+
+interface FrameProps extends LayoutProps {
+  readonly route: HashRoute;
+  /** Undefined while it is loading. */
+  readonly access: Access | undefined;
+}
+
+function Frame({ isWaiting, onTokenRenewed, route, access }: FrameProps): JSX.Element {
   const { namespace } = useSession();
   const isAvailable = ({ isRootOnly = false }: Section): boolean => !isRootOnly || namespace === '';
-  const active = sections.find(({ section }) => section === route.section) ?? home;
+  const active = sections.find(({ section }) => section === route.section) ?? homeSection;
+  const isListed = (item: Section): boolean =>
+    item.name !== undefined && isAvailable(item) && access !== undefined && item.isOffered?.(access) !== false;
   const isSearching = route.section === 'find';
   const heading = useRef<HTMLElement>(null);
   const routeKey = [namespace, route.section, ...route.parts].join('/');
@@ -75,17 +69,17 @@ export function Layout({ isWaiting, onTokenRenewed }: LayoutProps): JSX.Element 
         Skip to content
       </a>
       <header class="side">
-        <HeaderLogo />
+        <HeaderLogo
+          showsMembers={access !== undefined && (namespace !== '' || access.can('sys/cluster/members', 'read'))}
+        />
         <NamespacePicker />
         <SearchBox query={isSearching ? (route.query.get('q') ?? '') : ''} />
         <nav aria-label="Sections">
-          {sections
-            .filter((item) => item.name !== undefined && isAvailable(item))
-            .map(({ section, name }) => (
-              <a key={section} href={buildLink(section)} aria-current={section === active.section ? 'page' : undefined}>
-                {name}
-              </a>
-            ))}
+          {sections.filter(isListed).map(({ section, name }) => (
+            <a key={section} href={buildLink(section)} aria-current={section === active.section ? 'page' : undefined}>
+              {name}
+            </a>
+          ))}
         </nav>
         <SessionPanel onTokenRenewed={onTokenRenewed} />
       </header>
@@ -96,7 +90,8 @@ export function Layout({ isWaiting, onTokenRenewed }: LayoutProps): JSX.Element 
           </p>
         ) : null}
         {/* The key discards the data and the unsaved input of another namespace. */}
-        {isAvailable(active) ? <active.Page key={namespace} {...route} /> : <RootOnlyPage name={active.name ?? ''} />}
+        {isAvailable(active) && access !== undefined ? <active.Page key={namespace} {...route} /> : null}
+        {isAvailable(active) ? null : <RootOnlyPage name={active.name ?? ''} />}
       </main>
     </div>
   );
@@ -119,12 +114,14 @@ function RootOnlyPage({ name }: { readonly name: string }): JSX.Element {
   );
 }
 
-function HeaderLogo(): JSX.Element {
+function HeaderLogo({ showsMembers }: { readonly showsMembers: boolean }): JSX.Element {
   const { request, tokenNamespace } = useSession();
   const [state] = useQuery(
-    'mark',
+    String(showsMembers),
     async (signal): Promise<JsonObject> =>
-      tokenNamespace === '' ? (await request('sys/cluster/members', { signal, namespace: '' })).data : {},
+      showsMembers && tokenNamespace === ''
+        ? (await request('sys/cluster/members', { signal, namespace: '' })).data
+        : {},
     pollIntervalMs,
   );
   const members =

@@ -1,6 +1,6 @@
-import { ApiError } from './request.ts';
+import { hasStatus } from './request.ts';
 import { type JsonObject, asObject, asStringArray } from './fields.ts';
-import { type KvMount, listKvMounts, buildKvApiPath, listSecretNames } from './kv.ts';
+import { type KvMount, listKvMounts, buildKvApiPath, buildKvPolicyPath, listSecretFolder, readSecret } from './kv.ts';
 import type { Session } from './session.ts';
 
 export interface SecretMatch {
@@ -10,30 +10,43 @@ export interface SecretMatch {
   readonly matchedMetadata: string;
 }
 
+export interface SearchProgress {
+  readonly found: readonly SecretMatch[];
+  readonly scanned: number;
+  /** Folders that the token may use but not list. Only an exact name is found in them. */
+  readonly unlisted: readonly string[];
+}
+
 interface SearchOptions {
   readonly signal: AbortSignal;
-  /** Called with the matches so far and the number of secrets scanned. */
-  readonly onProgress: (found: readonly SecretMatch[], scanned: number) => void;
+  readonly onProgress: (progress: SearchProgress) => void;
 }
 
 const pageSize = 1_000;
 /** Maximum number of folders listed concurrently. */
 const listConcurrency = 8;
+/** Maximum number of unlisted folders in which the search text is tried as a name. Each try is an audited read. */
+const triedFoldersMax = 20;
 
-/** Searches the names and custom metadata of all secrets that the token can list, ignoring case. */
+/** Searches the names and custom metadata of all secrets that the token can list or its policies name, ignoring case. */
 export async function findSecrets(
   session: Session,
   searchText: string,
   { signal, onProgress }: SearchOptions,
 ): Promise<void> {
   const needle = searchText.toLowerCase();
-  const found: SecretMatch[] = [];
+  const found = new Map<string, SecretMatch>();
+  const add = ({ path }: KvMount, name: string, matchedMetadata = ''): void => {
+    found.set(`${path}/${name}`, { mount: path, name, matchedMetadata });
+  };
+  const unlisted: string[] = [];
   let scanned = 0;
   const folders = (await listKvMounts(session, signal)).map((mount) => ({ mount, folder: '' }));
   const walk = async (): Promise<void> => {
     for (let next = folders.shift(); next !== undefined; next = folders.shift()) {
       const { mount, folder } = next;
-      for (const { name, notes } of await listFolder(session, mount, folder, signal)) {
+      const { entries, isComplete } = await listFolder(session, mount, folder, signal);
+      for (const { name, notes } of entries) {
         const path = `${folder}${name}`;
         if (name.endsWith('/')) {
           folders.push({ mount, folder: path });
@@ -41,16 +54,34 @@ export async function findSecrets(
         }
         scanned += 1;
         const note = notes.find((item) => item.toLowerCase().includes(needle));
-        if (path.toLowerCase().includes(needle)) found.push({ mount: mount.path, name: path, matchedMetadata: '' });
-        else if (note !== undefined) found.push({ mount: mount.path, name: path, matchedMetadata: note });
+        if (`${needle.includes('/') ? `${mount.path}/` : ''}${path}`.toLowerCase().includes(needle)) add(mount, path);
+        else if (note !== undefined) add(mount, path, note);
+      }
+      if (!isComplete && unlisted.push(`${mount.path}/${folder}`) <= triedFoldersMax) {
+        const name = folder + removePrefix(removePrefix(searchText, `${mount.path}/`), folder);
+        if (await isReadable(session, mount, name, signal)) add(mount, name);
       }
       signal.throwIfAborted();
-      onProgress([...found], scanned);
+      onProgress({ found: [...found.values()], scanned, unlisted: [...unlisted] });
     }
   };
   // A worker exits if the queue is empty, even though another may still add folders. Repeat until none remain.
   while (folders.length > 0) await Promise.all(Array.from({ length: listConcurrency }, walk));
-  onProgress([...found], scanned);
+}
+
+function removePrefix(text: string, prefix: string): string {
+  return text.startsWith(prefix) ? text.slice(prefix.length) : text;
+}
+
+async function isReadable(session: Session, mount: KvMount, name: string, signal: AbortSignal): Promise<boolean> {
+  if (!session.permissions.can(buildKvPolicyPath(mount, 'data', name), 'read')) return false;
+  try {
+    await readSecret(session, mount, name, { signal });
+    return true;
+  } catch (error) {
+    if (hasStatus(error, 400, 403, 404)) return false;
+    throw error;
+  }
 }
 
 interface Entry {
@@ -64,23 +95,31 @@ async function listFolder(
   mount: KvMount,
   folder: string,
   signal: AbortSignal,
-): Promise<readonly Entry[]> {
+): Promise<{ readonly entries: readonly Entry[]; readonly isComplete: boolean }> {
   try {
-    if (!mount.isVersioned)
-      return (await listSecretNames(session, mount, folder, signal)).map((name) => ({ name, notes: [] }));
-    const entries: Entry[] = [];
-    for (;;) {
-      const query = { list: 'true', limit: pageSize, after: entries.at(-1)?.name };
-      const { data } = await session.request(buildKvApiPath(mount, 'detailed-metadata', folder), { query, signal });
-      const info = asObject(data['key_info']);
-      const names = asStringArray(data['keys']);
-      entries.push(...names.map((name) => ({ name, notes: formatMetadata(asObject(info[name])) })));
-      if (names.length < pageSize) return entries;
-    }
+    if (mount.isVersioned && session.permissions.can(buildKvPolicyPath(mount, 'detailed-metadata', folder), 'list'))
+      return { entries: await listWithMetadata(session, mount, folder, signal), isComplete: true };
   } catch (error) {
-    // Skip folders that are missing or that the token cannot list.
-    if (error instanceof ApiError && (error.status === 403 || error.status === 404)) return [];
-    throw error;
+    if (!hasStatus(error, 403, 404)) throw error;
+  }
+  const { names, patterns } = await listSecretFolder(session, mount, folder, { signal });
+  return { entries: names.map((name) => ({ name, notes: [] })), isComplete: patterns.length === 0 };
+}
+
+async function listWithMetadata(
+  session: Session,
+  mount: KvMount,
+  folder: string,
+  signal: AbortSignal,
+): Promise<readonly Entry[]> {
+  const entries: Entry[] = [];
+  for (;;) {
+    const query = { list: 'true', limit: pageSize, after: entries.at(-1)?.name };
+    const { data } = await session.request(buildKvApiPath(mount, 'detailed-metadata', folder), { query, signal });
+    const info = asObject(data['key_info']);
+    const names = asStringArray(data['keys']);
+    entries.push(...names.map((name) => ({ name, notes: formatMetadata(asObject(info[name])) })));
+    if (names.length < pageSize) return entries;
   }
 }
 

@@ -1,6 +1,7 @@
 import { formatCommand } from './command-line.ts';
-import { ApiError } from './request.ts';
+import { ApiError, encodePath, hasStatus } from './request.ts';
 import { type JsonObject, asObject, asStringArray, asNumber, asString } from './fields.ts';
+import { isNamePattern } from './permissions.ts';
 import type { Session } from './session.ts';
 
 /** A KV mount. `path` has no trailing slash. */
@@ -38,25 +39,65 @@ export async function getKvMount(session: Session, path: string, signal?: AbortS
 
 type KvKind = 'data' | 'metadata' | 'detailed-metadata' | 'delete' | 'undelete' | 'destroy';
 
-/** Builds the API path of a secret. Encodes each segment, because names may contain `?` and `%`. */
-export function buildKvApiPath({ path, isVersioned }: KvMount, kind: KvKind, name: string): string {
-  const encoded = [...path.split('/'), ...(isVersioned ? [kind] : []), ...name.split('/')].map(encodeURIComponent);
-  return encoded.join('/');
+/** Builds the path of a secret as a policy names it. */
+export function buildKvPolicyPath({ path, isVersioned }: KvMount, kind: KvKind, name: string): string {
+  return [path, ...(isVersioned ? [kind] : []), name].join('/');
+}
+
+/** Builds the percent-encoded API path of a secret. */
+export function buildKvApiPath(mount: KvMount, kind: KvKind, name: string): string {
+  return encodePath(buildKvPolicyPath(mount, kind, name));
 }
 
 const pageSize = 5_000;
 
-/** Lists the names in a folder; subfolders end with a slash. Returns an empty array if the folder does not exist. */
-export async function listSecretNames(
+export interface FolderListing {
+  /** Subfolders end with a slash. */
+  readonly names: readonly string[];
+  /** False if the token may not list the folder. `names` then come from its policies, and may not exist. */
+  readonly isListed: boolean;
+  /** In a folder that is not listed, the patterns of other names that the token may use, such as `*`. */
+  readonly patterns: readonly string[];
+}
+
+/** Lists a folder, or else the names in it that the token's policies mention. A missing folder is empty. */
+export async function listSecretFolder(
   session: Session,
   mount: KvMount,
   folder: string,
-  signal?: AbortSignal,
+  options: ListOptions,
+): Promise<FolderListing> {
+  const { can, listGranted } = session.permissions;
+  try {
+    if (can(buildKvPolicyPath(mount, 'metadata', folder), 'list'))
+      return { names: await listSecretNames(session, mount, folder, options), isListed: true, patterns: [] };
+  } catch (error) {
+    if (!hasStatus(error, 403)) throw error;
+  }
+  const granted = new Set([
+    ...listGranted(buildKvPolicyPath(mount, 'data', folder), 'read', 'create', 'update'),
+    ...listGranted(buildKvPolicyPath(mount, 'metadata', folder), 'list').filter((name) => name.endsWith('/')),
+  ]);
+  const all = [...granted].sort();
+  return { names: all.filter((name) => !isNamePattern(name)), isListed: false, patterns: all.filter(isNamePattern) };
+}
+
+interface ListOptions {
+  readonly signal: AbortSignal;
+  /** Lists only the first names. */
+  readonly limit?: number;
+}
+
+async function listSecretNames(
+  session: Session,
+  mount: KvMount,
+  folder: string,
+  { signal, limit = pageSize }: ListOptions,
 ): Promise<readonly string[]> {
   const names: string[] = [];
   try {
     for (;;) {
-      const query = { list: 'true', limit: pageSize, after: names.at(-1) };
+      const query = { list: 'true', limit, after: names.at(-1) };
       const page = asStringArray(
         (await session.request(buildKvApiPath(mount, 'metadata', folder), { query, signal })).data['keys'],
       );

@@ -1,6 +1,8 @@
 import { type Context, createContext } from 'preact';
 import { useContext } from 'preact/hooks';
 import type { Login } from './login.ts';
+import type { Mount } from './mounts.ts';
+import type { Permissions } from './permissions.ts';
 import type { Requester } from './request.ts';
 
 /** The current login, in the selected namespace. */
@@ -9,6 +11,10 @@ export interface Session extends Login {
   readonly namespace: string;
   /** The namespace of the token, which works there and below. */
   readonly tokenNamespace: string;
+  /** What the token may do in `namespace`. */
+  readonly permissions: Permissions;
+  /** The secrets engines in which the token may do something. */
+  readonly mounts: readonly Mount[];
   readonly request: Requester;
   /** Returns to the login page, which shows `reason`. */
   readonly end: (reason?: string) => void;

@@ -130,6 +130,8 @@ interface ActionFormProps {
   readonly onSubmit: (field: (name: string) => string) => Promise<void>;
   readonly onCancel?: () => void;
   readonly isDangerous?: boolean;
+  /** False if the token's policies do not allow the action. The form then only shows its values. */
+  readonly isAllowed?: boolean | undefined;
   readonly children?: ComponentChildren;
 }
 
@@ -138,13 +140,14 @@ export function ActionForm({
   onSubmit,
   onCancel,
   isDangerous = false,
+  isAllowed = true,
   children,
 }: ActionFormProps): JSX.Element {
   const [errorMessage, setErrorMessage] = useState('');
   const [isBusy, setBusy] = useState(false);
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
-    if (!(event.target instanceof HTMLFormElement)) return;
+    if (!isAllowed || !(event.target instanceof HTMLFormElement)) return;
     const form = new FormData(event.target);
     setBusy(true);
     setErrorMessage('');
@@ -163,9 +166,13 @@ export function ActionForm({
       {children}
       <ErrorMessage text={errorMessage} />
       <div class="buttons">
-        <button type="submit" class={isDangerous ? 'danger' : undefined} disabled={isBusy}>
-          {submitLabel}
-        </button>
+        {isAllowed ? (
+          <button type="submit" class={isDangerous ? 'danger' : undefined} disabled={isBusy}>
+            {submitLabel}
+          </button>
+        ) : (
+          <span class="muted">Your policies do not allow changing this.</span>
+        )}
         {onCancel === undefined ? null : (
           <button type="button" class="quiet" onClick={onCancel}>
             Cancel

@@ -52,7 +52,9 @@ const visibleRowsMax = 200;
 /** List of links, with a filter if it is long. */
 export function LinkList({ rows }: { readonly rows: readonly LinkRow[] }): JSX.Element {
   const [filter, setFilter] = useState('');
-  const matching = rows.filter(({ name }) => name.toLowerCase().includes(filter.toLowerCase()));
+  const matching = rows.filter(({ name, notes = [] }) =>
+    [name, ...notes].join(' ').toLowerCase().includes(filter.toLowerCase()),
+  );
   return (
     <>
       {rows.length > rowsWithoutFilterMax ? (

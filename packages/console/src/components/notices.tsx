@@ -1,6 +1,9 @@
 import type { ComponentChildren, JSX } from 'preact';
+import { useContext } from 'preact/hooks';
 import type { ApiError } from '../api/request.ts';
+import { SessionContext } from '../api/session.ts';
 import { buildLink } from '../router.ts';
+import { CopyButton } from './masked-value.tsx';
 
 /** Splits a permission error into its readable text and the denial ID that `lockstep policy explain` accepts. */
 function parseErrorMessage(message: string): { readonly summary: string; readonly id: string | undefined } {
@@ -9,7 +12,11 @@ function parseErrorMessage(message: string): { readonly summary: string; readonl
 }
 
 function ExplainLink({ id }: { readonly id: string | undefined }): JSX.Element | null {
-  return id === undefined ? null : <a href={buildLink('access', ['why'], { id })}>See which rule is missing</a>;
+  const permissions = useContext(SessionContext)?.permissions;
+  if (id === undefined) return null;
+  if (permissions?.can('sys/policies/explain', 'update') === true)
+    return <a href={buildLink('access', ['why'], { id })}>See which rule is missing</a>;
+  return <CopyButton text={id} label="Copy the denial ID for an administrator" />;
 }
 
 /** Shows the error from a user action. Renders nothing if `text` is empty. */

@@ -15,6 +15,8 @@ export function SessionPanel({ onTokenRenewed }: { readonly onTokenRenewed: (sel
   const { self, request, end, tokenNamespace: namespace } = session;
   const [errorMessage, setErrorMessage] = useState('');
   const showError = (error: unknown): void => setErrorMessage(toApiError(error).message);
+  const mayEnroll =
+    session.namespace !== namespace || session.permissions.can('identity/mfa/method/totp/generate', 'update');
   const now = useNow(5000);
   const until = Date.parse(asString(self['expire_time']));
   const from = asNumber(self['creation_time']) * 1000;
@@ -38,7 +40,7 @@ export function SessionPanel({ onTokenRenewed }: { readonly onTokenRenewed: (sel
           Stay logged in
         </button>
       ) : null}
-      {asString(self['entity_id']) === '' ? null : <a href={buildLink('two-factor')}>Two-factor login</a>}
+      {asString(self['entity_id']) !== '' && mayEnroll ? <a href={buildLink('two-factor')}>Two-factor login</a> : null}
       <button type="button" class="quiet" onClick={() => void logOut(session, namespace).then(end, showError)}>
         Log out
       </button>

@@ -1,9 +1,7 @@
 import type { JSX } from 'preact';
 import { useId } from 'preact/hooks';
-import { useSession } from '../api/session.ts';
-import { useQuery } from '../api/use-query.ts';
+import { type Choice, ChoicePicker, useChoices } from './choice-picker.tsx';
 import type { Input } from './draft.ts';
-import { listEntries } from './resources.ts';
 import { capitalize, type Field, formatLabel } from './schema.ts';
 
 interface FieldControlProps {
@@ -44,7 +42,11 @@ export function FieldControl(props: FieldControlProps): JSX.Element {
     return (
       <fieldset class="field" aria-describedby={`${id}-hint`}>
         <legend>{label}</legend>
-        {field.choicesPath === '' ? <TextList {...props} items={input} /> : <ChoiceList {...props} items={input} />}
+        {field.choicesPath === '' ? (
+          <TextList {...props} items={input} />
+        ) : (
+          <ChoicePicker field={field} items={input} onChange={onInput} />
+        )}
         {hint}
       </fieldset>
     );
@@ -78,11 +80,6 @@ function describeField({ field, input, storedSecret }: FieldControlProps): strin
     storedSecret === 'lost' ? 'The stored value cannot be read, so enter it again to keep it' : '',
   ];
   return notes.filter((note) => note !== '').join('. ');
-}
-
-interface Choice {
-  readonly key: string;
-  readonly label: string;
 }
 
 const booleanChoices: readonly Choice[] = [
@@ -162,52 +159,16 @@ function Select(props: ControlProps & { readonly choices: readonly Choice[] }): 
 /** Maximum number of values offered for selection. Above it, the user enters an ID. */
 const choicesMax = 500;
 
-/** Lists the possible values of a field. Returns undefined while loading, and no values if they cannot be listed. */
-function useChoices({ choicesPath }: Field): readonly Choice[] | undefined {
-  const { request } = useSession();
-  const [entries] = useQuery(choicesPath, (signal) => listEntries(request, choicesPath, signal));
-  if (entries.kind === 'loading') return undefined;
-  return entries.kind === 'loaded' && entries.value.length <= choicesMax ? entries.value : [];
-}
-
 function ListedControl(props: ControlProps): JSX.Element {
   const choices = useChoices(props.field);
-  return choices?.length === 0 ? <ScalarControl {...props} /> : <Select {...props} choices={choices ?? []} />;
+  return choices?.length === 0 || (choices?.length ?? 0) > choicesMax ? (
+    <ScalarControl {...props} />
+  ) : (
+    <Select {...props} choices={choices ?? []} />
+  );
 }
 
 type ListProps = FieldControlProps & { readonly items: readonly string[] };
-
-function ChoiceList({ field, items, onInput }: ListProps): JSX.Element {
-  const choices = useChoices(field) ?? [];
-  const others = items.filter((item) => !choices.some(({ key }) => key === item)).map((key) => ({ key, label: key }));
-  const add = (box: HTMLInputElement): void => {
-    if (box.value.trim() !== '') onInput([...new Set([...items, box.value.trim()])]);
-    box.value = '';
-  };
-  return (
-    <>
-      <div class="options">
-        {[...choices, ...others].map(({ key, label }) => (
-          <label key={key} class="option">
-            <input
-              type="checkbox"
-              checked={items.includes(key)}
-              onChange={() => onInput(items.includes(key) ? items.filter((item) => item !== key) : [...items, key])}
-            />
-            {label}
-          </label>
-        ))}
-      </div>
-      <input
-        class="mono"
-        aria-label={`Add to ${formatLabel(field.name)} by ID`}
-        placeholder="add by ID"
-        onBlur={(event) => add(event.currentTarget)}
-        onKeyDown={(event) => event.key === 'Enter' && (event.preventDefault(), add(event.currentTarget))}
-      />
-    </>
-  );
-}
 
 /** Edits a list whose elements may contain commas and line breaks, such as SQL statements. */
 function TextList({ field, items, onInput }: ListProps): JSX.Element {

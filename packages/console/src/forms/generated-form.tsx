@@ -27,6 +27,8 @@ interface GeneratedFormProps {
   /** Adds a first field for the name or path of a new resource. */
   readonly nameField?: { readonly label: string; readonly value?: string; readonly hint?: string } | undefined;
   readonly submitLabel: string;
+  /** The path that saving writes to, if it is known. The form is read-only if the token may not update it. */
+  readonly savePath?: string | undefined;
   readonly onSubmit: (values: FormValues) => Promise<void>;
   readonly onCancel?: (() => void) | undefined;
   /** Returns the equivalent declaration, or undefined if a cluster file has none. */
@@ -36,7 +38,8 @@ interface GeneratedFormProps {
 
 /** Form for the fields of one route, with the common fields first and a preview of the equivalent cluster file. */
 export function GeneratedForm(props: GeneratedFormProps): JSX.Element {
-  const { form, stored, presets = {}, nameField, declare, onCancel } = props;
+  const { form, stored, presets = {}, nameField, declare, onCancel, savePath } = props;
+  const { can } = useSession().permissions;
   const [draft, setDraft] = useState(presets);
   const [name, setName] = useState(nameField?.value ?? '');
   const getValues = (): FormValues => ({ name: name.trim(), changes: collectChanges(form, stored, draft) });
@@ -71,7 +74,12 @@ export function GeneratedForm(props: GeneratedFormProps): JSX.Element {
   const others = form.fields.filter((field) => !isFirst(field));
   return (
     <div class="generated">
-      <ActionForm submitLabel={props.submitLabel} onSubmit={submit} {...(onCancel === undefined ? {} : { onCancel })}>
+      <ActionForm
+        submitLabel={props.submitLabel}
+        isAllowed={savePath === undefined || can(savePath, 'update')}
+        onSubmit={submit}
+        {...(onCancel === undefined ? {} : { onCancel })}
+      >
         {nameField === undefined ? null : (
           <TextField {...nameField} name="resource-name" isMono required autoFocus onInput={setName} />
         )}

@@ -5,7 +5,7 @@ import { useSession } from '../api/session.ts';
 import { type ClusterFileEntry, declareResource } from './cluster-file.ts';
 import type { Draft } from './draft.ts';
 import { type FormValues, GeneratedForm } from './generated-form.tsx';
-import { createResource, editResource, type ResourceRef } from './resources.ts';
+import { createResource, editResource, getResourcePath, type ResourceRef } from './resources.ts';
 
 export interface SavedResource extends FormValues {
   readonly response: ApiResponse;
@@ -39,6 +39,7 @@ export function ResourceForm(props: ResourceFormProps): JSX.Element {
       presets={stored === undefined ? props.presets : undefined}
       nameField={asksForName ? { label: 'Name', value: resource.name } : undefined}
       submitLabel={props.submitLabel ?? (stored === undefined && type.isCollection ? 'Create' : 'Save')}
+      savePath={stored && `${getResourcePath(resource)}${type.editSuffix}`}
       declare={declare}
       onCancel={props.onCancel}
       onSubmit={async (values) => {

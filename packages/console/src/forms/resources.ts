@@ -1,5 +1,5 @@
 // Reads and writes the resources that schema.ts discovers.
-import { asObject, asString, asStringArray, type JsonObject } from '../api/fields.ts';
+import { asObject, asObjectArray, asString, asStringArray, type JsonObject } from '../api/fields.ts';
 import { type ApiResponse, encodePath, hasStatus, type Requester } from '../api/request.ts';
 import { buildEditBody } from './draft.ts';
 import type { ResourceType } from './schema.ts';
@@ -87,6 +87,31 @@ export interface ListEntry {
   /** The name from `key_info` if the key is an ID, otherwise the key. */
   readonly label: string;
   readonly info: JsonObject;
+}
+
+/** Returns the login names of a listed entity, such as `ada at userpass/`. Other entries have none. */
+export function formatLoginNames({ info }: ListEntry): string {
+  const format = ({ name, mount_path: mount }: JsonObject): string =>
+    `${asString(name)} at ${asString(mount).replace(/^auth\//, '')}`;
+  return asObjectArray(info['aliases']).map(format).join(', ');
+}
+
+/** Lists a collection. Entities are listed by ID if that is allowed, because only that list has their aliases. */
+export async function listResources(
+  request: Requester,
+  { mount, path }: ResourceType,
+  signal: AbortSignal,
+): Promise<readonly ListEntry[]> {
+  try {
+    if (mount === 'identity' && path === 'entity/name')
+      return (await listEntries(request, 'identity/entity/id', signal)).map((entry) => ({
+        ...entry,
+        key: entry.label,
+      }));
+  } catch (error) {
+    if (!hasStatus(error, 403)) throw error;
+  }
+  return await listEntries(request, `${mount}/${path}`, signal);
 }
 
 /** Lists a collection, sorted by label. For `sys/auth`, the keys are mount accessors. */

@@ -178,7 +178,8 @@ function parseField(
   schema: JsonObject,
 ): Omit<Field, 'isRequired' | 'isCommon' | 'indicator'> {
   const display = asObject(schema['x-vault-displayAttrs']);
-  const choices = asString(schema['x-lockstep-choices']);
+  const listsPolicies = schema['x-lockstep-grants-policies'] === 'names' && schema['type'] === 'array';
+  const choices = asString(schema['x-lockstep-choices']) || (listsPolicies ? '/sys/policies/acl' : '');
   return {
     name,
     type: parseFieldType(schema),

@@ -7,6 +7,7 @@ import { useQuery } from '../api/use-query.ts';
 import { ActionForm, TextField } from '../components/forms.tsx';
 import { LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
 import { buildLink, type HashRoute } from '../router.ts';
+import { IfAllowed } from '../components/if-allowed.tsx';
 import { EnableMountPage, MountList } from './mounts/mount-list.tsx';
 import { MountPage } from './mounts/mount.tsx';
 import { PolicyPage } from './policy.tsx';
@@ -23,7 +24,9 @@ export function AccessPage({ parts: [kind = '', name = '', ...rest], query }: Ha
       <h1>Access</h1>
       <CapabilityCheck />
       <AuthMethods />
-      <Policies />
+      <IfAllowed path="sys/policies/" to="list">
+        <Policies />
+      </IfAllowed>
     </>
   );
 }
@@ -59,9 +62,11 @@ function CapabilityCheck(): JSX.Element {
         </div>
       </ActionForm>
       {result === undefined ? null : <CapabilityResult {...result} />}
-      <p class="muted">
-        Was a request denied? Use the ID in the error to <a href={buildLink('access', ['why'])}>see why</a>.
-      </p>
+      <IfAllowed path="sys/policies/explain">
+        <p class="muted">
+          Was a request denied? Use the ID in the error to <a href={buildLink('access', ['why'])}>see why</a>.
+        </p>
+      </IfAllowed>
     </section>
   );
 }
@@ -101,9 +106,11 @@ function Policies(): JSX.Element {
     <section>
       <header class="title">
         <h2>Policies</h2>
-        <a class="button" href={buildLink('access', ['policy', ''])}>
-          New policy
-        </a>
+        <IfAllowed path="sys/policies/acl/">
+          <a class="button" href={buildLink('access', ['policy', ''])}>
+            New policy
+          </a>
+        </IfAllowed>
       </header>
       {names.kind === 'failed' ? <ApiErrorNotice error={names.error} resource="policies" /> : null}
       {names.kind === 'loading' ? <LoadingIndicator resource="policies" /> : null}
@@ -127,14 +134,18 @@ function AuthMethods(): JSX.Element {
     <section>
       <header class="title">
         <h2>Auth methods</h2>
-        <a class="button" href={buildLink('access', ['enable'])}>
-          Enable a method
-        </a>
+        <IfAllowed path="sys/auth/">
+          <a class="button" href={buildLink('access', ['enable'])}>
+            Enable a method
+          </a>
+        </IfAllowed>
       </header>
       <MountList mountClass="auth" />
-      <p class="muted">
-        Guided setup: <a href={buildLink('setup', ['kubernetes'])}>Kubernetes login</a>.
-      </p>
+      <IfAllowed path="sys/auth/">
+        <p class="muted">
+          Guided setup: <a href={buildLink('setup', ['kubernetes'])}>Kubernetes login</a>.
+        </p>
+      </IfAllowed>
     </section>
   );
 }

@@ -14,6 +14,7 @@ import { CopyButton } from '../components/masked-value.tsx';
 import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
 import { ExpiryBar, formatLocalTime } from '../components/time.tsx';
 import { buildLink, type HashRoute } from '../router.ts';
+import { IfAllowed } from '../components/if-allowed.tsx';
 import { ExpiryHistogram, type TimeRange } from './expiry-histogram.tsx';
 import { IssueCertificateDialog } from './issue-certificate.tsx';
 import { IssuersView } from './issuers.tsx';
@@ -30,7 +31,9 @@ export function CertificatesPage({ parts }: HashRoute): JSX.Element {
       <>
         <h1>Certificates</h1>
         <EmptyState title="No accessible certificate authority">
-          <a href={buildLink('setup', ['ca'])}>Set up a certificate authority</a>
+          <IfAllowed path="sys/mounts/">
+            <a href={buildLink('setup', ['ca'])}>Set up a certificate authority</a>
+          </IfAllowed>
         </EmptyState>
       </>
     );
@@ -60,7 +63,27 @@ export function CertificatesPage({ parts }: HashRoute): JSX.Element {
           Issuers
         </a>
       </nav>
-      {showsIssuers ? <IssuersView key={mount} mount={mount} type="pki" /> : <Inventory key={mount} mount={mount} />}
+      {showsIssuers ? <IssuersView key={mount} mount={mount} type="pki" /> : <Issued key={mount} mount={mount} />}
+    </>
+  );
+}
+
+/** Shows the inventory, or only the way to issue a certificate if the token may not list them. */
+function Issued({ mount }: { readonly mount: string }): JSX.Element {
+  const { can } = useSession().permissions;
+  const [isIssuing, setIssuing] = useState(false);
+  if (can(`${mount}/certs/detailed/`, 'list')) return <Inventory mount={mount} />;
+  return (
+    <>
+      <p class="muted">Your policies do not allow listing the issued certificates.</p>
+      <IfAllowed path={`${mount}/issue/`}>
+        <div class="buttons">
+          <button type="button" onClick={() => setIssuing(true)}>
+            Issue
+          </button>
+        </div>
+      </IfAllowed>
+      {isIssuing ? <IssueCertificateDialog mount={mount} onClose={() => setIssuing(false)} /> : null}
     </>
   );
 }
@@ -109,9 +132,11 @@ function Inventory({ mount }: { readonly mount: string }): JSX.Element {
             </button>
           ))}
         </span>
-        <button type="button" onClick={() => setIssuing(true)}>
-          Issue
-        </button>
+        <IfAllowed path={`${mount}/issue/`}>
+          <button type="button" onClick={() => setIssuing(true)}>
+            Issue
+          </button>
+        </IfAllowed>
       </div>
       {found.kind === 'failed' ? <ApiErrorNotice error={found.error} resource="these certificates" /> : null}
       {found.kind === 'loading' ? (
@@ -159,13 +184,14 @@ interface TableProps {
 }
 
 function Table({ mount, certificates, onChange }: TableProps): JSX.Element {
+  const { can } = useSession().permissions;
   const [revoked, setRevoked] = useState<Certificate>();
   return (
     <div class="wide-table">
       <table>
         <thead>
           <tr>
-            <th>Name</th>
+            <th>Name and serial number</th>
             <th>Role</th>
             <th>Expires</th>
             <th aria-label="Actions" />
@@ -174,9 +200,10 @@ function Table({ mount, certificates, onChange }: TableProps): JSX.Element {
         <tbody>
           {certificates.slice(0, visibleRowsMax).map((certificate) => (
             <tr key={certificate.serial}>
-              <th scope="row" class="mono" title={certificate.serial}>
+              <th scope="row" class="mono">
                 {certificate.names[0]}
                 {certificate.names.length > 1 ? <small> and {certificate.names.length - 1} more</small> : null}
+                <small class="serial">{certificate.serial}</small>
               </th>
               <td>{certificate.role === '' ? '–' : certificate.role}</td>
               <td title={formatLocalTime(certificate.untilMs)}>
@@ -188,7 +215,7 @@ function Table({ mount, certificates, onChange }: TableProps): JSX.Element {
               </td>
               <td class="buttons">
                 <DownloadButton certificate={certificate} />
-                {certificate.revokedMs > 0 ? null : (
+                {certificate.revokedMs > 0 || !can(`${mount}/revoke`, 'update') ? null : (
                   <button
                     type="button"
                     class="quiet"

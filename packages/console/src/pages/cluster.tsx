@@ -6,6 +6,7 @@ import { useQuery } from '../api/use-query.ts';
 import { ActionForm, Dialog } from '../components/forms.tsx';
 import { LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
 import type { HashRoute } from '../router.ts';
+import { IfAllowed } from '../components/if-allowed.tsx';
 import { NodeMetricsCharts } from './cluster-rates.tsx';
 import { SaveSnapshotSection } from './save-snapshot.tsx';
 
@@ -30,8 +31,12 @@ export function ClusterPage(_route: HashRoute): JSX.Element {
           <Members members={Array.isArray(cluster.value['members']) ? cluster.value['members'].map(asObject) : []} />
         </>
       ) : null}
-      <NodeMetricsCharts />
-      <SaveSnapshotSection />
+      <IfAllowed path="sys/metrics" to="read">
+        <NodeMetricsCharts />
+      </IfAllowed>
+      <IfAllowed path="sys/storage/raft/snapshot" to="read">
+        <SaveSnapshotSection />
+      </IfAllowed>
     </>
   );
 }
@@ -82,9 +87,11 @@ function Members({ members }: { readonly members: readonly JsonObject[] }): JSX.
                 <td class="mono">{asString(member['api_address'])}</td>
                 <td class="buttons">
                   {isLeader && members.length > 1 ? (
-                    <button type="button" class="quiet" onClick={() => setTransferFrom(name)}>
-                      Transfer leadership
-                    </button>
+                    <IfAllowed path="sys/cluster/transfer">
+                      <button type="button" class="quiet" onClick={() => setTransferFrom(name)}>
+                        Transfer leadership
+                      </button>
+                    </IfAllowed>
                   ) : null}
                 </td>
               </tr>

@@ -1,36 +1,17 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ApiResponse } from '../api/request.ts';
+import { type ApiResponse, encodePath } from '../api/request.ts';
 import { asString } from '../api/fields.ts';
-import { listKeys, listMountsByType } from '../api/pki.ts';
-import { type Session, useSession } from '../api/session.ts';
+import { isNamePattern } from '../api/permissions.ts';
+import { listDatabaseRoles, type Role } from '../api/roles.ts';
+import { useSession } from '../api/session.ts';
 import { useQuery } from '../api/use-query.ts';
 import { MaskedValue } from '../components/masked-value.tsx';
 import { EmptyState, LoadingIndicator, ApiErrorNotice, ErrorMessage } from '../components/notices.tsx';
 import { ExpiryBar } from '../components/time.tsx';
 import { buildLink, type HashRoute } from '../router.ts';
+import { IfAllowed } from '../components/if-allowed.tsx';
 import { LeaseList } from './leases.tsx';
-
-interface Role {
-  readonly mount: string;
-  readonly name: string;
-  readonly isStatic: boolean;
-}
-
-async function listDatabaseRoles(session: Session, signal: AbortSignal): Promise<readonly Role[]> {
-  const mounts = await listMountsByType(session, 'database', signal);
-  const found = mounts.map(async (mount) => {
-    const [dynamic, fixed] = await Promise.all([
-      listKeys(session, `${mount}/roles`, signal).catch(() => []),
-      listKeys(session, `${mount}/static-roles`, signal).catch(() => []),
-    ]);
-    return [
-      ...dynamic.map((name) => ({ mount, name, isStatic: false })),
-      ...fixed.map((name) => ({ mount, name, isStatic: true })),
-    ];
-  });
-  return (await Promise.all(found)).flat();
-}
 
 /** Page for database credentials and leases. */
 export function CredentialsPage({ query }: HashRoute): JSX.Element {
@@ -45,27 +26,31 @@ export function CredentialsPage({ query }: HashRoute): JSX.Element {
       {roles.kind === 'loaded' && roles.value.length === 0 ? (
         <EmptyState title="No accessible database roles">
           <p>A role issues database credentials that expire automatically.</p>
-          <a href={buildLink('setup', ['database'])}>Set up a database</a>
+          <IfAllowed path="sys/mounts/">
+            <a href={buildLink('setup', ['database'])}>Set up a database</a>
+          </IfAllowed>
         </EmptyState>
       ) : null}
       {roles.kind === 'loaded' ? (
         <ul class="rows">
           {roles.value.map((role) => (
             <RoleRow
-              key={`${role.mount}/${role.name}`}
+              key={`${role.mount}/${role.action}/${role.name}`}
               role={role}
               onIssued={() => setRefreshCount(refreshCount + 1)}
             />
           ))}
         </ul>
       ) : null}
-      <LeaseList refreshCount={refreshCount} prefix={query.get('below') ?? ''} />
+      <IfAllowed path="sys/leases/lookup/" to="list">
+        <LeaseList refreshCount={refreshCount} prefix={query.get('below') ?? ''} />
+      </IfAllowed>
     </>
   );
 }
 
 function RoleRow({
-  role: { mount, name, isStatic },
+  role: { mount, name, action },
   onIssued,
 }: {
   readonly role: Role;
@@ -74,11 +59,12 @@ function RoleRow({
   const session = useSession();
   const [issued, setIssued] = useState<{ readonly answer: ApiResponse; readonly atMs: number }>();
   const [errorMessage, setErrorMessage] = useState('');
+  const [typedName, setTypedName] = useState('');
   const get = async (): Promise<void> => {
     setErrorMessage('');
     try {
       const response = await session.request(
-        `${mount}/${isStatic ? 'static-creds' : 'creds'}/${encodeURIComponent(name)}`,
+        encodePath(`${mount}/${action}/${isNamePattern(name) ? typedName : name}`),
       );
       setIssued({ answer: response, atMs: Date.now() });
       onIssued();
@@ -91,8 +77,18 @@ function RoleRow({
       <span class="name">
         {mount}/{name}
       </span>
-      <span class="about">{isStatic ? 'static account with a rotated password' : 'temporary dynamic account'}</span>
-      <button type="button" class="quiet" onClick={() => void get()}>
+      <span class="about">
+        {action === 'static-creds' ? 'static account with a rotated password' : 'temporary dynamic account'}
+      </span>
+      {isNamePattern(name) ? (
+        <input
+          class="mono"
+          aria-label="Role name"
+          placeholder="Role name"
+          onInput={(event) => setTypedName(event.currentTarget.value.trim())}
+        />
+      ) : null}
+      <button type="button" class="quiet" disabled={isNamePattern(name) && typedName === ''} onClick={() => void get()}>
         Get credentials
       </button>
       <ErrorMessage text={errorMessage} />

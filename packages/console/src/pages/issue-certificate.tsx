@@ -1,12 +1,14 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { type JsonObject, asStringArray, asString } from '../api/fields.ts';
-import { listKeys } from '../api/pki.ts';
+import { isNamePattern } from '../api/permissions.ts';
+import { listCertificateRoles } from '../api/roles.ts';
 import { useSession } from '../api/session.ts';
 import { useQuery } from '../api/use-query.ts';
 import { ActionForm, SelectField, Dialog, TextField } from '../components/forms.tsx';
 import { CopyButton, MaskedValue } from '../components/masked-value.tsx';
 import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
+import { IfAllowed } from '../components/if-allowed.tsx';
 import { buildMountLink } from './mounts/mount-list.tsx';
 
 export function IssueCertificateDialog({
@@ -17,7 +19,9 @@ export function IssueCertificateDialog({
   readonly onClose: () => void;
 }): JSX.Element {
   const session = useSession();
-  const [roles] = useQuery(`roles ${mount}`, (signal) => listKeys(session, `${mount}/roles`, signal));
+  const [roles] = useQuery(`roles ${mount}`, async (signal) =>
+    (await listCertificateRoles(session, mount, signal)).map(({ name }) => name),
+  );
   const [issued, setIssued] = useState<JsonObject>();
   if (issued !== undefined) return <IssuedCertificateDialog issued={issued} onClose={onClose} />;
   return (
@@ -25,8 +29,10 @@ export function IssueCertificateDialog({
       {roles.kind === 'loading' ? <LoadingIndicator resource="roles" /> : null}
       {roles.kind === 'failed' ? <ApiErrorNotice error={roles.error} resource="the roles" /> : null}
       {roles.kind === 'loaded' && roles.value.length === 0 ? (
-        <EmptyState title="This mount has no roles">
-          <a href={buildMountLink(mount, ['roles', ''])}>Create a role</a>
+        <EmptyState title="This mount has no role that you may use">
+          <IfAllowed path={`${mount}/roles/`}>
+            <a href={buildMountLink(mount, ['roles', ''])}>Create a role</a>
+          </IfAllowed>
         </EmptyState>
       ) : null}
       {roles.kind === 'loaded' && roles.value.length > 0 ? (
@@ -45,7 +51,11 @@ export function IssueCertificateDialog({
             );
           }}
         >
-          <SelectField name="role" label="Role" choices={roles.value.map((role) => ({ value: role, label: role }))} />
+          {roles.value.some(isNamePattern) ? (
+            <TextField name="role" label="Role" hint={`Allowed: ${roles.value.join(', ')}`} isMono required />
+          ) : (
+            <SelectField name="role" label="Role" choices={roles.value.map((role) => ({ value: role, label: role }))} />
+          )}
           <TextField name="common_name" label="Name" isMono required autoFocus />
           <TextField name="alt_names" label="Alternative names" hint="Separated by commas" isMono />
           <TextField name="ttl" label="TTL" hint="For example, 72h. Leave empty for the role's default" />
@@ -68,6 +78,12 @@ function IssuedCertificateDialog({
     <Dialog title="Certificate issued" onClose={onClose}>
       <p>The private key is not stored. Copy it before you close this dialog.</p>
       <dl class="fields">
+        <div>
+          <dt>Serial number</dt>
+          <dd>
+            <code class="value">{asString(issued['serial_number'])}</code>
+          </dd>
+        </div>
         <div>
           <dt>Private key</dt>
           <dd>

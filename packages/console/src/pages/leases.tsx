@@ -9,6 +9,7 @@ import { toApiError, useQuery } from '../api/use-query.ts';
 import { EmptyState, LoadingIndicator, ApiErrorNotice, ErrorMessage } from '../components/notices.tsx';
 import { ExpiryBar } from '../components/time.tsx';
 import { buildLink } from '../router.ts';
+import { IfAllowed } from '../components/if-allowed.tsx';
 
 interface Lease {
   readonly id: string;
@@ -154,14 +155,16 @@ function LeaseRow({
       <span class="name">{id}</span>
       <ExpiryBar fromMs={fromMs} untilMs={untilMs} />
       <span class="buttons">
-        {isRenewable ? (
+        {isRenewable && session.permissions.can('sys/leases/renew', 'update') ? (
           <button type="button" class="quiet" aria-label={`Renew ${id}`} onClick={() => void change('renew')}>
             Renew
           </button>
         ) : null}
-        <button type="button" class="quiet" aria-label={`Revoke ${id}`} onClick={() => void change('revoke')}>
-          Revoke
-        </button>
+        <IfAllowed path="sys/leases/revoke">
+          <button type="button" class="quiet" aria-label={`Revoke ${id}`} onClick={() => void change('revoke')}>
+            Revoke
+          </button>
+        </IfAllowed>
       </span>
       <ErrorMessage text={errorMessage} />
     </li>

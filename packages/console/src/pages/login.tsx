@@ -1,23 +1,24 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { callApi, type RequestOptions } from '../api/request.ts';
-import { type JsonObject, asObject, asString, isJsonObject } from '../api/fields.ts';
+import { type JsonObject, asString, isJsonObject } from '../api/fields.ts';
 import { isWithinNamespace, normalizeNamespace } from '../api/namespace-path.ts';
 import { loginWithOidc } from '../api/oidc.ts';
 import { completeLogin, CookieLostError, type Login, loginWithToken } from '../api/login.ts';
-import { toApiError, useQuery } from '../api/use-query.ts';
+import { toApiError } from '../api/use-query.ts';
 import { TextField } from '../components/forms.tsx';
 import { ClusterLogo } from '../components/cluster-logo.tsx';
 import { ErrorMessage } from '../components/notices.tsx';
 import { getSelectedNamespace, selectNamespace, useSelectedNamespace } from '../router.ts';
 import { LoginCodeForm } from './login-code.tsx';
-
-type LoginMethod = 'token' | 'userpass' | 'oidc';
-const loginMethods: readonly (readonly [LoginMethod, string])[] = [
-  ['token', 'Token'],
-  ['userpass', 'User name'],
-  ['oidc', 'OIDC'],
-];
+import {
+  type LoginMethod,
+  MethodFields,
+  MethodTabs,
+  tokenMethod,
+  unlistedMethods,
+  useListedMethods,
+} from './login-methods.tsx';
 
 interface LoginProps {
   readonly clusterName: string;
@@ -117,10 +118,13 @@ interface CredentialsFormProps {
 /** The first step of a login. */
 function CredentialsForm({ options, onAuth, children }: CredentialsFormProps): JSX.Element {
   const { namespace = '' } = options;
-  const [method, setMethod] = useState<LoginMethod>('token');
+  const listed = useListedMethods(namespace);
+  const [chosen, setChosen] = useState<LoginMethod>();
+  const [showsUnlisted, setShowsUnlisted] = useState(false);
+  const method = chosen ?? listed[0] ?? tokenMethod;
+  const offered = [...listed, tokenMethod, ...(showsUnlisted || listed.length === 0 ? unlistedMethods : [])];
   const [errorMessage, setErrorMessage] = useState('');
   const [isBusy, setBusy] = useState(false);
-  const mounts = usePublicAuthMounts(namespace === getSelectedNamespace() ? namespace : '');
 
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
@@ -141,99 +145,44 @@ function CredentialsForm({ options, onAuth, children }: CredentialsFormProps): J
   };
 
   const choose = (to: LoginMethod): void => {
-    setMethod(to);
+    setChosen(to);
     setErrorMessage('');
   };
 
   return (
     <>
-      <MethodTabs method={method} onChoose={choose} />
+      <MethodTabs
+        methods={offered.some(({ label }) => label === method.label) ? offered : [...offered, method]}
+        selected={method}
+        onChoose={choose}
+      />
       <form onSubmit={(event) => void submit(event)} autocomplete="off">
-        <MethodFields method={method} mounts={mounts} />
+        {/* Input selects the method, so that a list that arrives later does not replace the fields. */}
+        <div class="method" onInput={() => setChosen(method)}>
+          <MethodFields key={method.label} method={method} />
+        </div>
         {children}
         <ErrorMessage text={errorMessage} />
         <button type="submit" disabled={isBusy}>
           {isBusy ? 'Logging in …' : 'Log in'}
         </button>
       </form>
-    </>
-  );
-}
-
-function MethodTabs({
-  method,
-  onChoose,
-}: {
-  readonly method: LoginMethod;
-  readonly onChoose: (to: LoginMethod) => void;
-}): JSX.Element {
-  /** Moves between tabs with the arrow keys, following the ARIA tabs pattern. */
-  const onKeyDown = (event: KeyboardEvent & { readonly currentTarget: HTMLElement }): void => {
-    const direction = { ArrowRight: 1, ArrowLeft: -1 }[event.key];
-    const next =
-      direction === undefined
-        ? -1
-        : (loginMethods.findIndex(([id]) => id === method) + direction + loginMethods.length) % loginMethods.length;
-    const to = loginMethods[next]?.[0];
-    if (to === undefined) return;
-    onChoose(to);
-    event.currentTarget.querySelectorAll('button')[next]?.focus();
-  };
-  return (
-    <div class="choice" role="tablist" aria-label="Login method" onKeyDown={onKeyDown}>
-      {loginMethods.map(([id, name]) => (
-        <button
-          key={id}
-          type="button"
-          role="tab"
-          aria-selected={id === method}
-          tabIndex={id === method ? 0 : -1}
-          onClick={() => onChoose(id)}
-        >
-          {name}
+      {listed.length === 0 || showsUnlisted ? null : (
+        <button type="button" class="quiet" onClick={() => setShowsUnlisted(true)}>
+          Other methods
         </button>
-      ))}
-    </div>
-  );
-}
-
-function MethodFields({ method, mounts }: { readonly method: LoginMethod; readonly mounts: JsonObject }): JSX.Element {
-  if (method === 'token')
-    return <TextField key="token" name="token" label="Token" type="password" autoFocus required />;
-  const existing = Object.entries(mounts).find(([, mount]) => asString(asObject(mount)['type']) === method)?.[0];
-  const mount = (
-    <TextField
-      key={`${method} mount`}
-      name="mount"
-      label="Mount path"
-      value={existing?.replace(/\/$/, '') ?? method}
-      isMono
-      required
-    />
-  );
-  if (method === 'oidc')
-    return (
-      <>
-        <TextField key="role" name="role" label="Role" hint="Leave empty to use the default role" autoFocus />
-        {mount}
-      </>
-    );
-  return (
-    <>
-      <TextField key="username" name="username" label="User name" autoFocus required />
-      <TextField key="password" name="password" label="Password" type="password" required />
-      {mount}
+      )}
     </>
   );
 }
 
 async function authenticate(
-  method: LoginMethod,
+  { kind }: LoginMethod,
   options: RequestOptions,
   field: (name: string) => string,
 ): Promise<JsonObject> {
-  if (method === 'token') return await loginWithToken(field('token'), options.consoleMode);
-  return method === 'oidc'
+  if (kind === 'token') return await loginWithToken(field('token'), options.consoleMode);
+  return kind === 'oidc'
     ? await loginWithOidc(options, field('mount'), field('role'))
     : await loginByPassword(options, field);
 }
@@ -241,11 +190,4 @@ async function authenticate(
 async function loginByPassword(options: RequestOptions, field: (name: string) => string): Promise<JsonObject> {
   const path = `auth/${field('mount')}/login/${encodeURIComponent(field('username'))}`;
   return (await callApi(path, { ...options, method: 'POST', body: { password: field('password') } })).auth ?? {};
-}
-
-/** Fetches the auth mounts that `listing_visibility` exposes to unauthenticated users. */
-function usePublicAuthMounts(namespace: string): JsonObject {
-  const [listing] = useQuery(namespace, (signal) => callApi('sys/internal/ui/mounts', { namespace, signal }));
-  // Ignore a failure: the user can still enter the mount path.
-  return listing.kind === 'loaded' ? asObject(listing.value.data['auth']) : {};
 }

@@ -34,11 +34,13 @@ function Editor({ name, stored }: { readonly name: string; readonly stored: Json
   const session = useSession();
   const [text, setText] = useState(asString(stored['policy']));
   const [isRemoving, setRemoving] = useState(false);
+  const { can } = session.permissions;
   if (name === 'root') return <p>The root policy grants all permissions. It has no rules and cannot be changed.</p>;
   return (
     <>
       <ActionForm
         submitLabel={name === '' ? 'Create' : 'Save'}
+        isAllowed={name === '' || can(`sys/policies/acl/${name}`, 'update')}
         onSubmit={async (field) => {
           const policyName = name === '' ? field('name').trim() : name;
           await session.request(`sys/policies/acl/${encodeURIComponent(policyName)}`, {
@@ -51,7 +53,7 @@ function Editor({ name, stored }: { readonly name: string; readonly stored: Json
         {name === '' ? <TextField name="name" label="Name" isMono required autoFocus /> : null}
         <CodeBox text={text} onChange={setText} label="The policy's rules" />
       </ActionForm>
-      {name === '' || name === 'default' ? null : (
+      {name === '' || name === 'default' || !can(`sys/policies/acl/${name}`, 'delete') ? null : (
         <button type="button" class="quiet" onClick={() => setRemoving(true)}>
           Delete this policy
         </button>

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { findSecrets, type SecretMatch } from '../api/find-secrets.ts';
+import { findSecrets, type SearchProgress } from '../api/find-secrets.ts';
 import { useSession } from '../api/session.ts';
 import { toApiError } from '../api/use-query.ts';
 import { EmptyState, ErrorMessage } from '../components/notices.tsx';
@@ -8,14 +8,12 @@ import { buildLink, type HashRoute } from '../router.ts';
 
 const visibleResultsMax = 200;
 
-interface Progress {
-  readonly found: readonly SecretMatch[];
-  readonly scanned: number;
+interface Progress extends SearchProgress {
   readonly isDone: boolean;
   readonly errorMessage: string;
 }
 
-const initialProgress: Progress = { found: [], scanned: 0, isDone: false, errorMessage: '' };
+const initialProgress: Progress = { found: [], scanned: 0, unlisted: [], isDone: false, errorMessage: '' };
 
 /** Renders `#/find?q=…`, showing matches as the search progresses. */
 export function SearchPage({ query }: HashRoute): JSX.Element {
@@ -28,7 +26,7 @@ export function SearchPage({ query }: HashRoute): JSX.Element {
     setProgress(initialProgress);
     findSecrets(session, searchText, {
       signal: controller.signal,
-      onProgress: (found, scanned) => setProgress({ ...initialProgress, found, scanned }),
+      onProgress: (current) => setProgress({ ...initialProgress, ...current }),
     }).then(
       () => setProgress((current) => ({ ...current, isDone: true })),
       (error: unknown) =>
@@ -37,7 +35,7 @@ export function SearchPage({ query }: HashRoute): JSX.Element {
     );
     return () => controller.abort();
   }, [searchText]);
-  const { found, scanned: looked, isDone, errorMessage } = progress;
+  const { found, scanned: looked, unlisted, isDone, errorMessage } = progress;
   return (
     <>
       <h1>{searchText === '' ? 'Find a secret' : `“${searchText}”`}</h1>
@@ -45,9 +43,15 @@ export function SearchPage({ query }: HashRoute): JSX.Element {
         {searchText === ''
           ? 'Enter part of a path or custom metadata.'
           : isDone
-            ? `${found.length.toLocaleString()} found among ${looked.toLocaleString()} secrets that you can list`
+            ? `${found.length.toLocaleString()} found${looked === 0 ? '' : ` among ${looked.toLocaleString()} secrets that you can list`}`
             : `Searched ${looked.toLocaleString()} secrets …`}
       </p>
+      {unlisted.length === 0 ? null : (
+        <p class="muted">
+          You may not list <code>{unlisted[0]}</code>
+          {unlisted.length > 1 ? ` and ${unlisted.length - 1} more` : ''}, so only a complete name is found there.
+        </p>
+      )}
       <ErrorMessage text={errorMessage} />
       {isDone && found.length === 0 ? (
         <EmptyState title="No matching secrets">

@@ -1,11 +1,12 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { type KvMount, listSecretNames } from '../api/kv.ts';
+import { buildKvPolicyPath, type FolderListing, type KvMount, listSecretFolder } from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
 import { useQuery } from '../api/use-query.ts';
 import { ActionForm, Dialog, TextField } from '../components/forms.tsx';
 import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
 import { navigate, buildLink } from '../router.ts';
+import { IfAllowed } from '../components/if-allowed.tsx';
 
 /** Number of names rendered at a time, to keep large folders responsive. */
 const pageSize = 400;
@@ -13,29 +14,27 @@ const pageSize = 400;
 export function SecretFolderPage({ mount, folder }: { readonly mount: KvMount; readonly folder: string }): JSX.Element {
   const session = useSession();
   const [names] = useQuery(`names ${mount.path} ${folder}`, (signal) =>
-    listSecretNames(session, mount, folder, signal),
+    listSecretFolder(session, mount, folder, { signal }),
   );
   const [filter, setFilter] = useState('');
   const [visibleCount, setVisibleCount] = useState(pageSize);
   const [isCreating, setCreating] = useState(false);
-  const all = names.kind === 'loaded' ? names.value : [];
+  const all = names.kind === 'loaded' ? names.value.names : [];
   const matching = filter === '' ? all : all.filter((name) => name.toLowerCase().includes(filter.toLowerCase()));
   const title = folder === '' ? mount.path : (folder.split('/').at(-2) ?? folder);
   return (
     <>
       <header class="title">
         <h1 class="mono">{title}/</h1>
-        <button type="button" onClick={() => setCreating(true)}>
-          New secret
-        </button>
+        <IfAllowed path={buildKvPolicyPath(mount, 'data', folder)}>
+          <button type="button" onClick={() => setCreating(true)}>
+            New secret
+          </button>
+        </IfAllowed>
       </header>
       {names.kind === 'failed' ? <ApiErrorNotice error={names.error} resource="this folder" /> : null}
       {names.kind === 'loading' ? <LoadingIndicator resource="names" /> : null}
-      {names.kind === 'loaded' && all.length === 0 ? (
-        <EmptyState title="This folder is empty">
-          <p>Create a secret to get started.</p>
-        </EmptyState>
-      ) : null}
+      {names.kind === 'loaded' ? <FolderNotice mount={mount} folder={folder} listing={names.value} /> : null}
       {all.length > 12 ? (
         <div class="filter">
           <input
@@ -58,6 +57,46 @@ export function SecretFolderPage({ mount, folder }: { readonly mount: KvMount; r
       ) : null}
       {isCreating ? <NewSecret mount={mount} folder={folder} onClose={() => setCreating(false)} /> : null}
     </>
+  );
+}
+
+interface FolderNoticeProps {
+  readonly mount: KvMount;
+  readonly folder: string;
+  readonly listing: FolderListing;
+}
+
+/** Explains an empty or incomplete list. If the token may use names that it cannot list, asks for one. */
+function FolderNotice({
+  mount,
+  folder,
+  listing: { names, isListed, patterns },
+}: FolderNoticeProps): JSX.Element | null {
+  if (patterns.length === 0)
+    return names.length > 0 ? null : (
+      <EmptyState title={isListed ? 'This folder is empty' : 'You have no access to this folder'} />
+    );
+  return (
+    <section class="panel">
+      <p>
+        You may use secrets here, but not list them. To browse, ask an administrator for <code>list</code> on{' '}
+        <code>{buildKvPolicyPath(mount, 'metadata', folder)}*</code>.
+      </p>
+      <ActionForm
+        submitLabel="Open"
+        onSubmit={async (field) =>
+          navigate(buildLink('secrets', [mount.path, ...`${folder}${field('name').trim()}`.split('/')]))
+        }
+      >
+        <TextField
+          name="name"
+          label="Name of the secret"
+          {...(patterns.includes('*') ? {} : { hint: `Allowed: ${patterns.join(', ')}` })}
+          isMono
+          required
+        />
+      </ActionForm>
+    </section>
   );
 }
 

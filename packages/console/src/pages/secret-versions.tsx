@@ -4,6 +4,7 @@ import type { JsonObject } from '../api/fields.ts';
 import {
   type KvMount,
   buildKvApiPath,
+  buildKvPolicyPath,
   type SecretHistory,
   formatValue,
   readSecret,
@@ -84,10 +85,11 @@ function VersionActions({
 }: VersionsProps & { readonly version: SecretVersion }): JSX.Element | null {
   const session = useSession();
   const [errorMessage, setErrorMessage] = useState('');
-  if (version.isDestroyed) return null;
   const isDeleted = !Number.isNaN(version.deletedMs);
+  const kind = isDeleted ? 'undelete' : 'delete';
+  if (version.isDestroyed || !session.permissions.can(buildKvPolicyPath(mount, kind, name), 'update')) return null;
   const change = async (): Promise<void> => {
-    const path = buildKvApiPath(mount, isDeleted ? 'undelete' : 'delete', name);
+    const path = buildKvApiPath(mount, kind, name);
     await session.request(path, { method: 'POST', body: { versions: [version.number] } });
     onChange();
   };

@@ -7,6 +7,7 @@ import {
   readSecretHistory,
   type KvMount,
   buildKvApiPath,
+  buildKvPolicyPath,
   type SecretHistory,
   formatValue,
   type SecretValue as KvValue,
@@ -18,6 +19,8 @@ import { ActionForm, Dialog } from '../components/forms.tsx';
 import { CopyButton, MaskedValue } from '../components/masked-value.tsx';
 import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
 import { navigate, buildLink } from '../router.ts';
+import { IfAllowed } from '../components/if-allowed.tsx';
+import { EditMetadataButton } from './edit-metadata.tsx';
 import { SecretEditor } from './edit-secret.tsx';
 import { SecretVersionList } from './secret-versions.tsx';
 
@@ -60,9 +63,14 @@ export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
         <h1 class="mono">{name.split('/').at(-1)}</h1>
         <span class="buttons">
           {exists ? <CopyButton text={buildKvGetCommand(namespace, mount, name)} label="Copy command" /> : null}
-          <a class="button" href={`${secretLink}?edit=yes`}>
-            {exists ? 'Edit' : 'Create'}
-          </a>
+          {info === noHistory ? null : (
+            <EditMetadataButton path={buildKvPolicyPath(mount, 'metadata', name)} onDone={refresh} />
+          )}
+          <IfAllowed path={buildKvPolicyPath(mount, 'data', name)}>
+            <a class="button" href={`${secretLink}?edit=yes`}>
+              {exists ? 'Edit' : 'Create'}
+            </a>
+          </IfAllowed>
           {exists ? (
             <DeleteButton
               mount={mount}
@@ -95,7 +103,7 @@ function useSecret(mount: KvMount, name: string, version: number | undefined): S
   const session = useSession();
   const [history, refreshHistory] = useQuery(`history ${name}`, async (signal) =>
     // Tolerate a 403, because a user may be allowed to read a secret but not its metadata.
-    mount.isVersioned
+    mount.isVersioned && session.permissions.can(buildKvPolicyPath(mount, 'metadata', name), 'read')
       ? await readSecretHistory(session, mount, name, signal).catch(fallbackOnStatus(noHistory, 403, 404))
       : noHistory,
   );
@@ -174,11 +182,14 @@ function DeleteButton({ mount, name, isDeleted, onDone }: DeleteButtonProps): JS
   const [isConfirming, setConfirming] = useState(false);
   const close = (): void => setConfirming(false);
   const isPermanent = isDeleted || !mount.isVersioned;
+  const kind = isDeleted ? 'metadata' : 'data';
   return (
     <>
-      <button type="button" class="quiet" onClick={() => setConfirming(true)}>
-        Delete
-      </button>
+      <IfAllowed path={buildKvPolicyPath(mount, kind, name)} to="delete">
+        <button type="button" class="quiet" onClick={() => setConfirming(true)}>
+          Delete
+        </button>
+      </IfAllowed>
       {isConfirming ? (
         <Dialog title={isPermanent ? `Permanently delete ${name}?` : `Delete ${name}?`} onClose={close}>
           <p>
@@ -191,7 +202,7 @@ function DeleteButton({ mount, name, isDeleted, onDone }: DeleteButtonProps): JS
             isDangerous
             onCancel={close}
             onSubmit={async () => {
-              await session.request(buildKvApiPath(mount, isDeleted ? 'metadata' : 'data', name), { method: 'DELETE' });
+              await session.request(buildKvApiPath(mount, kind, name), { method: 'DELETE' });
               close();
               if (isPermanent) navigate(buildLink('secrets', [mount.path, ...name.split('/').slice(0, -1), '']));
               else onDone();

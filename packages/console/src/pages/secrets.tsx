@@ -4,6 +4,7 @@ import { useSession } from '../api/session.ts';
 import { useQuery } from '../api/use-query.ts';
 import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
 import { buildLink, type HashRoute } from '../router.ts';
+import { IfAllowed } from '../components/if-allowed.tsx';
 import { SecretFolderPage } from './secret-folder.tsx';
 import { SecretPage } from './secret.tsx';
 
@@ -74,10 +75,10 @@ function Mounts(): JSX.Element {
       {mounts.kind === 'loading' ? <LoadingIndicator resource="the mounts" /> : null}
       {mounts.kind === 'loaded' && mounts.value.length === 0 ? (
         <EmptyState title="No accessible KV mounts">
-          <p>
-            Ask an operator for access, or <a href={buildLink('engines', [], { enable: 'yes' })}>enable an engine</a> of
-            the type kv-v2.
-          </p>
+          <p>Secrets are stored in an engine of the type kv-v2.</p>
+          <IfAllowed path="sys/mounts/">
+            <a href={buildLink('engines', [], { enable: 'yes' })}>Enable an engine</a>
+          </IfAllowed>
         </EmptyState>
       ) : null}
       {mounts.kind === 'loaded' ? (

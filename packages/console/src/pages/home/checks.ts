@@ -3,6 +3,7 @@ import { readValidityMs } from '../../api/certificate-validity.ts';
 import { readRotation } from '../../api/issuers.ts';
 import { asNumber, asObjectArray, asString } from '../../api/fields.ts';
 import { listMounts, type Mount } from '../../api/mounts.ts';
+import type { Permissions } from '../../api/permissions.ts';
 import { encodePath, type Requester } from '../../api/request.ts';
 import { formatDuration } from '../../components/time.tsx';
 import { listEntries } from '../../forms/resources.ts';
@@ -17,6 +18,7 @@ export interface Finding {
 export interface Check {
   readonly title: string;
   readonly isRootOnly: boolean;
+  readonly isAllowed: (permissions: Permissions, mounts: readonly Mount[]) => boolean;
   readonly href: string;
   readonly run: (request: Requester, nowMs: number) => Promise<Finding>;
 }
@@ -30,20 +32,48 @@ const [pkiMountsMax, issuersPerMountMax] = [20, 10];
 const snapshotPath = 'sys/storage/raft/snapshot';
 
 export const checks: readonly Check[] = [
-  { title: 'Nodes', isRootOnly: true, href: buildLink('cluster'), run: checkNodes },
-  { title: 'Certificate authorities', isRootOnly: false, href: buildLink('certificates'), run: checkAuthorities },
-  { title: 'Leases', isRootOnly: false, href: buildLink('credentials'), run: checkLeases },
+  {
+    title: 'Nodes',
+    isRootOnly: true,
+    href: buildLink('cluster'),
+    isAllowed: ({ can }) => can('sys/cluster/members', 'read'),
+    run: checkNodes,
+  },
+  {
+    title: 'Certificate authorities',
+    isRootOnly: false,
+    href: buildLink('certificates'),
+    isAllowed: ({ can, canBelow }, mounts) =>
+      can('sys/mounts', 'read') ||
+      mounts.some(({ path, type }) => type === 'pki' && canBelow(`${path}/issuer/`, 'read', 'update')),
+    run: checkAuthorities,
+  },
+  {
+    title: 'Leases',
+    isRootOnly: false,
+    href: buildLink('credentials'),
+    isAllowed: ({ can }) => can('sys/leases', 'sudo'),
+    run: checkLeases,
+  },
   {
     title: 'Failed logins',
     isRootOnly: false,
     href: buildLink('access'),
+    isAllowed: ({ can }) => can('sys/login-failures', 'sudo'),
     run: checkLogins,
   },
-  { title: 'Locked users', isRootOnly: false, href: buildLink('access'), run: checkLockedUsers },
+  {
+    title: 'Locked users',
+    isRootOnly: false,
+    href: buildLink('access'),
+    isAllowed: ({ can }) => can('sys/locked-users', 'read'),
+    run: checkLockedUsers,
+  },
   {
     title: 'Last snapshot',
     isRootOnly: true,
     href: buildLink('audit', [], { path: snapshotPath }),
+    isAllowed: ({ can }) => can('sys/diagnostics', 'read'),
     run: checkSnapshot,
   },
 ];

@@ -1,41 +1,101 @@
 import type { JSX } from 'preact';
 import { useSession } from '../../api/session.ts';
 import { type QueryState, useQuery } from '../../api/use-query.ts';
+import { CopyButton } from '../../components/masked-value.tsx';
+import { EmptyState } from '../../components/notices.tsx';
+import { QueryResult } from '../../components/query-result.tsx';
 import { buildLink } from '../../router.ts';
 import { type Check, checks, type Finding } from './checks.ts';
+import { type Item, type ItemList, itemLists, visibleItemsMax } from './items.ts';
 
 const guides = [
-  { id: 'ca', title: 'Certificate authority', text: 'Issue short-lived TLS certificates.' },
-  { id: 'database', title: 'Database', text: 'Give each client its own expiring account.' },
-  { id: 'kubernetes', title: 'Kubernetes login', text: 'Let pods log in with their service accounts.' },
+  { id: 'ca', folder: 'sys/mounts/', title: 'Certificate authority', text: 'Issue short-lived TLS certificates.' },
+  { id: 'database', folder: 'sys/mounts/', title: 'Database', text: 'Give each client its own expiring account.' },
+  {
+    id: 'kubernetes',
+    folder: 'sys/auth/',
+    title: 'Kubernetes login',
+    text: 'Let pods log in with their service accounts.',
+  },
 ];
 const detailsMax = 5;
 
-/** Shows what needs attention, and links to the guided setups. */
+/** Shows what needs attention, the guided setups that the token may follow, and its secrets and roles. */
 export function HomePage(): JSX.Element {
-  const { namespace } = useSession();
+  const { namespace, permissions, mounts } = useSession();
+  const allowedChecks = checks.filter(
+    ({ isRootOnly, isAllowed }) => (!isRootOnly || namespace === '') && isAllowed(permissions, mounts),
+  );
+  const allowedGuides = guides.filter(({ folder }) => permissions.canBelow(folder, 'create', 'update'));
   return (
     <>
       <h1>Home</h1>
       <ul class="rows checks" aria-label="Status">
-        {checks
-          .filter(({ isRootOnly }) => !isRootOnly || namespace === '')
-          .map((check) => (
-            <CheckRow key={check.title} check={check} />
-          ))}
+        {allowedChecks.map((check) => (
+          <CheckRow key={check.title} check={check} />
+        ))}
       </ul>
-      <section>
-        <h2>Guided setup</h2>
-        <div class="side-by-side">
-          {guides.map(({ id, title, text }) => (
-            <a key={id} class="panel card" href={buildLink('setup', [id])}>
-              <strong>{title}</strong>
-              <span class="muted">{text}</span>
-            </a>
-          ))}
-        </div>
-      </section>
+      {allowedGuides.length === 0 ? null : (
+        <section>
+          <h2>Guided setup</h2>
+          <div class="side-by-side">
+            {allowedGuides.map(({ id, title, text }) => (
+              <a key={id} class="panel card" href={buildLink('setup', [id])}>
+                <strong>{title}</strong>
+                <span class="muted">{text}</span>
+              </a>
+            ))}
+          </div>
+        </section>
+      )}
+      <ItemSections explainsEmpty={allowedChecks.length + allowedGuides.length === 0} />
     </>
+  );
+}
+
+function ItemSections({ explainsEmpty }: { readonly explainsEmpty: boolean }): JSX.Element {
+  const session = useSession();
+  const [query] = useQuery('items', async (signal) => {
+    const lists = await Promise.all(itemLists.map(async (kind) => ({ kind, items: await kind.list(session, signal) })));
+    return lists.filter(({ items }) => items.length > 0);
+  });
+  return (
+    <QueryResult query={query} resource="your secrets and roles">
+      {(lists) =>
+        lists.length === 0 && explainsEmpty ? (
+          <EmptyState title="You have no secrets or roles here">
+            <p>
+              Ask an administrator for access, switch the namespace, or <a href={buildLink('access')}>check a path</a>.
+            </p>
+          </EmptyState>
+        ) : (
+          lists.map(({ kind, items }) => <ItemSection key={kind.title} kind={kind} items={items} />)
+        )
+      }
+    </QueryResult>
+  );
+}
+
+function ItemSection({ kind, items }: { readonly kind: ItemList; readonly items: readonly Item[] }): JSX.Element {
+  return (
+    <section aria-label={kind.title}>
+      <header class="title">
+        <h2>{kind.title}</h2>
+        {items.length > visibleItemsMax ? <a href={kind.href}>Show all</a> : null}
+      </header>
+      <p class="muted">{kind.hint}</p>
+      <ul class="rows items">
+        {items.slice(0, visibleItemsMax).map(({ path, href, command }) => (
+          <li key={path}>
+            <a class="mono" href={href}>
+              {path}
+            </a>
+            <code>{command}</code>
+            <CopyButton text={command} label="Copy command" name={`for ${path}`} />
+          </li>
+        ))}
+      </ul>
+    </section>
   );
 }
 
@@ -45,21 +105,17 @@ function describeResult(result: QueryState<Finding>): {
   readonly summary: string;
 } {
   if (result.kind === 'loading') return { style: '', state: '', summary: 'Checking …' };
-  if (result.kind === 'failed')
-    return {
-      style: '',
-      state: 'Not checked',
-      summary: result.error.status === 403 ? 'Your policies do not allow this check' : result.error.message,
-    };
+  if (result.kind === 'failed') return { style: '', state: 'Not checked', summary: result.error.message };
   const { needsAttention, summary } = result.value;
   return needsAttention ? { style: 'late', state: 'Attention', summary } : { style: 'ok', state: 'OK', summary };
 }
 
-function CheckRow({ check: { title, href, run } }: { readonly check: Check }): JSX.Element {
+function CheckRow({ check: { title, href, run } }: { readonly check: Check }): JSX.Element | null {
   const { request } = useSession();
   const [result] = useQuery(title, (signal) =>
     run((path, options) => request(path, { ...options, signal }), Date.now()),
   );
+  if (result.kind === 'failed' && result.error.status === 403) return null;
   const { style, state, summary } = describeResult(result);
   const details = result.kind === 'loaded' ? (result.value.details ?? []) : [];
   return (

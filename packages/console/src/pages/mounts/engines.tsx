@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import { buildLink, type HashRoute } from '../../router.ts';
+import { IfAllowed } from '../../components/if-allowed.tsx';
 import { EnableMountPage, MountList } from './mount-list.tsx';
 import { MountPage } from './mount.tsx';
 
@@ -11,15 +12,19 @@ export function EnginesPage({ parts: [mount = '', ...rest], query }: HashRoute):
     <>
       <header class="title">
         <h1>Engines</h1>
-        <a class="button" href={buildLink('engines', [], { enable: 'yes' })}>
-          Enable an engine
-        </a>
+        <IfAllowed path="sys/mounts/">
+          <a class="button" href={buildLink('engines', [], { enable: 'yes' })}>
+            Enable an engine
+          </a>
+        </IfAllowed>
       </header>
       <MountList mountClass="secret" />
-      <p class="muted">
-        Guided setup: <a href={buildLink('setup', ['ca'])}>a certificate authority</a> or{' '}
-        <a href={buildLink('setup', ['database'])}>a database</a>.
-      </p>
+      <IfAllowed path="sys/mounts/">
+        <p class="muted">
+          Guided setup: <a href={buildLink('setup', ['ca'])}>a certificate authority</a> or{' '}
+          <a href={buildLink('setup', ['database'])}>a database</a>.
+        </p>
+      </IfAllowed>
     </>
   );
 }

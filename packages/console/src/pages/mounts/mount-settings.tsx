@@ -18,10 +18,11 @@ export function MountSettings({
   readonly mount: Mount;
   readonly onChange: () => void;
 }): JSX.Element {
-  const { request } = useSession();
+  const { request, permissions } = useSession();
   const { path, type, settings } = mount;
   const mountClass = path.startsWith('auth/') ? 'auth' : 'secret';
   const [form] = useQuery(mountClass, (signal) => readMountForm(request, mountClass, signal));
+  const systemPath = decodeURIComponent(getMountSystemPath(path));
   const [isSaved, setSaved] = useState(false);
   return (
     <>
@@ -31,6 +32,7 @@ export function MountSettings({
             form={{ ...schema, fields: schema.fields.filter(({ name }) => name !== 'type') }}
             stored={settings}
             submitLabel="Save"
+            savePath={`${systemPath}/tune`}
             declare={({ changes }) => declareMount(path, buildEnableBody({ type, ...settings, ...changes }))}
             onSubmit={async ({ changes }) => {
               setSaved(false);
@@ -46,7 +48,7 @@ export function MountSettings({
           The settings are saved.
         </p>
       ) : null}
-      {path === 'auth/token' ? null : (
+      {path === 'auth/token' || !permissions.can(systemPath, 'delete') ? null : (
         <ConfirmButton
           label="Disable this mount"
           question={`Disable ${path}/?`}

@@ -7,10 +7,11 @@ import { useQuery } from '../../api/use-query.ts';
 import { Breadcrumbs, type Link, LinkList, Tabs } from '../../components/navigation.tsx';
 import { EmptyState } from '../../components/notices.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
-import { listEntries } from '../../forms/resources.ts';
+import { formatLoginNames, listResources } from '../../forms/resources.ts';
 import { capitalize, listResourceTypes, pluralize, readMountDocument, type ResourceType } from '../../forms/schema.ts';
 import { buildLink } from '../../router.ts';
 import { IssuersView } from '../issuers.tsx';
+import { IfAllowed } from '../../components/if-allowed.tsx';
 import { buildMountLink, getMountListLink } from './mount-list.tsx';
 import { MountSettings } from './mount-settings.tsx';
 import { ResourcePage } from './resource.tsx';
@@ -139,15 +140,19 @@ function MountHeader({ mount, parents }: { readonly mount: Mount; readonly paren
 
 function Collection({ type }: { readonly type: ResourceType }): JSX.Element {
   const { request } = useSession();
-  const [entries] = useQuery(type.path, (signal) => listEntries(request, `${type.mount}/${type.path}`, signal));
+  const [entries] = useQuery(type.path, (signal) => listResources(request, type, signal));
   const plural = pluralize(type.noun);
   return (
     <>
       <header class="title">
         <h2>{capitalize(plural)}</h2>
-        <a class="button" href={buildMountLink(type.mount, [type.path, ''])}>
-          New {type.noun}
-        </a>
+        <IfAllowed
+          path={type.createPath === undefined ? `${type.mount}/${type.path}/` : `${type.mount}/${type.createPath}`}
+        >
+          <a class="button" href={buildMountLink(type.mount, [type.path, ''])}>
+            New {type.noun}
+          </a>
+        </IfAllowed>
       </header>
       <QueryResult query={entries} resource={`the ${plural}`}>
         {(found) =>
@@ -155,10 +160,12 @@ function Collection({ type }: { readonly type: ResourceType }): JSX.Element {
             <EmptyState title={`No ${plural}`} />
           ) : (
             <LinkList
-              rows={found.map(({ key, label, info }) => ({
-                name: label,
-                href: buildMountLink(type.mount, [type.path, key]),
-                notes: [asString(info['mount_path']) || asString(info['issuer'])],
+              rows={found.map((entry) => ({
+                name: entry.label,
+                href: buildMountLink(type.mount, [type.path, entry.key]),
+                notes: [
+                  asString(entry.info['mount_path']) || asString(entry.info['issuer']) || formatLoginNames(entry),
+                ],
               }))}
             />
           )

@@ -93,26 +93,36 @@ interface ActionsProps {
 }
 
 function Actions({ resource, title, onDeleted }: ActionsProps): JSX.Element {
-  const { request } = useSession();
+  const { request, permissions } = useSession();
   const { type, name } = resource;
+  const actions = type.actions
+    .map((action) => ({
+      ...action,
+      isRotation: action.path.includes('rotate'),
+      path: `${type.mount}/${action.path.replace('{name}', () => name)}`,
+    }))
+    .filter(({ path, method }) => permissions.can(path, method === 'GET' ? 'read' : 'update'));
   const [result, setResult] = useState<{ readonly title: string; readonly response: ApiResponse }>();
   return (
     <span class="buttons">
-      {type.actions.map((action) => (
+      {actions.map((action) => (
         <ConfirmButton
           key={action.path}
           label={action.title}
           question={`${action.title} for ${title}?`}
           isDangerous={false}
           onConfirm={async () => {
-            const path = encodePath(`${type.mount}/${action.path.replace('{name}', () => name)}`);
-            const response = await request(path, action.method === 'GET' ? {} : { method: 'POST', body: {} });
-            const isRotation = action.path.includes('rotate');
-            setResult(isRotation ? { title: 'Rotated', response: { ...response, data: {} } } : { title, response });
+            const response = await request(
+              encodePath(action.path),
+              action.method === 'GET' ? {} : { method: 'POST', body: {} },
+            );
+            setResult(
+              action.isRotation ? { title: 'Rotated', response: { ...response, data: {} } } : { title, response },
+            );
           }}
         />
       ))}
-      {type.isDeletable ? (
+      {type.isDeletable && permissions.can(getResourcePath(resource), 'delete') ? (
         <ConfirmButton
           label="Delete"
           question={`Delete ${title}?`}

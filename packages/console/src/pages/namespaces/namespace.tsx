@@ -14,6 +14,7 @@ import { pickReadableValues } from '../../forms/draft.ts';
 import { GeneratedForm } from '../../forms/generated-form.tsx';
 import { formatLabel, type FormSchema, readRouteForm } from '../../forms/schema.ts';
 import { buildLink, selectNamespace } from '../../router.ts';
+import { IfAllowed } from '../../components/if-allowed.tsx';
 
 /** Returns the API path of a child of the current namespace. */
 export function getNamespacePath(name: string): string {
@@ -109,6 +110,7 @@ function Settings({ name, view, metadata, onChange }: SettingsProps): JSX.Elemen
             form={form}
             stored={stored}
             submitLabel="Save"
+            savePath={path}
             declare={({ changes }) => ({
               section: 'namespaces',
               name,
@@ -174,15 +176,21 @@ function Actions({ name, isLocked, onChange, onDelete }: ActionsProps): JSX.Elem
   return (
     <span class="buttons">
       {isLocked ? (
-        <UnlockButton name={name} onChange={onChange} />
+        <IfAllowed path={`sys/namespaces/api-lock/unlock/${name}`}>
+          <UnlockButton name={name} onChange={onChange} />
+        </IfAllowed>
       ) : (
-        <ConfirmButton label="Lock" question={`Lock ${name}?`} onConfirm={lock}>
-          All requests to it and to the namespaces below it fail until it is unlocked.
-        </ConfirmButton>
+        <IfAllowed path={`sys/namespaces/api-lock/lock/${name}`}>
+          <ConfirmButton label="Lock" question={`Lock ${name}?`} onConfirm={lock}>
+            All requests to it and to the namespaces below it fail until it is unlocked.
+          </ConfirmButton>
+        </IfAllowed>
       )}
-      <ConfirmButton label="Delete" question={`Delete ${name}?`} confirmation={name} onConfirm={remove}>
-        This deletes all of its secrets and keys, and revokes its tokens and leases. It cannot be undone.
-      </ConfirmButton>
+      <IfAllowed path={`sys/namespaces/${name}`} to="delete">
+        <ConfirmButton label="Delete" question={`Delete ${name}?`} confirmation={name} onConfirm={remove}>
+          This deletes all of its secrets and keys, and revokes its tokens and leases. It cannot be undone.
+        </ConfirmButton>
+      </IfAllowed>
       <button type="button" disabled={isLocked} onClick={() => selectNamespace(joinNamespace(namespace, name))}>
         Open
       </button>

@@ -10,6 +10,7 @@ import { QueryResult } from '../../components/query-result.tsx';
 import { GeneratedForm } from '../../forms/generated-form.tsx';
 import { listEntries } from '../../forms/resources.ts';
 import { buildLink, type HashRoute, navigate } from '../../router.ts';
+import { IfAllowed } from '../../components/if-allowed.tsx';
 import { getNamespacePath, NamespacePage, readMetadataForm } from './namespace.tsx';
 
 /** Renders `#/namespaces`, `#/namespaces?new=yes` and `#/namespaces/NAME/VIEW`. */
@@ -25,9 +26,11 @@ function NamespaceList(): JSX.Element {
     <>
       <header class="title">
         <h1>Namespaces</h1>
-        <a class="button" href={buildLink('namespaces', [], { new: 'yes' })}>
-          New namespace
-        </a>
+        <IfAllowed path="sys/namespaces/">
+          <a class="button" href={buildLink('namespaces', [], { new: 'yes' })}>
+            New namespace
+          </a>
+        </IfAllowed>
       </header>
       <p>Each namespace has its own engines, logins, policies and identities.</p>
       <QueryResult query={entries} resource="the namespaces">

@@ -12,6 +12,7 @@ import { QueryResult } from '../../components/query-result.tsx';
 import { ResponseFields } from '../../components/response-fields.tsx';
 import { listEntries } from '../../forms/resources.ts';
 import { buildLink } from '../../router.ts';
+import { IfAllowed } from '../../components/if-allowed.tsx';
 
 interface TransitOperation {
   readonly label: string;
@@ -54,9 +55,11 @@ export function TransitTool(): JSX.Element {
       {(found) =>
         found?.length === 0 ? (
           <EmptyState title="No accessible transit keys">
-            <p>
-              Create one in a transit mount under <a href={buildLink('engines')}>Engines</a>.
-            </p>
+            <IfAllowed path="sys/mounts/">
+              <p>
+                Create one in a transit mount under <a href={buildLink('engines')}>Engines</a>.
+              </p>
+            </IfAllowed>
           </EmptyState>
         ) : (
           <TransitForm keys={found} />

@@ -11,7 +11,7 @@ import {
   allowInNamespaces,
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { listField, textField } from '@lockstep/contract/fields';
+import { booleanField, listField, textField } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { formatResultantAcl } from '@lockstep/policy/resultant-acl';
@@ -116,12 +116,12 @@ function aclInspectionRoutes(host: Authorizer): readonly Route<never>[] {
       operation: 'read',
       path: 'internal/ui/resultant-acl',
       summary: 'Read the effective ACL of the calling token',
-      fields: {},
-      handle: async (call) => {
+      fields: { wildcards: booleanField({ description: 'Also return the rules that contain +', default: false }) },
+      handle: async (call, fields) => {
         const acl = resolvePermissions(host, requireCallerToken(host, call), getCallScope(call))?.acl;
         // Yield to the event loop between compiling and formatting the ACL. Both steps are slow for a large ACL.
         await setImmediate();
-        return { reply: { data: acl === undefined ? { root: false } : formatResultantAcl(acl) } };
+        return { reply: { data: acl === undefined ? { root: false } : formatResultantAcl(acl, fields.wildcards) } };
       },
     }),
     route({

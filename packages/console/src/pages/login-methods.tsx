@@ -1,0 +1,107 @@
+import type { JSX } from 'preact';
+import { asObject, asString } from '../api/fields.ts';
+import { callApi } from '../api/request.ts';
+import { useQuery } from '../api/use-query.ts';
+import { TextField } from '../components/forms.tsx';
+
+export interface LoginMethod {
+  readonly kind: 'token' | 'password' | 'oidc';
+  readonly label: string;
+  /** Path of a listed auth method, without `auth/`. If it is absent, the user enters the path. */
+  readonly mount?: string;
+  readonly description?: string;
+}
+
+export const tokenMethod: LoginMethod = { kind: 'token', label: 'Token' };
+export const unlistedMethods: readonly LoginMethod[] = [
+  { kind: 'password', label: 'User name' },
+  { kind: 'oidc', label: 'OIDC' },
+];
+const kindsByType = new Map<unknown, LoginMethod['kind']>([
+  ['userpass', 'password'],
+  ['ldap', 'password'],
+  ['oidc', 'oidc'],
+  ['jwt', 'oidc'],
+]);
+/** Time for which typing in the namespace field must pause before its methods are requested. */
+const typingPauseMs = 400;
+
+/** Lists the auth methods that `listing_visibility` exposes and that a browser can use. */
+export function useListedMethods(namespace: string): readonly LoginMethod[] {
+  const [listing] = useQuery(namespace, async (signal) => {
+    if (namespace !== '') await new Promise((resolve) => setTimeout(resolve, typingPauseMs));
+    return (await callApi('sys/internal/ui/mounts', { namespace, signal })).data;
+  });
+  // Ignore a failure: the user can still enter the mount path.
+  const mounts = listing.kind === 'loaded' ? asObject(listing.value['auth']) : {};
+  return Object.entries(mounts).flatMap(([path, info]) => {
+    const { type, description } = asObject(info);
+    const kind = kindsByType.get(type);
+    return kind === undefined
+      ? []
+      : [{ kind, label: path, mount: path.slice(0, -1), description: asString(description) }];
+  });
+}
+
+interface MethodTabsProps {
+  readonly methods: readonly LoginMethod[];
+  readonly selected: LoginMethod;
+  readonly onChoose: (method: LoginMethod) => void;
+}
+
+export function MethodTabs({ methods, selected, onChoose }: MethodTabsProps): JSX.Element {
+  const selectedAt = methods.findIndex(({ label }) => label === selected.label);
+  /** Moves between tabs with the arrow keys, following the ARIA tabs pattern. */
+  const onKeyDown = (event: KeyboardEvent & { readonly currentTarget: HTMLElement }): void => {
+    const direction = { ArrowRight: 1, ArrowLeft: -1 }[event.key];
+    const next = direction === undefined ? -1 : (selectedAt + direction + methods.length) % methods.length;
+    const to = methods[next];
+    if (to === undefined) return;
+    onChoose(to);
+    event.currentTarget.querySelectorAll('button')[next]?.focus();
+  };
+  return (
+    <div class="choice" role="tablist" aria-label="Login method" onKeyDown={onKeyDown}>
+      {methods.map((method, at) => (
+        <button
+          key={method.label}
+          type="button"
+          role="tab"
+          aria-selected={at === selectedAt}
+          tabIndex={at === selectedAt ? 0 : -1}
+          onClick={() => onChoose(method)}
+        >
+          {method.label}
+        </button>
+      ))}
+    </div>
+  );
+}
+
+export function MethodFields({
+  method: { kind, mount, description = '' },
+}: {
+  readonly method: LoginMethod;
+}): JSX.Element {
+  // The methods can change while the user types a namespace.
+  const autoFocus = document.activeElement?.getAttribute('name') !== 'namespace';
+  if (kind === 'token') return <TextField name="token" label="Token" type="password" autoFocus={autoFocus} required />;
+  return (
+    <>
+      {description === '' ? null : <p class="muted">{description}</p>}
+      {kind === 'oidc' ? (
+        <TextField name="role" label="Role" hint="Leave empty to use the default role" autoFocus={autoFocus} />
+      ) : (
+        <>
+          <TextField name="username" label="User name" autoFocus={autoFocus} required />
+          <TextField name="password" label="Password" type="password" required />
+        </>
+      )}
+      {mount === undefined ? (
+        <TextField name="mount" label="Mount path" value={kind === 'oidc' ? 'oidc' : 'userpass'} isMono required />
+      ) : (
+        <input type="hidden" name="mount" value={mount} />
+      )}
+    </>
+  );
+}

@@ -1,0 +1,130 @@
+// The console's pages, and the permissions for which the navigation offers each of them.
+import type { JSX } from 'preact';
+import { listMounts, type Mount } from './api/mounts.ts';
+import { parsePermissions, type Permissions, unrestricted } from './api/permissions.ts';
+import { hasStatus } from './api/request.ts';
+import type { Session } from './api/session.ts';
+import { AccessPage } from './pages/access.tsx';
+import { AuditPage } from './pages/audit.tsx';
+import { CertificatesPage } from './pages/certificates.tsx';
+import { ClusterPage } from './pages/cluster.tsx';
+import { CredentialsPage } from './pages/credentials.tsx';
+import { SetupPage } from './pages/guides/setup.tsx';
+import { HomePage } from './pages/home/home.tsx';
+import { EnginesPage, IdentityPage } from './pages/mounts/engines.tsx';
+import { NamespacesPage } from './pages/namespaces/namespaces.tsx';
+import { ToolsPage } from './pages/tools/tools.tsx';
+import { SearchPage } from './pages/search.tsx';
+import { SecretsPage } from './pages/secrets.tsx';
+import { TwoFactorPage } from './pages/two-factor.tsx';
+import type { HashRoute } from './router.ts';
+
+export type Access = Permissions & Pick<Session, 'mounts'>;
+
+export interface Section {
+  readonly section: string;
+  /** Text of the navigation link. A section without one is reached from other pages. */
+  readonly name?: string;
+  /** True for a page about the whole cluster, which other namespaces cannot access. */
+  readonly isRootOnly?: boolean;
+  /** Reports whether the page is useful to the token. A direct link opens the page in any case. */
+  readonly isOffered?: (access: Access) => boolean;
+  readonly Page: (route: HashRoute) => JSX.Element;
+}
+
+export async function readAccess(
+  { request, namespace, tokenNamespace }: Session,
+  signal: AbortSignal,
+): Promise<Access> {
+  const [permissions, mounts] = await Promise.all([
+    request('sys/internal/ui/resultant-acl', { query: { wildcards: 'true' }, signal }).then(
+      ({ data }) => parsePermissions(data, namespace, namespace !== tokenNamespace),
+      (error: unknown) => (hasStatus(error, 403) ? unrestricted : Promise.reject(error)),
+    ),
+    listMounts(request, 'secret', signal),
+  ]);
+  const isUsable = ({ path }: Mount): boolean =>
+    permissions.canBelow(`${path}/`, 'create', 'read', 'update', 'delete', 'list');
+  return { ...permissions, mounts: mounts.filter(isUsable) };
+}
+
+const managesMounts = ({ canBelow }: Access): boolean => canBelow('sys/mounts/', 'create', 'update');
+const usesEngine = (access: Access, ...types: readonly string[]): boolean =>
+  managesMounts(access) || access.mounts.some(({ type }) => types.includes(type));
+
+/** Engines that have their own page. The others are used through "Engines". */
+const typesWithPage = ['kv', 'kv-v2', 'generic', 'pki', 'database', 'transit'];
+
+function configuresEngines(access: Access): boolean {
+  const isConfigured = ({ path, type }: Mount): boolean =>
+    !typesWithPage.includes(type) ||
+    ['config', 'roles', 'static-roles', 'keys'].some(
+      (folder) => !type.startsWith('kv') && access.canBelow(`${path}/${folder}/`, 'create', 'update'),
+    );
+  return managesMounts(access) || access.can('sys/mounts', 'read') || access.mounts.some(isConfigured);
+}
+
+export const homeSection: Section = { section: 'home', name: 'Home', Page: HomePage };
+export const sections: readonly Section[] = [
+  homeSection,
+  {
+    section: 'secrets',
+    name: 'Secrets',
+    Page: SecretsPage,
+    isOffered: (access) => usesEngine(access, 'kv', 'kv-v2', 'generic'),
+  },
+  {
+    section: 'certificates',
+    name: 'Certificates',
+    Page: CertificatesPage,
+    isOffered: (access) => usesEngine(access, 'pki'),
+  },
+  {
+    section: 'credentials',
+    name: 'Credentials',
+    Page: CredentialsPage,
+    isOffered: (access) => usesEngine(access, 'database') || access.canBelow('sys/leases/lookup/', 'list'),
+  },
+  {
+    section: 'tools',
+    name: 'Tools',
+    Page: ToolsPage,
+    isOffered: (access) => usesEngine(access, 'transit') || access.canBelow('sys/wrapping/', 'update'),
+  },
+  { section: 'engines', name: 'Engines', Page: EnginesPage, isOffered: configuresEngines },
+  {
+    section: 'access',
+    name: 'Access',
+    Page: AccessPage,
+    // The default policy allows reads and updates below `auth/token/`.
+    isOffered: ({ canBelow }) =>
+      canBelow('auth/', 'create', 'delete', 'list') ||
+      ['sys/auth/', 'sys/policies/'].some((folder) => canBelow(folder, 'read', 'update', 'list')),
+  },
+  {
+    section: 'identity',
+    name: 'Identity',
+    Page: IdentityPage,
+    isOffered: ({ can }) =>
+      ['entity/name', 'group/name', 'entity-alias/id', 'mfa/login-enforcement'].some((list) =>
+        can(`identity/${list}/`, 'list'),
+      ),
+  },
+  {
+    section: 'namespaces',
+    name: 'Namespaces',
+    Page: NamespacesPage,
+    isOffered: ({ can }) => can('sys/namespaces/', 'list'),
+  },
+  { section: 'audit', name: 'Audit', Page: AuditPage, isOffered: ({ can }) => can('sys/audit-query', 'sudo') },
+  {
+    section: 'cluster',
+    name: 'Cluster',
+    Page: ClusterPage,
+    isRootOnly: true,
+    isOffered: ({ can }) => can('sys/cluster/members', 'read'),
+  },
+  { section: 'find', Page: SearchPage },
+  { section: 'setup', Page: SetupPage },
+  { section: 'two-factor', Page: TwoFactorPage },
+];
