@@ -111,10 +111,10 @@ export function Dialog({ title, onClose, children, isWide = false }: DialogProps
   const dialog = useRef<HTMLDialogElement>(null);
   const id = useId();
   useLayoutEffect(() => {
-    const before = document.activeElement;
+    markOpener();
     dialog.current?.showModal();
-    // Restore the previous focus on close, because browsers do not do so when a dialog is removed from the DOM.
-    return () => queueMicrotask(() => before instanceof HTMLElement && before.focus());
+    // Browsers do not restore the focus when a dialog is removed from the DOM.
+    return () => queueMicrotask(restoreFocus);
   }, []);
   return (
     <dialog ref={dialog} class={isWide ? 'wide' : undefined} aria-labelledby={id} onClose={onClose}>
@@ -122,6 +122,21 @@ export function Dialog({ title, onClose, children, isWide = false }: DialogProps
       {children}
     </dialog>
   );
+}
+
+/** Marks the focused control. A dialog that follows another one finds none, and so keeps the first one's opener. */
+function markOpener(): void {
+  const focused = document.activeElement;
+  if (focused === null || focused.matches('body, dialog, dialog *')) return;
+  document.querySelector('[data-opener]')?.removeAttribute('data-opener');
+  focused.setAttribute('data-opener', '');
+}
+
+function restoreFocus(): void {
+  if (document.querySelector('dialog[open]') !== null) return;
+  const opener = document.querySelector<HTMLElement>('[data-opener]');
+  opener?.removeAttribute('data-opener');
+  (opener ?? document.querySelector('main'))?.focus({ preventScroll: true });
 }
 
 interface ActionFormProps {

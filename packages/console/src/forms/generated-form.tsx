@@ -1,5 +1,5 @@
 import type { ComponentChildren, JSX } from 'preact';
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import { formatCommand } from '../api/command-line.ts';
 import type { JsonObject } from '../api/fields.ts';
 import { useSession } from '../api/session.ts';
@@ -7,7 +7,7 @@ import { toApiError } from '../api/use-query.ts';
 import { ActionForm, TextField } from '../components/forms.tsx';
 import { CopyButton } from '../components/masked-value.tsx';
 import { type ClusterFileEntry, formatClusterFile } from './cluster-file.ts';
-import { collectChanges, type Draft, getInitialInput, needsSecretAgain, pickReadableValues } from './draft.ts';
+import { collectChanges, type Draft, getInitialInput, needsSecretAgain } from './draft.ts';
 import { FieldControl } from './field-control.tsx';
 import type { Field, FormSchema } from './schema.ts';
 
@@ -42,18 +42,18 @@ export function GeneratedForm(props: GeneratedFormProps): JSX.Element {
   const { can } = useSession().permissions;
   const [draft, setDraft] = useState(presets);
   const [name, setName] = useState(nameField?.value ?? '');
-  const getValues = (): FormValues => ({ name: name.trim(), changes: collectChanges(form, stored, draft) });
-  const savedDraft = useRef<Draft>({});
+  // Saved inputs stand in for the stored values until those are reloaded.
+  const [saved, setSaved] = useState<Draft>({});
+  useLayoutEffect(() => setSaved((before) => (Object.keys(before).length === 0 ? before : {})), [stored]);
+  const getValues = (): FormValues => ({ name: name.trim(), changes: collectChanges(form, stored, draft, saved) });
   const submit = async (): Promise<void> => {
     await props.onSubmit(getValues());
-    savedDraft.current = draft;
+    if (stored === undefined) return;
+    const isShown = (key: string): boolean => form.fields.some((field) => field.name === key && !field.isSensitive);
+    setSaved((before) => ({ ...before, ...Object.fromEntries(Object.entries(draft).filter(([key]) => isShown(key))) }));
+    // Keep only what the user has entered since the request was sent.
+    setDraft((before) => Object.fromEntries(Object.entries(before).filter(([key, input]) => input !== draft[key])));
   };
-  // When the stored values are reloaded after a save, they replace the saved inputs. Later inputs are kept.
-  useLayoutEffect(() => {
-    const saved = savedDraft.current;
-    savedDraft.current = {};
-    setDraft((before) => Object.fromEntries(Object.entries(before).filter(([key, input]) => input !== saved[key])));
-  }, [JSON.stringify(pickReadableValues(form, stored ?? {}))]);
   const renderField = (field: Field): JSX.Element => {
     const initial = getInitialInput(field, stored);
     const input = draft[field.name];
@@ -62,7 +62,7 @@ export function GeneratedForm(props: GeneratedFormProps): JSX.Element {
       <FieldControl
         key={field.name}
         field={field}
-        input={input === undefined ? initial : input}
+        input={input === undefined ? (saved[field.name] ?? initial) : input}
         isUnset={initial === ''}
         storedSecret={needsSecretAgain(form, field, stored) ? 'lost' : isKept ? 'kept' : undefined}
         onInput={(value) => setDraft((before) => ({ ...before, [field.name]: value }))}

@@ -37,7 +37,7 @@ export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
   const { namespace } = useSession();
   const secretLink = buildLink('secrets', [mount.path, ...name.split('/')]);
   const version = Number(query.get('version') ?? 0) || undefined;
-  const { history, value, refresh } = useSecret(mount, name, version);
+  const { history, value, refresh, reload } = useSecret(mount, name, version);
   if (history.kind === 'loading' || value.kind === 'loading') return <LoadingIndicator resource="the secret" />;
   if (history.kind === 'failed') return <ApiErrorNotice error={history.error} resource="this secret" />;
   const info = history.value;
@@ -52,7 +52,7 @@ export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
         name={name}
         initialValue={value.kind === 'failed' ? undefined : (secret?.fields ?? {})}
         cas={Math.max(info.current, secret?.version ?? 0)}
-        onDone={() => (refresh(), navigate(secretLink))}
+        onDone={() => (reload(), navigate(secretLink))}
         onCancel={() => (exists ? navigate(secretLink) : window.history.back())}
       />
     );
@@ -97,23 +97,31 @@ interface SecretQueries {
   /** The value is undefined if the version is deleted or does not exist. */
   readonly value: QueryState<KvValue | undefined>;
   readonly refresh: () => void;
+  /** Unlike `refresh`, discards the old version at once, so that it cannot be edited. */
+  readonly reload: () => void;
 }
 
 function useSecret(mount: KvMount, name: string, version: number | undefined): SecretQueries {
   const session = useSession();
-  const [history, refreshHistory] = useQuery(`history ${name}`, async (signal) =>
+  const [reloadCount, setReloadCount] = useState(0);
+  const [history, refreshHistory] = useQuery(`history ${name} ${reloadCount}`, async (signal) =>
     // Tolerate a 403, because a user may be allowed to read a secret but not its metadata.
     mount.isVersioned && session.permissions.can(buildKvPolicyPath(mount, 'metadata', name), 'read')
       ? await readSecretHistory(session, mount, name, signal).catch(fallbackOnStatus(noHistory, 403, 404))
       : noHistory,
   );
   const current = history.kind === 'loaded' ? history.value.current : 0;
-  const [value, refreshValue] = useQuery(`value ${name} ${version ?? ''} ${current}`, (signal) =>
+  const [value, refreshValue] = useQuery(`value ${name} ${version ?? ''} ${current} ${reloadCount}`, (signal) =>
     readSecret(session, mount, name, { ...(version === undefined ? {} : { version }), signal }).catch(
       fallbackOnStatus(undefined, 404),
     ),
   );
-  return { history, value, refresh: () => (refreshHistory(), refreshValue()) };
+  return {
+    history,
+    value,
+    refresh: () => (refreshHistory(), refreshValue()),
+    reload: () => setReloadCount(reloadCount + 1),
+  };
 }
 
 function fallbackOnStatus<T>(value: T, ...statuses: readonly number[]): (error: unknown) => T {
