@@ -181,6 +181,7 @@ browserTest('enrolls a user in login MFA, and asks for the code at the next logi
 
 browserTest('offers the listed methods first', async (page) => {
   await logOut(page);
+  await node.call('DELETE', 'identity/mfa/login-enforcement/all');
   await node.call('POST', 'sys/auth/people', { body: { type: 'userpass', config: { listing_visibility: 'unauth' } } });
   await node.call('POST', 'auth/people/users/eve', { body: { password: 'pw' } });
   await page.reload();

@@ -44,7 +44,7 @@ const otherShots: readonly Shot[] = [
   { name: 'issued', hash: '#/certificates/pki', ready: 'node-1.example.com', prepare: issueCertificate },
   { name: 'engines', hash: '#/engines', ready: 'Team secrets' },
   { name: 'enable', hash: '#/engines?enable=yes', ready: 'More settings' },
-  { name: 'mount', hash: '#/engines/pki/roles', ready: 'web' },
+  { name: 'mount', hash: '#/engines/pki', ready: 'web' },
   { name: 'configurations', hash: '#/engines/pki/-configuration', ready: 'config/urls' },
   { name: 'tune', hash: '#/engines/pki/-settings', ready: 'More settings' },
   { name: 'role', hash: '#/engines/pki/roles/web', ready: 'More settings', prepare: (page) => expand(page, 'More settings') },

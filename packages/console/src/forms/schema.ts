@@ -91,8 +91,9 @@ export function listResourceTypes(document: MountDocument): readonly ResourceTyp
   const hasHints = (template: string): number => Number('x-lockstep-form' in getWrite(document, template));
   // Among equals, `roles` precedes `static-roles`, and `entity/name` precedes `entity-alias/id`.
   const countWords = (template: string): number => template.replace(/\{.*/, '').split(/[/-]/).length;
+  const isRoles = (template: string): number => Number(template.startsWith('roles/'));
   return Object.keys(document.paths)
-    .toSorted((a, b) => hasHints(b) - hasHints(a) || countWords(a) - countWords(b))
+    .toSorted((a, b) => hasHints(b) - hasHints(a) || countWords(a) - countWords(b) || isRoles(b) - isRoles(a))
     .flatMap((template) => parseResourceType(document, template) ?? []);
 }
 
