@@ -35,6 +35,7 @@ const suggestionsMax = 6;
 export function ChoicePicker({ field, items, onChange }: ChoicePickerProps): JSX.Element {
   const choices = useChoices(field) ?? [];
   const [text, setText] = useState('');
+  const [hasBeenFocused, setFocused] = useState(false);
   const box = useRef<HTMLInputElement>(null);
   // Saving must not silently drop a name that was typed but not added.
   useLayoutEffect(() => {
@@ -52,7 +53,7 @@ export function ChoicePicker({ field, items, onChange }: ChoicePickerProps): JSX
   const labels = new Map(choices.map(({ key, label }) => [key, label]));
   const [needle, selected] = [text.trim().toLowerCase(), new Set(items)];
   const matching = choices.filter(
-    ({ key, label }) => needle !== '' && !selected.has(key) && label.toLowerCase().includes(needle),
+    ({ key, label }) => hasBeenFocused && !selected.has(key) && label.toLowerCase().includes(needle),
   );
   return (
     <>
@@ -73,10 +74,9 @@ export function ChoicePicker({ field, items, onChange }: ChoicePickerProps): JSX
         type="search"
         class="mono"
         aria-label={`Add to ${formatLabel(field.name)}`}
-        placeholder={
-          choices.length === 0 ? 'Type a value and press Enter' : `Search ${choices.length.toLocaleString()} by name`
-        }
+        placeholder={choices.length === 0 ? 'Type a value and press Enter' : 'Search by name'}
         value={text}
+        onFocus={() => setFocused(true)}
         onInput={(event) => setText(event.currentTarget.value)}
         onKeyDown={(event) => event.key === 'Enter' && (event.preventDefault(), addTyped(event.currentTarget.value))}
       />

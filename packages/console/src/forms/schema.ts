@@ -213,6 +213,7 @@ function toWords(name: string): string {
   return name
     .replaceAll(/[_/-]+/g, ' ')
     .trim()
+    .replace(/^cas /, 'check-and-set ')
     .replaceAll(acronyms, (_, word: string, plural: string) => `${word.toUpperCase()}${plural}`);
 }
 

@@ -6,7 +6,7 @@ import { useQuery } from '../api/use-query.ts';
 import { Dialog } from '../components/forms.tsx';
 import { QueryResult } from '../components/query-result.tsx';
 import { GeneratedForm } from '../forms/generated-form.tsx';
-import { readRouteForm } from '../forms/schema.ts';
+import { type Field, type FormSchema, readRouteForm } from '../forms/schema.ts';
 
 interface MetadataProps {
   /** The secret's path below `metadata/`, with the mount and not percent-encoded. */
@@ -29,10 +29,17 @@ export function EditMetadataButton({ path, onDone }: MetadataProps): JSX.Element
   );
 }
 
+/** The API declares the custom metadata as any object, but accepts only strings. The form offers `key=value` lines. */
+function withCustomMetadataFirst(form: FormSchema): FormSchema {
+  const custom = form.fields.filter(({ name }) => name === 'custom_metadata');
+  const others = form.fields.filter((field) => !custom.includes(field));
+  return { ...form, fields: [...custom.map((field): Field => ({ ...field, type: 'map' })), ...others] };
+}
+
 function MetadataDialog({ path, onDone }: MetadataProps): JSX.Element {
   const { request } = useSession();
   const [query] = useQuery(path, async (signal) => ({
-    form: await readRouteForm(request, path, signal),
+    form: withCustomMetadataFirst(await readRouteForm(request, path, signal)),
     stored: (await request(encodePath(path), { signal })).data,
   }));
   return (
