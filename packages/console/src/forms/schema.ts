@@ -91,9 +91,9 @@ export function listResourceTypes(document: MountDocument): readonly ResourceTyp
   const hasHints = (template: string): number => Number('x-lockstep-form' in getWrite(document, template));
   // Among equals, `roles` precedes `static-roles`, and `entity/name` precedes `entity-alias/id`.
   const countWords = (template: string): number => template.replace(/\{.*/, '').split(/[/-]/).length;
-  const isRoles = (template: string): number => Number(template.startsWith('roles/'));
+  const isPrimary = (template: string): number => Number(/^(config|roles)\//.test(template));
   return Object.keys(document.paths)
-    .toSorted((a, b) => hasHints(b) - hasHints(a) || countWords(a) - countWords(b) || isRoles(b) - isRoles(a))
+    .toSorted((a, b) => hasHints(b) - hasHints(a) || countWords(a) - countWords(b) || isPrimary(b) - isPrimary(a))
     .flatMap((template) => parseResourceType(document, template) ?? []);
 }
 
