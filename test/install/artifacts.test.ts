@@ -27,7 +27,7 @@ test('the signed list has every file, and install.md describes each', () => {
 });
 
 test.each([
-  ['a modified file', 'echo >> lockstep-chart-*', /did NOT match/],
+  ['a modified file', 'echo >> lockstep-chart-*', /Verification failed/],
   [
     'a modified file with a matching checksum',
     'echo >> lockstep-chart-*; sha256sum lockstep-* > SHA256SUMS',
