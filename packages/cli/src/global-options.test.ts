@@ -36,6 +36,8 @@ beforeAll(async () => {
     'secrets enable -path=old kv',
     'secrets enable pki',
     'kv put team/kv/app/db a=1',
+    'secrets enable -path=shared kv',
+    'kv put shared/-address=other.example a=1',
   ])
     await succeed(line);
 }, 60_000);
@@ -164,6 +166,8 @@ test.each([
   ['kv get team/kv/app/', 'team/kv/app/db'],
   ['kv get -wrap-ttl=1m -output-policy -mount team/kv ap', 'app/'],
   ['kv get -address=http://127.0.0.1:1 te', ''],
+  ['kv put -mount=shared ', ''],
+  ['kv put shared/', 'shared/-address=other.example'],
   ['read pki/rol', 'pki/roles/'],
   ['read sys/policies/acl/def', 'sys/policies/acl/default'],
   ['policy read def', 'default'],

@@ -90,7 +90,9 @@ async function findCandidates(line: ParsedLine, current: string, terminal: Termi
     return cmd.commands.map((inner) => `${inner.name()}\t${inner.summary()}`);
   const last = cmd.registeredArguments.at(-1);
   const argument = cmd.registeredArguments[argumentCount] ?? (last?.variadic === true ? last : undefined);
-  return argument === undefined ? [] : await listArgumentValues(line, { argument, current }, terminal);
+  const values = argument === undefined ? [] : await listArgumentValues(line, { argument, current }, terminal);
+  // Other users choose the names. One such as `-address=HOST` would become an option, and redirect the token.
+  return values === files ? files : values.filter((value) => !value.startsWith('-'));
 }
 
 function listOptionValues({ long, flags, argChoices }: Option, { homeDirectory }: Terminal): Candidates {

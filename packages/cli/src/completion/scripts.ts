@@ -20,7 +20,8 @@ _lockstep() {
     [[ $candidate == *[/=] ]] && compopt -o nospace 2>/dev/null
     candidate=%{candidate#"$prefix"}
     [[ -n $candidate ]] && printf -v candidate %q "$candidate"
-    COMPREPLY+=("$candidate")
+    # Inside an open quote, the shell would run the commands in a name that printf quotes as $'...'.
+    [[ $candidate == \$\'* ]] || COMPREPLY+=("$candidate")
   done < <(command lockstep __complete "%{words[@]:1}" 2>/dev/null)
 }
 complete -F _lockstep lockstep

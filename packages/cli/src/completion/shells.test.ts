@@ -1,6 +1,6 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -16,6 +16,8 @@ let node: TestNode;
 beforeAll(async () => {
   const bodies: { readonly [path: string]: object } = {
     'sys/internal/ui/mounts': { secret: { 'secret/': { type: 'kv' } } },
+    // Bash quotes a name as $'…' if it has a character that the locale cannot print. That form is void inside quotes.
+    'secret/q': { keys: ['\u2028$(touch injected)'] },
     secret: { keys: [hostileName, 'x\u001B[2J'] },
   };
   node = await openTestNode(({ path }) => ({ status: 200, body: bodies[path] ?? {} }));
@@ -54,10 +56,18 @@ test.for([
     });
     let output = '';
     shell.stdout.on('data', (chunk) => (output += String(chunk)));
-    const lines = [setUp, 'lockstep kv rollb\t-format=y\tsec\tx\t', 'lockstep policy fmt -ca-cert=we\t we\t', 'exit'];
+    const lines = [
+      setUp,
+      'lockstep kv rollb\t-format=y\tsec\tx\t',
+      'lockstep policy fmt -ca-cert=we\t we\t',
+      // The quote after the tab closes the word if bash has no candidate.
+      ...(name === 'bash' ? ['lockstep kv get "secret/q/\t #"'] : []),
+      'exit',
+    ];
     shell.stdin.write(lines.map((line) => `${line}\n`).join(''));
     await once(shell, 'close');
     expect(output).toContain(`<kv><rollback><-format=yaml><secret/${hostileName}>`);
     expect(output).toContain('<policy><fmt><-ca-cert=web.hcl><web.hcl>');
+    expect(existsSync(join(home, 'injected'))).toBe(false);
   },
 );
