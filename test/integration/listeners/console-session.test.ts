@@ -137,6 +137,15 @@ test('logout ends every copy of the cookie, even if a policy now denies revoke-s
   expect((await sendWithCookie('POST sys/console/session', cookie)).setCookie).toBe('');
 });
 
+test('logout revokes a token that cannot authenticate at that moment', async () => {
+  const { cookie, json } = await logIn();
+  const entity = `identity/entity/id/${String(getAt(json, 'auth.entity_id'))}`;
+  await write(entity, { disabled: true });
+  expect((await sendWithCookie('DELETE sys/console/session', cookie)).status).toBe(204);
+  await write(entity, { disabled: false });
+  expect(await probe(cookie)).toBe(403);
+});
+
 test('revocation ends the cookie, even if a new token gets the same ID', async () => {
   const { cookie } = await startSession({ id: 'chosen' });
   expect(await probe(cookie)).toBe(200);

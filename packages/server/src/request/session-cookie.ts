@@ -5,12 +5,18 @@ import { decodeSessionCredential } from '@lockstep/auth/token/session-credential
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import type { ReadableState } from '@lockstep/contract/state';
+import type { ApiRequest } from './api-request.ts';
 import type { TokenVerifier } from './host-interfaces.ts';
 
 /** The route that starts, extends and ends a session. */
 export const sessionPath = 'sys/console/session';
 /** Lifetime of a cookie. The console replaces its cookie while the user is active. */
 export const sessionIdleSeconds: number = 30 * 60;
+
+/** Reports whether a request is the console's logout. */
+export function isConsoleLogout(request: Pick<ApiRequest, 'path' | 'operation' | 'consoleMode'>): boolean {
+  return request.consoleMode !== undefined && request.path === sessionPath && request.operation === 'delete';
+}
 
 type Encryptor = Pick<TokenVerifier, 'sessionEncryptor'>;
 

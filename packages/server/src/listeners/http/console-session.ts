@@ -3,7 +3,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { toSessionCredential } from '@lockstep/auth/token/session-credential';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ApiRequest, UnaryResponse } from '../../request/api-request.ts';
-import { sessionPath } from '../../request/session-cookie.ts';
+import { isConsoleLogout, sessionPath } from '../../request/session-cookie.ts';
 
 /** The `__Host-` prefix stops other hosts of the domain, and plain HTTP pages, from setting the cookie. */
 const cookieName = '__Host-lockstep-session';
@@ -43,7 +43,7 @@ export function buildSessionHeader(
   response: UnaryResponse,
 ): readonly string[] {
   // A logout removes the cookie even if the revocation fails, as on a node without a quorum.
-  if (request?.consoleMode !== undefined && request.path === sessionPath && request.operation === 'delete')
+  if (request !== undefined && isConsoleLogout(request))
     return ['Set-Cookie', `${cookieName}=; ${cookieAttributes}; Max-Age=0`];
   const cookie = response.kind === 'reply' ? response.sessionCookie : undefined;
   return cookie === undefined ? [] : ['Set-Cookie', `${cookieName}=${cookie}; ${cookieAttributes}`];

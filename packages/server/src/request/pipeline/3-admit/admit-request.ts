@@ -22,6 +22,7 @@ import type { ResolvedMount } from '../../resolve-mount.ts';
 import type { Resolution } from '../1-resolve/resolve-request.ts';
 import { createInvalidWrappingTokenError } from '../../wrapping/invalid-token-error.ts';
 import { type Scope, type ScopedRequest, createRootOnlyError } from '../../scope.ts';
+import { isConsoleLogout } from '../../session-cookie.ts';
 
 /**
  * Authenticates, authorizes and validates a resolved request. Errors are reported in the order token, policy, route,
@@ -101,7 +102,8 @@ function createRequestCall(
   return host.createCall({
     mount,
     caller,
-    presentedToken: caller === undefined ? undefined : request.token,
+    // A logout must also revoke a token whose entity is disabled, or that is bound to other addresses.
+    presentedToken: caller !== undefined || isConsoleLogout(request) ? request.token : undefined,
     now,
     from: buildOrigin(request),
     signal: request.signal,
