@@ -31,16 +31,10 @@ jobs:
         env:
           SUDO: sudo
 
-  publish:
-    needs: test
+  # The build runs the code of dependencies, so it has no secrets and no permission to write.
+  build:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
-    environment: release
-    permissions:
-      attestations: write
-      contents: write
-      id-token: write
-      packages: write
     steps:
       - uses: actions/checkout@v5
         with:
@@ -53,20 +47,52 @@ jobs:
         with:
           go-version-file: examples/go/go.mod
           cache: false
+      - run: npm run setup
+      - name: Build the artifacts
+        run: npm run release -- --out "$RUNNER_TEMP/release" --image "ghcr.io/${GITHUB_REPOSITORY,,}" --go-module "github.com/$GITHUB_REPOSITORY/api"
+      - id: upload
+        uses: actions/upload-artifact@v4
+        with:
+          name: release
+          path: ${{ runner.temp }}/release
+          if-no-files-found: error
+    outputs:
+      artifact-id: ${{ steps.upload.outputs.artifact-id }}
+
+  publish:
+    needs: [test, build]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    environment: release
+    permissions:
+      attestations: write
+      contents: write
+      id-token: write
+      packages: write
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      # Another job can replace an artifact of the same name, but not of the same ID.
+      - uses: actions/download-artifact@v5
+        with:
+          artifact-ids: ${{ needs.build.outputs.artifact-id }}
+          path: .lockstep/release
       - uses: sigstore/cosign-installer@v4.0.0
         with:
           cosign-release: v3.0.4
       - uses: docker/setup-qemu-action@v3
       - uses: docker/setup-buildx-action@v3
-      # Install the dependencies in a step that has no secrets.
-      - run: npm run setup
       - name: Choose the names
         run: |
           echo "VERSION=${GITHUB_REF_NAME#v}" >>"$GITHUB_ENV"
           echo "IMAGE=ghcr.io/${GITHUB_REPOSITORY,,}" >>"$GITHUB_ENV"
 
-      - name: Build and sign the artifacts
-        run: npm run release -- --key env://COSIGN_KEY --image "$IMAGE" --go-module "github.com/$GITHUB_REPOSITORY/api"
+      - name: Sign the artifacts
+        working-directory: .lockstep/release
+        run: |
+          sha256sum --check --strict SHA256SUMS
+          cosign sign-blob --yes --key env://COSIGN_KEY --use-signing-config=false --tlog-upload=false --bundle SHA256SUMS.sigstore.json SHA256SUMS
         env:
           COSIGN_KEY: ${{ secrets.COSIGN_KEY }}
           COSIGN_PASSWORD: ${{ secrets.COSIGN_PASSWORD }}
