@@ -112,7 +112,7 @@ export const allowedSkipCountsByFile: { readonly [file: string]: number } = {
   // Listening on ports 80 and 443 requires root.
   'test/integration/node/acme-clients.test.ts': isRoot ? 0 : 2,
   // A kubelet starts only where it can be isolated, which requires root and the right to create namespaces.
-  'test/kubelet/csi-driver.test.ts': 16,
+  'test/kubelet/csi-driver.test.ts': 17,
   // Mounting a file system requires root.
   'test/integration/audit/trail-under-load.test.ts': isRoot ? 0 : 1,
 };

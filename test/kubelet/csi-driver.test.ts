@@ -9,6 +9,7 @@ import { csi, type PublishRequest } from '@lockstep/agent/csi/messages';
 import { workloadApi } from '@lockstep/agent/socket/messages';
 import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { parse as parseYaml } from 'yaml';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { docCommandEnv, extractShellScript } from '../docs/page-commands.ts';
 import {
@@ -370,6 +371,16 @@ test("revokes a deleted pod's leases and token, and leaves no mount", async () =
     JSON.parse(getString((await lockstep.call('LIST', 'auth/token/accessors')).body, 'data', 'keys')),
   ).toHaveLength(1);
   expect(driver.log).not.toContain(password);
+});
+
+test('mounts the example of docs/delivery/README.md', async () => {
+  const page = readFileSync(join(repositoryRoot, 'docs/delivery/README.md'), 'utf8');
+  const [setup, spec] = [/^```sh\n(.*?)^```$/ms, /^```yaml\n(.*?)^```$/ms].map((block) => block.exec(page)?.[1]);
+  await bash(`lockstep secrets enable -path=secret kv-v2\n${setup}`);
+  await plane.request('POST', pods, { metadata: { name: 'chosen' }, spec: parseYaml(spec ?? '') });
+  const file = join(await schedule('chosen'), 'db.env');
+  await plane.waitFor(file, async () => existsSync(file));
+  expect(readFileSync(file, 'utf8')).toBe('PASSWORD=example\n');
 });
 
 test('has logged no token or secret, also not in events', async () => {
