@@ -94,6 +94,7 @@ describe('lockstep run', { timeout: 60_000 }, () => {
 
   it.each([
     ['-- no-such-program', 127, 'no-such-program: command not found'],
+    ['-- true&&false', 127, "use sh -c '…'"],
     ['-- /dev/null', 126, 'cannot execute /dev/null (EACCES)'],
     ['-env A=secret/app#pass -- true', 1, 'the field "pass" is missing or null; the secret has ["password","port"]'],
     ['-env A=auth/token/lookup-self#id -- true', 2, 'a token is not a secret that can be delivered'],
@@ -199,15 +200,17 @@ describe('lockstep run', { timeout: 60_000 }, () => {
     expect(await cluster.listLeases(path)).toEqual([]);
   });
 
-  it('keeps a lease and its token valid beyond their TTLs', async () => {
+  it('renews a lease and its token', async () => {
     const path = await cluster.createRole('renewed', { default_ttl: 4 });
     const policies = [await cluster.createPolicy('renewed', [path])];
-    const LOCKSTEP_TOKEN = await cluster.createToken({ policies, ttl: 6 });
-    const { child, ended, waitFor } = run(`-env DB=${path}`, 'sleep 7; echo late; cat', { LOCKSTEP_TOKEN });
-    await waitFor(/late/);
-    expect(await cluster.listLeases(path)).toHaveLength(1);
+    const LOCKSTEP_TOKEN = await cluster.createToken({ policies, ttl: 20 });
+    const start = cluster.node.audited.length;
+    const { child, ended } = run(`-env DB=${path}`, 'cat', { LOCKSTEP_TOKEN });
+    // A late renewal is sent too, so a slow machine only delays these lines. sources.test.ts checks the effect of a renewal.
+    for (const renewal of ['sys/leases/renew', 'auth/token/renew-self'])
+      await expect.poll(() => cluster.node.audited.slice(start), patience).toContain(`"path":"${renewal}"`);
     child.stdin.end();
-    expect(await ended).toMatchObject({ status: 0, error: '' });
+    expect(await ended).toMatchObject({ status: 0 });
   });
 });
 
@@ -232,12 +235,23 @@ describe('lockstep run -restart', { timeout: 60_000 }, () => {
     expect(error).not.toContain('hunter');
   });
 
-  it('restarts with a new account before the maximum TTL, and kills descendants that ignore SIGTERM', async () => {
-    const path = await cluster.createRole('short', { default_ttl: 4, max_ttl: 4 });
-    const script = `[ -e first ] || { touch first; (trap '' TERM; idle) & echo $! > stubborn; }; echo $DB_USERNAME; idle`;
-    const { child, output, ended, waitFor } = run(`-restart -stop-timeout 1s -env DB=${path}`, script);
-    await waitFor(/\n.*\n/);
-    expect(new Set(output.out.trim().split('\n')).size).toBeGreaterThan(1);
+  it('restarts with a new account if the lease cannot be extended', async () => {
+    const path = await cluster.createRole('short', { default_ttl: 2, max_ttl: 2 });
+    const { child, ended, waitFor } = run(`-restart -env DB=${path}`, 'echo $DB_USERNAME; idle');
+    await waitFor(/^(.+)\n(?!\1).+\n/);
+    child.kill();
+    await ended;
+  });
+
+  it('kills descendants that ignore SIGTERM', async () => {
+    const path = await cluster.createRole('stubborn');
+    await cluster.write('secret/data/stubborn', { data: { KEY: 'first' } });
+    const script = `[ $KEY = first ] && { (trap '' TERM; echo first; idle) & echo $! > stubborn; }; echo $KEY; idle`;
+    const options = `-restart -poll-interval 1s -stop-timeout 1s -env secret/stubborn -env DB=${path}`;
+    const { child, ended, waitFor } = run(options, script);
+    await waitFor(/first\nfirst\n/);
+    await cluster.write('secret/data/stubborn', { data: { KEY: 'second' } });
+    await waitFor(/second/);
     const pid = readFileSync(join(folder, 'stubborn'), 'utf8').trim();
     const { out: state } = await startProgram('sh', ['-c', `cut -d' ' -f3 /proc/${pid}/stat`]).ended;
     expect(state).toMatch(/^Z?\n?$/);

@@ -141,7 +141,12 @@ function finishLike(result: CommandResult, program: string): number {
       if (/^SIG(INT|TERM|HUP|KILL)$/.test(result.signal)) process.kill(process.pid, result.signal);
       return 128 + constants.signals[result.signal];
     case 'not-started':
-      if (result.errorCode === 'ENOENT') throw new CliError(127, `${program}: command not found`);
+      if (result.errorCode === 'ENOENT') {
+        const hint = /[\s&|;=]/.test(program)
+          ? "No shell reads the command. For a command line, use sh -c '…'."
+          : undefined;
+        throw new CliError(127, `${program}: command not found`, hint);
+      }
       throw new CliError(126, `cannot execute ${program} (${result.errorCode})`);
     default:
       return result satisfies never;
