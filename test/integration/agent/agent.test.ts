@@ -267,7 +267,9 @@ describe('the agent', () => {
         denied: { from: 'secret/other', format: 'json' },
         typo: { from, template: '{{key}} {{kye}}' },
         store: { from, format: 'pkcs12', password: 'hunter2' },
+        rsa: { from: 'pki/issue/rsa', common_name: 'a.example.com', format: 'pem' },
       };
+      await cluster.write('pki/roles/rsa', { allow_any_name: true, max_ttl: '1h' });
       const reload = ['sh', '-c', 'cat "$LOCKSTEP_DIRECTORY/good"; cat "$LOCKSTEP_DIRECTORY/good" >&2; exit 3'];
       const target = join(machine.folder, 'target');
       mkdirSync(target, 0o700);
@@ -276,14 +278,16 @@ describe('the agent', () => {
         orders: { spiffe, files, reload },
         unlisted: { spiffe },
         'batch-linked': { spiffe },
-        billing: { spiffe },
+        billing: { spiffe, reload: ['systemctl reload billing'] },
       });
       await machine.waitUntilReady('billing');
       const failing = [
         ['orders', 'denied'],
         ['orders', 'typo'],
         ['orders', 'store'],
+        ['orders', 'rsa'],
         ['orders', 'reload'],
+        ['billing', 'reload'],
         ['unlisted', 'svid'],
         ['batch-linked', 'directory'],
       ] as const;
@@ -294,12 +298,16 @@ describe('the agent', () => {
       );
       expect(failing.map(([name, item]) => machine.findItem(name, item)?.error)).toEqual([
         expect.stringMatching(/"read" capability on "secret\/data\/other".*lockstep policy explain/),
-        'the secret has no field "kye"',
+        expect.stringMatching(/^the secret has no field "kye"; it has \[.*"private_key"/),
         'a key store needs certificates and an unencrypted key in PEM',
+        expect.stringContaining('role requires keys of type rsa; key_type is ec-256'),
         'cannot reload the workload: sh exited with status 3',
+        expect.stringContaining('there is no program "systemctl reload billing"'),
         expect.stringContaining('"unlisted" is not in the allowed_workloads'),
         expect.stringContaining('is a symbolic link'),
       ]);
+      await machine.waitFor(() => (machine.findItem('orders', 'denied')?.failures ?? 0) > 1);
+      expect(machine.logged.filter((line) => line.includes('"item":"denied"'))).toHaveLength(1);
       expect(readdirSync(target)).toEqual([]);
       expect(['self', 'denied', 'typo', 'store'].filter((name) => machine.has(`orders/${name}`))).toEqual([]);
 

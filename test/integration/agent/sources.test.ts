@@ -72,6 +72,15 @@ describe('a source without a lease', () => {
     expect((await open(session, 'team/v2/app')).source.revealFields()).toEqual({ key: 'two' });
   });
 
+  it('explains a path with data/ and a PKI role, instead of asking for a capability', async () => {
+    await cluster.write('sys/mounts/ca', { type: 'pki' });
+    const policy = await cluster.createPolicy('mistakes', ['secret/data/app', 'ca/sign/web']);
+    const token = await cluster.createToken({ policies: [policy] });
+    const session = logIn({ method: 'token', token: () => token });
+    await expect(open(session, 'secret/data/app')).rejects.toThrow('write the path without "data/"');
+    await expect(open(session, 'ca/issue/web')).rejects.toThrow('set common_name');
+  });
+
   it('reports each change once, and keeps the fields of a deleted secret', async () => {
     await cluster.write('secret/data/watched', { data: { key: 'hunter1' } });
     const watchers = new Map<string, () => void>();
@@ -212,6 +221,15 @@ describe('a session', () => {
     await expect(session.getToken()).rejects.toThrow('cannot log in at auth/ci/login: ');
     signature = sign('sha256', Buffer.from(body), privateKey).toString('base64url');
     expect(await lookUp(session)).toMatchObject({ meta: { role: 'job' } });
+  });
+
+  it.each([
+    ['nowhere', 'wrong', 'no auth method is enabled at this path'],
+    ['approle', 'wrong', 'invalid role or secret ID; to see why, run lockstep auth explain'],
+    ['approle', 'hvs.wrapping', 'lockstep unwrap -field=secret_id'],
+  ])('explains a failed login at %s with the secret ID %s', async (mount, secretId, message) => {
+    const session = logIn({ method: 'approle', mount, roleId: () => 'unknown', secretId: () => secretId });
+    await expect(session.getToken()).rejects.toThrow(message);
   });
 
   it('presents the current certificate at each login', async () => {

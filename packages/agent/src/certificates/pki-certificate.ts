@@ -1,5 +1,6 @@
 import { generateKeyPair, type KeyPairKeyObjectResult } from 'node:crypto';
 import { promisify } from 'node:util';
+import { RequestError } from '@lockstep/client/request-error';
 import { getStringListField, requireText } from '@lockstep/client/rotation/responses';
 import { computeFingerprint, isSelfSigned } from '@lockstep/client/rotation/trust-bundle';
 import { Secret } from '@lockstep/contract/secret';
@@ -45,7 +46,16 @@ export async function requestCertificate(
     ttl: request.ttlSeconds,
   };
   const path = `${request.mount}/sign/${request.role}`;
-  const response = await sendRequest(client, { operation: 'write', path, data }, { signal, idempotencyKeys: 'none' });
+  const response = await sendRequest(
+    client,
+    { operation: 'write', path, data },
+    { signal, idempotencyKeys: 'none' },
+  ).catch((error: unknown) => {
+    // The server gives no code of its own to a key that the role refuses.
+    if (!(error instanceof RequestError) || !/^role requires .*key/.test(error.message)) throw error;
+    const message = `${error.message}; key_type is ${request.keyType}, so change it in the file's settings or in the role`;
+    throw new RequestError({ ...error.outcome, message });
+  });
   const intermediates = getStringListField(response, 'ca_chain').filter((pem) => !isSelfSigned(pem));
   return {
     chain: `${[requireText(response, 'certificate'), ...intermediates].join('\n')}\n`,

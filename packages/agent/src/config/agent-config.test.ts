@@ -46,6 +46,7 @@ describe('readAgentConfig', () => {
     [workload('spiffe: hosts'), "4: workloads.a.spiffe must be a role's path"],
     [workload('token: true'), '4: workloads.a.token needs spiffe'],
     [workload('reload: systemctl reload a'), '4: workloads.a.reload must be a list'],
+    [workload('reload: [./reload.sh]'), '4: workloads.a.reload.0 must be an absolute path'],
     [workload('user: no-such-user'), '4: workloads.a.user is not a user of this machine'],
     [workload('group: no-such-group'), '4: workloads.a.group is not a group of this machine'],
     [workload('group: 4294967295'), '4: workloads.a.group is not a group of this machine'],

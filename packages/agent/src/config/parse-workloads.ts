@@ -56,17 +56,24 @@ function parseWorkload(name: string, workload: Setting): WorkloadSpec {
   const hasSpiffe = spiffe !== undefined;
   const hasTokenFile = token?.asBoolean() ?? hasSpiffe;
   if (hasTokenFile && !hasSpiffe) token?.fail("needs spiffe; the agent never gives the host's token to a workload");
-  if (reload?.isText === true) reload.fail('must be a list, such as [systemctl, reload, orders]');
   const spec = {
     name,
     access: parseAccess(workload),
     spiffe: spiffe && parseSpiffe(spiffe, name),
     files: files === undefined ? [] : parseFiles(files, { hasSpiffe, hasTokenFile }),
     hasTokenFile,
-    reload: reload?.asList().map((argument) => argument.asText()),
+    reload: reload && parseReload(reload),
     revocationDelayMs: delay && delay.asSeconds(0) * 1_000,
   };
   return hasSpiffe || spec.files.length > 0 ? spec : workload.fail('needs spiffe or files');
+}
+
+function parseReload(reload: Setting): readonly string[] {
+  if (reload.isText) reload.fail('must be a list, such as [systemctl, reload, orders]');
+  const [program] = reload.asList();
+  // The command runs in the root directory, whereas other paths are relative to the configuration.
+  if (/^[^/\s]+\//.test(program?.asText() ?? '')) program?.fail('must be an absolute path, or the name of a program');
+  return reload.asList().map((argument) => argument.asText());
 }
 
 function parseSpiffe(spiffe: Setting, name: string): SpiffeSpec {

@@ -5,7 +5,7 @@ import { splitCertificates } from '@lockstep/client/rotation/trust-bundle';
 import { encodePkcs12KeyStore } from '@lockstep/x509/pkcs12';
 import { formatEnvFile } from '../format/env-file.ts';
 import { toVariables } from '../format/variables.ts';
-import { filesBytesMax } from '../workload/limits.ts';
+import { fieldListLengthMax, filesBytesMax } from '../workload/limits.ts';
 import type { FileFormat } from './file-spec.ts';
 
 export interface RenderedFile {
@@ -72,6 +72,8 @@ const getChain = (fields: JsonObject): string => getField(fields, 'chain' in fie
 
 function getField(fields: JsonObject, name: string): string {
   const value = Object.hasOwn(fields, name) ? fields[name] : undefined;
-  if (value === undefined || value === null) throw new Error(`the secret has no field ${JSON.stringify(name)}`);
-  return typeof value === 'string' ? value : JSON.stringify(value);
+  if (value !== undefined && value !== null) return typeof value === 'string' ? value : JSON.stringify(value);
+  const names = JSON.stringify(Object.keys(fields).filter((other) => other !== name));
+  const list = names.length > fieldListLengthMax ? '' : `; it has ${names}`;
+  throw new Error(`the secret has no field ${JSON.stringify(name)}${list}`);
 }

@@ -40,7 +40,7 @@ export function openSession(client: Client, options: SessionOptions): Authentica
     const outcome = await request('write', path, data);
     return outcome.kind === 'applied'
       ? outcome
-      : { ...outcome, message: `cannot log in at ${path}: ${outcome.message}` };
+      : { ...outcome, message: `cannot log in at ${path}: ${explainFailedLogin(outcome, data)}` };
   };
   // The renewal of a certificate login's token also needs the certificate.
   const request: Client['request'] = async (operation, target, ...rest) => {
@@ -54,6 +54,18 @@ export function openSession(client: Client, options: SessionOptions): Authentica
     { path, data: () => buildLoginFields(login), send, onError, onToken },
   );
   return login.method === 'token' ? { ...session, logOut: async () => session.close() } : session;
+}
+
+/** Adds the next step to the error of a login, which tells an unauthenticated caller little. */
+function explainFailedLogin(outcome: Exclude<Outcome, { readonly kind: 'applied' }>, data: JsonObject): string {
+  const { message } = outcome;
+  if (outcome.kind !== 'refused' || (outcome.code !== 'denied' && outcome.code !== 'invalid-input')) return message;
+  // Like Vault, the server answers a path without a mount as if it needed a token.
+  if (message.startsWith('missing client token'))
+    return 'no auth method is enabled at this path; compare it with lockstep auth list';
+  if (typeof data['secret_id'] === 'string' && data['secret_id'].startsWith('hvs.'))
+    return `${message}; if the secret ID is wrapped, replace it with the output of lockstep unwrap -field=secret_id TOKEN`;
+  return `${message}; to see why, run lockstep auth explain as an operator`;
 }
 
 /** Returns a function like `adoptToken` that also accepts a token that has no permission to look itself up. */

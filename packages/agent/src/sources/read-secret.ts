@@ -46,6 +46,12 @@ export async function locateSecret(client: Requester, path: string, signal?: Abo
       code: 'invalid-input',
       message: 'a token is not a secret that can be delivered',
     });
+  if (type === 'pki' && /\/(issue|sign)\/[^/]+$/.test(path))
+    throw new RequestError({
+      kind: 'refused',
+      code: 'invalid-input',
+      message: 'a PKI role cannot be read; to get a certificate, set common_name or alt_names in a file of the agent',
+    });
   if (typeof mount !== 'string' || type !== 'kv') return { path, apiPath: path, engine: 'other' };
   if (!isObject(options) || options['version'] !== '2') return { path, apiPath: path, engine: 'kv-v1' };
   return { path, apiPath: `${mount}data/${path.slice(mount.length)}`, engine: 'kv-v2' };
@@ -81,16 +87,15 @@ export async function readSecret(
 
 function explainRefusal({ code, message }: RefusedOutcome, { path, apiPath, engine }: SecretLocation): string {
   if (code === 'not-found' && engine === 'assumed-kv-v2') return 'no secrets engine is mounted at this path';
-  if (code === 'not-found' && engine !== 'other') {
-    const hint = apiPath.includes('/data/data/') ? '; write the path without "data/"' : '';
+  const hint = apiPath.includes('/data/data/') ? '; write the path without "data/"' : '';
+  if (code === 'not-found' && engine !== 'other')
     return `the secret at "${apiPath}" does not exist or is deleted${hint}`;
-  }
   if (code !== 'denied') return message;
   const denialId = /lockstep policy explain ([\w-]+)/.exec(message)?.[1];
   // Only a denial by a policy has an ID.
   if (denialId === undefined) return `${message}; check that the token has not expired, and is valid in this namespace`;
   const alternative = engine === 'assumed-kv-v2' ? ` (or on "${path}", if the mount is not KV version 2)` : '';
-  return `permission denied; the token needs the "read" capability on "${apiPath}"${alternative}; to see why, pass the denial ID to: lockstep policy explain ${denialId}`;
+  return `permission denied; the token needs the "read" capability on "${apiPath}"${alternative}${hint}; to see why, pass the denial ID to: lockstep policy explain ${denialId}`;
 }
 
 function isObject(value: unknown): value is JsonObject {

@@ -34,11 +34,14 @@ export class ItemHealth {
   }
 
   #set(error: string | undefined): void {
-    if (error === this.error) return;
+    const isRepeated = removeDenialId(error) === removeDenialId(this.error);
     this.error = error;
-    this.#onChange(error);
+    if (!isRepeated) this.#onChange(error);
   }
 }
+
+/** Each denial has a new ID, so its message would otherwise differ after every retry. */
+const removeDenialId = (error: string | undefined): string | undefined => error?.replace(/policy explain [\w-]+/, '');
 
 /** Returns a health that logs each new error, and the end of the failure. */
 export function createLoggedHealth(

@@ -32,3 +32,5 @@ export const secretsBytesMax: number = 4 * 1024 * 1024;
 export const rsaGenerationsMax = 1;
 /** Maximum delay between attempts to connect to a node. A thousand agents then offer it about 170 TLS handshakes a second. */
 export const connectBackoffMsMax = 8_000;
+/** Maximum length of the list of field names in an error, which goes to the log and the status. */
+export const fieldListLengthMax = 500;

@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { hasErrorCode } from '../directory/open-directory.ts';
 import { reloadTimeoutMs } from './limits.ts';
 import type { WorkloadOptions } from './options.ts';
 
@@ -32,6 +33,13 @@ export async function runReloadCommand(
     if (code === 0) return;
     throw new Error(`${program} ${code === null ? `was ended by ${signalName}` : `exited with status ${code}`}`);
   } catch (error) {
+    if (hasErrorCode(error, 'ENOENT'))
+      throw new Error(
+        `there is no program "${program}"; give its absolute path, and each argument as an item of the list`,
+        {
+          cause: error,
+        },
+      );
     if (signal.aborted || timeout.aborted) kill();
     throw timeout.aborted ? new Error(`${program} did not finish within ${reloadTimeoutMs / 1_000} seconds`) : error;
   }
