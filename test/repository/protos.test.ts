@@ -132,7 +132,8 @@ describe('generated codecs', () => {
   it('all have a proto package', () => {
     expect(
       listFilesByExtension(['.ts'], ['packages'])
-        .filter((path) => path.endsWith('.generated.ts'))
+        // `npm run generate -- api-docs` writes the list of sudo paths.
+        .filter((path) => path.endsWith('.generated.ts') && path !== 'packages/cli/src/sudo-paths.generated.ts')
         .toSorted(),
     ).toEqual([...modules.keys(), ...apiFiles.keys()].filter((path) => path.endsWith('.ts')).toSorted());
   });
