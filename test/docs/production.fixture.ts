@@ -19,8 +19,10 @@ export async function runProductionGuide(release: string, path: string): Promise
   writeFileSync(join(site.path, 'hosts'), `127.0.0.1 localhost\n${hosts.join('')}`);
   const page = readFileSync(join(repositoryRoot, 'docs/operations/production.md'), 'utf8');
   const script = `trap 'tail -n 5 "$SITE"/*/var/log/journal >&2' ERR\n${extractShellScript(page)}`;
-  // All nodes end with the PID namespace.
-  const sandbox = '--dev-bind / / --unshare-all --uid 0 --gid 0 --cap-add ALL --proc /proc --die-with-parent';
+  // All nodes end with the PID namespace. The sandbox has no network, and loopback-only.mjs would refuse
+  // the machines' names.
+  const sandbox =
+    '--dev-bind / / --unshare-all --uid 0 --gid 0 --cap-add ALL --proc /proc --die-with-parent --unsetenv NODE_OPTIONS';
   const args = [
     ...sandbox.split(' '),
     '--bind',
