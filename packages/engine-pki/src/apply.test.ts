@@ -81,6 +81,17 @@ const fact: fc.Arbitrary<PkiFact> = fc.oneof(
   }),
 );
 
+/** Gives each serial number its first expiry. The handlers refuse a different certificate with a stored serial number. */
+function keepFirstExpiries(facts: readonly PkiFact[]): readonly PkiFact[] {
+  const expiries = new Map<string, number>();
+  return facts.map((item) => {
+    if (item.type !== 'certificateIssued' && item.type !== 'certificateRevoked') return item;
+    const notAfterSeconds = expiries.get(item.serial) ?? item.notAfterSeconds;
+    expiries.set(item.serial, notAfterSeconds);
+    return { ...item, notAfterSeconds };
+  });
+}
+
 function applyAll(facts: readonly PkiFact[]): readonly unknown[] {
   const state = new MemoryState();
   const results = facts.map((item, at) =>
@@ -98,7 +109,7 @@ function applyAll(facts: readonly PkiFact[]): readonly unknown[] {
 describe('apply', () => {
   test('produces the same state and results from the same facts', () => {
     fc.assert(
-      fc.property(fc.array(fact, { maxLength: 30 }), (facts) => {
+      fc.property(fc.array(fact, { maxLength: 30 }).map(keepFirstExpiries), (facts) => {
         expect(applyAll(facts)).toEqual(applyAll(facts));
       }),
     );
