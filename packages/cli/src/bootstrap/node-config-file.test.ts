@@ -22,11 +22,11 @@ test.each([
     { cluster: { seal, nodes: { [hostname()]: { seal: ownSeal } } } },
     ownSeal,
   ],
-])('reads the seals of %s', (_, content, expected) => {
+])('reads the seals of %s', async (_, content, expected) => {
   writeFileSync(file, JSON.stringify(content));
-  expect(readSealSettings(file)).toEqual({ seal: expected });
+  expect(await readSealSettings(file)).toEqual({ seal: expected });
 });
 
-test('names a file that is missing', () => {
-  expect(() => readSealSettings(join(folder, 'none.yaml'))).toThrow(/cannot read .*none\.yaml/);
+test('names a file that is missing', async () => {
+  await expect(readSealSettings(join(folder, 'none.yaml'))).rejects.toThrow(/cannot read .*none\.yaml/);
 });

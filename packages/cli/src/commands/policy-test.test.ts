@@ -40,7 +40,7 @@ test('reports the location and reason of a failed expectation, and exits with 1'
   const { code, out } = await policyTest('web.test.hcl', 'bad.hcl');
   expect(code).toBe(1);
   expect(out).toContain(
-    `FAIL  secret/data/web/a can update\n      ${join(folder, 'bad.hcl')}:3: the rule for "secret/data/web/*" (in web) grants read, list, but not update\n`,
+    `FAIL  secret/data/web/a can update\n      ${join(folder, 'bad.hcl')}:3: the rule for "secret/data/web/*" (in web) grants read, but not update\n`,
   );
   expect(out).toMatch(/\n8 passed, 1 failed\n$/);
   const { passed, failed, outcomes } = JSON.parse((await policyTest('-format=json', 'bad.hcl')).out);
