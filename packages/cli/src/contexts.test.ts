@@ -53,8 +53,8 @@ test.each([
   ['read -context=b x', 'B none', 'No token was given'],
   ['LOCKSTEP_CONTEXT=b read x', 'B none', 'No token was given'],
   ['read -context=a -address=@B x', 'B none shop', 'because the one in the context "a" is for http://'],
-  ['read -address=@B x', 'B none', 'because the one in ~/.vault-token is for http://'],
-  ['VAULT_ADDR=@B read x', 'B none', 'No token was sent'],
+  ['read -address=@B x', 'B file-token', 'The token came from ~/.vault-token.'],
+  ['VAULT_ADDR=@B read x', 'B file-token', 'The token came from ~/.vault-token.'],
   ['VAULT_ADDR=@A/ read x', 'A file-token', 'The token came from ~/.vault-token.'],
   ['VAULT_ADDR=@B VAULT_TOKEN=env read x', 'B env', 'The token came from VAULT_TOKEN.'],
   ['VAULT_ADDR=@B VAULT_TOKEN=env VAULT_NAMESPACE=n read -context=a x', 'A a-token shop', 'the context "a"'],
@@ -69,7 +69,7 @@ test.each([
   expect(received.join()).toBe(request);
 });
 
-test('debug sends a stored token to no other address that it is given', async () => {
+test("debug sends a context's token to no other address that it is given", async () => {
   await lockstep(`debug -node=@B -output=${join(home, 'bundle.tar.gz')}`);
   expect(new Set(received.filter((line) => line.startsWith('B')))).toEqual(new Set(['B none']));
 });

@@ -65,7 +65,7 @@ function formatCurlCommand({ method, target, headers, body }: PreviewedRequest, 
 function formatTokenHeader(token: string, { tokenSource: source, address }: ClientSettings): string {
   if (source.kind === 'variable') return `"X-Vault-Token: $${source.name}"`;
   if (source.kind !== 'stored') return quote(`X-Vault-Token: ${token}`);
-  // With both options, the command prints no token if the user has since logged in elsewhere.
+  // With both options, the command prints no token if the context has since been given another address.
   return `"X-Vault-Token: $(lockstep print token -context=${source.context ?? ''} -address=${quote(address)})"`;
 }
 

@@ -101,7 +101,7 @@ function resolveToken(
       `Unset it. To use it, set LOCKSTEP_ADDR=${context.address} and LOCKSTEP_CONTEXT=${context.name}.`,
     );
   if (name !== undefined) return { token: environment[name], tokenSource: { kind: 'variable', name } };
-  const { token, address } = context ?? readTokenFile(homeDirectory) ?? {};
+  const { token, address } = context ?? { token: readTokenFile(homeDirectory), address: undefined };
   if (token === undefined) return { token, tokenSource: { kind: 'none' } };
   return { token, tokenSource: { kind: 'stored', context: context?.name, address } };
 }

@@ -6,7 +6,7 @@ export type TokenSource =
   /** The command's input, or a response. */
   | { readonly kind: 'command' }
   | { readonly kind: 'variable'; readonly name: string }
-  /** A context, or else the token file. The token is sent only to `address`, if that is known. */
+  /** A context, or else the token file. A context's token is sent only to its `address`. */
   | { readonly kind: 'stored'; readonly context: string | undefined; readonly address: string | undefined };
 
 interface TokenSettings {

@@ -179,9 +179,8 @@ async function replaceNode(run: Run): Promise<void> {
   await waitForVoters(run, old, 3);
   await run.run(
     old,
-    `export LOCKSTEP_ADDR=${old.address}\n${login}\n${readCodeBlocks('membership.md', 'Replace a node').join('')}`,
+    `export LOCKSTEP_ADDR=${old.address}\n${readCodeBlocks('membership.md', 'Replace a node').join('')}`,
   );
-  await run.run(old, `until ${login}; do sleep 1; done`);
   await waitForVoters(run, old, 3);
 }
 

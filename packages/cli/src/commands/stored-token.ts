@@ -18,14 +18,14 @@ export function requireTokenStore({ settings, terminal }: CommandSession): void 
     );
 }
 
-/** Stores a token with its address, in the session's context or else in the token file. */
+/** Stores a token in the session's context or else in the token file. */
 export function storeToken(session: CommandSession, token: string): void {
   const { settings, terminal } = session;
   const { homeDirectory: home } = terminal;
   // The context may have changed during an interactive login.
   requireTokenStore(session);
   try {
-    if (settings.context === undefined) writeTokenFile(home, token, settings.address);
+    if (settings.context === undefined) writeTokenFile(home, token);
     else writeContext(home, { ...readContext(home, settings.context), token });
   } catch (error) {
     throw error instanceof CliError ? createLocalError(error.message, 'Use --no-store, or set LOCKSTEP_TOKEN.') : error;
@@ -47,7 +47,7 @@ export function buildLogoutCommand(connect: SessionFactory): Command {
       const { api, settings, terminal } = connect(self);
       const { homeDirectory: home } = terminal;
       const context = settings.context === undefined ? undefined : readContext(home, settings.context);
-      const { token, address = api.address } = context ?? readTokenFile(home) ?? {};
+      const { token, address } = context ?? { token: readTokenFile(home), address: api.address };
       const store = describeTokenStore(context?.name);
       if (settings.tokenSource.kind === 'variable')
         terminal.printError(`WARNING! ${settings.tokenSource.name} is set. Its token is not affected.\n`);
