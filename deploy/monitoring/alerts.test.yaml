@@ -42,6 +42,16 @@ tests:
         eval_time: 6m
         exp_samples:
           - { labels: '{alertname="LockstepExpiryBacklog", kind="jobs"}', value: 1 }
+  - name: paused leases raise an alert unless an operator resumes them soon
+    interval: 1m
+    input_series:
+      - { series: 'lockstep_leases_paused{job="vault", instance="a"}', values: 1+0x16 }
+      - { series: 'lockstep_leases_paused{job="other", instance="b"}', values: 1+0x9 0+0x6 }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - { labels: '{alertname="LockstepLeasesPaused", job="vault"}', value: 1 }
   - name: sustained shedding raises an alert; a burst does not
     interval: 30s
     input_series:

@@ -77,6 +77,13 @@ groups:
         annotations:
           summary: 'overdue {{ $labels.kind }} of {{ $labels.job }} have waited for more than 5 minutes'
           description: 'Credentials may outlive their leases. See "Expiry backlog" in docs/operations/monitoring.md.'
+      - alert: LockstepLeasesPaused
+        expr: max by (job) (lockstep_leases_paused) > 0
+        for: 15m
+        labels: { severity: page }
+        annotations:
+          summary: '{{ $labels.job }} neither expires older leases nor rotates passwords since a restore, recovery or promotion'
+          description: 'Review `lockstep lease resume -dry-run`, then run `lockstep lease resume`.'
       - alert: LockstepIssuanceLimited
         expr: max by (job) (max_over_time(lockstep_issuance_limits[1m])) > 0
         for: 5m

@@ -43,7 +43,7 @@ export function subscribeToEvents(
     // The node pings every 30 seconds with its current position in the event stream.
     let idleTimer: NodeJS.Timeout | undefined;
     const recordActivity = (eventId: unknown): void => {
-      if (typeof eventId === 'string' && /^\d+-\d+$/.test(eventId)) position = eventId;
+      if (typeof eventId === 'string' && /^\d+-\d+(-[0-9a-f]+)?$/.test(eventId)) position = eventId;
       clearTimeout(idleTimer);
       idleTimer = setTimeout(() => socket.terminate(), eventStreamIdleMsMax);
     };

@@ -118,6 +118,15 @@ export interface Recovery {
   readonly commit: number;
   /** IDs of the members that the recovery removed. */
   readonly removedNodes: readonly number[];
+  /**
+   * Random ID of the new epoch, in hex. It distinguishes separate recoveries with the same epoch number. This field and
+   * the following ones require fact version 6.
+   */
+  readonly epochId: string;
+  /** The standby region that the recovery made the primary, or empty if it was not a promotion. */
+  readonly region: string;
+  /** API addresses of that region's other members, which may join again without an invitation. */
+  readonly rejoiningAddresses: readonly string[];
 }
 export const recoveryCodec: wire.MessageCodec<Recovery> = wire.message({
   epoch: wire.uint(1),
@@ -130,6 +139,9 @@ export const recoveryCodec: wire.MessageCodec<Recovery> = wire.message({
   lastTerm: wire.uint(8),
   commit: wire.uint(9),
   removedNodes: wire.repeatedUint(10),
+  epochId: wire.text(11),
+  region: wire.text(12),
+  rejoiningAddresses: wire.repeatedText(13),
 });
 
 /** An unencrypted log entry that takes effect at commit on every node, including sealed nodes. */
@@ -442,6 +454,18 @@ export const recoveriesCodec: wire.MessageCodec<Recoveries> = wire.message({
   recoveries: wire.repeatedEmbed(1, recoveryCodec),
 });
 
+/** The part of the log from one forced recovery to the next. */
+export interface Epoch {
+  /** Random ID, in hex. */
+  readonly id: string;
+  /** Index of the log entry that recorded the recovery. */
+  readonly firstIndex: number;
+}
+export const epochCodec: wire.MessageCodec<Epoch> = wire.message({
+  id: wire.text(1),
+  firstIndex: wire.uint(2),
+});
+
 /** State record of the last forced recovery from quorum loss. Requires fact version 4. */
 export interface LastRecovery {
   /** Index of the log entry that recorded the forced recovery. `time_ms` is that entry's timestamp. */
@@ -453,10 +477,16 @@ export interface LastRecovery {
    */
   readonly restoredIndex: number;
   readonly restoredMs: number;
+  /** Whether the recovery promoted a standby region. Requires fact version 6. */
+  readonly isPromotion: boolean;
+  /** The most recent epochs, oldest first. Requires fact version 6. */
+  readonly epochs: readonly Epoch[];
 }
 export const lastRecoveryCodec: wire.MessageCodec<LastRecovery> = wire.message({
   index: wire.uint(1),
   timeMs: wire.uint(2),
   restoredIndex: wire.uint(3),
   restoredMs: wire.uint(4),
+  isPromotion: wire.bool(5),
+  epochs: wire.repeatedEmbed(6, epochCodec),
 });

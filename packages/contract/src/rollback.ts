@@ -1,3 +1,4 @@
+import type { Epoch } from './log.generated.ts';
 import type { ReadableState } from './state.ts';
 
 /**
@@ -17,10 +18,14 @@ export interface StateRollback {
    * was written afterwards.
    */
   readonly version: number;
+  /** Whether the rollback was the forced promotion of a standby region. */
+  readonly isPromotion: boolean;
+  /** The most recent epochs that forced recoveries began, oldest first. The last one is the current epoch. */
+  readonly epochs: readonly Epoch[];
 }
 
 /** The value for a cluster that was never restored or recovered. */
-export const neverRolledBack: StateRollback = { index: 0, timeMs: 0, version: 0 };
+export const neverRolledBack: StateRollback = { index: 0, timeMs: 0, version: 0, isPromotion: false, epochs: [] };
 
 /**
  * Returns whether the value at `key` exists and was written before the last snapshot restore or recovery. Use this to

@@ -221,7 +221,7 @@ class EngineRunner {
 
   markRollback(): void {
     this.advance(1);
-    this.#rollback = { index: this.#index, version: this.#index, timeMs: this.nowMs };
+    this.#rollback = { ...neverRolledBack, index: this.#index, version: this.#index, timeMs: this.nowMs };
   }
 
   async decide(

@@ -21,6 +21,7 @@ export function startNode(options: NodeOptions): ConsensusNode {
     load: () => getRaftNodeLoad(node),
     quarantine: () => node.quarantine,
     membershipStatus: () => node.membership.membershipStatus,
+    epoch: () => node.membership.current.memberList?.epoch ?? 0,
     compactNow: () => node.compaction.compactNow(),
     ...node.leaderRequests.port,
     refetchState: () => node.loop.enter(() => node.state.refetch()),

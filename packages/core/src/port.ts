@@ -51,6 +51,8 @@ export interface Consensus {
   readonly quarantine: () => string | undefined;
   /** Returns this node's status in the cluster. Only a `member` may become leader. */
   readonly membershipStatus: () => MembershipStatus;
+  /** Returns the number of forced recoveries in this node's membership. */
+  readonly epoch: () => number;
   /**
    * Changes the membership, from any node. Calls `done` once with the new membership index, `refused` (no effect) or
    * `unknown` (the response was lost; read the membership to find out).

@@ -325,6 +325,9 @@ export const requestPathSegmentsMax = 64;
  * them.
  */
 export const recoveryHistoryEntriesMax = 16;
+
+/** Maximum number of epoch IDs in the state. The scan for orphaned database accounts tries one key for each. */
+export const retainedEpochsMax = 8;
 /** Interval between the linearizable reads that confirm a node's readiness. */
 export const readinessCheckIntervalMs = 500;
 /**

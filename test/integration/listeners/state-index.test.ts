@@ -30,6 +30,8 @@ test('a write returns an index that reads accept, and a future index returns 412
   const refused = await sendRequest('GET', later);
   expect([refused.status, await refused.json()]).toEqual([412, { errors: ['required index state not present'] }]);
   expect((await sendRequest('GET', `${index}, ${later}`)).status).toBe(412);
+  const laterEpoch = Buffer.from(`v1:${cluster}:1:1:`).toString('base64');
+  expect((await sendRequest('GET', laterEpoch)).status).toBe(412);
   const otherCluster = Buffer.from(`v1:${'0'.repeat(32)}:999999999:0:`).toString('base64');
   for (const ignored of [otherCluster, 'AAAA', '%%']) expect((await sendRequest('GET', ignored)).status).toBe(200);
 });

@@ -212,6 +212,7 @@ test('a recovered node starts alone, unseals, keeps its data and reports the rec
     recoveries: [
       {
         epoch: 1,
+        epoch_id: expect.stringMatching(/^[0-9a-f]{16}$/),
         node: String(survivor().id),
         time: '2020-01-01T03:00:00.000Z',
         command: 'lockstep cluster recover --config node.json',

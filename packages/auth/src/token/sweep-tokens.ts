@@ -2,7 +2,7 @@ import type { Expectation } from '@lockstep/contract/engine';
 import type { ReadableState } from '@lockstep/contract/state';
 import { tokenFacts } from './facts.generated.ts';
 import { expiryIndexPrefix, parseExpiryFromIndexKey, tokenStorageKey, tokenPrefix } from './keys.ts';
-import { lookupToken, mayTokenUseCountBeRolledBack } from './lookup.ts';
+import { lookupToken, mayTokenUseCountBeRolledBack, readTokenRecord } from './lookup.ts';
 
 /** Facts that delete one batch of invalid tokens, and the cursor for the next batch. */
 export interface TokenSweepBatch {
@@ -18,6 +18,8 @@ interface SweepRange {
   /** Start key: '' or the previous batch's `next`. */
   readonly from: string;
   readonly limit: number;
+  /** Tokens that were created before this time are skipped. */
+  readonly createdFromMs?: number;
 }
 
 /**
@@ -26,11 +28,13 @@ interface SweepRange {
  */
 export async function findExpiredTokens(
   state: ReadableState,
-  { nowMs, from, limit }: SweepRange,
+  { nowMs, from, limit, createdFromMs }: SweepRange,
 ): Promise<TokenSweepBatch & { readonly ids: readonly string[]; readonly lagMs: number }> {
   const keys = await state.keys({ prefix: expiryIndexPrefix, limit, ...(from === '' ? {} : { from }) });
   const due = keys.filter((key) => parseExpiryFromIndexKey(key) <= nowMs);
-  const ids = due.map((key) => key.slice(key.lastIndexOf('/') + 1));
+  const ids = due
+    .map((key) => key.slice(key.lastIndexOf('/') + 1))
+    .filter((id) => isCreatedFrom(state, id, createdFromMs));
   const lagMs = due[0] === undefined ? 0 : nowMs - parseExpiryFromIndexKey(due[0]);
   return { ...buildRevocations(state, ids), next: due.at(-1) ?? from, ids, lagMs };
 }
@@ -45,11 +49,12 @@ export async function findExpiredTokens(
  */
 export async function findInvalidatedTokens(
   state: ReadableState,
-  { nowMs, from, limit, rollbackMs = 0 }: SweepRange & { readonly rollbackMs?: number },
+  { nowMs, from, limit, createdFromMs, rollbackMs = 0 }: SweepRange & { readonly rollbackMs?: number },
 ): Promise<TokenSweepBatch> {
   const keys = await state.keys({ prefix: tokenPrefix, limit, ...(from === '' ? {} : { from }) });
   const dead = keys
     .map((key) => key.slice(tokenPrefix.length))
+    .filter((id) => isCreatedFrom(state, id, createdFromMs))
     .filter((id) => {
       const found = lookupToken(state, id, nowMs);
       if (found.kind === 'alive') return mayTokenUseCountBeRolledBack(found.token, rollbackMs);
@@ -57,6 +62,10 @@ export async function findInvalidatedTokens(
     });
   const last = keys.at(-1);
   return { ...buildRevocations(state, dead), next: last === undefined || keys.length < limit ? '' : `${last}\0` };
+}
+
+function isCreatedFrom(state: ReadableState, id: string, fromMs = 0): boolean {
+  return fromMs === 0 || (readTokenRecord(state, id)?.createdMs ?? fromMs) >= fromMs;
 }
 
 function buildRevocations(state: ReadableState, ids: readonly string[]): Pick<TokenSweepBatch, 'facts' | 'expects'> {

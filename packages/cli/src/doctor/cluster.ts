@@ -80,7 +80,7 @@ function pauseFindings({ paused }: JsonObject): readonly DoctorFinding[] {
   if (paused !== true) return [];
   return [
     createProblemFinding(
-      'changes to external systems are paused after a restore or recovery: database credentials are not issued, rotated or revoked',
+      'changes to external systems are paused after a restore or recovery: older leases do not expire, and passwords are not rotated',
       'lockstep lease resume   (preview with -dry-run)',
     ),
   ];

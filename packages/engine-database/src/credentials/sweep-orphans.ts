@@ -5,9 +5,9 @@ import { findConnection } from '../connections/find-connection.ts';
 import { isRejectedByDatabase } from '../connections/is-rejection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import type { Connection, DatabaseFact } from '../facts.generated.ts';
-import { usernameHmacSecretStorageKey, leasedUserStorageKey } from '../keys.ts';
+import { leasedUserStorageKey } from '../keys.ts';
 import { orphanedAccountScanBatchSize, orphanedAccountsPerScanMax } from '../limits.ts';
-import { usernameHasValidHmacTag } from './tagged-usernames.ts';
+import { listUsernameKeys, usernameHasValidHmacTag } from './tagged-usernames.ts';
 
 /**
  * Drops accounts that Lockstep created but that have no lease. A delayed create call or a snapshot restore can leave
@@ -27,10 +27,10 @@ export function sweepOrphanedAccounts(call: Call, name: string): Decision<Databa
 
 async function findOrphans(call: Call, name: string): Promise<Decision<DatabaseFact>> {
   const connection = findConnection(call.state, name);
-  const key = call.state.get(usernameHmacSecretStorageKey);
-  if (connection === undefined || key === undefined) return { reply: {} };
+  const keys = listUsernameKeys(call);
+  if (connection === undefined || keys.length === 0) return { reply: {} };
   const usernames = await withDatabase(call, connection, async (database) => await database.listUsers?.(call.signal));
-  const owned = await filterMarked(usernames ?? [], key);
+  const owned = await filterMarked(usernames ?? [], keys);
   const orphans = owned.filter((username) => !isLeased(call.state, username)).slice(0, orphanedAccountsPerScanMax);
   if (orphans.length === 0) return { reply: {} };
   return {
@@ -47,11 +47,11 @@ async function findOrphans(call: Call, name: string): Promise<Decision<DatabaseF
  * Returns the usernames that this mount generated, recognized by their HMAC tag. Yields to the event loop, because the
  * list can be long.
  */
-async function filterMarked(usernames: readonly string[], key: Uint8Array): Promise<readonly string[]> {
+async function filterMarked(usernames: readonly string[], keys: readonly Uint8Array[]): Promise<readonly string[]> {
   const owned: string[] = [];
   for (const [index, username] of usernames.entries()) {
     if (index % orphanedAccountScanBatchSize === 0) await setImmediate();
-    if (usernameHasValidHmacTag(key, username)) owned.push(username);
+    if (keys.some((key) => usernameHasValidHmacTag(key, username))) owned.push(username);
   }
   return owned;
 }

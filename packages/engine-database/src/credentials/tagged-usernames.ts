@@ -1,5 +1,7 @@
 import { createHmac } from 'node:crypto';
+import type { Call } from '@lockstep/contract/engine';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
+import { usernameHmacSecretStorageKey } from '../keys.ts';
 import { orphanedAccountNameLengthMax } from '../limits.ts';
 
 /**
@@ -9,6 +11,16 @@ import { orphanedAccountNameLengthMax } from '../limits.ts';
 export const usernameHmacTagLength = 20;
 const tagLength = 8;
 const alphanumeric = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
+
+/**
+ * Returns the mount's HMAC keys for usernames: one for each epoch, with the current epoch's last. Nodes that a forced
+ * recovery excluded do not know the new epoch, so they never take its accounts for their own orphans.
+ */
+export function listUsernameKeys({ state, cluster }: Pick<Call, 'state' | 'cluster'>): readonly Uint8Array[] {
+  const key = state.get(usernameHmacSecretStorageKey);
+  if (key === undefined) return [];
+  return [key, ...cluster.rollback().epochs.map(({ id }) => createHmac('sha256', key).update(`epoch ${id}`).digest())];
+}
 
 /**
  * Generates random letters and digits for a username. If `length` allows, they end in an HMAC tag that identifies the

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { neverRolledBack } from '@lockstep/contract/rollback';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
 import { expect, test } from 'vitest';
 import { database } from '../engine.ts';
@@ -7,7 +8,7 @@ import { usernameHmacSecretStorageKey } from '../keys.ts';
 import { mysql } from '../mysql/mysql.ts';
 import { postgresql } from '../postgresql/postgresql.ts';
 import { redis } from '../redis/redis.ts';
-import { usernameHasValidHmacTag } from './tagged-usernames.ts';
+import { listUsernameKeys, usernameHasValidHmacTag } from './tagged-usernames.ts';
 
 // A generated username must never match an existing account. Creating it would fail, and the cleanup would then drop
 // the existing account.
@@ -42,6 +43,23 @@ test('rejects a username that is already leased', async () => {
   const engine = await setUpEngine('{{.RoleName}}-{{unix_time}}');
   engine.record(await engine.decide('read', 'creds/billing'));
   await expect(engine.decide('read', 'creds/billing')).rejects.toThrow('is already leased');
+});
+
+test('only the epoch that created an account, and its successors, recognize its name', async () => {
+  let epochIds: readonly string[] = [];
+  const rollback = () => ({ ...neverRolledBack, epochs: epochIds.map((id) => ({ id, firstIndex: 1 })) });
+  const engine = tryEngine(database, { random: randomBytes, cluster: { rollback } });
+  const connection = { plugin_name: postgresql.names[0], connection_url: 'postgresql://db/x', allowed_roles: '*' };
+  await engine.request('write', 'config/db', { ...connection, verify_connection: false });
+  await engine.request('write', 'roles/app', { db_name: 'db', creation_statements: 'any' });
+  epochIds = ['a'];
+  const { lease } = await engine.decide('read', 'creds/app');
+  const { username } = leasedUserCodec.decode(lease?.payload ?? Buffer.alloc(0));
+  const isRecognized = (ids: readonly string[]): boolean => {
+    epochIds = ids;
+    return listUsernameKeys(engine.call()).some((key) => usernameHasValidHmacTag(key, username));
+  };
+  expect([[], ['a'], ['b'], ['a', 'b']].map(isRecognized)).toEqual([false, true, false, true]);
 });
 
 test.each([postgresql, mysql, redis])(

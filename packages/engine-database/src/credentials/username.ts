@@ -4,10 +4,10 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { DatabaseKind } from '@lockstep/database-plugin/database';
 import { readStringSetting } from '../connections/detail-fields.ts';
 import type { Connection } from '../facts.generated.ts';
-import { usernameHmacSecretStorageKey, leasedUserStorageKey } from '../keys.ts';
+import { leasedUserStorageKey } from '../keys.ts';
 import { usernameTemplateLengthMax } from '../limits.ts';
 import { renderTemplate } from '../templates/render.ts';
-import { generateHmacTaggedName } from './tagged-usernames.ts';
+import { generateHmacTaggedName, listUsernameKeys } from './tagged-usernames.ts';
 
 /** Generates a username from the role's template, the connection's, or the database type's default, in that order. */
 export function generateUsername(
@@ -22,7 +22,7 @@ export function generateUsername(
 ): string {
   const connectionTemplate = readStringSetting(JSON.parse(options.connection.details), 'username_template');
   const template = options.template || connectionTemplate || options.kind.usernameTemplate;
-  const mark = call.state.get(usernameHmacSecretStorageKey);
+  const mark = listUsernameKeys(call).at(-1);
   // Display names of users and pods can contain characters that are invalid in a username.
   const fields = {
     DisplayName: (call.caller?.displayName ?? '').replace(/[^\w.@-]/g, '-'),

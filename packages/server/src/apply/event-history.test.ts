@@ -14,7 +14,7 @@ const createEvent = (path: string): EventRecord => ({
   namespace: '',
 });
 
-const noRestore = { restoredIndex: 0, restoredMs: 0 };
+const noRestore = { restoredIndex: 0, restoredMs: 0, rollback: { epochs: [] } };
 
 /** Builds an event history from a map of log index to event count. */
 function createHistory(counts: { readonly [index: number]: number }, bytesMax?: number): MemoryState {
@@ -67,7 +67,7 @@ test('retains the newest entry even if it exceeds the size limit', () => {
 
 test.each([50, 2_000])('events of a restored snapshot are not served, before or after a new event at %i', (index) => {
   const state = createHistory({ 899: 1, 900: 1, 901: 1 }, 150);
-  const restore = { restoredIndex: 40, restoredMs: 7 };
+  const restore = { ...noRestore, restoredIndex: 40, restoredMs: 7 };
   const next = (from: number): unknown =>
     findEventBlockAfter(state.readable, { index: from, count: 0 }, restore)?.index;
   expect(next(41)).toBeUndefined();

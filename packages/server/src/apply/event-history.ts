@@ -1,5 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
+import type { StateRollback } from '@lockstep/contract/rollback';
 import { memoizeParser, type ReadableState, type WritableState } from '@lockstep/contract/state';
 import {
   type EventBlock,
@@ -20,6 +21,21 @@ export interface LastSnapshotRestore {
 export interface EventPosition {
   readonly index: number;
   readonly count: number;
+}
+
+type Epochs = Pick<StateRollback, 'epochs'>;
+
+/** The snapshot restore and the forced recoveries that the history has been through. */
+type EventTimeline = LastSnapshotRestore & { readonly rollback: Epochs };
+
+/**
+ * Formats an event ID, such as `1204-1`. A forced recovery uses log indexes again, so a later position ends with the ID
+ * of its epoch.
+ */
+export function formatEventPosition({ index, count }: EventPosition, { epochs }: Epochs): string {
+  // The position before an entry's first event depends only on the earlier entries.
+  const epoch = epochs.findLast(({ firstIndex }) => firstIndex <= (count === 0 ? index - 1 : index));
+  return epoch === undefined ? `${index}-${count}` : `${index}-${count}-${epoch.id}`;
 }
 
 const blocksKey = 'blocks';
@@ -115,7 +131,7 @@ function requireBlock(state: PointState, number: number): EventBlock {
 export function findEventBlockAfter(
   state: PointState,
   position: EventPosition,
-  restore: LastSnapshotRestore,
+  restore: EventTimeline,
 ): EventBlock | undefined {
   const [first] = iterateEventBlocksAfter(state, position, restore);
   return first;
@@ -125,10 +141,10 @@ export function findEventBlockAfter(
 export function* iterateEventBlocksAfter(
   state: PointState,
   position: EventPosition,
-  restore: LastSnapshotRestore,
+  restore: EventTimeline,
 ): Generator<EventBlock, void> {
   const bounds = readEventHistoryBounds(state, restore);
-  requireRetained(bounds, position);
+  requireRetained(bounds, position, restore);
   let [low, high] = [Math.max(bounds.first, bounds.firstSinceRestore), bounds.next];
   // Check the two newest blocks before the binary search, because most subscribers are nearly up to date.
   if (high > low && isBehind(requireBlock(state, high - 1), position)) return;
@@ -145,10 +161,16 @@ function isBehind({ index, events }: EventBlock, position: EventPosition): boole
   return index < position.index || (index === position.index && events.length <= position.count);
 }
 
-function requireRetained({ droppedIndex, droppedCount }: EventBlocks, { index, count }: EventPosition): void {
-  if (!isEventPositionBefore({ index, count }, { index: droppedIndex, count: droppedCount })) return;
+function requireRetained(
+  { droppedIndex, droppedCount }: EventBlocks,
+  position: EventPosition,
+  timeline: EventTimeline,
+): void {
+  const oldest = { index: droppedIndex, count: droppedCount };
+  if (!isEventPositionBefore(position, oldest)) return;
+  const format = (at: EventPosition): string => formatEventPosition(at, timeline.rollback);
   throw new LockstepError(
     'failed-precondition',
-    `events after ${index}-${count} are no longer stored: resume after ${droppedIndex}-${droppedCount}`,
+    `events after ${format(position)} are no longer stored: resume after ${format(oldest)}`,
   );
 }

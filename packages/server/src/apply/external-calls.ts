@@ -1,5 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
+import type { StateRollback } from '@lockstep/contract/rollback';
 import type { ReadableState } from '@lockstep/contract/state';
+import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 
 /** Storage key that records that an operator ran `lockstep lease resume`. See {@link areExternalCallsAllowed}. */
 export const externalCallsAllowedStorageKey = 'outside-calls';
@@ -18,9 +20,36 @@ export function areExternalCallsAllowed(
   return allowed !== undefined && Buffer.from(allowed).toString() === `${options.clusterId}/${options.rollbackIndex}`;
 }
 
+interface ExternalCallPermit {
+  readonly areExternalCallsAllowed: () => boolean;
+  readonly rollback: StateRollback;
+}
+
+/**
+ * Returns whether the cluster may issue, renew and revoke credentials on request, and deliver webhooks. None of these
+ * depends on a lost write, so the promotion of a standby region does not pause them.
+ */
+export function areRequestedCallsAllowed(host: ExternalCallPermit): boolean {
+  return host.areExternalCallsAllowed() || host.rollback.isPromotion;
+}
+
+/**
+ * Returns the time of a promotion that awaits `lockstep lease resume`, or 0. Tokens and leases from before that time
+ * may have lost a renewal, so their expiry must remove nothing.
+ */
+export function getPausedPromotionMs(host: ExternalCallPermit): number {
+  return host.rollback.isPromotion && !host.areExternalCallsAllowed() ? host.rollback.timeMs : 0;
+}
+
+/** Returns whether the leader may end a lease that has expired or is marked for revocation. */
+export function mayEndLease(host: ExternalCallPermit, { isRevoking, issuedMs, renewedMs }: Lease): boolean {
+  if (!areRequestedCallsAllowed(host)) return false;
+  return isRevoking || Math.max(issuedMs, renewedMs) >= getPausedPromotionMs(host);
+}
+
 export function createExternalCallsPausedError(): LockstepError {
   return new LockstepError(
     'failed-precondition',
-    'this state was restored from a snapshot or recovered by force: nothing is changed on other systems before an operator allows it with `lockstep lease resume`',
+    'this state was restored from a snapshot or recovered by force: this change to another system waits until an operator allows it with `lockstep lease resume`',
   );
 }

@@ -9,12 +9,26 @@ test('the later of a restore and a recovery counts, even if the snapshot came fr
     put: (key: string, value: Uint8Array) => void values.set(key, value),
   };
   expect(readLastRestoreOrRecovery(host)).toEqual(neverRolledBack);
-  writeLastRecovery(host, { index: 900, timeMs: 10 });
-  expect(readLastRestoreOrRecovery(host)).toEqual({ index: 900, timeMs: 10, version: 900 });
+  writeLastRecovery(host, { index: 900, timeMs: 10, epochId: 'a', region: 'west' });
+  const first = { id: 'a', firstIndex: 900 };
+  expect(readLastRestoreOrRecovery(host)).toEqual({
+    index: 900,
+    timeMs: 10,
+    version: 900,
+    isPromotion: true,
+    epochs: [first],
+  });
   const restored = { index: 5, timeMs: 20, versionOffset: 1_000 };
-  expect(readLastRestoreOrRecovery(host, restored)).toEqual({ index: 5, timeMs: 20, version: 1_005 });
-  writeLastRecovery(host, { index: 8, timeMs: 30 }, restored);
-  expect(readLastRestoreOrRecovery(host, restored)).toEqual({ index: 8, timeMs: 30, version: 1_008 });
+  expect(readLastRestoreOrRecovery(host, restored)).toEqual({
+    index: 5,
+    timeMs: 20,
+    version: 1_005,
+    isPromotion: false,
+    epochs: [first],
+  });
+  writeLastRecovery(host, { index: 8, timeMs: 30, epochId: 'b', region: '' }, restored);
+  const rest = { isPromotion: false, epochs: [first, { id: 'b', firstIndex: 8 }] };
+  expect(readLastRestoreOrRecovery(host, restored)).toEqual({ index: 8, timeMs: 30, version: 1_008, ...rest });
   const elsewhere = { index: 5, timeMs: 40, versionOffset: 2_000 };
-  expect(readLastRestoreOrRecovery(host, elsewhere)).toEqual({ index: 5, timeMs: 40, version: 2_005 });
+  expect(readLastRestoreOrRecovery(host, elsewhere)).toEqual({ index: 5, timeMs: 40, version: 2_005, ...rest });
 });

@@ -1,6 +1,7 @@
 import { neverRolledBack, type StateRollback } from '@lockstep/contract/rollback';
 import { memoizeParser, type ReadableState, type WritableState } from '@lockstep/contract/state';
-import { lastRecoveryCodec } from '@lockstep/contract/log.generated';
+import { lastRecoveryCodec, type Recovery } from '@lockstep/contract/log.generated';
+import { retainedEpochsMax } from '../limits.ts';
 
 interface LastRestore {
   readonly index: number;
@@ -27,14 +28,20 @@ export function readLastRestoreOrRecovery(
   // log index may belong to another cluster.
   const isAfterRestore = recovery?.restoredIndex === restored.index && recovery.restoredMs === restored.timeMs;
   const { index, timeMs } = isAfterRestore ? recovery : restored;
-  return index === 0 ? neverRolledBack : { index, timeMs, version: index + restored.versionOffset };
+  if (index === 0) return neverRolledBack;
+  const isPromotion = isAfterRestore && recovery.isPromotion;
+  return { index, timeMs, version: index + restored.versionOffset, isPromotion, epochs: recovery?.epochs ?? [] };
 }
 
 /** Stores the log index and time of a forced recovery, which `readLastRestoreOrRecovery` then returns. */
 export function writeLastRecovery(
-  host: Pick<WritableState, 'put'>,
-  { index, timeMs }: Pick<StateRollback, 'index' | 'timeMs'>,
+  host: Pick<WritableState, 'get' | 'put'>,
+  { index, timeMs, epochId, region }: Pick<StateRollback, 'index' | 'timeMs'> & Pick<Recovery, 'epochId' | 'region'>,
   { index: restoredIndex, timeMs: restoredMs }: LastRestore = noRestore,
 ): void {
-  host.put(lastRecoveryKey, lastRecoveryCodec.encode({ index, timeMs, restoredIndex, restoredMs }));
+  const stored = host.get(lastRecoveryKey);
+  const earlier = stored === undefined ? [] : parseLastRecovery(stored).epochs;
+  const epochs = epochId === '' ? earlier : [...earlier, { id: epochId, firstIndex: index }].slice(-retainedEpochsMax);
+  const record = { index, timeMs, restoredIndex, restoredMs, isPromotion: region !== '', epochs };
+  host.put(lastRecoveryKey, lastRecoveryCodec.encode(record));
 }

@@ -15,6 +15,9 @@ const recovery = (epoch: number): Recovery => ({
   lastTerm: 4,
   commit: 88,
   removedNodes: [8, 9],
+  epochId: '00112233aabbccdd',
+  region: '',
+  rejoiningAddresses: [],
 });
 
 test('a recovery control entry round-trips without a seal configuration', () => {

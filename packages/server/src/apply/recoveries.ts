@@ -1,5 +1,6 @@
 import type { Json } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
+import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import { recoveryHistoryStorageKey } from '@lockstep/engine-system/keys';
 import { recoveriesCodec, type Recovery } from '@lockstep/contract/log.generated';
 import { recoveryHistoryEntriesMax } from '../limits.ts';
@@ -12,6 +13,15 @@ export function recordRecovery(state: WritableState, recovery: Recovery | undefi
   if (recovery === undefined) return;
   const recoveries = [...readRecoveries(state), recovery].slice(-recoveryHistoryEntriesMax);
   state.put(recoveryHistoryStorageKey, recoveriesCodec.encode({ recoveries }));
+}
+
+/** Clears the fields that a build before fact version 6 would not store, so that all nodes reach the same state. */
+export function omitUnsupportedFields(
+  system: Pick<WritableState, 'get'>,
+  recovery: Recovery | undefined,
+): Recovery | undefined {
+  if (recovery === undefined || readFactVersion(system) >= 6) return recovery;
+  return { ...recovery, epochId: '', region: '', rejoiningAddresses: [] };
 }
 
 /** Formats the recovery history for `sys/cluster/members`, oldest first. */
@@ -27,10 +37,13 @@ export function buildRecoveryHistoryReply(state: Pick<WritableState, 'get'>): Js
     last_term: recovery.lastTerm,
     commit_index: recovery.commit,
     removed_nodes: recovery.removedNodes.map(String),
+    ...(recovery.epochId === '' ? {} : { epoch_id: recovery.epochId }),
+    ...(recovery.region === '' ? {} : { promoted_region: recovery.region }),
   }));
 }
 
-function readRecoveries(state: Pick<WritableState, 'get'>): readonly Recovery[] {
+/** Returns the retained forced recoveries, oldest first. */
+export function readRecoveries(state: Pick<WritableState, 'get'>): readonly Recovery[] {
   const stored = state.get(recoveryHistoryStorageKey);
   return stored === undefined ? [] : recoveriesCodec.decode(stored).recoveries;
 }

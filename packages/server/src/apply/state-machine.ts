@@ -19,7 +19,7 @@ import { writeLastRecovery } from './last-rollback.ts';
 import { internalMountId, rootNamespaceMounts, getSiblingMounts } from '@lockstep/storage/mounts';
 import { rejectOutdatedState } from './outdated-data.ts';
 import type { PendingWrites } from './pending-writes.ts';
-import { recordRecovery } from './recoveries.ts';
+import { omitUnsupportedFields, recordRecovery } from './recoveries.ts';
 import type { SealController } from './seal-controller.ts';
 import type { LogEntryWriteBuffer, StateDb } from '@lockstep/storage/state-db';
 import { decodeTransaction } from './transaction.ts';
@@ -283,15 +283,15 @@ export class NodeStateMachine implements StateMachine {
   }
 
   #applyRecovery(writer: LogEntryWriteBuffer, { index, data }: CommittedEntry): void {
-    const { recovery } = decodeControlEntry(data);
     const system = writer.mount(rootNamespaceMounts.system);
+    const recovery = omitUnsupportedFields(system, decodeControlEntry(data).recovery);
     recordRecovery(system, recovery);
     // A recovery before the bootstrap entry rolls nothing back, and must not make the state look bootstrapped.
     if (recovery === undefined || !this.#isBootstrapped()) return;
     // Give the recovery a later timestamp than every earlier log entry, even if the recovering machine's clock is
     // behind.
     const timeMs = this.#advanceTime(writer, Math.max(recovery.atMs, this.#lastTimeMs + 1));
-    writeLastRecovery(writer.mount(internalMountId), { index, timeMs }, this.#state.restored);
+    writeLastRecovery(writer.mount(internalMountId), { ...recovery, index, timeMs }, this.#state.restored);
   }
 
   #advanceTime(writer: LogEntryWriteBuffer, toMs: number): TimeMs {

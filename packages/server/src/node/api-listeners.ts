@@ -23,6 +23,8 @@ export interface ApiListenerHooks {
   readonly onConnectionsShed: (count: number) => void;
   readonly onFault: (error: unknown, requestId: string) => void;
   readonly appliedIndex: () => number;
+  /** Returns the number of forced recoveries. */
+  readonly epoch: () => number;
   /** Returns the status that the gRPC health service reports. */
   readonly isServing: () => boolean;
   readonly getJoinCredentials: () => Promise<TlsCredentials | undefined>;
@@ -54,7 +56,7 @@ export async function startApiListeners(settings: ApiListenerSettings, hooks: Ap
     streamedUploadPaths,
     contextFor: createJoinTlsResolver(hooks.getJoinCredentials),
     pages: settings.hasConsole ? createConsoleHandler(consoleAssetsDirectory) : undefined,
-    stateIndex: { clusterId: settings.clusterId, applied: hooks.appliedIndex },
+    stateIndex: { clusterId: settings.clusterId, applied: hooks.appliedIndex, epoch: hooks.epoch },
   });
   try {
     const grpc = await startGrpcListener({ ...common, ...toListenerOptions(settings.grpc), isServing, nowMs });

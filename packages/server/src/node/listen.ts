@@ -40,6 +40,7 @@ export async function startListeners(
     callers: createTokenChecker(node),
     onFault: (error, requestId) => log.error('listener-fault', { request: requestId, ...toErrorLogFields(error) }),
     appliedIndex: () => pendingWrites.appliedIndex,
+    epoch: () => node.consensus.epoch(),
     isServing: () => ['active', 'standby'].includes(getHealthCondition(node)),
     getJoinCredentials: createJoinCredentialsSource(node),
     nowMs,

@@ -1,7 +1,7 @@
 import type { Consensus } from '@lockstep/core/port';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { registerMemberGauges } from '../features/cluster/member-gauges.ts';
-import { registerOverdueWorkGauges } from '../features/usage/backlog-gauges.ts';
+import { registerOverdueWorkGauges, registerPauseGauge } from '../features/usage/backlog-gauges.ts';
 import { registerMountConditionGauge } from '../features/usage/mount-conditions.ts';
 import { registerCircuitBreakerGauge, registerMountGauges } from '../features/usage/mount-gauges.ts';
 import { registerUsageGauges } from '../features/usage/usage-gauges.ts';
@@ -24,6 +24,11 @@ export function registerStateGauges(
   registerMountConditionGauge(metrics.registry, { sealController, host, wallMs });
   registerCircuitBreakerGauge(metrics.registry, () => host.countOpenCircuitBreakers());
   registerUsageGauges(metrics.registry, { sealController, host, wallMs }, isReporting);
+  registerPauseGauge(
+    metrics.registry,
+    host,
+    () => !sealController.isSealed && state.integrity.corruption === undefined,
+  );
   registerMemberGauges(metrics.registry, consensus);
   registerOverdueWorkGauges(metrics.registry, { sealController, host, wallMs }, isReporting);
 }

@@ -2,6 +2,7 @@ import { findInvalidatedTokens, type TokenSweepBatch, findExpiredTokens } from '
 import { getTokenNamespace, readTokenRecord } from '@lockstep/auth/token/lookup';
 import { rootNamespace } from '@lockstep/contract/ids';
 import type { LogWriter, StateReader } from '../../request/host-interfaces.ts';
+import { getPausedPromotionMs } from '../../apply/external-calls.ts';
 import { listExpiredIdempotencyKeys } from '../../apply/idempotency.ts';
 import { keysPerExpirySweepMax, tokensScannedPerCleanupMax } from '../../limits.ts';
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
@@ -20,6 +21,8 @@ import { sweepNamespaces } from './sweep-namespaces.ts';
  */
 export interface SweepCursor {
   restoredIndex: number;
+  /** The scans have skipped the tokens that were created before this time. */
+  createdFromMs: number;
   /** Position in the token expiry index. Resuming here avoids LevelDB's slow iteration over deleted keys. */
   expired: string;
   /** Position in the scan of all tokens. */
@@ -37,6 +40,7 @@ export interface SweepCursor {
 export function newSweepCursor(): SweepCursor {
   return {
     restoredIndex: 0,
+    createdFromMs: 0,
     expired: '',
     allTokens: '',
     dependents: undefined,
@@ -61,16 +65,19 @@ export async function sweepExpiredRecords(
 ): Promise<{ readonly keys: number; readonly isMore: boolean }> {
   const now = await host.confirmRead(deadline);
   const { restoredIndex } = host;
-  const rollbackMs = host.rollback.timeMs;
-  if (cursor.restoredIndex !== restoredIndex) Object.assign(cursor, newSweepCursor(), { restoredIndex });
+  // Removing a token revokes its leases, so a token that may have lost a renewal must stay.
+  const createdFromMs = getPausedPromotionMs(host);
+  if (cursor.restoredIndex !== restoredIndex || cursor.createdFromMs !== createdFromMs)
+    Object.assign(cursor, newSweepCursor(), { restoredIndex, createdFromMs });
+  const range = { nowMs: now, createdFromMs };
   const state = host.state(clusterMounts.token);
-  const expired = await findExpiredTokens(state, { nowMs: now, from: cursor.expired, limit: keysPerExpirySweepMax });
+  const expired = await findExpiredTokens(state, { ...range, from: cursor.expired, limit: keysPerExpirySweepMax });
   const expiredByGroup = groupByIssuanceGroup(host, expired.ids);
   const dead = await findInvalidatedTokens(state, {
-    nowMs: now,
+    ...range,
     from: cursor.allTokens,
     limit: tokensScannedPerCleanupMax,
-    rollbackMs,
+    rollbackMs: host.rollback.timeMs,
   });
   const dependents = await sweepTokenChildrenAndLeases(host, cursor.dependents);
   const mounts = await buildMountCleanupBatches(host, rootScope, { cursor, now });

@@ -1,13 +1,12 @@
 import type { JsonObject } from '@lockstep/contract/json';
-import type { EventPosition } from '../../apply/event-history.ts';
+import type { StateRollback } from '@lockstep/contract/rollback';
+import { type EventPosition, formatEventPosition } from '../../apply/event-history.ts';
 import type { EventBlock, EventRecord } from '../../apply/facts.generated.ts';
 import type { PublishedEvent } from '../../request/subscription.ts';
 
-export const formatEventPosition = ({ index, count }: EventPosition): string => `${index}-${count}`;
-
-/** Parses an event id such as `1204-1`. Returns undefined if it is malformed. */
+/** Parses an event id such as `1204-1`, and ignores its epoch. Returns undefined if it is malformed. */
 export function parseEventPosition(text: string): EventPosition | undefined {
-  const found = /^(\d{1,15})-(\d{1,7})$/.exec(text);
+  const found = /^(\d{1,15})-(\d{1,7})(?:-[0-9a-f]{16})?$/.exec(text);
   return found === null ? undefined : { index: Number(found[1]), count: Number(found[2]) };
 }
 
@@ -22,11 +21,11 @@ export function toPublishedEvent(
   event: EventRecord,
   { index, timeMs }: EventBlock,
   count: number,
-  { source, namespace }: Pick<PublishedEvent, 'source' | 'namespace'>,
+  { source, namespace, rollback }: Pick<PublishedEvent, 'source' | 'namespace'> & { readonly rollback: StateRollback },
 ): PublishedEvent {
   const { type, mountPath, accessor, path, metadata } = event;
   return {
-    id: formatEventPosition({ index, count }),
+    id: formatEventPosition({ index, count }, rollback),
     source,
     timeMs,
     type,

@@ -4,7 +4,7 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import { namespacePathLengthMax } from '@lockstep/engine-system/namespaces/limits';
 import type { ApiRequest } from '../../request/api-request.ts';
-import type { EventPosition } from '../../apply/event-history.ts';
+import { type EventPosition, formatEventPosition } from '../../apply/event-history.ts';
 import { eventPathFilterLengthMax, eventTypeFilterLengthMax, eventNamespacePatternsMax } from './limits.ts';
 import { parseEventPosition } from './published-event.ts';
 import type { Authorizer } from '../../request/host-interfaces.ts';
@@ -89,6 +89,15 @@ function getLatestPosition({ pendingWrites }: SubscribeContext): EventPosition {
 function parseResumePosition(node: SubscribeContext, text: string): EventPosition {
   const after = parseEventPosition(text);
   if (after === undefined) throw fieldError('after', 'must be the id of an event, such as 1204-1');
+  const { rollback } = node.host;
+  const getEpochId = (id: string): string | undefined => id.split('-')[2];
+  if (getEpochId(text) !== getEpochId(formatEventPosition(after, rollback))) {
+    const fork = formatEventPosition({ index: rollback.epochs.at(-1)?.firstIndex ?? 0, count: 0 }, rollback);
+    throw new LockstepError(
+      'failed-precondition',
+      `event ${text} was lost in a forced recovery, or belongs to another epoch: resume after ${fork}`,
+    );
+  }
   const { index } = getLatestPosition(node);
   if (after.index > index)
     throw new LockstepError(

@@ -7,7 +7,12 @@ import { type NamespaceId, decodeNamespaceId, rootNamespace } from '@lockstep/co
 import type { EventRecord } from '../../apply/facts.generated.ts';
 import type { Authorizer, LogWriter, StateReader } from '../../request/host-interfaces.ts';
 import type { EventNotifier } from '../../apply/event-notifier.ts';
-import { findEventBlockAfter, type EventPosition, iterateEventBlocksAfter } from '../../apply/event-history.ts';
+import {
+  findEventBlockAfter,
+  type EventPosition,
+  formatEventPosition,
+  iterateEventBlocksAfter,
+} from '../../apply/event-history.ts';
 import { SubscriberScheduler, type TimeSlice } from './subscriber-scheduler.ts';
 import { SubscriptionAuthorizer } from './subscription-authorizer.ts';
 import {
@@ -19,7 +24,7 @@ import {
   subscriptionsPerTokenMax,
   subscriptionsReservedForRoot,
 } from './limits.ts';
-import { getEventDataPath, formatEventPosition, toPublishedEvent } from './published-event.ts';
+import { getEventDataPath, toPublishedEvent } from './published-event.ts';
 import type { PublishedEvent, Subscription } from '../../request/subscription.ts';
 import { type MaybeScopedRequest, type Scope, findScope, findTenantId, isWithin } from '../../request/scope.ts';
 
@@ -76,9 +81,11 @@ export class Subscriptions {
     this.#register(subscriber);
     const closing = new AbortController();
     const cursor = { position: after };
+    // Read once, because the position is also needed after the node is sealed.
+    const { rollback } = host;
     return {
       events: this.#events({ authorizer, filter, nowMs, cursor, signal: closing.signal }),
-      position: () => formatEventPosition(cursor.position),
+      position: () => formatEventPosition(cursor.position, rollback),
       close: async () => {
         closing.abort();
         this.#open.delete(subscriber);
@@ -163,7 +170,8 @@ export class Subscriptions {
         ) {
           // The token may have expired between the last reading of the clock and the event.
           if (block.timeMs > nowMs) authorizer.authorize(block.timeMs);
-          return { event: toPublishedEvent(event, block, at + 1, { source, namespace: origin.path }), position };
+          const context = { source, namespace: origin.path, rollback: host.rollback };
+          return { event: toPublishedEvent(event, block, at + 1, context), position };
         }
         cursor.position = position;
         if (performance.now() > endMs) return 'out-of-time';

@@ -6,7 +6,7 @@ import { calculateTtl } from '@lockstep/contract/ttl';
 import { ReadSet } from '@lockstep/contract/read-set';
 import type { TransactionExpectation } from '../../apply/transaction.ts';
 import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
-import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
+import { areRequestedCallsAllowed, createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { EngineRunner } from '../../request/host-interfaces.ts';
 import { findMountedEngine } from '../../request/resolve-mount.ts';
@@ -40,7 +40,7 @@ async function renew(host: EngineRunner, reads: ReadSet, options: Renewal): Prom
   const mount = findMountedEngine(getRoutingState(host, mounts), lease.mount);
   if (!lease.isRenewable || mount?.engine.renew === undefined)
     throw new LockstepError('invalid-input', 'lease is not renewable');
-  if (!host.areExternalCallsAllowed()) throw createExternalCallsPausedError();
+  if (!areRequestedCallsAllowed(host)) throw createExternalCallsPausedError();
   const renewal = {
     payload: lease.payload,
     issuedMs: TimeMs(lease.issuedMs),

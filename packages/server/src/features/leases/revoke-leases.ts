@@ -4,7 +4,7 @@ import { type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts
 import { tokenLeasesPrefix } from '@lockstep/engine-system/leases/keys';
 import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
 import { MountId } from '@lockstep/contract/ids';
-import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
+import { areRequestedCallsAllowed, createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import { leasesPerListOrRevokeBatchMax, requestDeadlineMs } from '../../limits.ts';
 import type { EngineRunner, LogWriter, StateReader } from '../../request/host-interfaces.ts';
 import type { LeaseCall } from './lease-routes.ts';
@@ -29,7 +29,7 @@ export async function revokeLease(
   const lease = readLease(host.state(mount), options.id);
   if (lease === undefined) return {};
   await record(host, mount, [{ type: 'leaseRevocationsStarted', ids: [lease.id] }]);
-  if (!host.areExternalCallsAllowed()) {
+  if (!areRequestedCallsAllowed(host)) {
     if (options.isSync) throw createExternalCallsPausedError();
     return { warnings: [createExternalCallsPausedError().message] };
   }

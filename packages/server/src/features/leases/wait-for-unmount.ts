@@ -5,7 +5,7 @@ import type { MountRecord } from '@lockstep/engine-system/facts.generated';
 import { countLeases } from '@lockstep/engine-system/leases/read-leases';
 import { findMountById } from '@lockstep/engine-system/mount-table';
 import { getSiblingMounts } from '@lockstep/storage/mounts';
-import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
+import { areRequestedCallsAllowed, createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import { sweepMountBeingDisabled } from '../cleanup/sweep-dependents.ts';
 import { requestDeadlineMs, unmountPollIntervalMs, unmountWaitMs } from '../../limits.ts';
 import type { LogWriter, StateReader } from '../../request/host-interfaces.ts';
@@ -29,7 +29,7 @@ export async function waitForUnmount(
     after = next;
     await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
     if (facts.length > 0) continue;
-    if (performance.now() > deadline || signal.aborted || !host.areExternalCallsAllowed())
+    if (performance.now() > deadline || signal.aborted || !areRequestedCallsAllowed(host))
       throw unmountPendingError(host, mount);
     await setTimeout(unmountPollIntervalMs);
   }
@@ -37,7 +37,7 @@ export async function waitForUnmount(
 
 function unmountPendingError(host: StateReader, { id, path }: Pick<MountRecord, 'id' | 'path'>): LockstepError {
   const remaining = countLeases(host.state(getSiblingMounts(id).lease), id);
-  const hint = host.areExternalCallsAllowed()
+  const hint = areRequestedCallsAllowed(host)
     ? 'disable the mount again to keep waiting; `lockstep lease stuck` lists failed revocations'
     : createExternalCallsPausedError().message;
   return new LockstepError(

@@ -23,6 +23,7 @@ import { internalMountId, getSiblingMounts } from '@lockstep/storage/mounts';
 import { findEngineForScheduledJob, findMountedEngine } from '../../request/resolve-mount.ts';
 import { runEffectSteps } from '../../request/pipeline/4-commit/run-effects.ts';
 import { buildEventFacts } from '../../apply/event-facts.ts';
+import { areRequestedCallsAllowed, mayEndLease } from '../../apply/external-calls.ts';
 import { buildStuckLeaseEventFacts } from '../events/stuck-lease.ts';
 import { getLeaseIssuanceGroup } from '../../apply/issuance-limits.ts';
 import type { RemovalListener } from '../cleanup/backpressure.ts';
@@ -162,6 +163,8 @@ export class ScheduledJobWorker {
     const lease = isLease ? readLease(host.state(due.mount), key.slice(leasePrefix.length)) : undefined;
     // The lease ended while the index was being read. Deleting a lease also cancels its job.
     if (isLease && lease === undefined && getJobRunTime(host.state(internalMountId), due) === undefined) return true;
+    // A paused lease must not take the place of another in its queue.
+    if (lease !== undefined && !mayEndLease(host, lease)) return true;
     const mountId = lease?.mount ?? due.mount;
     const mount = findEngineForScheduledJob(host, mountId);
     const job: ScheduledJob = lease === undefined ? { kind: 'due', key } : { kind: 'revoke', payload: lease.payload };
@@ -187,7 +190,7 @@ export class ScheduledJobWorker {
     // scan.
     if (!this.#shouldRun()) return;
     try {
-      if (!this.#host.areExternalCallsAllowed()) return;
+      if (!areRequestedCallsAllowed(this.#host)) return;
       await this.#endLeases(batch, this.#createJobContext(now));
       this.#doneCount += batch.length;
     } catch {
@@ -266,7 +269,7 @@ export class ScheduledJobWorker {
     const { lease, leaseUnchanged } = this.#readEndedLease(due, context.now);
     if (lease === undefined)
       return void (await host.recordFacts({ facts: [this.#buildDoneFact(due)], expects: [] }, context.deadline));
-    if (!host.areExternalCallsAllowed()) return;
+    if (!mayEndLease(host, lease)) return;
     const isExternal =
       findMountedEngine(host.state(getSiblingMounts(mount).system), lease.mount)?.engine.revoke !== undefined;
     const ending = leaseFacts.encode({ type: 'leaseRevocationsStarted', ids: [lease.id] });

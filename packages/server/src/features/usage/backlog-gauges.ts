@@ -5,6 +5,7 @@ import { parseScheduleKey, jobScheduleStoragePrefix } from '@lockstep/storage/sc
 import { Gauge, type Registry } from 'prom-client';
 import { listIssuanceLimits } from '../../apply/issuance-limits.ts';
 import { overdueKeysCountedPerScrapeMax } from '../../limits.ts';
+import type { StateReader } from '../../request/host-interfaces.ts';
 import type { GaugeDependencies } from './mount-gauges.ts';
 
 /** An index of background work. */
@@ -58,6 +59,20 @@ export function registerOverdueWorkGauges(
       if (!isReporting() || source.sealController.isSealed) return limits.remove();
       limits.set((await listIssuanceLimits(source.host.state(internalMountId), source.wallMs(), keysPerRead)).length);
     },
+  });
+}
+
+/** Registers the gauge that shows whether the cluster awaits `lockstep lease resume`. A sealed node omits it. */
+export function registerPauseGauge(
+  registry: Registry,
+  host: Pick<StateReader, 'areExternalCallsAllowed'>,
+  isReadable: () => boolean,
+): void {
+  const gauge: Gauge = new Gauge({
+    name: 'lockstep_leases_paused',
+    help: '1 while lease expiry and password rotation await `lockstep lease resume`',
+    registers: [registry],
+    collect: () => (isReadable() ? gauge.set(Number(!host.areExternalCallsAllowed())) : gauge.remove()),
   });
 }
 

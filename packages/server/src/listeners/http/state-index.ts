@@ -9,17 +9,19 @@ export interface VaultIndexHeaderInputs {
   readonly clusterId: string;
   /** Returns the last log index applied to this node's state. */
   readonly applied: () => number;
+  /** Returns the number of forced recoveries, each of which uses log indexes again. */
+  readonly epoch: () => number;
 }
 
 const header = 'x-vault-index';
 const valuesMax = 8;
 
 /**
- * Returns `v1:CLUSTER:INDEX:0:` in base64. Vault's trailing MAC is omitted, because a forged index affects only its
+ * Returns `v1:CLUSTER:INDEX:EPOCH:` in base64. Vault's trailing MAC is omitted, because a forged index affects only its
  * sender.
  */
-export function formatVaultIndexHeader({ clusterId, applied }: VaultIndexHeaderInputs): string {
-  return Buffer.from(`v1:${clusterId}:${applied()}:0:`).toString('base64');
+export function formatVaultIndexHeader({ clusterId, applied, epoch }: VaultIndexHeaderInputs): string {
+  return Buffer.from(`v1:${clusterId}:${applied()}:${epoch()}:`).toString('base64');
 }
 
 /**
@@ -34,11 +36,16 @@ export function enforceVaultIndexHeader(
   if (response.kind !== 'reply' || response.reply.lease !== undefined || response.reply.auth !== undefined)
     return response;
   const sent = (request.headersDistinct[header] ?? []).flatMap((value) => value.split(',')).slice(0, valuesMax);
-  if (sent.every((value) => parseIndex(value, state.clusterId) <= state.applied())) return response;
+  if (sent.every((value) => hasReached(state, value))) return response;
   return { kind: 'error', code: 'state-behind', messages: ['required index state not present'] };
 }
 
-function parseIndex(value: string, clusterId: string): number {
-  const [version, cluster, index = ''] = Buffer.from(value.trim(), 'base64').toString('latin1').split(':');
-  return version === 'v1' && cluster === clusterId && /^\d{1,15}$/.test(index) ? Number(index) : 0;
+/** An index of an earlier epoch counts as reached: its write is either applied or lost. */
+function hasReached({ clusterId, applied, epoch }: VaultIndexHeaderInputs, value: string): boolean {
+  const [version, cluster, index = '', sentEpoch = ''] = Buffer.from(value.trim(), 'base64')
+    .toString('latin1')
+    .split(':');
+  if (version !== 'v1' || cluster !== clusterId || ![index, sentEpoch].every((text) => /^\d{1,15}$/.test(text)))
+    return true;
+  return Number(sentEpoch) === epoch() ? Number(index) <= applied() : Number(sentEpoch) < epoch();
 }

@@ -8,3 +8,6 @@ export const memberProbeTimeoutMs = 5_000;
 
 /** Maximum size of a member's response to a probe. A health response has about 500 bytes. */
 export const memberProbeResponseBytesMax = 16_384;
+
+/** Size of an epoch's random ID. It has to differ only among the recoveries of one cluster. */
+export const epochIdBytes = 8;

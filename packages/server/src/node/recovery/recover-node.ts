@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -14,7 +15,7 @@ import { RestoreFileStore } from '../../features/snapshots/restore/restore-file-
 import { CorruptionMarker } from '@lockstep/storage/corruption-marker';
 import { inspectCurrentDatabase } from '@lockstep/storage/state-directory';
 import { version } from '../../version.ts';
-import { recoveryCommandBytesMax } from './limits.ts';
+import { epochIdBytes, recoveryCommandBytesMax } from './limits.ts';
 import { planRecovery, type RecoveryPlan } from './plan-recovery.ts';
 import { probeMembers } from './probe-members.ts';
 
@@ -169,5 +170,8 @@ function buildRecoveryRecord({ forced, self }: RecoveryPlan, { nowMs, command, b
     lastTerm,
     commit,
     removedNodes: leftBehind.map((member) => member.node),
+    epochId: randomBytes(epochIdBytes).toString('hex'),
+    region: '',
+    rejoiningAddresses: [],
   };
 }

@@ -35,6 +35,7 @@ export interface NodeStatus {
   /** Whether the main thread is shedding requests. */
   readonly isOverloaded: boolean;
   readonly members: readonly Member[];
+  readonly epoch: number;
 }
 
 /** The methods that a worker serves. */

@@ -119,6 +119,7 @@ export class RequestWorker {
       },
       onFault: (error, requestId) => this.#main.reportFault('listener', error, requestId),
       appliedIndex: () => Math.max(this.#replica.appliedIndex, this.#relay.appliedIndex),
+      epoch: () => this.#main.status.epoch,
       isServing: () => this.#main.status.isReady,
       getJoinCredentials: () => channel.call('getJoinCredentials', undefined),
       nowMs: this.#wallMs,

@@ -171,6 +171,7 @@ class RequestWorkers {
       isReady: hooks.isServing(),
       isOverloaded: hooks.isOverloaded(),
       members: node.consensus.status().members,
+      epoch: hooks.epoch(),
     };
     const statusJson = JSON.stringify(status);
     const dropping = [...this.#threads].map((thread) => thread.update(status, statusJson));

@@ -3,6 +3,7 @@ import { mapYielding } from '@lockstep/contract/work-budget';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { requestDeadlineMs } from '../../../limits.ts';
 import type { LogWriter, TokenVerifier } from '../../../request/host-interfaces.ts';
+import { areRequestedCallsAllowed } from '../../../apply/external-calls.ts';
 import { findEventBlockAfter, isEventPositionBefore, getOldestEventPosition } from '../../../apply/event-history.ts';
 import { matchesEventFilter } from '../subscriptions.ts';
 import { getEventDataPath, toPublishedEvent } from '../published-event.ts';
@@ -55,7 +56,7 @@ export async function deliverPendingWebhookEvents(
   const isCurrent = (): boolean =>
     !signal.aborted && isDue() && host.restoredIndex === restoredIndex && host.areExpectationsMet(expects, now);
   const mayContinue = (): boolean =>
-    elapsedMs() < webhookProgressSaveIntervalMs && isCurrent() && host.areExternalCallsAllowed();
+    elapsedMs() < webhookProgressSaveIntervalMs && isCurrent() && areRequestedCallsAllowed(host);
   const progress = await deliver({ ...context, webhook, nowMs: () => now + elapsedMs(), mayContinue }, before);
   if (progress === before || !isCurrent()) return false;
   const isOutOfTime = elapsedMs() >= webhookProgressSaveIntervalMs;
@@ -110,11 +111,15 @@ async function deliver(round: Round, before: Progress): Promise<Progress> {
     progress =
       next === undefined
         ? { ...progress, index, count: events.length }
-        : await attemptDelivery(round, toPublishedEvent(next, block, at + 1, { source: round.source, namespace: '' }), {
-            ...progress,
-            index,
-            count: at,
-          });
+        : await attemptDelivery(
+            round,
+            toPublishedEvent(next, block, at + 1, { source: round.source, namespace: '', rollback: host.rollback }),
+            {
+              ...progress,
+              index,
+              count: at,
+            },
+          );
     // Yield to the event loop, so that filtering a long backlog does not block other requests.
     await setImmediate();
   }

@@ -2,7 +2,8 @@ import { defineEngine, type Engine, type Route, createRouteFactory } from '@lock
 import type { JsonObject } from '@lockstep/contract/json';
 import { buildDeletion } from '@lockstep/contract/read-set';
 import type { TokenVerifier } from '../../../request/host-interfaces.ts';
-import { formatEventPosition } from '../published-event.ts';
+import { formatEventPosition } from '../../../apply/event-history.ts';
+import { areRequestedCallsAllowed } from '../../../apply/external-calls.ts';
 import type { Progress, Webhook, WebhookFact } from '../../../apply/webhooks/facts.generated.ts';
 import { readWebhookNames, readWebhookProgress, readWebhook } from '../../../apply/webhooks/records.ts';
 import { resolveWebhookAcl } from './webhook-acl.ts';
@@ -68,7 +69,7 @@ function formatWebhook(host: TokenVerifier, webhook: Webhook, progress: Progress
     policies: webhook.policies,
     entity_id: webhook.entityId,
     state: getDeliveryState(host, webhook, progress),
-    position: formatEventPosition(progress),
+    position: formatEventPosition(progress, host.rollback),
     delivered: progress.delivered,
     dropped: progress.dropped,
     gaps: progress.gaps,
@@ -81,7 +82,7 @@ function formatWebhook(host: TokenVerifier, webhook: Webhook, progress: Progress
 }
 
 function getDeliveryState(host: TokenVerifier, webhook: Webhook, progress: Progress): string {
-  if (!host.areExternalCallsAllowed()) return 'paused';
+  if (!areRequestedCallsAllowed(host)) return 'paused';
   if (resolveWebhookAcl(host, webhook) === undefined) return 'denied';
   return progress.retryAtMs === 0 ? 'active' : 'failing';
 }

@@ -20,7 +20,7 @@ import { clusterMounts, getSiblingMounts } from '@lockstep/storage/mounts';
 import { type NamespaceId, encodeNamespaceId, getMountNamespace, rootNamespace } from '@lockstep/contract/ids';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import type { FactRecord, TransactionExpectation } from '../../../apply/transaction.ts';
-import { createExternalCallsPausedError } from '../../../apply/external-calls.ts';
+import { areRequestedCallsAllowed, createExternalCallsPausedError } from '../../../apply/external-calls.ts';
 import type { ApiRequest } from '../../api-request.ts';
 import type { AdmittedRequest } from '../../admitted-request.ts';
 import type { MethodCompletion } from '../../login/deferred-login.ts';
@@ -77,7 +77,9 @@ function issueCredentials(host: Host, options: DecidedRequest): IssuedCredential
     return { ...noGrants, facts: markCubbyholeOwner(host, options.admitted) };
   const hasExternalEffect = effect !== undefined && options.admitted.engine.isSelfContained !== true;
   if (login === undefined && lease === undefined && !hasExternalEffect) return noGrants;
-  if (hasExternalEffect && !host.areExternalCallsAllowed()) throw createExternalCallsPausedError();
+  // An effect without a lease rotates a password.
+  if (hasExternalEffect && !(lease === undefined ? host.areExternalCallsAllowed() : areRequestedCallsAllowed(host)))
+    throw createExternalCallsPausedError();
   const newLease = lease === undefined ? undefined : buildLease(options, lease);
   const quotaExpects = newLease === undefined ? [] : checkLeaseQuotas(host, options.admitted.mount.view);
   const { request, admitted, previous } = options;
