@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import { AddressSelector } from './address-selector.ts';
 import { type RequestAttemptResult, RequestRetrier, type RequestAttemptParams } from './attempts.ts';
 import type { ClientOptions, ErrorCode, Operation } from './client.ts';
+import { regionReturnDelayMsMax } from './limits.ts';
 
 const refused = (code: ErrorCode): RequestAttemptResult<string> => ({ kind: 'refused', code, message: code });
 const lost: RequestAttemptResult<string> = { kind: 'unknown', message: 'lost' };
@@ -181,4 +183,50 @@ describe('overloaded nodes', () => {
 
 test('a client needs an address', () => {
   expect(() => new RequestRetrier({ addresses: [] })).toThrow('a client needs at least one address');
+});
+
+describe('with fallback addresses', () => {
+  /** Addresses 0 and 1 are preferred. `request` takes the addresses that are down, and returns those that it tried. */
+  function openRetrier(extra: Partial<ClientOptions> = {}) {
+    const options = { addresses: ['a', 'b'], fallbackAddresses: ['c', 'd'], ...extra };
+    let nowMs = 0;
+    const retrier = new RequestRetrier(options, new AddressSelector(options, () => nowMs));
+    const request = async (down: string): Promise<string> => {
+      let tried = '';
+      await retrier.run('write', {}, async ({ address }) => {
+        tried += address;
+        return down.includes(String(address)) ? unreached : applied;
+      });
+      return tried;
+    };
+    return { request, wait: () => (nowMs += regionReturnDelayMsMax) };
+  }
+
+  test('uses one only after every preferred address has failed, and keeps it', async () => {
+    const { request } = openRetrier();
+    expect([await request('0'), await request('01'), await request('')]).toEqual(['01', '12', '2']);
+  });
+
+  test('tries one preferred address in each interval, and returns when one works', async () => {
+    const { request, wait } = openRetrier();
+    await request('012');
+    wait();
+    expect(await Promise.all([request('01'), request('01')])).toEqual(['03', '3']);
+    wait();
+    expect([await request('0'), await request('0')]).toEqual(['1', '1']);
+  });
+
+  test('returns at once if the fallback addresses fail', async () => {
+    const { request } = openRetrier();
+    await request('01');
+    expect(await request('23')).toBe('230');
+  });
+
+  test('does not spend the only attempt of a request on an address that has failed', async () => {
+    const { request, wait } = openRetrier({ attemptsMax: 1 });
+    await request('01');
+    await request('01');
+    wait();
+    expect(await request('01')).toBe('2');
+  });
 });

@@ -1,5 +1,6 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
+import { AddressSelector } from './address-selector.ts';
 import type {
   AppliedOutcome,
   ClientOptions,
@@ -71,15 +72,13 @@ function findMalformedHeader(values: { readonly [field: string]: string | undefi
 
 /** Retries requests across the configured addresses, starting with the one that responded last. */
 export class RequestRetrier {
-  readonly #addressCount: number;
+  readonly #addresses: AddressSelector;
   readonly #options: ClientOptions;
-  #current = 0;
   /** Shared by all requests, like gRPC's retry throttling (gRFC A6). */
   #retryBudget = retryBudgetMax;
 
-  constructor(options: ClientOptions) {
-    if (options.addresses.length === 0) throw new TypeError('a client needs at least one address');
-    this.#addressCount = options.addresses.length;
+  constructor(options: ClientOptions, addresses = new AddressSelector(options)) {
+    this.#addresses = addresses;
     this.#options = options;
   }
 
@@ -106,17 +105,18 @@ export class RequestRetrier {
     let unknownMessage: string | undefined;
     let retryAfterMs = 0;
     for (let count = 0; count < attemptsMax; count++) {
-      if (count > 0 && count % this.#addressCount === 0) {
-        if (!(await backOff(count / this.#addressCount, retryAfterMs, deadline, signal))) break;
+      if (count > 0 && count % this.#addresses.count === 0) {
+        if (!(await backOff(count / this.#addresses.count, retryAfterMs, deadline, signal))) break;
         retryAfterMs = 0;
       }
       const remainingMs = deadline - performance.now();
       if (remainingMs <= 0 || isCancelled()) break;
       const isRepeatable = isRead || idempotencyKey !== undefined;
-      const address = this.#current;
-      const timeoutMs = isRepeatable && this.#addressCount > 1 ? limitAttemptTimeout(remainingMs) : remainingMs;
+      const address =
+        (count === 0 && attemptsMax > 1 ? this.#addresses.takeProbe() : undefined) ?? this.#addresses.current;
+      const timeoutMs = isRepeatable && this.#addresses.count > 1 ? limitAttemptTimeout(remainingMs) : remainingMs;
       last = await send({ address, timeoutMs, token, namespace, idempotencyKey, wrapSeconds, signal });
-      if (last.kind === 'applied') return this.#recordSuccess(last);
+      if (last.kind === 'applied') return this.#recordSuccess(last, address);
       // A node refuses an idempotency key if the request issues a credential that is not stored, such as a batch token.
       // Retry without the key, unless the caller supplied it or an earlier attempt may have been applied.
       const isKeyOptional = requestOptions.idempotencyKey === undefined && unknownMessage === undefined;
@@ -129,7 +129,7 @@ export class RequestRetrier {
         // Do not retry internal errors, which are likely to recur.
         if (!isRepeatable || last.code === 'internal') break;
       } else if (last.kind === 'refused' && !transientErrorCodes.has(last.code)) break;
-      if (this.#current === address && !isCancelled()) this.#current = (address + 1) % this.#addressCount;
+      if (!isCancelled()) this.#addresses.recordFailure(address);
       // Other refusals, such as `no-leader`, do not come from load, and usually end sooner than their `Retry-After`.
       if (last.kind !== 'refused' || last.code !== 'unavailable') continue;
       if (count + 1 === attemptsMax || !this.#chargeRetry(last)) break;
@@ -146,7 +146,8 @@ export class RequestRetrier {
     return true;
   }
 
-  #recordSuccess<Data>(outcome: AppliedOutcome<Data>): AppliedOutcome<Data> {
+  #recordSuccess<Data>(outcome: AppliedOutcome<Data>, address: number): AppliedOutcome<Data> {
+    this.#addresses.recordSuccess(address);
     this.#retryBudget = Math.min(retryBudgetMax, this.#retryBudget + retriesPerSuccess);
     return outcome;
   }

@@ -24,7 +24,7 @@ export interface AppliedOutcome<Data = JsonObject> {
   /** Body of a non-JSON response, such as a CRL or PEM file. */
   readonly raw?: Uint8Array;
   readonly warnings?: readonly string[];
-  /** Address of the responding node, as listed in `ClientOptions.addresses`. */
+  /** Address of the responding node, as listed in `ClientOptions`. */
   readonly address: string;
 }
 
@@ -180,6 +180,11 @@ export interface Client {
 export interface ClientOptions {
   /** One or more node addresses: `host:port`, or `http://host:port` to disable TLS. */
   readonly addresses: readonly string[];
+  /**
+   * Addresses of the nodes in other regions. The client uses them after all of `addresses` have failed. It then sends one request
+   * to one of `addresses` every 15 to 30 seconds, and returns as soon as such a request succeeds.
+   */
+  readonly fallbackAddresses?: readonly string[];
   /** PEM certificate of the CA that signed the nodes' certificates. Takes precedence over `caFile`. */
   readonly caPem?: string;
   readonly caFile?: string;

@@ -7,7 +7,7 @@ import { responseBytesMax } from './limits.ts';
 import type { Message, MessageCodec } from './message-codec.ts';
 
 export interface GrpcNodeConnection {
-  /** The address as listed in `ClientOptions.addresses`. */
+  /** The address as listed in `ClientOptions`. */
   readonly address: string;
   readonly channel: Channel;
 }

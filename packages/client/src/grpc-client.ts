@@ -1,4 +1,5 @@
 import { setMaxListeners } from 'node:events';
+import { listAddresses } from './address-selector.ts';
 import { loadTlsMaterial, parseAddress } from './addresses.ts';
 import type { TypedMethods } from './api.generated.ts';
 import { type RequestAttemptParams, RequestRetrier } from './attempts.ts';
@@ -95,7 +96,7 @@ class GrpcTransport {
   constructor(options: ClientOptions) {
     this.#retrier = new RequestRetrier(options);
     const tls = loadTlsMaterial(options);
-    const addresses = options.addresses.map((text) => parseAddress(text, defaultPort));
+    const addresses = listAddresses(options).map((text) => parseAddress(text, defaultPort));
     this.#nodes = addresses.map((address) => ({ address: address.text, channel: openChannel(address, tls) }));
     // Remove the listener limit, because every event subscription adds a listener to this signal.
     setMaxListeners(0, this.#closing.signal);

@@ -1,4 +1,5 @@
 import { parseResponseJson } from './parse-json.ts';
+import { listAddresses } from './address-selector.ts';
 import { loadTlsMaterial, parseAddress } from './addresses.ts';
 import { type RequestAttemptResult, RequestRetrier, type RequestAttemptParams } from './attempts.ts';
 import type {
@@ -43,7 +44,7 @@ export function openHttpClient(options: HttpClientOptions): Client {
   const attempts = new RequestRetrier(options);
   const { serverName, skipVerify = false } = options;
   const tls = { ...loadTlsMaterial(options), skipVerify, ...(serverName === undefined ? {} : { serverName }) };
-  const nodes = options.addresses.map((text) => openHttpNodeConnectionPool(parseAddress(text, defaultPort), tls));
+  const nodes = listAddresses(options).map((text) => openHttpNodeConnectionPool(parseAddress(text, defaultPort), tls));
   const backoffs = nodes.map(() => new ConnectBackoff(options.connectBackoffMsMax ?? 0));
   const send = async <Data>(
     request: RequestParams,

@@ -1,6 +1,7 @@
 // Learns of changed secrets and trust bundles from the cluster's events. An event only causes a read, with the token of whoever
 // needs the value. Polling covers every event that is missed.
 import { randomInt } from 'node:crypto';
+import { AddressSelector, listAddresses, shuffleAddresses } from '@lockstep/client/address-selector';
 import { loadTlsMaterial, parseAddress } from '@lockstep/client/addresses';
 import type { AuthenticatedClient } from '@lockstep/client/authenticated-client';
 import type { ClientOptions } from '@lockstep/client/client';
@@ -11,7 +12,12 @@ import { resolveUndefinedOnAbort } from '@lockstep/client/attempts';
 import { pickRenewalDelayMs, RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import type { WatchChanges } from '../sources/source.ts';
 import type { Log } from '../workload/item-health.ts';
-import { notificationDelayMsMax, refusedSubscriptionDelayMs, resubscribeDelayMsMax } from './limits.ts';
+import {
+  fallbackSubscriptionMsMax,
+  notificationDelayMsMax,
+  refusedSubscriptionDelayMs,
+  resubscribeDelayMsMax,
+} from './limits.ts';
 
 type Subscriber = Pick<AuthenticatedClient, 'getToken' | 'getTokenSignal'>;
 
@@ -56,16 +62,16 @@ class ChangeFeed {
   readonly #loop: RefreshLoop;
   readonly #changedPaths = new Set<string>();
   readonly #wake = (): void => this.#loop.wake(randomInt(resubscribeDelayMsMax));
-  #addressIndex: number;
+  readonly #selector: AddressSelector;
   /** The ID of the event after which the subscription resumes, on any node. */
   #position = '';
   #loggedMessage = '';
 
   constructor(connection: ClientOptions, session: Subscriber, log: Log) {
-    this.#connection = connection;
+    this.#connection = { ...connection, ...shuffleAddresses(connection) };
     this.#session = session;
     this.#log = log;
-    this.#addressIndex = randomInt(connection.addresses.length);
+    this.#selector = new AddressSelector(connection);
     // Requests report an outage, so a subscription that fails for the same reason is retried silently.
     this.#loop = new RefreshLoop(
       { action: 'subscribe', onError: () => undefined, run: (signal) => this.#run(signal) },
@@ -106,9 +112,9 @@ class ChangeFeed {
   }
 
   async #subscribe(token: string, signal: AbortSignal): Promise<SubscriptionResult> {
-    const { addresses, namespace = '' } = this.#connection;
-    this.#addressIndex = (this.#addressIndex + 1) % addresses.length;
-    const address = parseAddress(addresses[this.#addressIndex] ?? '', 8200);
+    const { namespace = '' } = this.#connection;
+    const index = this.#selector.takeProbe() ?? this.#selector.current;
+    const address = parseAddress(listAddresses(this.#connection)[index] ?? '', 8200);
     const node = openHttpNodeConnectionPool(address, loadTlsMaterial(this.#connection));
     const request = {
       target: buildRequestTarget('sys/events/subscribe/*', { json: true, after: this.#position || undefined }),
@@ -116,12 +122,16 @@ class ChangeFeed {
     };
     const onOpen = (): void => {
       this.isConnected = true;
+      this.#selector.recordSuccess(index);
       this.#logChange('subscribed to changes');
     };
     const onEvent = (text: string): void => this.#noteChange(JSON.parse(text).data?.event?.metadata?.data_path);
+    const expiry = this.#selector.isFallback(index) ? AbortSignal.timeout(fallbackSubscriptionMsMax) : undefined;
     try {
-      return await subscribeToEvents(node, request, { onOpen, onEvent, signal });
+      const stop = expiry === undefined ? signal : AbortSignal.any([signal, expiry]);
+      return await subscribeToEvents(node, request, { onOpen, onEvent, signal: stop });
     } finally {
+      if (expiry?.aborted !== true) this.#selector.recordFailure(index);
       this.isConnected = false;
       node.agent.destroy();
     }

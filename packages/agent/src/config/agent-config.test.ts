@@ -23,6 +23,13 @@ const workload = (text: string): string => `${login}workloads:\n  a:\n    ${text
 const fileEntry = (text: string): string => workload(`files:\n  f:\n    ${text.replaceAll('\n', '\n    ')}`);
 
 describe('readAgentConfig', () => {
+  it("prefers the addresses of the agent's region", () => {
+    const config = parse(
+      `${workload('spiffe: spiffe/role/a')}region: west\naddress: { east: [a, b], west: c, north: d }`,
+    );
+    expect(config).toMatchObject({ addresses: ['c'], fallbackAddresses: ['a', 'b', 'd'] });
+  });
+
   it.each([
     ['', '1: login is required'],
     ['- hunter2', '1: the document must be a mapping'],
@@ -33,6 +40,11 @@ describe('readAgentConfig', () => {
     [`${login}worklods: {}`, '2: worklods is unknown here; the keys are address,'],
     [`${login}address:\n  - 127.0.0.1\n  - https://user:hunter2@127.0.0.1`, '4: address.1 must be an address'],
     [`${login}address: []`, '2: address must be a list that is not empty'],
+    [`${login}address: {}`, '2: address must name at least one region'],
+    [`${login}address: { east: a }`, '1: region is required'],
+    [`${login}address: { east: a, west: b }\nregion: north`, '3: region must be one of east, west'],
+    [`${login}address: { east: a, west: [] }\nregion: east`, '2: address.west must be a list that is not empty'],
+    [`${login}address: a\nregion: east`, '3: region needs an address that maps regions'],
     [`${login}metrics_address: localhost`, '2: metrics_address must be an address'],
     [`${login}refresh_interval: 0`, '2: refresh_interval must be a duration'],
     [`${login}state_directory: /run/lockstep/a`, '2: state_directory must not contain directory, or be inside it'],

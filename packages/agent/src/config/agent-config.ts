@@ -10,8 +10,10 @@ import { ConfigError, parseSettings, type Setting } from './setting.ts';
 
 /** The settings that apply to the whole agent. They change only with a restart. */
 export interface AgentSettings {
-  /** The three connection settings are undefined if the file omits them. */
+  /** The connection settings are undefined if the file omits them. */
   readonly addresses: readonly string[] | undefined;
+  /** The addresses of the regions other than the agent's own. */
+  readonly fallbackAddresses: readonly string[] | undefined;
   readonly caFile: string | undefined;
   readonly namespace: string | undefined;
   readonly directory: string;
@@ -29,6 +31,7 @@ export interface AgentConfig extends AgentSettings {
 
 export const agentKeys: readonly string[] = [
   'address',
+  'region',
   'ca_cert',
   'namespace',
   'directory',
@@ -88,10 +91,7 @@ function parseAgentSettings(root: Setting, file: string): AgentSettings {
     root.get('login'),
   ];
   return {
-    addresses: root
-      .get('address')
-      .optional?.asList()
-      .map((address) => parseHostPort(address).text),
+    ...parseAddresses(root.get('address'), root.get('region')),
     caFile: getPath('ca_cert'),
     namespace: root.get('namespace').optional?.asText(/^[!-~]+$/, "a namespace's path"),
     directory,
@@ -105,6 +105,22 @@ function parseAgentSettings(root: Setting, file: string): AgentSettings {
         .map(([key, value]) => `${key}=${value.asText()}`)
         .sort(),
     ),
+  };
+}
+
+/** Parses a list of addresses, or a mapping from regions to such lists. */
+function parseAddresses(address: Setting, region: Setting): Pick<AgentSettings, 'addresses' | 'fallbackAddresses'> {
+  const parseList = (list: Setting): string[] => list.asList().map((item) => parseHostPort(item).text);
+  if (!address.isMapping) {
+    region.optional?.fail('needs an address that maps regions to their nodes');
+    return { addresses: address.optional && parseList(address), fallbackAddresses: undefined };
+  }
+  const regions = address.asEntries();
+  if (regions.length === 0) address.fail('must name at least one region');
+  const own = region.asChoice(regions.map(([name]) => name));
+  return {
+    addresses: parseList(address.get(own)),
+    fallbackAddresses: regions.flatMap(([name, list]) => (name === own ? [] : parseList(list))),
   };
 }
 

@@ -58,6 +58,10 @@ export class Setting {
     return typeof this.#value === 'string';
   }
 
+  get isMapping(): boolean {
+    return this.#value instanceof Map;
+  }
+
   fail(rule: string): never {
     throw new ConfigError(
       `${this.#origin.name}:${this.#findLine()}: ${this.#path.join('.') || 'the document'} ${rule}`,

@@ -1,4 +1,3 @@
-import { randomInt } from 'node:crypto';
 import { setFlagsFromString } from 'node:v8';
 import { type AgentSettings, readAgentConfig, readAgentSettings } from '@lockstep/agent/config/agent-config';
 import type { AgentEnvironment } from '@lockstep/agent/daemon/agent';
@@ -6,6 +5,7 @@ import type { AgentStatus } from '@lockstep/agent/daemon/metrics';
 import { readAgentStatus } from '@lockstep/agent/daemon/read-status';
 import type { ItemStatus } from '@lockstep/agent/workload/options';
 import type { JsonObject } from '@lockstep/client/client';
+import { shuffleAddresses } from '@lockstep/client/address-selector';
 import { RequestError } from '@lockstep/client/request-error';
 import { tryParseDuration } from '@lockstep/contract/duration';
 import type { Command } from 'commander';
@@ -113,12 +113,10 @@ export function buildEnvironment(
     { caCert: settings.caFile, namespace: settings.namespace, ...options, context: '' },
     terminal,
   );
-  const addresses = options.address === undefined ? (settings.addresses ?? [address]) : [address];
-  // A client prefers its first address, so a random start spreads a fleet over the nodes.
-  const first = randomInt(addresses.length);
+  const { addresses = [address], fallbackAddresses = [] } = options.address === undefined ? settings : {};
   return {
     connection: {
-      addresses: [...addresses.slice(first), ...addresses.slice(0, first)],
+      ...shuffleAddresses({ addresses, fallbackAddresses }),
       namespace: namespace.slice(0, -1),
       skipVerify,
       serverName,
