@@ -1,11 +1,11 @@
 // Test-only module, loaded into a node with `node --import`. Sets the source address of outbound connections and
 // injects the clock and disk faults listed in the fault file.
 import { readFileSync } from 'node:fs';
-import { Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isMainThread } from 'node:worker_threads';
 import { interceptFsyncCalls, type FsyncInterceptor } from '../../support/patch-syncs.ts';
+import { dialFrom } from './dial-from.ts';
 import { type FaultFile, faultFileName, faultFilePollMs } from './fault-file.ts';
 
 if (isMainThread) {
@@ -23,23 +23,6 @@ function watchFaultFile(file: string): () => FaultFile {
   let newest = read();
   setInterval(() => (newest = read()), faultFilePollMs).unref();
   return () => newest;
-}
-
-/** Binds all outbound loopback connections to the address `source`. */
-function dialFrom(source: string): void {
-  // oxlint-disable-next-line typescript/unbound-method -- it is called with the socket that it was called on
-  const connect = Socket.prototype.connect;
-  Socket.prototype.connect = function connectFrom(this: Socket, ...args: never[]): Socket {
-    // `net.connect()` passes its arguments to this method as one array, so unpack them.
-    const [first]: readonly unknown[] = args;
-    const options: unknown = Array.isArray(first) ? first[0] : first;
-    if (isTarget(options) && options.host.startsWith('127.')) options.localAddress = source;
-    return Reflect.apply(connect, this, args);
-  };
-}
-
-function isTarget(options: unknown): options is { readonly host: string; localAddress?: string } {
-  return typeof options === 'object' && options !== null && 'host' in options && typeof options.host === 'string';
 }
 
 /** Patches `Date.now` to apply clock faults. The monotonic clock is unaffected. */

@@ -1,0 +1,69 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { nodeJsArguments, nodeJsEnvironment } from '@lockstep/dev-cluster/runtime-options';
+import { repositoryRoot } from '../../scripts/source-tree.ts';
+import { docCommandEnv } from '../docs/page-commands.ts';
+import type { Machine } from './region-network.fixture.ts';
+
+/** The arguments of `node` that run `lockstep` on the machine in `MACHINE_ADDRESS`. */
+export const lockstepArguments: readonly string[] = [
+  `--import=${new URL('source-address.ts', import.meta.url).href}`,
+  join(repositoryRoot, 'packages/cli/src/main.ts'),
+];
+
+/** `RestartSec` and `RestartPreventExitStatus` of deploy/systemd/lockstep.service. */
+const restartDelayMs = 2_000;
+const finalExitCodes: readonly (number | null)[] = [0, 74, 78];
+
+/** Runs `lockstep server -f cluster.yaml` for one machine, and restarts it after a failure as the systemd unit does. */
+export class RegionNode {
+  readonly name: string;
+  readonly region: string;
+  readonly source: string;
+  /** The URL of the API for the test's own clients, without a delay. */
+  readonly address: string;
+  /** The exit code or signal of each exit that `stop` did not cause. */
+  readonly exits: (number | string | null)[] = [];
+  readonly #folder: string;
+  readonly #log: (line: string) => void;
+  #child: ChildProcess | undefined;
+  #restartTimer: NodeJS.Timeout | undefined;
+
+  constructor({ name, region, source, host, ports }: Machine, folder: string, log: (line: string) => void) {
+    this.name = name;
+    this.region = region;
+    this.source = source;
+    this.address = `https://${host}:${ports.http}`;
+    this.#folder = folder;
+    this.#log = log;
+  }
+
+  get pid(): number | undefined {
+    return this.#child?.pid;
+  }
+
+  /** Does nothing if the node runs. */
+  start(): void {
+    if (this.#child !== undefined) return;
+    const args = [...nodeJsArguments, ...lockstepArguments, 'server', '-f', 'cluster.yaml', '--node', this.name];
+    const env = { ...process.env, ...docCommandEnv, ...nodeJsEnvironment, MACHINE_ADDRESS: this.source };
+    const child = spawn(process.execPath, args, { cwd: this.#folder, env, stdio: ['ignore', 'ignore', 'pipe'] });
+    this.#child = child;
+    createInterface(child.stderr).on('line', (line) => this.#log(`${this.name} ${line}`));
+    child.once('exit', (code, signal) => {
+      if (this.#child !== child) return;
+      this.#child = undefined;
+      this.exits.push(code ?? signal);
+      if (!finalExitCodes.includes(code)) this.#restartTimer = setTimeout(() => this.start(), restartDelayMs);
+    });
+  }
+
+  async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
+    clearTimeout(this.#restartTimer);
+    const child = this.#child;
+    this.#child = undefined;
+    if (child?.kill(signal) === true) await once(child, 'exit');
+  }
+}
