@@ -193,6 +193,42 @@ describe('the chart', () => {
     expect(stdout).toMatch(/"log_format": "standard",\s+"log_level": "debug"/);
   });
 
+  describe('with the values of docs/operations/regions.md', () => {
+    const values = /```yaml\n(server:.*?)```/s.exec(read('docs/operations/regions.md'))?.[1];
+    const west = `helm template lockstep-west ${chart} -f - --set server.region=west`;
+
+    it("gives a pod both regions' seals and nodes, the primary's first", (context) => {
+      const command = `${west},server.initialPrimaryRegion=west,server.regions.west.replicas=1,server.seal.type=shamir`;
+      const objects = parseAllDocuments(run(context, command, values).stdout).map((one) => one.toJS());
+      const config = JSON.parse(objects.find(({ data }) => data?.['node.json']).data['node.json']);
+      const [own, other] = ['west', 'east'].map(
+        (name) => `${name}.lockstep-${name}-internal.vault.svc.clusterset.local`,
+      );
+      expect(config).toMatchObject({
+        region: 'west',
+        initial_primary_region: 'west',
+        seal: [{ type: 'shamir' }, { name: 'west', region: 'us-west-2' }, { name: 'east' }],
+        http: { address: '0.0.0.0:8200', advertise: `@POD@.${own}:8200` },
+        peer: { advertise: `@POD@.${own}:8201` },
+      });
+      expect(config.auto_join.nodes).toEqual([
+        `https://lockstep-west-0.${own}:8200`,
+        ...[0, 1, 2].map((at) => `https://lockstep-east-${at}.${other}:8200`),
+      ]);
+      expect(objects.find(({ kind }) => kind === 'StatefulSet').spec.replicas).toBe(1);
+    });
+
+    it.for([
+      ['server.region=north', 'server.region must be one of east, west'],
+      ['server.region=east', "server.regions.east.release must be this release's name"],
+      ['server.regions.east.release=lockstep-west', 'needs another release name'],
+      ['server.initialPrimaryRegion=', 'server.initialPrimaryRegion must be one of'],
+      ['server.autoJoinSecretName=', 'server.autoJoinSecretName is required'],
+    ])('refuses %s', ([value, message], context) => {
+      expect(run(context, `${west} --set ${value}`, values).stderr).toContain(message);
+    });
+  });
+
   it('accepts the former name of server.autoJoinSecretName', (context) => {
     const { stdout } = run(context, `${template} --set server.gatherSecretName=existing`);
     expect(stdout).toContain('secretName: existing,');

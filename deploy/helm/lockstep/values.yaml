@@ -8,6 +8,10 @@ server:
   # The values from here to `maintenance` are Lockstep's own.
   # One seal or a list (docs/operations/seals.md). Without one, operators unseal each pod with key shares after each start.
   seal: null
+  # For a cluster with a release in each region (docs/operations/regions.md). Only `region` differs between the releases.
+  region: ''
+  initialPrimaryRegion: ''
+  regions: {}   # east: { release: lockstep-east, domain: DOMAIN }, with pods at POD.DOMAIN; optional: seal, replicas
   # Applied at the cluster's first start (docs/operations/cluster-file.md). Requires auto-unseal.
   declared: {}
   # A Secret whose key `secret` lets pods join. Default: the chart generates one. Set it if you deploy with `helm template` or Argo CD.

@@ -123,6 +123,10 @@ tcpSocket: { port: {{ $port }} }
 {{- with $server.logLevel }}{{ $_ := set $config "log_level" . }}{{ end -}}
 {{- with $server.logFormat }}{{ $_ := set $config "log_format" . }}{{ end -}}
 {{- with $server.seal }}{{ $_ := set $config "seal" . }}{{ end -}}
+{{- if or $server.regions $server.region $server.initialPrimaryRegion -}}
+{{- if not $server.regions }}{{ fail "server.regions must list the regions (docs/operations/regions.md)" }}{{ end -}}
+{{- $config = mergeOverwrite (omit $config "seal") (include "lockstep.regionConfig" . | fromJson) -}}
+{{- end -}}
 {{- with $server.metricsTokenSha256 }}{{ $_ := set $config "metrics_token_sha256" . }}{{ end -}}
 {{- mergeOverwrite $config ($server.extraConfig | default dict) | toPrettyJson -}}
 {{- end -}}

@@ -63,7 +63,7 @@ metadata:
   labels: {{- include "lockstep.labels" . | nindent 4 }}
 spec:
   {{- /* One or two pods tolerate no failure, but a budget of zero would block every drain. */}}
-  maxUnavailable: {{ kindIs "invalid" $budget.maxUnavailable | ternary (max 1 (div (sub (int .Values.server.ha.replicas) 1) 2)) $budget.maxUnavailable }}
+  maxUnavailable: {{ kindIs "invalid" $budget.maxUnavailable | ternary (max 1 (div (sub (int (include "lockstep.replicas" .)) 1) 2)) $budget.maxUnavailable }}
   selector:
     matchLabels: {{- include "lockstep.selector" . | nindent 6 }}
 {{- end }}

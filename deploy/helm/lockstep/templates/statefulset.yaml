@@ -7,7 +7,7 @@ metadata:
   {{- include "lockstep.field" (list $ "annotations" .Values.server.statefulSet.annotations) | nindent 2 }}
 spec:
   serviceName: {{ include "lockstep.name" . }}-internal
-  replicas: {{ .Values.server.ha.replicas }}
+  replicas: {{ include "lockstep.replicas" . }}
   podManagementPolicy: Parallel
   minReadySeconds: {{ .Values.server.statefulSet.minReadySeconds }}
   updateStrategy:

@@ -46,7 +46,49 @@ test('node settings override shared settings', () => {
   expect(loadNode(three, 'node-3')).toMatchObject({ data_dir: '/data', http: { address: '10.0.0.3:443' } });
 });
 
+const regions = `
+cluster:
+  secret_file: secret
+  initial_primary_region: east
+  seal: { type: shamir }
+  regions:
+    west:
+      seal: { type: awskms, region: us-west-2 }
+      http: { tls_cert_file: west.pem }
+      nodes: { west-1: w1 }
+    east:
+      seal: { type: awskms, name: main }
+      nodes: { east-1: e1, east-2: e2 }
+`;
+
+test("gives a node its region's settings and every region's seal, and lets the primary region bootstrap", () => {
+  expect(loadNode(regions, undefined, 'w1')).toMatchObject({
+    region: 'west',
+    initial_primary_region: 'east',
+    http: { advertise: 'w1:8200', tls_cert_file: 'west.pem' },
+    seal: [{ type: 'shamir' }, { name: 'west', region: 'us-west-2' }, { name: 'main' }],
+    auto_join: { nodes: ['https://e1:8200', 'https://e2:8200', 'https://w1:8200'] },
+  });
+  expect(loadNode(regions, 'east-2')).not.toHaveProperty('http.tls_cert_file');
+});
+
 test.each<readonly [string, string, string | undefined, RegExp]>([
+  ['nodes beside regions', `${regions}  nodes: { a: b }`, 'a', /cluster must have either nodes or regions/],
+  ['regions without a value', 'cluster: { regions: null }', 'a', /cluster\.regions must map names/],
+  ['an empty region', regions.replace('west-1: w1', ''), 'east-1', /west\.nodes must list at least one/],
+  [
+    'an unknown primary',
+    regions.replace(': east\n', ': north\n'),
+    'east-1',
+    /initial_primary_region must be one of west, east/,
+  ],
+  [
+    'two regions and no primary',
+    regions.replace('initial_primary_region: east', ''),
+    'east-1',
+    /initial_primary_region must name/,
+  ],
+  ['a name in two regions', regions.replace('east-2', 'west-1'), 'east-1', /east\.nodes\.west-1 has the name of/],
   ['no cluster section', 'mounts: {}', undefined, /cluster must list the nodes/],
   ['invalid YAML', ': : :\n\t- {', undefined, /cluster\.yaml/],
   ['no nodes', 'cluster: { secret_file: secret }', undefined, /cluster\.nodes must map names to hosts/],

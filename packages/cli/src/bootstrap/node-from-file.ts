@@ -55,6 +55,11 @@ export function readClusterFileNodes(
   return { addresses, hasHost: all.some((entry) => runsOnHost(entry, hostname)) };
 }
 
+/** Returns the name of each node in a cluster file, and the keys that lead to its entry. */
+export function listClusterFileNodes(file: string): readonly Pick<NodeEntry, 'name' | 'path'>[] {
+  return readClusterSection(file).all;
+}
+
 /** Returns the settings that all nodes of a cluster file share, overridden by those of a node that runs on `hostname`. */
 export function readSettingsForHost(file: string, hostname: string): JsonObject {
   const { all, common } = readClusterSection(file);
@@ -63,8 +68,13 @@ export function readSettingsForHost(file: string, hostname: string): JsonObject 
 
 interface NodeEntry {
   readonly name: string;
+  /** The node's settings, including those of its region. */
   readonly own: JsonObject;
+  /** The keys that lead to the node's entry in the file. */
+  readonly path: readonly string[];
 }
+
+type Refuse = (name: string, rule: string) => never;
 
 function readClusterSection(file: string): {
   readonly all: readonly NodeEntry[];
@@ -78,14 +88,58 @@ function readClusterSection(file: string): {
   const content: unknown = parseStrictYaml(file, readTextFile(file)).document.toJS();
   const cluster = isObject(content) ? content['cluster'] : undefined;
   if (!isObject(cluster)) return refuse('cluster', 'must list the nodes: nodes: { node-1: node-1.example.com, … }');
-  const { nodes, secret_file: secretFile, ...common } = cluster;
-  if (!isObject(nodes)) return refuse('cluster.nodes', 'must map names to hosts: { node-1: node-1.example.com }');
-  const all = Object.entries(nodes).map(([name, input]) => {
-    const own = typeof input === 'string' ? defaultListeners(input) : input;
-    return isObject(own) ? { name, own } : refuse(`cluster.nodes.${name}`, 'must be a host, or a node’s own settings');
-  });
+  const { nodes, regions, secret_file: secretFile, ...shared } = cluster;
+  if (nodes !== undefined && regions !== undefined) return refuse('cluster', 'must have either nodes or regions');
+  const { all, common } =
+    regions === undefined
+      ? { all: parseNodes(nodes, ['cluster', 'nodes'], refuse), common: shared }
+      : parseRegions(regions, shared, refuse);
   const addresses = all.map(({ own }) => getApiUrl({ ...own, ...mergeListeners(common, own) }));
   return { all, common, secretFile, addresses };
+}
+
+function parseNodes(nodes: Json | undefined, path: readonly string[], refuse: Refuse): readonly NodeEntry[] {
+  if (!isObject(nodes)) return refuse(path.join('.'), 'must map names to hosts: { node-1: node-1.example.com }');
+  return Object.entries(nodes).map(([name, input]) => {
+    const own = typeof input === 'string' ? defaultListeners(input) : input;
+    if (!isObject(own)) return refuse([...path, name].join('.'), 'must be a host, or a node’s own settings');
+    return { name, own, path: [...path, name] };
+  });
+}
+
+/**
+ * Lists the nodes of all regions. The primary region's come first, because the first node bootstraps the cluster. Every node gets
+ * the seals of all regions, because a rekey needs them all.
+ */
+function parseRegions(
+  regions: Json,
+  shared: JsonObject,
+  refuse: Refuse,
+): { readonly all: readonly NodeEntry[]; readonly common: JsonObject } {
+  if (!isObject(regions) || Object.keys(regions).length === 0)
+    return refuse('cluster.regions', 'must map names to regions: { east: { nodes: { … } } }');
+  const primary = shared['initial_primary_region'];
+  if (primary !== undefined && !Object.keys(regions).some((name) => name === primary))
+    return refuse('cluster.initial_primary_region', `must be one of ${Object.keys(regions).join(', ')}`);
+  if (primary === undefined && Object.keys(regions).length === 2)
+    return refuse('cluster.initial_primary_region', 'must name the region that gets the voters');
+  const all: NodeEntry[] = [];
+  const seals = [shared['seal'] ?? []].flat();
+  for (const [region, input] of Object.entries(regions)) {
+    const { nodes, seal, ...settings } = isObject(input) ? input : {};
+    const path = ['cluster', 'regions', region];
+    if (seal !== undefined)
+      seals.push(isObject(seal) ? { name: region, ...seal } : refuse(`${path.join('.')}.seal`, 'must be one seal'));
+    const entries = parseNodes(nodes, [...path, 'nodes'], refuse).map((entry) => ({
+      ...entry,
+      own: { ...settings, ...entry.own, ...mergeListeners(settings, entry.own), region },
+    }));
+    if (entries.length === 0) return refuse(`${path.join('.')}.nodes`, 'must list at least one node');
+    const repeated = entries.find(({ name }) => all.some((other) => other.name === name));
+    if (repeated !== undefined) return refuse(repeated.path.join('.'), 'has the name of a node in another region');
+    all.splice(region === primary ? 0 : all.length, 0, ...entries);
+  }
+  return { all, common: seals.length === 0 ? shared : { ...shared, seal: seals } };
 }
 
 function runsOnHost({ name, own }: NodeEntry, hostname: string): boolean {

@@ -4,10 +4,9 @@ import { isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from 'yaml
 import { getObjectField } from '../api.ts';
 import { readTextFile } from '../declarative/read-file.ts';
 import { parseStrictYaml } from '../declarative/strict-yaml.ts';
-import { getNestedObject } from '../declarative/writable-paths.ts';
 import type { Terminal } from '../terminal.ts';
 import { readNodeConfigFile } from './node-config-file.ts';
-import { readNodeConfigFromClusterFile } from './node-from-file.ts';
+import { listClusterFileNodes, readNodeConfigFromClusterFile } from './node-from-file.ts';
 import type { Findings } from './validate-resources.ts';
 
 type Environment = Terminal['environment'];
@@ -36,16 +35,18 @@ export function validateClusterSection(
   localNode: string | undefined,
   environment: Environment,
 ): Findings {
-  const content: JsonObject = parseStrictYaml(file, readTextFile(file)).document.toJS();
-  const names = Object.keys(getNestedObject(content, 'cluster', 'nodes'));
+  const entryPaths = new Map(listClusterFileNodes(file).map(({ name, path }) => [name, path]));
+  const names = [...entryPaths.keys()];
   // Without any node, reading an arbitrary one gives the error.
   const selected = localNode === undefined ? (names.length === 0 ? ['nodes'] : names) : [localNode];
   const read = (name: string): JsonObject => readNodeConfigFromClusterFile(file, name, '');
   const locate = createLocator(file);
   const locateSetting = (name: string, path: KeyPath): string => {
-    const own = locate(['cluster', 'nodes', name, ...path]);
-    const shared = locate(['cluster', ...(path[1] === 'secret_file' ? ['secret_file'] : path)]);
-    return own.missingKeys <= shared.missingKeys ? own.place : shared.place;
+    const entry = entryPaths.get(name) ?? [];
+    const shared = ['cluster', ...(path[1] === 'secret_file' ? ['secret_file'] : path)];
+    // A setting is in the node's entry, in that of its region, or in the section itself.
+    const places = [[...entry, ...path], [...entry.slice(0, -2), ...path], shared].map(locate);
+    return places.reduce((best, other) => (other.missingKeys < best.missingKeys ? other : best)).place;
   };
   const problems = new Set<string>();
   const unchecked = new Set<string>();
