@@ -1,5 +1,6 @@
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { EventEmitter, on } from 'node:events';
 import { copyFileSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -53,13 +54,14 @@ export class RegionCluster implements AsyncDisposable {
   readonly log: string[] = [];
   /** An administrator's token. */
   token = '';
+  readonly #lines = new EventEmitter();
   readonly #resources: AsyncDisposableStack;
 
   private constructor(stack: AsyncDisposableStack, network: RegionNetwork, machines: readonly Machine[]) {
     this.#resources = stack;
     this.folder = stack.use(mkdtempDisposableSync(join(tmpdir(), 'lockstep-regions-'))).path;
     this.network = network;
-    this.nodes = machines.map((machine) => new RegionNode(machine, this.folder, (line) => this.log.push(line)));
+    this.nodes = machines.map((machine) => new RegionNode(machine, this.folder, (line) => this.#addLine(line)));
     stack.defer(async () => void (await Promise.all(this.nodes.map((node) => node.stop('SIGKILL')))));
   }
 
@@ -148,6 +150,18 @@ export class RegionCluster implements AsyncDisposable {
       });
   }
 
+  /** Returns the first node that logs a matching line from now on, without the delay of polling. */
+  async waitForLine(pattern: RegExp): Promise<RegionNode> {
+    for await (const [line] of on(this.#lines, 'line', { signal: AbortSignal.timeout(stepTimeoutMs) }))
+      if (pattern.test(line)) return this.getNode(line.split(' ')[0]);
+    throw new Error(`no line matches ${pattern}`);
+  }
+
+  async findLeader(): Promise<RegionNode> {
+    for (const node of this.nodes) if ((await this.tryRead(node, 'sys/leader'))?.['is_self'] === true) return node;
+    throw new Error('there is no leader');
+  }
+
   /** Polls the condition. On timeout, throws an error with the end of the nodes' logs. */
   async waitUntil(subject: string, condition: () => boolean | Promise<boolean>): Promise<void> {
     for (const deadline = performance.now() + stepTimeoutMs; !(await condition()); await pause(200))
@@ -156,14 +170,14 @@ export class RegionCluster implements AsyncDisposable {
   }
 
   /**
-   * Runs a bash script as an administrator, and returns its output. `ssh HOST COMMAND…` runs `lockstep`, `systemctl`, `mv` or `rm`
-   * on a node's machine, with the paths of a standard installation.
+   * Runs a bash script as an administrator, and returns its output. The script can use `lockstep`, `systemctl`, `sudo` and
+   * `ssh NODE COMMAND…`, and the path `/etc/lockstep/cluster.yaml`.
    *
-   * @param node - The node in `LOCKSTEP_ADDR`. Defaults to the last one.
+   * @param node - The machine that runs the script, and the node in `LOCKSTEP_ADDR`. Defaults to the last one.
    */
   async run(script: string, node = this.nodes.at(-1)): Promise<string> {
     const control = await startNodeControlServer((name) => ({ process: this.getNode(name) }));
-    const env = { ...process.env, ...docCommandEnv, HOME: this.folder, CONTROL: control.address };
+    const env = { ...process.env, ...docCommandEnv, HOME: this.folder, CONTROL: control.address, machine: node?.name };
     const login = { LOCKSTEP_ADDR: node?.address, LOCKSTEP_CACERT: this.caFile, LOCKSTEP_TOKEN: this.token };
     const options = { cwd: this.folder, env: { ...env, ...login }, timeout: stepTimeoutMs };
     try {
@@ -178,6 +192,11 @@ export class RegionCluster implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#resources.disposeAsync();
+  }
+
+  #addLine(line: string): void {
+    this.log.push(line);
+    this.#lines.emit('line', line);
   }
 
   async #bootstrap(cluster: object): Promise<void> {
@@ -198,15 +217,14 @@ export class RegionCluster implements AsyncDisposable {
   #defineCommands(): string {
     return `
 declare -A sources=(${this.nodes.map(({ name, source }) => `[${name}]=${source}`).join(' ')})
-lockstep() { node ${lockstepArguments.map((argument) => `'${argument}'`).join(' ')} "$@"; }
+lockstep() {
+  local line=$(printf '%q ' "$@")
+  line=\${line//\\/etc\\/lockstep\\/cluster.yaml/cluster.yaml --node $machine}
+  eval "MACHINE_ADDRESS=\${sources[$machine]} node ${lockstepArguments.map((argument) => `'${argument}'`).join(' ')} $line"
+}
 systemctl() { node -e 'fetch(process.argv[1])' "$CONTROL/$1/$machine"; }
-sudo() { shift 2; "$@"; }
-ssh() (
-  machine=\${1%%.*}; shift
-  export MACHINE_ADDRESS=\${sources[$machine]}
-  command=\${*//\\/etc\\/lockstep\\/cluster.yaml/cluster.yaml --node $machine}
-  eval "\${command//\\/var\\/lib\\/lockstep/$machine}"
-)`;
+sudo() { while [[ $1 == -* ]]; do [[ $1 == -u ]] && shift; shift; done; "$@"; }
+ssh() ( machine=\${1%%.*}; shift; eval "$*" )`;
   }
 }
 

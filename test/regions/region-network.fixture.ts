@@ -56,6 +56,12 @@ export class RegionNetwork implements AsyncDisposable {
     this.#update();
   }
 
+  /** Undoes `isolate` for one machine. */
+  reconnect(name: string): void {
+    this.#isolated.delete(name);
+    this.#update();
+  }
+
   /** Undoes `cut` and `isolate`. The delay remains. */
   heal(): void {
     this.#isCut = false;

@@ -9,7 +9,7 @@ import type { Machine } from './region-network.fixture.ts';
 
 /** The arguments of `node` that run `lockstep` on the machine in `MACHINE_ADDRESS`. */
 export const lockstepArguments: readonly string[] = [
-  `--import=${new URL('source-address.ts', import.meta.url).href}`,
+  `--import=${new URL('machine.fixture.ts', import.meta.url).href}`,
   join(repositoryRoot, 'packages/cli/src/main.ts'),
 ];
 
@@ -45,10 +45,11 @@ export class RegionNode {
   }
 
   /** Does nothing if the node runs. */
-  start(): void {
+  start(clockOffsetMs = 0): void {
     if (this.#child !== undefined) return;
     const args = [...nodeJsArguments, ...lockstepArguments, 'server', '-f', 'cluster.yaml', '--node', this.name];
-    const env = { ...process.env, ...docCommandEnv, ...nodeJsEnvironment, MACHINE_ADDRESS: this.source };
+    const machine = { MACHINE_ADDRESS: this.source, MACHINE_CLOCK_OFFSET_MS: String(clockOffsetMs) };
+    const env = { ...process.env, ...docCommandEnv, ...nodeJsEnvironment, ...machine };
     const child = spawn(process.execPath, args, { cwd: this.#folder, env, stdio: ['ignore', 'ignore', 'pipe'] });
     this.#child = child;
     createInterface(child.stderr).on('line', (line) => this.#log(`${this.name} ${line}`));
