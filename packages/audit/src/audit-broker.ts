@@ -45,9 +45,9 @@ export class AuditBroker {
    * throws, no device receives the line.
    */
   async record(type: AuditLineType, formatMembers: (form: AuditLineFormat) => string): Promise<void> {
-    const [first, ...others] = this.#devices;
+    const first = this.#devices[0];
     if (first === undefined) throw new Error('invariant broken: no audit device');
-    if (others.length === 0) return await this.#recordOn(first, type, formatMembers(first.form));
+    if (this.#devices.length === 1) return await this.#recordOn(first, type, formatMembers(first.form));
     const lines = this.#devices.map((device) => ({ device, members: formatMembers(device.form) }));
     const recorded = lines.map(({ device, members }) => this.#recordOn(device, type, members));
     try {

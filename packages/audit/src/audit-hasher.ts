@@ -1,6 +1,12 @@
-import { createHmac, type KeyObject } from 'node:crypto';
+import type { KeyObject } from 'node:crypto';
 import { GenerationalCache } from '@lockstep/contract/generational-cache';
-import { auditHmacCacheSize, auditHmacRepeatDetectionSetSize, cacheableAuditValueLengthMax } from './limits.ts';
+import { HmacSha256 } from '@lockstep/contract/hmac';
+import {
+  auditHmacCacheSize,
+  cachedAuditListsMax,
+  auditHmacRepeatDetectionSetSize,
+  cacheableAuditValueLengthMax,
+} from './limits.ts';
 
 /**
  * Computes the fingerprints that replace sensitive values in the audit log: `hmac-sha256:` followed by the hex HMAC
@@ -8,12 +14,13 @@ import { auditHmacCacheSize, auditHmacRepeatDetectionSetSize, cacheableAuditValu
  * value but cannot recover one.
  */
 export class AuditHasher {
-  readonly #key: KeyObject;
+  readonly #hmac: HmacSha256;
   readonly #cache = new GenerationalCache<string>(auditHmacCacheSize);
   readonly #seenOnce = new GenerationalCache<true>(auditHmacRepeatDetectionSetSize);
+  readonly #lists = new GenerationalCache<string>(cachedAuditListsMax / 2);
 
   constructor(key: KeyObject) {
-    this.#key = key;
+    this.#hmac = new HmacSha256(key);
   }
 
   /**
@@ -30,11 +37,24 @@ export class AuditHasher {
 
   /** Returns the same fingerprint as `hashText`, without reading or updating the cache. */
   hashTextUncached(value: string): string {
-    return `hmac-sha256:${createHmac('sha256', this.#key).update(value, 'utf8').digest('hex')}`;
+    return `hmac-sha256:${this.#hmac.digest(value, 'hex')}`;
   }
 
   hashBytes(value: Uint8Array): string {
-    return `hmac-sha256:${createHmac('sha256', this.#key).update(value).digest('hex')}`;
+    return `hmac-sha256:${this.#hmac.digest(value, 'hex')}`;
+  }
+
+  /**
+   * Returns the fingerprints of a list of strings as a JSON array. The result is cached under the HMAC of the whole list,
+   * so a repeated list costs one HMAC, and the cache holds no plaintext.
+   */
+  hashList(values: readonly string[]): string {
+    const key = this.#hmac.digest(JSON.stringify(values), 'base64url');
+    const cached = this.#lists.get(key);
+    if (cached !== undefined) return cached;
+    const json = JSON.stringify(values.map((value) => this.hashTextUncached(value)));
+    this.#lists.set(key, json);
+    return json;
   }
 
   #cacheIfRepeated(value: string, fingerprint: string): void {

@@ -26,17 +26,28 @@ interface RequestAuth {
   readonly identityPolicies?: readonly string[] | undefined;
 }
 
-/** The JSON members that depend only on the token. A token's requests pass the same caller, and so format them once. */
-const tokenMembers = new WeakMap<AuditedCaller, string>();
+/** The last `auth` object of each caller. A token's requests pass the same caller, and usually the same `RequestAuth`. */
+const formattedByCaller = new WeakMap<AuditedCaller, { readonly given: RequestAuth; readonly json: string }>();
 
 /** Formats the `auth` object of a caller as JSON. As in Vault, it omits empty fields. */
 export function formatCallerAuth(fingerprints: AuditHasher, caller: AuditedCaller, given: RequestAuth): string {
-  let members = tokenMembers.get(caller);
-  if (members === undefined) {
-    members = JSON.stringify(formatTokenFields(fingerprints, caller)).slice(1);
-    tokenMembers.set(caller, members);
-  }
-  return `${JSON.stringify(formatRequestFields(caller.policies, given)).slice(0, -1)},${members}`;
+  const last = formattedByCaller.get(caller);
+  if (last !== undefined && isSameAuth(last.given, given)) return last.json;
+  const fields = { ...formatRequestFields(caller.policies, given), ...formatTokenFields(fingerprints, caller) };
+  const json = JSON.stringify(fields);
+  formattedByCaller.set(caller, { given, json });
+  return json;
+}
+
+function isSameAuth(one: RequestAuth, other: RequestAuth): boolean {
+  const [policies, otherPolicies] = [one.identityPolicies ?? [], other.identityPolicies ?? []];
+  return (
+    one.token === other.token &&
+    one.accessor === other.accessor &&
+    one.isAllowed === other.isAllowed &&
+    policies.length === otherPolicies.length &&
+    policies.every((name, at) => name === otherPolicies[at])
+  );
 }
 
 function formatRequestFields(

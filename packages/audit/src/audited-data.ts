@@ -144,6 +144,10 @@ class DataWriter {
   }
 
   #array(items: readonly unknown[], depth: number, exposure: Exposure): string {
+    if (exposure !== 'plain' && this.#isLongTextList(items)) {
+      this.#values += items.length;
+      return this.#fingerprints.hashList(items);
+    }
     const parts: string[] = [];
     for (const [index, item] of items.entries()) {
       if (this.#values >= hashedValuesPerLineMax) {
@@ -153,6 +157,15 @@ class DataWriter {
       parts.push(this.write(item, depth + 1, exposure));
     }
     return `[${parts.join(',')}]`;
+  }
+
+  /** Reports whether an array holds only strings, too many for the cache of single values, and all fit in the line. */
+  #isLongTextList(items: readonly unknown[]): items is readonly string[] {
+    return (
+      items.length > cachedHmacsPerAuditLineMax &&
+      this.#values + items.length <= hashedValuesPerLineMax &&
+      items.findIndex((item) => typeof item !== 'string') === -1
+    );
   }
 
   #object(value: object, depth: number, outer: Exposure): string {

@@ -12,6 +12,7 @@ import {
   auditDataDepthMax,
   auditHmacCacheSize,
   cacheableAuditValueLengthMax,
+  cachedHmacsPerAuditLineMax,
   unauthenticatedAuditFieldLengthMax,
   unauthenticatedAuditFieldsMax,
   hashedValuesPerLineMax,
@@ -272,6 +273,41 @@ describe('audited data', () => {
     expect(more.values.at(-1)).toBe(hmac('["CANARY","b"]'));
     expect(more.rest).toBe(hmac('{"c":"CANARY"}'));
   });
+});
+
+describe('long lists', () => {
+  const names = Array.from({ length: cachedHmacsPerAuditLineMax + 1 }, (_, at) => `name-${at}`);
+  const serialize = (data: JsonObject, keys: readonly string[] = []): unknown =>
+    JSON.parse(serializeWithHashedValues(fingerprints, data, { engine: {}, keys }));
+
+  it('have the fingerprint of each value, whichever lists were logged before', () => {
+    const similar = [names, names, [...names, 'a', 'b'], [...names, 'a,b'], [...names, 'a","b'], names.toReversed()];
+    for (const keys of similar) expect(serialize({ keys })).toEqual({ keys: keys.map(hmac) });
+    expect(serialize({ keys: [...names, 7] })).toEqual({ keys: [...names.map(hmac), 7] });
+    expect(serialize({ keys: names }, ['keys'])).toEqual({ keys: names });
+  });
+
+  it('count toward the limit of a line', () => {
+    const keys = Array.from({ length: hashedValuesPerLineMax - 1 }, String);
+    expect(serialize({ keys, more: names })).toEqual({
+      keys: keys.map(hmac),
+      more: [hmac('name-0'), hmac(JSON.stringify(names.slice(1)))],
+    });
+  });
+});
+
+it("logs each request's own token, policies and result for one caller", () => {
+  const auth = (fields: Partial<AuditedRequest>): unknown => format({ isAllowed: true, ...fields }, caller).auth;
+  const changes = [
+    [{ token: Buffer.from('cookie') }, { client_token: hmac('cookie') }],
+    [{ isAllowed: false }, { policy_results: { allowed: false } }],
+    [{ identityPolicies: ['b'] }, { identity_policies: ['b'] }],
+    [{ identityPolicies: ['a', 'b'] }, { identity_policies: ['a', 'b'] }],
+  ] as const;
+  for (const [fields, expected] of changes) {
+    expect(auth({ identityPolicies: ['a'] })).toMatchObject({ identity_policies: ['a'] });
+    expect(auth({ identityPolicies: ['a'], ...fields })).toMatchObject(expected);
+  }
 });
 
 describe('fingerprints', () => {

@@ -28,6 +28,9 @@ export const auditHmacCacheSize = 512;
 /** Maximum values per request or response that use the HMAC cache, so that a long list does not evict all entries. */
 export const cachedHmacsPerAuditLineMax = 64;
 
+/** Maximum lists whose fingerprints are cached. Each takes up to 160 kB, for `hashedValuesPerLineMax` values. */
+export const cachedAuditListsMax = 32;
+
 /** Maximum length of a value whose HMAC is cached. Large enough for a chain of two certificates. */
 export const cacheableAuditValueLengthMax: number = 8 * KiB;
 

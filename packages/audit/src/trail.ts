@@ -58,6 +58,7 @@ interface PendingLine {
  */
 export class AuditTrail {
   readonly #options: AuditTrailOptions;
+  readonly #runJson: string;
   /** Pending lines, ordered by deadline. */
   readonly #waiting = new Set<PendingLine>();
   #lost: LostRange[] = [];
@@ -66,9 +67,12 @@ export class AuditTrail {
   #cancelTimer: (() => void) | undefined;
   #isClosed = false;
   #head: AuditChainHead | undefined;
+  /** The time of the last line. A busy node writes many lines in one millisecond. */
+  #time = { ms: Number.NaN, text: '' };
 
   constructor(options: AuditTrailOptions) {
     this.#options = options;
+    this.#runJson = JSON.stringify(options.run);
   }
 
   /** The newest line that the device accepted, or undefined before the first. */
@@ -99,14 +103,9 @@ export class AuditTrail {
       );
     const wallMs = this.#options.wallMs();
     const sequence = this.#sequence + 1;
-    const chain = JSON.stringify({
-      run: this.#options.run,
-      sequence,
-      ...(this.#lost.length === 0 ? {} : { lost: this.#lost }),
-      previous: this.#previous,
-    });
-    const time = new Date(wallMs).toISOString();
-    const line = `{"time":"${time}","type":"${type}",${members},"chain":${chain}}\n`;
+    const lost = this.#lost.length === 0 ? '' : `"lost":${JSON.stringify(this.#lost)},`;
+    const chain = `{"run":${this.#runJson},"sequence":${sequence},${lost}"previous":"${this.#previous}"}`;
+    const line = `{"time":"${this.#formatTime(wallMs)}","type":"${type}",${members},"chain":${chain}}\n`;
     if (line.length > auditLineCharsMax) return Promise.reject(createTooLargeError(type));
     this.#sequence = sequence;
     this.#previous = hash('sha256', line, 'base64url');
@@ -139,6 +138,11 @@ export class AuditTrail {
     } finally {
       this.#cancelTimer?.();
     }
+  }
+
+  #formatTime(ms: number): string {
+    if (ms !== this.#time.ms) this.#time = { ms, text: new Date(ms).toISOString() };
+    return this.#time.text;
   }
 
   #write(line: string, waiting: PendingLine): void {

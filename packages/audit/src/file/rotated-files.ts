@@ -97,7 +97,9 @@ function findExceededLimit(
 
 async function compress(file: string, part: string, signal: AbortSignal): Promise<void> {
   try {
-    await pipeline(createReadStream(file), createGzip(), createWriteStream(part, { mode: 0o600 }), { signal });
+    // The default level takes twice the CPU time, for a file that is at most an eighth smaller.
+    const gzip = createGzip({ level: 2 });
+    await pipeline(createReadStream(file), gzip, createWriteStream(part, { mode: 0o600 }), { signal });
     const written = await open(part, 'r+');
     try {
       await written.chmod((await stat(file)).mode & 0o777);
