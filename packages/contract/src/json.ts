@@ -38,8 +38,11 @@ const inexactCandidate = /(?:^|[:,[])\s*(?:-0|-?\d+[.eE][\d.eE+-]*|-?\d{16,})\s*
  * @throws {SyntaxError} If the text is not JSON. The message may quote the text.
  */
 export function parseExactJson(text: string): unknown {
+  const parsed: Json = JSON.parse(text);
+  // Most secrets have only strings. Searching a large one for numbers takes longer than parsing it.
+  if (isJsonObject(parsed) && Object.values(parsed).every((value) => typeof value === 'string')) return parsed;
   // Skip the exact parser if no number needs it, because a `JSON.parse` reviver is several times slower.
-  if (!inexactCandidate.test(text)) return JSON.parse(text);
+  if (!inexactCandidate.test(text)) return parsed;
   return JSON.parse(text, (_key, value, { source }) =>
     typeof value === 'number' && source !== undefined && String(value) !== source ? JSON.rawJSON(source) : value,
   );

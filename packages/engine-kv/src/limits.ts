@@ -35,6 +35,8 @@ export const listKeysMax = 20_000;
 export const recursiveListResponseBytesMax: number = 3 * MiB;
 /** Number of storage keys fetched per range read while listing secrets. */
 export const listReadBatchSize = 256;
+/** Number of storage keys per range read in a large folder without subfolders. Other requests run between reads. */
+export const listReadBatchSizeMax = 1_000;
 
 /** Maximum keys in a detailed list response. Each has up to several kilobytes of metadata. */
 export const detailedListKeysMax = 2_000;

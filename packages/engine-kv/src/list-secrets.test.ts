@@ -11,6 +11,7 @@ import {
   detailedListKeysMax,
   listKeysMax,
   listReadBatchSize,
+  listReadBatchSizeMax,
   secretPathLengthMax,
   recursiveListResponseBytesMax,
 } from './limits.ts';
@@ -123,6 +124,20 @@ it('skips the contents of a large folder', async () => {
   }, 0);
   expect(reply).toEqual({ data: { keys: ['big/', 'last'] } });
   expect(reads).toBe(2);
+});
+
+it('reads a large folder in larger ranges, until it meets a subfolder', async () => {
+  const number = (prefix: string, length: number): string[] =>
+    Array.from({ length }, (_, at) => prefix + String(at).padStart(4, '0'));
+  const flat = number('a', listReadBatchSize + listReadBatchSizeMax + 1);
+  const { readable } = mountWith([...flat, ...number('b/', listReadBatchSizeMax), 'c']).state;
+  const limits: number[] = [];
+  const reply = await listWithStubState((range) => {
+    limits.push(range.limit);
+    return readable.keys(range);
+  }, 0);
+  expect(reply).toEqual({ data: { keys: [...flat, 'b/', 'c'] } });
+  expect(limits).toEqual([listReadBatchSize, listReadBatchSizeMax, listReadBatchSizeMax, listReadBatchSize]);
 });
 
 it('includes metadata for secrets but not folders in a detailed list', async () => {

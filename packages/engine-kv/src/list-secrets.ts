@@ -9,6 +9,7 @@ import {
   detailedListKeysMax,
   listKeysMax,
   listReadBatchSize,
+  listReadBatchSizeMax,
   secretPathLengthMax,
   recursiveListResponseBytesMax,
 } from './limits.ts';
@@ -44,13 +45,18 @@ export async function listSecrets(
   const wanted = request.limit > 0 ? request.limit : max + 1;
   const names: string[] = [];
   let from = request.after === '' ? prefix : getKeyAfter(prefix, request.after);
+  let limit = listReadBatchSize;
   while (names.length < wanted) {
-    const page = await call.state.keys({ prefix, from, limit: listReadBatchSize });
+    const page = await call.state.keys({ prefix, from, limit });
+    const countBefore = names.length;
     for (const key of page) {
       const name = getChildName(key.slice(prefix.length));
       if (names.at(-1) !== name) names.push(name);
     }
-    if (page.length < listReadBatchSize) break;
+    if (page.length < limit) break;
+    // A large read is wasted on the contents of a folder, so it follows only a read that had a name for every key.
+    const isFlat = names.length - countBefore === page.length;
+    limit = isFlat ? Math.min(listReadBatchSizeMax, wanted - names.length) : listReadBatchSize;
     from = getKeyAfter(prefix, names.at(-1) ?? '');
   }
   if (request.limit === 0 && names.length > max) {

@@ -24,8 +24,7 @@ export function requireSecretPath(path: string): string {
   const segments = path.split('/');
   if (segments.includes('')) refuse('must not have empty segments');
   if (segments.includes('.') || segments.includes('..')) refuse('must not have dot segments');
-  if (Array.from(path).some((character) => character < ' ' || character === '\u007f'))
-    refuse('must not contain control characters');
+  if (/[^ -~\u0080-\uffff]/.test(path)) refuse('must not contain control characters');
   if (!path.isWellFormed() || path.normalize('NFC') !== path) refuse('must be Unicode in its composed form (NFC)');
   return path;
 }

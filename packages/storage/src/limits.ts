@@ -36,6 +36,9 @@ export const delayedWriteBytesMax: number = 256 * KiB;
 /** Maximum keys per range query: 100,000 (a few megabytes of JSON), plus one to detect truncation. */
 export const keysPerRangeQueryMax = 100_001;
 
+/** Maximum bytes of keys that one thread pool task returns. LevelDB's binding also limits it to 1,000 keys. */
+export const rangeReadBytesMax: number = 256 * 1024;
+
 /**
  * Size of a LevelDB write buffer; up to two are in memory. Larger buffers mean fewer table files but slower recovery.
  */

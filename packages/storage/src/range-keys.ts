@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { KeyRange } from '@lockstep/contract/state';
-import { keysPerRangeQueryMax } from './limits.ts';
+import { keysPerRangeQueryMax, rangeReadBytesMax } from './limits.ts';
 import type { StateDatabase } from './state-directory.ts';
 
 /**
@@ -41,6 +41,7 @@ export async function listKeysInRange(options: {
     // value encoding, classic-level allocates an empty buffer for each key, even though no values are read.
     keyEncoding: 'utf8',
     valueEncoding: 'utf8',
+    highWaterMarkBytes: rangeReadBytesMax,
     snapshot: options.snapshot,
   };
   const stored = await database.keys(query).all();
