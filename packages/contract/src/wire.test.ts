@@ -278,6 +278,15 @@ describe('nesting', () => {
     return { encoded: codec.encode(value as never), decode: codec.decode };
   }
 
+  it.each([127, 128, 255, 16_383, 16_384, 2 ** 21])('encodes an embedded message of about %i bytes', (size) => {
+    const outer = message({ child: embed(1, inner), after: uint(2) });
+    for (let length = size - 6; length <= size; length++) {
+      const name = 'x'.repeat(length);
+      const expected = protobuf.Writer.create().uint32(10).fork().uint32(10).string(name).ldelim().uint32(16).uint32(7);
+      expect(outer.encode({ child: { name, size: 0 }, after: 7 }).equals(expected.finish())).toBe(true);
+    }
+  });
+
   it('accepts 32 levels and rejects 33', () => {
     const deepest = nested(32);
     expect(() => deepest.decode(deepest.encoded)).not.toThrow();

@@ -56,6 +56,10 @@ export class WireWriter {
   varint(n: number): void {
     if (!Number.isSafeInteger(n) || n < 0) throw new WireError(`not an unsigned safe integer: ${n}`);
     this.#reserve(9);
+    this.#writeVarint(n);
+  }
+
+  #writeVarint(n: number): void {
     let rest = n;
     while (rest > 0x7f) {
       this.#buffer[this.#offset++] = (rest % 0x80) | 0x80;
@@ -78,8 +82,27 @@ export class WireWriter {
     this.#offset += this.#buffer.write(value, this.#offset, length, 'utf8');
   }
 
+  /** Writes a length-prefixed message in place. It is moved only if its length needs more than one byte. */
+  embed<T>(codec: Pick<MessageCodec<T>, 'write'>, value: T): void {
+    this.varint(0);
+    const start = this.#offset;
+    codec.write(this, value);
+    const length = this.#offset - start;
+    let shift = 0;
+    for (let rest = length; rest > 0x7f; rest >>>= 7) shift++;
+    if (shift > 0) {
+      this.#reserve(shift);
+      this.#buffer.copyWithin(start + shift, start, start + length);
+    }
+    this.#offset = start - 1;
+    this.#writeVarint(length);
+    this.#offset += length;
+  }
+
   finish(): Buffer {
-    return Buffer.from(this.#buffer.subarray(0, this.#offset));
+    const encoded = Buffer.allocUnsafe(this.#offset);
+    this.#buffer.copy(encoded, 0, 0, this.#offset);
+    return encoded;
   }
 }
 
@@ -198,7 +221,7 @@ function embedScalar<T>(codec: MessageCodec<T>): Scalar<T> {
     wireType: 2,
     empty: codec.initial,
     isEmpty: () => false,
-    write: (writer, v) => writer.bytes(codec.encode(v)),
+    write: (writer, v) => writer.embed(codec, v),
     read: (reader) => codec.read(new WireReader(reader.bytes(), reader.depth + 1)),
   };
 }
@@ -312,6 +335,7 @@ export function secretBytes(number: number): Field<Secret> {
 export interface MessageCodec<T> extends Codec<T> {
   readonly initial: T;
   readonly read: (reader: WireReader) => T;
+  readonly write: (writer: WireWriter, value: T) => void;
 }
 
 /**
@@ -352,18 +376,22 @@ export function message<S extends MessageShape>(shape: S): MessageCodec<MessageV
     }
     return value as MessageValues<S>;
   };
+  const write = (writer: WireWriter, value: MessageValues<S>): void => {
+    for (let at = 0; at < fields.length; at++) {
+      const name = names[at];
+      if (name !== undefined) fields[at]?.write(writer, value[name as keyof S]);
+    }
+  };
   return {
     initial: createDefault() as MessageValues<S>,
     encode: (value) => {
       const writer = new WireWriter();
-      for (let at = 0; at < fields.length; at++) {
-        const name = names[at];
-        if (name !== undefined) fields[at]?.write(writer, value[name as keyof S]);
-      }
+      write(writer, value);
       return writer.finish();
     },
     decode: (input) => read(new WireReader(input)),
     read,
+    write,
   };
 }
 
@@ -394,7 +422,7 @@ export function createFactCodec<const T extends FactTable>(table: T): Codec<Fact
       if (row === undefined) throw new WireError(`unknown fact ${fact.type}`);
       const writer = new WireWriter();
       writer.varint(tag(row[0], 2));
-      writer.bytes((row[1] as AnyMessage).encode(fact));
+      writer.embed(row[1] as AnyMessage, fact);
       return writer.finish();
     },
     decode: (input) => {

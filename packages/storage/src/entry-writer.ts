@@ -128,6 +128,14 @@ export class LogEntryWriteBuffer {
     return this.#writes;
   }
 
+  /** Lists the keys that this entry found absent and did not write, with their prefixes. */
+  listAbsentKeys(): readonly string[] {
+    const absent: string[] = [];
+    for (const [fullKey, cell] of this.#loaded)
+      if (cell === undefined && !this.#writes.has(fullKey)) absent.push(fullKey);
+    return absent;
+  }
+
   #getPrefix(mount: MountId): string {
     const cached = this.#prefixes.get(mount);
     if (cached !== undefined) return cached;

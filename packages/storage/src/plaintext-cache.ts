@@ -53,9 +53,8 @@ export class PlaintextCache {
    * issuance do not evict frequently read values.
    */
   onWrite(fullKey: string, cell: VersionedValue | undefined): void {
-    if (!this.#young.has(fullKey) && !this.#old.has(fullKey)) return;
-    if (cell === undefined) return this.delete(fullKey);
-    this.add(fullKey, cell);
+    if (cell === undefined) this.delete(fullKey);
+    else if (this.#young.has(fullKey) || this.#old.has(fullKey)) this.add(fullKey, cell);
   }
 
   delete(fullKey: string): void {

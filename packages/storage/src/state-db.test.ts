@@ -253,6 +253,17 @@ describe('key and value limits', () => {
 });
 
 describe('reads', () => {
+  it('searches the disk once for a key that entries find absent, and sees a later write to it', async () => {
+    const state = await open(createDirectory());
+    const readInEntry = (): void => apply(state, (writer) => expect(writer.mount(kv).get('a')).toBeUndefined());
+    readInEntry();
+    const { getMs } = state.operations;
+    readInEntry();
+    expect(state.operations.getMs).toBe(getMs);
+    apply(state, (writer) => writer.mount(kv).put('a', writer.mount(kv).get('a') ?? Buffer.from('new')));
+    expect(text(getKvState(state).get('a'))).toBe('new');
+  });
+
   it('return the index of the last write as the version, for queued, stored and empty values', async () => {
     const directory = createDirectory();
     const state = await open(directory);

@@ -226,6 +226,8 @@ export class StateDb {
       this.#values.onWrite(fullKey, cell);
       this.operations[cell === undefined ? 'delete' : 'put']++;
     }
+    // Otherwise a node that runs no handlers would search LevelDB for the same optional records in every entry.
+    for (const fullKey of writer.listAbsentKeys()) this.#values.markAbsent(fullKey);
     this.#applied = index;
     this.integrity.finishEntry(index);
     this.#queue.add(index, stored, this.integrity.digest);

@@ -32,9 +32,7 @@ export class StateValueReader {
    * missing keys.
    */
   read(fullKey: string): VersionedValue | undefined {
-    const cell = this.load(fullKey);
-    if (cell === undefined && this.#cache.get(fullKey) === undefined) this.#cache.add(fullKey, absentValueMarker);
-    return cell;
+    return this.#load(fullKey, true);
   }
 
   /**
@@ -42,14 +40,12 @@ export class StateValueReader {
    * `unavailable`.
    */
   load(fullKey: string): VersionedValue | undefined {
-    const sealer = this.#options.values();
-    if (sealer === undefined) throw new LockstepError('sealed', 'this node is sealed');
-    const cached = this.#cache.get(fullKey);
-    if (cached !== undefined) return cached === absentValueMarker ? undefined : cached;
-    if (!fullKey.isWellFormed()) return undefined;
-    const cell = this.#open(sealer, fullKey);
-    if (cell !== undefined) this.#cache.add(fullKey, cell);
-    return cell;
+    return this.#load(fullKey, false);
+  }
+
+  /** Caches that a key has no value. */
+  markAbsent(fullKey: string): void {
+    if (this.#cache.get(fullKey) === undefined) this.#cache.add(fullKey, absentValueMarker);
   }
 
   onWrite(fullKey: string, cell: VersionedValue | undefined): void {
@@ -58,6 +54,17 @@ export class StateValueReader {
 
   clear(): void {
     this.#cache.clear();
+  }
+
+  #load(fullKey: string, cachesMiss: boolean): VersionedValue | undefined {
+    const sealer = this.#options.values();
+    if (sealer === undefined) throw new LockstepError('sealed', 'this node is sealed');
+    const cached = this.#cache.get(fullKey);
+    if (cached !== undefined) return cached === absentValueMarker ? undefined : cached;
+    if (!fullKey.isWellFormed()) return undefined;
+    const cell = this.#open(sealer, fullKey);
+    if (cell !== undefined || cachesMiss) this.#cache.add(fullKey, cell ?? absentValueMarker);
+    return cell;
   }
 
   #open(sealer: RecordSealer, fullKey: string): VersionedValue | undefined {

@@ -5,7 +5,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { UnknownFactError } from '@lockstep/contract/wire';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import { applyHostFact } from './apply-host-fact.ts';
-import { isExpectationMet } from './expectations.ts';
+import { isExpectationMet, type MountStorageReader } from './expectations.ts';
 import { type EventRecord, hostFacts } from './facts.generated.ts';
 import { writeIdempotencyRecord } from './idempotency.ts';
 import { fillEventMetadataFromWriteResult } from './event-history.ts';
@@ -56,17 +56,14 @@ export function applyTransaction(
   context: TransactionApplyContext,
   resolveEngine: EngineResolver,
 ): TransactionResult {
-  const { restoredIndex, ...at } = context;
+  const { restoredIndex, index, timeMs } = context;
   // The transaction was built from state that a snapshot restore has since replaced, so it must not be applied.
   if (transaction.restoredIndex !== restoredIndex) return { kind: 'conflict', expect: { kind: 'restored' } };
-  const unmet = transaction.expects.find(
-    (expect) =>
-      !isExpectationMet(
-        { get: (mount, key) => writer.mount(mount).get(key), version: (mount, key) => writer.version(mount, key) },
-        expect,
-        at.timeMs,
-      ),
-  );
+  const reader: MountStorageReader = {
+    get: (mount, key) => writer.mount(mount).get(key),
+    version: (mount, key) => writer.version(mount, key),
+  };
+  const unmet = transaction.expects.find((expect) => !isExpectationMet(reader, expect, timeMs));
   if (unmet !== undefined) return { kind: 'conflict', expect: unmet };
   writer.begin();
   const results: FactApplyResult[] = [];
@@ -83,7 +80,8 @@ export function applyTransaction(
       return { kind: 'conflict', expect: { kind: 'mount-gone', mount: record.mount } };
     }
     try {
-      results.push(engine.apply(writer.mount(record.mount), record.fact, { ...at, factVersion: record.factVersion }));
+      const at = { index, timeMs, factVersion: record.factVersion };
+      results.push(engine.apply(writer.mount(record.mount), record.fact, at));
       markNamespaceIfCleanupDue(writer, record.mount);
       // A write to the system mount may have raised the fact version. Check that this build supports that
       // version.
@@ -100,7 +98,7 @@ export function applyTransaction(
       return { kind: 'failed', mount: record.mount, cause };
     }
   }
-  return completeTransaction(writer, transaction, { results, events }, at.timeMs);
+  return completeTransaction(writer, transaction, { results, events }, timeMs);
 }
 
 /** Updates the usage of namespaces and the idempotency record, and then commits or rolls back the open transaction. */
