@@ -4,7 +4,7 @@ import { patchSources } from '../../support/patch-sources.ts';
 patchSources([
   {
     module: '/packages/server/src/request/host.ts',
-    from: 'async confirmRead(deadline: number): Promise<TimeMs> {',
-    to: 'async confirmRead(deadline: number): Promise<TimeMs> { return TimeMs(Date.now());',
+    from: 'confirmRead(deadline: number): Promise<TimeMs> {',
+    to: 'confirmRead(deadline: number): Promise<TimeMs> { return Promise.resolve(Date.now());',
   },
 ]);

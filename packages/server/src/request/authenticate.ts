@@ -93,7 +93,7 @@ export function authenticateRequest(
   else if (!unwrapPaths.test(request.path)) return undefined;
   const permissions = resolvePermissions(host, token, scope);
   host.audit.updateCaller(request, { identityPolicies: permissions?.identityPolicies });
-  return permissions === undefined ? undefined : { token, ...permissions, expects: expectTokenValid(token) };
+  return permissions === undefined ? undefined : { ...permissions, token, expects: expectTokenValid(token) };
 }
 
 /** Reports whether a token exempts its connection from the limits for unauthenticated clients. */

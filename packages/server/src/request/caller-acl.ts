@@ -54,6 +54,7 @@ export class AclCache {
   /** Ordered from the least to the most recently used. */
   readonly #compiled = new Map<string, CompiledAcl>();
   readonly #byAcl = new WeakMap<Acl, CompiledAcl>();
+  #newest: CompiledAcl | undefined;
   #size = 0;
 
   /** Expands the templates of an ACL from `compile` for an identity. The result is cached until the identity changes. */
@@ -87,16 +88,21 @@ export class AclCache {
       cached?.sources.length === sources.length &&
       cached.sources.every((source, index) => source === sources[index])
     ) {
-      this.#compiled.delete(key);
-      this.#compiled.set(key, cached);
+      if (cached !== this.#newest) this.#markUsed(key, cached);
       return cached.acl;
     }
     if (cached !== undefined) this.#evict(key, cached);
     const entry: CompiledAcl = { sources, acl: buildAcl(sources), expanded: new Map(), size: 0 };
-    this.#compiled.set(key, entry);
+    this.#markUsed(key, entry);
     this.#byAcl.set(entry.acl, entry);
     this.#grow(entry, entry.acl.size + key.length);
     return entry.acl;
+  }
+
+  #markUsed(key: string, entry: CompiledAcl): void {
+    this.#compiled.delete(key);
+    this.#compiled.set(key, entry);
+    this.#newest = entry;
   }
 
   /** Adds to an entry's size, then evicts the least recently used entries until the cache is within its limits. */

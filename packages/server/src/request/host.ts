@@ -144,8 +144,8 @@ export class Host implements Authorizer, EngineRunner {
     return this.#options.state.restored?.index ?? 0;
   }
 
-  async confirmRead(deadline: number): Promise<TimeMs> {
-    return await this.#withoutTracking(() => this.#options.replicatedLog.confirmRead(deadline));
+  confirmRead(deadline: number): Promise<TimeMs> {
+    return this.#withoutTracking(() => this.#options.replicatedLog.confirmRead(deadline));
   }
 
   record(
@@ -233,6 +233,7 @@ export class Host implements Authorizer, EngineRunner {
     const tenant = getTenantId(scope);
     // A tenant can create any number of tokens, so they share one turn.
     const slowClient = tenant === rootNamespace ? (options.caller?.tokenId ?? '') : tenant;
+    const { network, fetch, environment, databasePlugins } = this.#outbound.forNamespace(scope, signal);
     return {
       state: this.state(options.mount.view.id),
       now: options.now,
@@ -250,7 +251,10 @@ export class Host implements Authorizer, EngineRunner {
       body: options.body,
       lease: undefined,
       signal,
-      ...this.#outbound.forNamespace(scope, signal),
+      network,
+      fetch,
+      environment,
+      databasePlugins,
       keep: this.#options.resources.forMount(options.mount.view.id),
       passwordPolicy: (name) => loadPasswordPolicy(this.state(scope.mounts.policy), name),
       offload: (work) =>

@@ -55,18 +55,18 @@ export function parseRequestHead(request: IncomingMessage, origin: RequestOrigin
   const getChain = (): readonly Uint8Array[] =>
     origin.forwardedChain ?? getClientCertificateChain(getNetworkSocket(request));
   const token = parseClientToken(header(request, 'x-vault-token'), request.headers.authorization);
+  const session = parseConsoleSession(request.headers, { path, token });
   return {
     known: {
       operation,
       path,
       sentPath: /\/\/|\/$|%2f/i.test(target) ? decodeRequestPath(target) : undefined,
-      ...parseConsoleSession(request.headers, { path, token }),
       remoteAddress: origin.address,
       remotePort: origin.port,
       clientCertificate: () => getChain()[0],
       clientIntermediates: () => getChain().slice(1),
       transport: 'http',
-      headerValues: (name) => request.headersDistinct[name] ?? [],
+      headerValues: (name) => getHeaderValues(request, name),
       headerNames: () => Object.keys(request.headersDistinct),
       namespace: validateHeaderValue('x-vault-namespace', header(request, 'x-vault-namespace'), headerValueBytesMax),
       idempotencyKey: validateHeaderValue(
@@ -76,6 +76,7 @@ export function parseRequestHead(request: IncomingMessage, origin: RequestOrigin
       ),
       wrapTtl: validateHeaderValue('x-vault-wrap-ttl', header(request, 'x-vault-wrap-ttl'), headerValueBytesMax),
       deadlineMs: parseTimeoutMs(request.headers['x-lockstep-timeout']),
+      ...session,
     },
     query,
     takesBody,
@@ -243,6 +244,11 @@ const parseMediaType = (header: string | undefined): string => header?.split(';'
   if (operation === 'patch' && type !== 'application/merge-patch+json')
     throw new LockstepError('unsupported-media-type', 'a patch needs content type application/merge-patch+json');
   return type === 'application/x-www-form-urlencoded';
+}
+
+/** Returns the values of a header. Node builds `headersDistinct` on first use, which most requests can avoid. */
+export function getHeaderValues(request: IncomingMessage, name: string): readonly string[] {
+  return Object.hasOwn(request.headers, name) ? (request.headersDistinct[name] ?? []) : [];
 }
 
 function header(request: IncomingMessage, name: string): string | undefined {

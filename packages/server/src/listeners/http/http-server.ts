@@ -218,7 +218,7 @@ async function serve(listener: ListenerContext, request: IncomingMessage, respon
       const raw = head.isRaw ? { rawBody: body } : {};
       const fields = parseRequestFields(head, body);
       const takesEvents = listener.sockets.isUpgradePending(response);
-      apiResponse = await listener.handle({ ...head.known, ...fields, ...raw, requestId, signal, takesEvents });
+      apiResponse = await listener.handle({ ...head.known, requestId, signal, takesEvents, ...fields, ...raw });
     }
     connections.authenticate(remote, known.token);
   } catch (error) {

@@ -35,6 +35,7 @@ export function enforceVaultIndexHeader(
 ): UnaryResponse {
   if (response.kind !== 'reply' || response.reply.lease !== undefined || response.reply.auth !== undefined)
     return response;
+  if (request.headers[header] === undefined) return response;
   const sent = (request.headersDistinct[header] ?? []).flatMap((value) => value.split(',')).slice(0, valuesMax);
   if (sent.every((value) => hasReached(state, value))) return response;
   return { kind: 'error', code: 'state-behind', messages: ['required index state not present'] };

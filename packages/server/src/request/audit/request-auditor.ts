@@ -152,16 +152,16 @@ export class RequestAuditor {
       formatters.set(form, formatter);
       return formatter;
     };
-    const response: RequestAuditWriter['response'] = async (reply, login) => {
+    const response: RequestAuditWriter['response'] = (reply, login) => {
       const audited = toAuditedReply(request, reply, { mount, login });
-      await this.#lines.record('response', (form) => getFormatter(form).formatResponse(audited));
+      return this.#lines.record('response', (form) => getFormatter(form).formatResponse(audited));
     };
     return {
-      request: async (context) => {
+      request: (context) => {
         isAdmitted = true;
         otherCaller = context?.caller;
         mount = context?.mount ?? mount;
-        await this.#lines.record('request', (form) => getFormatter(form).formatRequest());
+        return this.#lines.record('request', (form) => getFormatter(form).formatRequest());
       },
       response,
       refusal: async (refusal, login) => {

@@ -39,7 +39,8 @@ import type { IdempotencyRequest } from '@lockstep/contract/log.generated';
 import type { RequestTrace } from '../../telemetry/tracing/request-trace.ts';
 import { getRequestDeadline } from '../../apply/wait.ts';
 import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
-import { encodeNamespaceId } from '@lockstep/contract/ids';
+import type { RequestAuditWriter } from '../audit/request-auditor.ts';
+import { encodeNamespaceId, type TimeMs } from '@lockstep/contract/ids';
 import { describeLoginFailure } from '../login/login-failures.ts';
 import { type ScopedRequest, rootScope } from '../scope.ts';
 import { type Resolution, resolveRequest, resolveRoute } from './1-resolve/resolve-request.ts';
@@ -55,8 +56,7 @@ import { type Resolution, resolveRequest, resolveRoute } from './1-resolve/resol
  */
 export async function handleRequest(host: Host, received: ApiRequest, trace?: RequestTrace): Promise<ApiResponse> {
   const deadline = getRequestDeadline(received, performance.now());
-  let request: ScopedRequest = { ...received, scope: rootScope };
-  let audited = host.audit.begin(request);
+  let begun: BegunRequest | undefined;
   let progress: RequestProgressAtFailure | undefined;
   let admitted: AdmittedRequest | undefined;
   let subject: LoginRoleAndUser = {};
@@ -68,11 +68,9 @@ export async function handleRequest(host: Host, received: ApiRequest, trace?: Re
       const startMs = performance.now();
       const now = await host.confirmRead(deadline);
       trace?.endStep('confirm-read');
-      let resolution: Resolution;
-      if (attempt === 1) {
-        ({ request, resolution } = resolveRequest(host, received, now));
-        audited = host.audit.begin(request, resolution);
-      } else resolution = resolveRoute(host, request);
+      begun ??= beginRequest(host, received, now);
+      const { request, audited } = begun;
+      const resolution = attempt === 1 ? begun.resolution : resolveRoute(host, request);
       progress = { now, deadline, isPublic: resolution.kind === 'route' && resolution.route.isPublic };
       const early =
         attempt === 1 ? await chargeAndForward(host, request, resolution, { now, deadline, audited }) : undefined;
@@ -80,7 +78,7 @@ export async function handleRequest(host: Host, received: ApiRequest, trace?: Re
       admitted = admitRequest(host, request, resolution, { now, deadline });
       host.features.worker?.requireSupported(admitted);
       trace?.admitted(admitted.mount);
-      progress = { ...progress, token: admitted.token };
+      progress = { now, deadline, isPublic: admitted.route.isPublic, token: admitted.token };
       if (attempt === 1) await audited.request();
       trace?.endStep('audit');
       requireWrappable(host, request, admitted);
@@ -90,13 +88,15 @@ export async function handleRequest(host: Host, received: ApiRequest, trace?: Re
       const reply = await finalizeResponse(host, { request, admitted, deadline, audited, startMs, subject }, result);
       trace?.endStep('respond');
       const sent = host.features.attachSessionCookie({ request, admitted, deadline }, reply);
-      return { kind: 'reply', ...sent, requestId: request.requestId };
+      return { kind: 'reply', requestId: request.requestId, ...sent };
     }
     throw new LockstepError(
       'contended',
       `the state changed under this request ${transactionAttemptsMax} times; nothing was changed, try again`,
     );
   } catch (error) {
+    const request = begun?.request ?? { ...received, scope: rootScope };
+    const audited = begun?.audited ?? host.audit.begin(request);
     const failure = progress === undefined ? error : await consumeTokenUseOnFailure(host, request, progress, error);
     const refusal = host.toErrorResponse(failure, request);
     const login = admitted === undefined ? undefined : describeLoginFailure(request, admitted, subject, error);
@@ -109,6 +109,18 @@ export async function handleRequest(host: Host, received: ApiRequest, trace?: Re
     if (login !== undefined) setImmediate(() => host.loginFailures.record(login));
     return response;
   }
+}
+
+/** A resolved request, with the resolution for its first attempt and the writer of its audit lines. */
+interface BegunRequest {
+  readonly request: ScopedRequest;
+  readonly resolution: Resolution;
+  readonly audited: RequestAuditWriter;
+}
+
+function beginRequest(host: Host, received: ApiRequest, now: TimeMs): BegunRequest {
+  const { request, resolution } = resolveRequest(host, received, now);
+  return { request, resolution, audited: host.audit.begin(request, resolution) };
 }
 
 /** Charges the request's rate limit quotas. Returns a response if the request is not to be handled here. */
@@ -166,7 +178,7 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   // Public routes don't count against a token's use limit.
   const use = host.buildTokenUse(route.isPublic ? undefined : admitted.token);
   const superseded =
-    route.onRepeat === 'replay' && refusal === undefined
+    previous !== undefined && route.onRepeat === 'replay' && refusal === undefined
       ? buildCredentialRevocationFacts(host, admitted.scope, results)
       : [];
   const hostChanges = {
@@ -199,18 +211,18 @@ function isGuessableLogin({ engine, call }: AdmittedRequest, { login }: Decision
   return login !== undefined && engine.buildUnlockFact !== undefined && call.mount.lockout?.isOff !== true;
 }
 
-async function runHandler(
+function runHandler(
   host: Host,
   { request, admitted, noteLogin }: Attempt,
   supersedes: IdempotentOutcome['results'] | undefined,
 ): Promise<Decision<Uint8Array>> {
   const { route, call, reads, fields } = admitted;
-  const decide = async (): Promise<Decision<Uint8Array>> =>
-    await host.trackReadsAsync(reads, () =>
+  const decide = (): Promise<Decision<Uint8Array>> =>
+    host.trackReadsAsync(reads, () =>
       withWorkBudget(() => route.handle({ ...call, noteLogin, supersedes }, fields as never)),
     );
   const queue = isUnauthenticated(admitted) ? host.unauthenticatedQueue : host.authenticatedQueue;
-  return await queue.run(request.remoteAddress, route.isPriority ? undefined : request.signal, decide);
+  return queue.run(request.remoteAddress, route.isPriority ? undefined : request.signal, decide);
 }
 
 /** Proposes a decision's transaction, unless its client has disconnected and would never receive the result. */

@@ -35,12 +35,9 @@ export class RateLimiter {
   }
 
   /** Counts a request against the matching configured quotas. Throws `rate-limited` if one is exceeded. */
-  take(
-    system: Pick<ReadableState, 'get'>,
-    { remoteAddress, ...request }: Pick<ApiRequest, 'remoteAddress'> & QuotaRequest,
-  ): void {
-    const { path } = request;
-    const quotas = findQuotasForRequest(system, { kind: 'rate-limit', ...request });
+  take(system: Pick<ReadableState, 'get'>, request: Pick<ApiRequest, 'remoteAddress'> & QuotaRequest): void {
+    const { path, remoteAddress } = request;
+    const quotas = findQuotasForRequest(system, { ...request, kind: 'rate-limit' });
     if (quotas.length === 0 || readRateLimitExemptPaths(system).some((exempt) => path.startsWith(exempt))) return;
     for (const quota of quotas) this.count(quota, { path, remoteAddress });
   }

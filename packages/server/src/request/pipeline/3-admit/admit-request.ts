@@ -1,27 +1,23 @@
-import { isBatchToken } from '@lockstep/auth/token/batch-token';
-import { getTokenNamespace } from '@lockstep/auth/token/lookup';
-import type { Call, Caller, RequestNetworkOrigin, Capability, Route } from '@lockstep/contract/engine';
+import type { Call, Capability, Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { emptyIdentity } from '@lockstep/contract/identity-template';
 import { type TimeMs, rootNamespace } from '@lockstep/contract/ids';
 import { validateUndeclaredFields } from '@lockstep/contract/vault-fields';
 import { ReadSet, ignoreUpdates } from '@lockstep/contract/read-set';
-import { listRequiredAclChecks, type AclRequestPath } from '@lockstep/policy/policy-path';
 import { childNameCountKey } from '@lockstep/engine-system/namespaces/keys';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { AdmittedRequest } from '../../admitted-request.ts';
 import type { ApiRequest } from '../../api-request.ts';
-import { toTemplateIdentity } from '../../caller-acl.ts';
 import { findNodeRoute } from '../../node-route.ts';
 import { type Principal, authenticateRequest } from '../../authenticate.ts';
 import { enforceNamespaceLocks } from './namespace-lock.ts';
 import type { Host } from '../../host.ts';
 import type { Authorizer, MountRouter, StateReader } from '../../host-interfaces.ts';
+import { NetworkOrigin, RequestCaller } from './request-caller.ts';
 import { requireAllowedByPolicy } from './require-allowed.ts';
 import type { ResolvedMount } from '../../resolve-mount.ts';
 import type { Resolution } from '../1-resolve/resolve-request.ts';
 import { createInvalidWrappingTokenError } from '../../wrapping/invalid-token-error.ts';
-import { type Scope, type ScopedRequest, createRootOnlyError } from '../../scope.ts';
+import { type ScopedRequest, createRootOnlyError } from '../../scope.ts';
 import { isConsoleLogout } from '../../session-cookie.ts';
 
 /**
@@ -35,7 +31,9 @@ export function admitRequest(
   times: { readonly now: TimeMs; readonly deadline: number },
 ): AdmittedRequest {
   const reads = new ReadSet();
-  return host.trackReads(reads, () => admit(host, request, resolution, { ...times, reads }));
+  return host.trackReads(reads, () =>
+    admit(host, request, resolution, { now: times.now, deadline: times.deadline, reads }),
+  );
 }
 
 interface Admission {
@@ -62,7 +60,7 @@ function admit(
   if (scope.id !== rootNamespace && !mount.isNamespaced && !route.isNamespaced) throw createRootOnlyError();
   if (!isPublic && token === undefined) throw unauthenticatedError(request);
   const parsed = resolution.parse();
-  const caller = principal === undefined ? undefined : buildCaller(principal, scope, target);
+  const caller = principal === undefined ? undefined : new RequestCaller(principal, scope, target);
   const call = createRequestCall(host, request, { mount, caller, now, deadline });
   if (!isPublic && acl !== undefined)
     requireAllowedByPolicy(host, request, {
@@ -105,7 +103,7 @@ function createRequestCall(
     // A logout must also revoke a token whose entity is disabled, or that is bound to other addresses.
     presentedToken: caller !== undefined || isConsoleLogout(request) ? request.token : undefined,
     now,
-    from: buildOrigin(request),
+    from: new NetworkOrigin(request),
     signal: request.signal,
     deadline,
     body: request.rawBody,
@@ -165,37 +163,6 @@ function unauthenticatedError({ token, operation, path, data }: ApiRequest): Loc
   return isUnwrap ? createInvalidWrappingTokenError() : new LockstepError('denied', 'permission denied');
 }
 
-/** Describes the request's origin. Client certificates are read lazily. */
-function buildOrigin({
-  remoteAddress,
-  clientCertificate,
-  clientIntermediates: clientAuthorities,
-  requestId,
-  sentPath,
-  transport,
-  headerValues,
-  token,
-}: ApiRequest): RequestNetworkOrigin {
-  return {
-    address: remoteAddress,
-    requestId,
-    sentPath,
-    get modifiedSinceMs() {
-      const [date = ''] = transport === 'http' ? (headerValues?.('if-modified-since') ?? []) : [];
-      return /^\w{3}, \d\d \w{3} \d{4} [\d:]{8} (?:GMT|UTC)$/.test(date) ? Date.parse(date) || undefined : undefined;
-    },
-    get bearerToken() {
-      return /^bearer /i.test(headerValues?.('authorization')?.[0] ?? '') ? token : undefined;
-    },
-    get certificate() {
-      return clientCertificate?.();
-    },
-    get authorities() {
-      return clientAuthorities?.() ?? [];
-    },
-  };
-}
-
 /** Returns the capabilities that allow the request. The caller needs any one of them. */
 function getRequiredCapabilities(
   route: Route<Uint8Array>,
@@ -207,26 +174,4 @@ function getRequiredCapabilities(
   if (fields === undefined) return ['create', 'update'];
   const state = ignoreUpdates(call.state, 'the capability depends only on whether the target exists');
   return route.exists({ ...call, state }, fields as never) ? ['update'] : ['create'];
-}
-
-function buildCaller({ token, acl, identity }: Principal, scope: Scope, target: AclRequestPath): Caller {
-  const isFromOtherNamespace = getTokenNamespace(token) !== scope.id;
-  return {
-    tokenId: token.id,
-    accessor: token.accessor,
-    hasRecord: !isBatchToken(token),
-    displayName: token.displayName,
-    policies: token.policies,
-    isRoot: token.policies.includes('root'),
-    get hasSudo() {
-      return listRequiredAclChecks(acl, target).every((check) => check.acl.allowsSudo(check.path));
-    },
-    isFromOtherNamespace,
-    entityId: token.entityId,
-    // Computed lazily, because few roles use identity templates.
-    get identity() {
-      return identity === undefined || isFromOtherNamespace ? emptyIdentity : toTemplateIdentity(identity);
-    },
-    hasAccessUnder: acl.grantsBelow,
-  };
 }

@@ -40,7 +40,7 @@ export function requireAllowedByPolicy(host: Authorizer, request: ApiRequest, ac
 function checkPolicies(host: Authorizer, request: ApiRequest, access: AccessCheck): void {
   const { acl, now, anyOf, needsSudo, target = getUnnormalizedRequestTarget(request) } = access;
   const { path } = target;
-  const given = { ...getPolicyInput(request, access), fields: target.fields, pathParameters: target.pathParameters };
+  const given = getPolicyInput(request, target, access);
   const failed = listRequiredAclChecks(acl, target).find(
     (check) =>
       !anyOf.some((capability) => check.acl.allows(check.path, capability, given)) ||
@@ -66,10 +66,16 @@ function checkPolicies(host: Authorizer, request: ApiRequest, access: AccessChec
   deny(broken);
 }
 
-function getPolicyInput({ data, wrapTtl }: ApiRequest, { canWrap = true }: AccessCheck): AclRequestInput {
-  const seconds = parseDuration('X-Vault-Wrap-TTL', wrapTtl ?? 0);
+function getPolicyInput(
+  { data, wrapTtl }: ApiRequest,
+  { fields, pathParameters }: CanonicalRequestTarget,
+  { canWrap = true }: AccessCheck,
+): AclRequestInput {
+  const seconds = wrapTtl === undefined ? 0 : parseDuration('X-Vault-Wrap-TTL', wrapTtl);
   return {
     parameters: data,
+    fields,
+    pathParameters,
     // For policy checks, a wrapping TTL below one second counts as no wrapping.
     wrapSeconds: canWrap && seconds > 0 ? seconds : undefined,
   };

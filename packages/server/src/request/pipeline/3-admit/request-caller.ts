@@ -1,0 +1,85 @@
+// Describes the client of a request to its handler. Few handlers use the expensive properties, so those are getters.
+// They are in classes because V8 defines the getters of an object literal again for each object.
+import { isBatchToken } from '@lockstep/auth/token/batch-token';
+import { getTokenNamespace } from '@lockstep/auth/token/lookup';
+import type { Caller, RequestNetworkOrigin } from '@lockstep/contract/engine';
+import { emptyIdentity, type TemplateIdentity } from '@lockstep/contract/identity-template';
+import type { Secret } from '@lockstep/contract/secret';
+import { type AclRequestPath, listRequiredAclChecks } from '@lockstep/policy/policy-path';
+import type { ApiRequest } from '../../api-request.ts';
+import type { Principal } from '../../authenticate.ts';
+import { toTemplateIdentity } from '../../caller-acl.ts';
+import type { Scope } from '../../scope.ts';
+
+/** The token of a request, and its permissions on the request's path. */
+export class RequestCaller implements Caller {
+  readonly tokenId: string;
+  readonly accessor: string;
+  readonly hasRecord: boolean;
+  readonly displayName: string;
+  readonly policies: readonly string[];
+  readonly isRoot: boolean;
+  readonly isFromOtherNamespace: boolean;
+  readonly entityId: string;
+  readonly hasAccessUnder: Principal['acl']['grantsBelow'];
+  readonly #principal: Principal;
+  readonly #target: AclRequestPath;
+
+  constructor(principal: Principal, scope: Scope, target: AclRequestPath) {
+    const { token, acl } = principal;
+    this.tokenId = token.id;
+    this.accessor = token.accessor;
+    this.hasRecord = !isBatchToken(token);
+    this.displayName = token.displayName;
+    this.policies = token.policies;
+    this.isRoot = token.policies.includes('root');
+    this.isFromOtherNamespace = getTokenNamespace(token) !== scope.id;
+    this.entityId = token.entityId;
+    this.hasAccessUnder = acl.grantsBelow;
+    this.#principal = principal;
+    this.#target = target;
+  }
+
+  get hasSudo(): boolean {
+    return listRequiredAclChecks(this.#principal.acl, this.#target).every(({ acl, path }) => acl.allowsSudo(path));
+  }
+
+  get identity(): TemplateIdentity {
+    const { identity } = this.#principal;
+    return identity === undefined || this.isFromOtherNamespace ? emptyIdentity : toTemplateIdentity(identity);
+  }
+}
+
+/** The connection and headers of a request. */
+export class NetworkOrigin implements RequestNetworkOrigin {
+  readonly address: string;
+  readonly requestId: string;
+  readonly sentPath: string | undefined;
+  readonly #request: ApiRequest;
+
+  constructor(request: ApiRequest) {
+    this.address = request.remoteAddress;
+    this.requestId = request.requestId;
+    this.sentPath = request.sentPath;
+    this.#request = request;
+  }
+
+  get modifiedSinceMs(): number | undefined {
+    const { transport, headerValues } = this.#request;
+    const [date = ''] = transport === 'http' ? (headerValues?.('if-modified-since') ?? []) : [];
+    return /^\w{3}, \d\d \w{3} \d{4} [\d:]{8} (?:GMT|UTC)$/.test(date) ? Date.parse(date) || undefined : undefined;
+  }
+
+  get bearerToken(): Secret | undefined {
+    const { token, headerValues } = this.#request;
+    return /^bearer /i.test(headerValues?.('authorization')?.[0] ?? '') ? token : undefined;
+  }
+
+  get certificate(): Uint8Array | undefined {
+    return this.#request.clientCertificate?.();
+  }
+
+  get authorities(): readonly Uint8Array[] {
+    return this.#request.clientIntermediates?.() ?? [];
+  }
+}
