@@ -49,6 +49,7 @@ export interface RecordedRequest {
   readonly data?: { readonly [name: string]: unknown };
   readonly token?: string;
   readonly idempotencyKey?: string;
+  readonly consoleMode?: 'login';
 }
 
 export interface RecordReplayNode {
@@ -271,6 +272,7 @@ function buildApiRequest(request: RecordedRequest): ApiRequest {
     requestId: randomUUID(),
     namespace: undefined,
     idempotencyKey: request.idempotencyKey,
+    ...(request.consoleMode && { consoleMode: request.consoleMode }),
     wrapTtl: undefined,
     deadlineMs: scenarioStepTimeoutMs,
     signal: new AbortController().signal,

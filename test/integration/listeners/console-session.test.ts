@@ -1,4 +1,6 @@
+import { once } from 'node:events';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { WebSocket } from 'ws';
 import { buildConsoleHeaders, startConsoleSession } from '../../support/console-session.fixture.ts';
 import { getAt } from '../../support/login-mfa.fixture.ts';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
@@ -74,6 +76,18 @@ test('allows no CORS preflight', async () => {
   const headers = { Origin: 'http://127.0.0.2', 'Access-Control-Request-Headers': 'x-lockstep-console' };
   const response = await fetch(`${node.files.http}/v1/auth/token/lookup-self`, { method: 'OPTIONS', headers });
   expect([response.ok, response.headers.get('Access-Control-Allow-Origin')]).toEqual([false, null]);
+});
+
+test('opens no WebSocket with a cookie', async () => {
+  await write('sys/policies/acl/events', { policy: 'path "sys/events/subscribe/*" { capabilities = ["read"] }' });
+  const { token, cookie } = await startSession({ policies: ['events'] });
+  const subscribe = async (headers: Headers): Promise<void> => {
+    const socket = new WebSocket(`${node.files.http}/v1/sys/events/subscribe/*?json=true`, { headers });
+    await once(socket, 'open');
+    socket.close();
+  };
+  await expect(subscribe(buildConsoleHeaders('session', cookie))).rejects.toThrow('403');
+  await subscribe({ 'X-Vault-Token': token });
 });
 
 test('rejects a modified cookie, and does not confuse cookies with tokens', async () => {
@@ -176,6 +190,18 @@ test('accepts a cookie after a key rotation and a restart', async () => {
   await node.stop();
   await node.start();
   expect(await probe(cookie)).toBe(200);
+});
+
+test('after a restore, accepts a cookie only if its token is in the snapshot', async () => {
+  const url = `${node.files.http}/v1/sys/storage/raft/snapshot`;
+  const headers = { 'X-Vault-Token': node.rootToken };
+  const before = await startSession();
+  const body = await (await fetch(url, { headers })).arrayBuffer();
+  const after = await startSession({ id: 'lost' });
+  expect((await fetch(url, { method: 'POST', headers, body })).ok).toBe(true);
+  await write('auth/token/create', { id: 'lost' });
+  expect([await probe(before.cookie), await probe(after.cookie)]).toEqual([200, 403]);
+  expect(await probe((await logIn()).cookie)).toBe(200);
 });
 
 test('a cookie expires after 30 minutes unless it is extended', async () => {

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
@@ -103,5 +103,25 @@ test('raises the fact version only when an operator finishes the upgrade', async
   } finally {
     await node.close();
     rmSync(directory, { recursive: true });
+  }
+});
+
+test('a console login returns its token instead of a cookie until the upgrade is finished', async () => {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'lockstep-upgrade-'));
+  const node = await playRecording(oldestRecording, { directory: directory.path, from: 'the first entry' });
+  try {
+    const write = (path: string, data = {}, token = readRecording(oldestRecording).rootToken) =>
+      node.send({ operation: 'write', path, data, token, consoleMode: 'login' });
+    await write('sys/auth/console', { type: 'userpass' });
+    await write('auth/console/users/ada', { password: 'pw' });
+    const logIn = async () => (await write('auth/console/login/ada', { password: 'pw' })).auth?.clientToken;
+    const token = await logIn();
+    expect(token).toMatch(/^hvs\./);
+    await expect(write('sys/console/session', {}, token)).rejects.toThrow('after the upgrade is finished');
+    await write('sys/cluster/upgrade');
+    expect(await logIn()).toBe('');
+    expect((await write('sys/console/session', {}, token)).data).toHaveProperty('idle_ttl');
+  } finally {
+    await node.close();
   }
 });
