@@ -107,6 +107,9 @@ describe('a narrow policy', () => {
     await search(page, 'tok');
     await follow(page, 'secret/web/cdn/token');
     expect(await copy(page, 'password')).toBe('made-up for web/cdn/token');
+    await page.evaluate("location.hash = '#/secrets/secret/web/signing-key'");
+    await page.getByText('You do not have access').waitFor();
+    expect(await listActions(page)).toEqual(['Copy the denial ID for an administrator']);
   });
 
   browserTest('needs no list capability', async (page) => {

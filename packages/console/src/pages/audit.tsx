@@ -199,7 +199,7 @@ function Request({ request }: { readonly request: JsonObject }): JSX.Element {
       <td class="timestamp" title={`${asString(request['time'])}, request ${asString(request['request_id'])}`}>
         {formatLocalTime(Date.parse(asString(request['time'])), 'medium')}
       </td>
-      <td>{asString(request['node'])}</td>
+      <td class="node-name">{asString(request['node'])}</td>
       <td class="mono">{asString(request['remote_address'])}</td>
       <td title={displayName}>
         {asString(request['user']) || displayName || 'unauthenticated'}

@@ -43,7 +43,8 @@ export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
   const info = history.value;
   const secret = value.kind === 'loaded' ? value.value : undefined;
   const exists = info.versions.length > 0 || value.kind === 'failed' || secret !== undefined;
-  if (query.has('edit') && value.kind === 'failed' && value.error.status !== 403)
+  const isDenied = value.kind === 'failed' && value.error.status === 403;
+  if (query.has('edit') && value.kind === 'failed' && !isDenied)
     return <ApiErrorNotice error={value.error} resource="this value" />;
   if (query.has('edit'))
     return (
@@ -62,7 +63,9 @@ export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
       <header class="title">
         <h1 class="mono">{name.split('/').at(-1)}</h1>
         <span class="buttons">
-          {exists ? <CopyButton text={buildKvGetCommand(namespace, mount, name)} label="Copy command" /> : null}
+          {exists && !isDenied ? (
+            <CopyButton text={buildKvGetCommand(namespace, mount, name)} label="Copy command" />
+          ) : null}
           {info === noHistory ? null : (
             <EditMetadataButton path={buildKvPolicyPath(mount, 'metadata', name)} onDone={refresh} />
           )}
