@@ -19,7 +19,7 @@ import {
   RequestPreviewedError,
 } from './failure.ts';
 import { resolveNamespacePath } from './namespace-path.ts';
-import { buildRequestFailure, createConnectionError } from './request-failure.ts';
+import { buildRequestFailure, createConnectionError, createNoResponseError } from './request-failure.ts';
 import type { ClientSettings } from './settings.ts';
 import { defaultPort, restrictTokenToAddress } from './token-source.ts';
 import { getErrorCode } from './user-files.ts';
@@ -237,8 +237,7 @@ function requireResponse(
 ): CompletedExchange {
   if (result.kind === 'response') return result;
   if (result.kind === 'not-sent') throw createConnectionError(result.message, settings);
-  const hint = takesBody ? 'The request may or may not have been applied: read before you try again.' : undefined;
-  throw new CliError(remoteErrorExitCode, result.message, hint);
+  throw createNoResponseError(result.message, settings, takesBody);
 }
 
 function buildHeaders(settings: ClientSettings, operation: Operation): { [name: string]: string } {

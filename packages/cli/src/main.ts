@@ -11,6 +11,7 @@ import type { Terminal } from './terminal.ts';
 const terminal: Terminal = {
   print: (line) => process.stdout.write(line),
   printError: (line) => process.stderr.write(line),
+  isStdoutTty: process.stdout.isTTY,
   readStdin: () => text(stdin),
   promptHidden: stdin.isTTY ? promptHidden : undefined,
   prompt: stdin.isTTY ? prompt : undefined,

@@ -109,7 +109,7 @@ function leaseRows(body: JsonObject = {}): readonly TableRow[] {
   ];
 }
 
-/** Prints one field without a trailing newline, for scripts. Throws if the field is missing. */
+/** Prints one field with {@link printValue}. Throws if the field is missing. */
 export function printField(terminal: Terminal, data: JsonObject | undefined, field: string): void {
   const value = data !== undefined && Object.hasOwn(data, field) ? data[field] : undefined;
   if (value === undefined)
@@ -117,7 +117,12 @@ export function printField(terminal: Terminal, data: JsonObject | undefined, fie
       `the response has no field "${field}"`,
       data === undefined ? undefined : `It has: ${Object.keys(data).toSorted().join(', ')}.`,
     );
-  terminal.print(typeof value === 'string' ? value : JSON.stringify(value));
+  printValue(terminal, typeof value === 'string' ? value : JSON.stringify(value));
+}
+
+/** Prints a value unchanged to a file or pipe. On a terminal, a newline separates it from the next prompt, as in Vault. */
+export function printValue(terminal: Terminal, value: string): void {
+  terminal.print(terminal.isStdoutTty === true ? `${value}\n` : value);
 }
 
 /** Prints the keys of a list response, or an empty list. */

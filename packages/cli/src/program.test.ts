@@ -1,8 +1,11 @@
+import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { run } from './program.ts';
+import { createTerminal, runCli } from './run-cli.fixture.ts';
 import { type StubRequest, openTestNode, type StubResponse, type TestNode } from './test-node.fixture.ts';
 
 /** Test timeout that allows `server` and `dev` to load the server package. */
@@ -150,12 +153,14 @@ describe('usage errors exit with 1 and send no request', () => {
 
 describe('server errors exit with 2 and give a hint', () => {
   test.each<[StubResponse, string, string]>([
-    [error('denied', 'permission denied'), '* permission denied', "The token's policies do not allow it"],
+    [error('denied', 'permission denied'), '* permission denied', 'it has expired'],
+    [{ ...error('denied', 'permission denied'), subcode: 'policy' }, 'It is valid', 'needs an administrator'],
+    [{ status: 403, body: 'Missing ALPN Protocol' }, 'Code: 403.', "the node's HTTP port"],
     [error('sealed', 'the node is sealed'), 'Code: 503 (sealed)', 'lockstep unseal'],
     [error('not-initialized', 'not initialized'), 'Code: 503 (not-initialized)', 'lockstep init'],
     [error('no-leader', 'no leader'), 'Code: 503 (no-leader)', 'lockstep status on each'],
     [error('outcome-unknown', 'lost'), 'Code: 409 (outcome-unknown)', 'read before you try again'],
-    [error('not-found'), '* not found', 'lockstep list'],
+    [error('not-found'), '* not found', 'lockstep list PATH'],
   ])('%o', async (refusal, message, hint) => {
     respond = () => refusal;
     const result = await lockstep('read a/b');
@@ -188,7 +193,25 @@ describe('server errors exit with 2 and give a hint', () => {
     expect(result.code).toBe(2);
     expect(result.err).toContain('try an address with http://');
   });
+
+  test('plain HTTP to a node that closes the connection, as one with TLS does', async () => {
+    await using server = createServer((socket) => socket.once('data', () => socket.end())).listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    const address = `-address=http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    expect((await lockstep(`read a ${address}`)).err).toContain('try an address with https://');
+    expect((await lockstep(`write a b=c ${address}`)).err).toMatch(/may not have been applied.*https:\/\//s);
+  });
 });
+
+test.each(['read -field=a x', 'login -token-only -method=userpass username=u password=p'])(
+  '%s ends its value with a newline only on a terminal, as Vault does',
+  async (line) => {
+    respond = () => reply({ a: 'value' }, line.startsWith('login') ? { auth: { client_token: 'value' } } : {});
+    const terminal = createTerminal(home, { VAULT_ADDR: `http://${node.address}` });
+    expect((await runCli(line, terminal)).out).toBe('value');
+    expect((await runCli(line, { ...terminal, isStdoutTty: true })).out).toBe('value\n');
+  },
+);
 
 describe('settings precedence', () => {
   beforeEach(() => {

@@ -10,6 +10,9 @@ interface FailedRequest {
   readonly subcode: string;
 }
 
+const portHint = "Check that the address has the node's HTTP port, which is 8200 by default.";
+const unknownOutcomeHint = 'The request may or may not have been applied: read before you try again.';
+
 /** Builds the error for a request that a node rejected, with a hint for the next step. */
 export function buildRequestFailure(
   { request, status, code, field, subcode }: FailedRequest,
@@ -19,10 +22,14 @@ export function buildRequestFailure(
   const lines = errors.length === 0 ? [notFoundText(status)] : errors.map((item) => `* ${String(item)}`);
   const namespace = settings.namespace === '' ? '' : `Namespace: ${settings.namespace}\n`;
   const message = `${namespace}${request}\nCode: ${status}${code === '' ? '' : ` (${code}${field === '' ? '' : `, field ${field}`})`}. Errors:\n\n${lines.join('\n')}`;
+  // Every 403 of the HTTP API has a reason. One without a reason comes from the gRPC port or from a proxy.
+  const isForeign = status === 403 && code === '' && errors.length === 0;
   return new (status === 404 && errors.length === 0 ? CliEmptyResultError : CliError)(
     remoteErrorExitCode,
     message,
-    loginHint(request, status) ?? namespaceHint(subcode) ?? refusalHint(status, code, settings),
+    isForeign
+      ? `This response is not from Lockstep's HTTP API. ${portHint}`
+      : (loginHint(request, status) ?? namespaceHint(subcode) ?? refusalHint({ status, code, subcode }, settings)),
     { status, field: field === '' ? undefined : field },
   );
 }
@@ -45,27 +52,44 @@ function namespaceHint(subcode: string): string | undefined {
     : undefined;
 }
 
-function refusalHint(status: number, code: string, settings: ClientSettings): string | undefined {
-  if (status === 403) return denialHint(settings);
+function refusalHint(
+  { status, code, subcode }: Pick<FailedRequest, 'status' | 'code' | 'subcode'>,
+  settings: ClientSettings,
+): string | undefined {
+  if (status === 403) return denialHint(subcode, settings);
   if (code === 'sealed') return 'Unseal the node: lockstep unseal.';
   if (code === 'namespace-locked') return 'Unlock it with its key: lockstep namespace unlock.';
   if (code === 'not-initialized') return 'Initialize the cluster once: lockstep init.';
   if (code === 'no-leader') return 'The cluster has no quorum: run lockstep status on each node.';
   if (code === 'disk-full') return 'See docs/operations/disk.md. Reads, deletes and revocations still work.';
-  if (code === 'outcome-unknown') return 'The request may or may not have been applied: read before you try again.';
-  if (status === 404) return 'Run lockstep list to see the existing paths.';
+  if (code === 'outcome-unknown') return unknownOutcomeHint;
+  if (status === 404)
+    return 'To see what exists, run lockstep secrets list, lockstep kv list PATH or lockstep list PATH.';
   return undefined;
 }
 
-function denialHint(settings: ClientSettings): string {
+function denialHint(subcode: string, settings: ClientSettings): string {
   const source = describeTokenSource(settings);
   if (settings.token === undefined) return source;
-  return settings.namespace === ''
-    ? `${source}\nThe token's policies do not allow it, it has expired, or it belongs to another namespace: lockstep token lookup shows which.`
-    : `${source}\nA token works only in its own namespace and below: lockstep token lookup shows it, and the token's policies.`;
+  return subcode === 'policy'
+    ? `${source} It is valid, but its policies do not allow this request in this namespace.\nlockstep token lookup shows its policies and namespace. lockstep policy explain needs an administrator's token.`
+    : `${source}\nIf lockstep token lookup is denied too, it has expired, was revoked or belongs to another cluster: run lockstep login.`;
 }
 
-export function createConnectionError(message: string, { address }: ClientSettings): CliError {
+/** Builds the error for a request that was sent but got no response. */
+export function createNoResponseError(message: string, { address }: ClientSettings, isWrite: boolean): CliError {
+  // A TLS listener closes a plain HTTP connection, and the peer port closes that of any client.
+  const addressHint = address.startsWith('http:') ? 'The node may use TLS: try an address with https://.' : portHint;
+  const hints = [
+    ...(isWrite ? [unknownOutcomeHint] : []),
+    ...(/socket hang up|ECONNRESET/.test(message) ? [addressHint] : []),
+  ];
+  return new CliError(remoteErrorExitCode, message, hints.join('\n') || undefined);
+}
+
+export function createConnectionError(reason: string, { address }: ClientSettings): CliError {
+  // Node.js suggests an option of its own, which the CLI does not have.
+  const message = reason.replaceAll(/; if the root CA is installed locally.*/g, '');
   const tlsHint = /ECONNREFUSED|ENOTFOUND/.test(message) ? undefined : findTlsHint(message);
   if (tlsHint !== undefined) return new CliTlsError(remoteErrorExitCode, message, tlsHint);
   const hint = /ECONNREFUSED/.test(message)

@@ -9,6 +9,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type ClusterFiles, type DevNodeFiles, openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { run } from './program.ts';
+import { createTerminal, runCli } from './run-cli.fixture.ts';
 
 // Operates three Shamir-sealed `lockstep server` processes using only the CLI. Each test depends on the previous ones.
 const checkout = fileURLToPath(new URL('../../../', import.meta.url));
@@ -128,6 +129,12 @@ async function findLeaderIndex(node: DevNodeFiles): Promise<number> {
   const { out } = await runOn(node, 'status');
   return cluster.nodes.findIndex(({ http }) => new RegExp(`^Active Node Address +${http}$`, 'm').test(out));
 }
+
+test('names only its own option for an unknown CA', async () => {
+  const { err } = await runCli('status', createTerminal(home, { LOCKSTEP_ADDR: cluster.nodes[0]?.http }));
+  expect(err).toContain('set LOCKSTEP_CACERT');
+  expect(err).not.toContain('Node.js');
+});
 
 describe('a new cluster', () => {
   test(

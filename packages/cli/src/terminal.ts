@@ -2,6 +2,7 @@
 export interface Terminal {
   readonly print: (text: string) => void;
   readonly printError: (text: string) => void;
+  readonly isStdoutTty?: boolean;
   readonly readStdin: () => Promise<string>;
   /** Prompts without echoing the input. Undefined if stdin is not a terminal. */
   readonly promptHidden: ((question: string) => Promise<string>) | undefined;

@@ -14,6 +14,7 @@ export interface StubResponse {
   readonly status: number;
   readonly body?: object | string;
   readonly code?: string;
+  readonly subcode?: string;
   readonly field?: string;
 }
 
@@ -67,11 +68,12 @@ function parseRequest(request: IncomingMessage, body: string): StubRequest {
   };
 }
 
-function send(response: ServerResponse, { status, body, code, field }: StubResponse): void {
+function send(response: ServerResponse, { status, body, code, subcode, field }: StubResponse): void {
   const type = typeof body === 'string' ? 'application/x-pem-file' : 'application/json';
   response.writeHead(status, {
     ...(body === undefined ? {} : { 'Content-Type': type }),
     ...(code === undefined ? {} : { 'X-Lockstep-Error': code }),
+    ...(subcode === undefined ? {} : { 'X-Lockstep-Subcode': subcode }),
     ...(field === undefined ? {} : { 'X-Lockstep-Field': field }),
   });
   response.end(typeof body === 'object' ? JSON.stringify(body) : body);

@@ -6,7 +6,7 @@ import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
 import { parseKeyValues } from '../key-values.ts';
 import { formatDuration } from '../declarative/duration.ts';
 import { collectRepeatedOption } from '../option-values.ts';
-import { formatJson, printResponse, printField, formatTable } from '../output.ts';
+import { formatJson, printResponse, printField, printValue, formatTable } from '../output.ts';
 import { describeTokenStore } from '../token-source.ts';
 import { loginWithMethod } from './login-methods.ts';
 import { completeLogin, parseMfaOptions } from './login-mfa.ts';
@@ -60,7 +60,7 @@ export function buildLoginCommand(connect: SessionFactory): Command {
             ? `Success! You are logged in; the token is kept in ${describeTokenStore(session.settings.context)}.\n\n`
             : 'Success! The token below was not stored.\n\n',
         );
-      if (options.tokenOnly === true) session.terminal.print(token);
+      if (options.tokenOnly === true) printValue(session.terminal, token);
       else if (options.print) show(options);
     });
 }
