@@ -27,6 +27,7 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
     'packages/cli/src/commands/audit-cluster.test.ts',
     'packages/cli/src/commands/cluster-recover-old-copy.test.ts',
     'packages/cli/src/commands/debug.test.ts',
+    'packages/cli/src/commands/region.test.ts',
     'packages/cli/src/shamir-cluster.test.ts',
     'packages/cli/src/snapshots/temporary-node.test.ts',
     'test/integration/advisories',

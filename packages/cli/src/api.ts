@@ -352,3 +352,9 @@ export function getStringArrayField(object: JsonObject, name: string): readonly 
   const value = object[name];
   return Array.isArray(value) ? value.filter((item) => typeof item === 'string') : [];
 }
+
+/** Returns the objects in a list field. */
+export function getObjects(data: JsonObject, name: string): readonly JsonObject[] {
+  const list = data[name];
+  return Array.isArray(list) ? list.filter(isObject) : [];
+}

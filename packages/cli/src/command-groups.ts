@@ -91,6 +91,11 @@ export const commandGroups: readonly CommandGroup[] = [
       (await import('./commands/cluster.ts')).buildClusterCommand(connectToCluster, terminal),
   },
   {
+    names: ['region'],
+    section: 'operate',
+    load: async ({ connectToCluster }) => (await import('./commands/region.ts')).buildRegionCommand(connectToCluster),
+  },
+  {
     names: ['upgrade'],
     section: 'operate',
     load: async ({ connectToCluster }) => (await import('./commands/upgrade.ts')).buildUpgradeCommand(connectToCluster),

@@ -38,6 +38,7 @@ const singleRequestCommands = matchCommands(
   'namespace (create|list|scan|lookup|patch|lock|unlock)',
   '(operator )?(unseal|seal|seal .+|rotate|rotate config|key-status|step-down)',
   'cluster (members|invites?|revoke-invite|join|promote|demote|remove|transfer|leave|autopilot state)',
+  'region (status|unset-primary)',
   'operator raft (list-peers|autopilot .+)',
 );
 

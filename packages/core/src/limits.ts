@@ -201,3 +201,12 @@ export const raftTermIncreaseMax: number = 2 ** 40;
 
 /** Highest Raft term that a node accepts. Keeps forged terms well below `Number.MAX_SAFE_INTEGER`. */
 export const raftTermMax: number = 2 ** 52;
+
+/** Delay after a failed step of a region switch. An operator is waiting, and writes may be slower until it ends. */
+export const regionSwitchRetryMs = 1_000;
+
+/** Fraction by which a replication lag in seconds may be overstated, because old commit times are merged. */
+export const commitTimelineErrorRatio: number = 1 / 16;
+
+/** Number of commit times that are recorded between two merges. */
+export const commitTimelineSamplesBetweenMerges = 256;

@@ -37,6 +37,10 @@ export interface NodeOptions {
   readonly isJoining?: boolean;
   /** Random number that identifies the data directory. The leader records it in the membership. */
   readonly incarnation?: number;
+  /** This node's region. The leader records it in the member list. */
+  readonly region?: string | undefined;
+  /** The region to make the primary if this node leads a cluster that names none. Needs `autopilot`. */
+  readonly initialPrimaryRegion?: string | undefined;
   /** Version information that this node reports to its peers. */
   readonly build?: BuildInfo;
   readonly log: (event: string, fields: Readonly<Record<string, string | number | boolean>>) => void;

@@ -2,7 +2,7 @@ import type { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import type { AutopilotReport } from './autopilot/autopilot-state.ts';
 import type { LogStoreStats } from './log/log-store.ts';
 import type { MemberStatusReport } from './members/member-reports.ts';
-import type { LeaderClusterView } from './members/members-view.ts';
+import type { LeaderClusterView, ReplicationLag } from './members/members-view.ts';
 import type { RequestedMembershipChange } from './members/plan-change.ts';
 import type { MembershipStatus } from './members/membership-status.ts';
 import type { LeaderRefusalReason } from './peers/leader-messages.ts';
@@ -67,6 +67,8 @@ export interface Consensus {
   readonly requestLeaderTransfer: (to: NodeId | undefined, done: (outcome: LeaderTransferOutcome) => void) => void;
   /** Fetches the leader's view of the members, which is the input to `planMembershipChange`. */
   readonly members: (done: (outcome: MembersQueryOutcome) => void) => void;
+  /** Returns how far a member's log trails the commit index of `view`. The time is measured on this node. */
+  readonly measureLag: (view: LeaderClusterView, node: NodeId) => ReplicationLag;
   /** Fetches the leader's autopilot state. Refused if the leader has no autopilot or cannot read its configuration. */
   readonly autopilot: (done: (outcome: AutopilotQueryOutcome) => void) => void;
   /**

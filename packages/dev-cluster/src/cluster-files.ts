@@ -32,6 +32,8 @@ export interface DevClusterConfig {
   readonly nodes: number;
   readonly basePort: number;
   readonly plainHttp: boolean;
+  /** The region of each node, in order. The first node's region is the initial primary. */
+  readonly regions?: readonly string[];
 }
 
 const summaryFile = 'cluster.json';
@@ -115,12 +117,14 @@ async function writeConfigs(cluster: ClusterFiles, ca: DevCa, settings: DevClust
       grpc_address: node.grpc,
     });
   }
-  for (const node of cluster.nodes) {
+  for (const [index, node] of cluster.nodes.entries()) {
     const tls = { tls_cert_file: 'listener.pem', tls_key_file: 'listener.key' };
     const httpAddress = node.http.replace(/^https?:\/\//, '');
     const config = {
       cluster_id: cluster.clusterId,
       node: { id: node.id, name: node.name },
+      region: settings.regions?.[index],
+      initial_primary_region: settings.regions?.[0],
       data_dir: 'data',
       http: settings.plainHttp ? { address: httpAddress, tls_disable: true } : { address: httpAddress, ...tls },
       grpc: settings.plainHttp ? { address: node.grpc, tls_disable: true } : { address: node.grpc, ...tls },

@@ -1,5 +1,6 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { LockstepError } from '@lockstep/contract/errors';
+import { isObject } from '@lockstep/contract/fields';
 import { type AdminResponse, sendAdminRequest } from './admin-call.ts';
 import { type DevClusterConfig, type ClusterFiles, type DevNodeFiles, openClusterFiles } from './cluster-files.ts';
 import { lockFolder } from './folder-lock.ts';
@@ -68,6 +69,7 @@ export class DevCluster {
       node.process.start({ nodeArguments: cluster.nodeArguments, program: options.program });
     try {
       await cluster.#setUp();
+      if (config.regions !== undefined) await cluster.waitForPrimaryRegion();
     } catch (error) {
       await cluster.stop();
       throw error;
@@ -115,6 +117,15 @@ export class DevCluster {
       if (!node.process.isRunning) throw nodeStoppedError(node);
       const response = await this.call(node, 'GET', 'sys/health?standbyok=true').catch(() => undefined);
       return response?.status === 200 ? true : undefined;
+    });
+  }
+
+  /** Waits until the cluster names a primary region, and only that region votes. */
+  async waitForPrimaryRegion(): Promise<void> {
+    await pollUntil('a primary region', async () => {
+      const { body } = await this.call(await this.waitForLeader(), 'GET', 'sys/regions');
+      const { data } = body;
+      return (isObject(data) && data['primary'] !== '' && data['is_switching'] === false) || undefined;
     });
   }
 

@@ -59,7 +59,8 @@ test('a route without an access rule does not compile', () => {
 
 test('only status, initialization and unsealing are public', () => {
   const open = nodeRoutes.routes.filter(({ access }) => access === 'public').map(({ path }) => path);
-  expect(new Set(open)).toEqual(new Set(['health', 'leader', 'seal-status', 'init', 'unseal']));
+  const replication = ['status', 'dr/status', 'performance/status'].map((path) => `replication/${path}`);
+  expect(new Set(open)).toEqual(new Set(['health', 'leader', 'seal-status', 'init', 'unseal', ...replication]));
 });
 
 describe('an unauthorized client', () => {

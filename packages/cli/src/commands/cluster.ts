@@ -1,6 +1,6 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
-import { type NodeResponse, isObject, getObjectField, readFileOrStdin } from '../api.ts';
+import { type NodeResponse, isObject, getObjectField, getObjects, readFileOrStdin } from '../api.ts';
 import { command, type SessionFactory, type CommandSession } from '../command.ts';
 import { createLocalError } from '../failure.ts';
 import { parseWholeNumber } from '../option-values.ts';
@@ -260,11 +260,6 @@ function printPlan({ terminal, format, exitWith }: CommandSession, response: Nod
       ? '\nThe change would succeed. Nothing was changed.\n'
       : `\nIt would be refused:\n${refusals.join('')}`,
   );
-}
-
-function getObjects(data: JsonObject, name: string): readonly JsonObject[] {
-  const list = data[name];
-  return Array.isArray(list) ? list.filter(isObject) : [];
 }
 
 function omitUndefined(fields: { readonly [name: string]: string | undefined }): JsonObject {

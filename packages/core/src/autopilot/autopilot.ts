@@ -1,5 +1,5 @@
 import { LogIndex, type NodeId, type Term } from '@lockstep/contract/ids';
-import { autopilotApprovalTimeoutMs, autopilotIntervalMs, autopilotRetryMs } from '../limits.ts';
+import { autopilotApprovalTimeoutMs, autopilotIntervalMs, autopilotRetryMs, regionSwitchRetryMs } from '../limits.ts';
 import type { LeaderClusterView } from '../members/members-view.ts';
 import {
   type MembershipChangeRules,
@@ -8,7 +8,8 @@ import {
 } from '../members/plan-change.ts';
 import type { LeaderResponse, LeaderRequest } from '../peers/leader-messages.ts';
 import type { Raft } from '../raft/raft.ts';
-import type { MembershipStep } from '../raft/types.ts';
+import type { Membership, MembershipStep } from '../raft/types.ts';
+import { isSwitchingRegions } from '../regions/regions.ts';
 import type { Clock, RaftTimings } from '../clocks/timings.ts';
 import { type ClusterHealth, computeClusterHealth, type AutopilotMemberState } from './autopilot-state.ts';
 import type { MemberReportLookup } from './member-health.ts';
@@ -16,7 +17,7 @@ import { type AutopilotStep, planNextAutopilotStep } from './next-step.ts';
 import type { AutopilotRules } from './rules.ts';
 import { type HealthHistory, updateHealthHistory } from './health-history.ts';
 
-/** Result of a promotion or removal by autopilot. `dropped` means that the change was never proposed to Raft. */
+/** Result of a step of autopilot. `dropped` means that the change was never proposed to Raft. */
 export type AutopilotStepOutcome =
   | { readonly kind: 'changed'; readonly index: LogIndex }
   | { readonly kind: 'refused' | 'dropped'; readonly text: string }
@@ -29,16 +30,16 @@ export interface AutopilotHost {
    * evaluation.
    */
   readonly rules: () => AutopilotRules | undefined;
-  /** Returns whether a learner is eligible for promotion. */
-  readonly mayVote: (node: NodeId) => boolean;
+  /** Returns whether a member may vote. `byDefault` is the result if no operator has chosen its role. */
+  readonly mayVote: (node: NodeId, byDefault: boolean) => boolean;
   /** Returns the reason why autopilot is paused, or undefined if it is not. */
   readonly pauseReason: () => string | undefined;
   /**
-   * Requests approval for a promotion or removal. The implementation must call `proceed` exactly once. Autopilot then
+   * Requests approval for a step. The implementation must call `proceed` exactly once. Autopilot then
    * checks that the change is still needed before proposing it.
    */
   readonly begin: (step: AutopilotStep, proceed: (isApproved: boolean) => void) => void;
-  /** Called with the outcome of each promotion or removal that was passed to `begin`, unless the node stops first. */
+  /** Called with the outcome of each step that was passed to `begin`, unless the node stops first. */
   readonly ended: (step: AutopilotStep, outcome: AutopilotStepOutcome) => void;
 }
 
@@ -47,12 +48,14 @@ export interface AutopilotOptions {
   readonly clock: Clock;
   readonly timings: RaftTimings;
   readonly host: AutopilotHost;
+  readonly membership: () => Membership;
   readonly view: () => LeaderClusterView;
   readonly getReport: MemberReportLookup;
   readonly change: (
     request: LeaderRequest & { readonly kind: 'change' },
     done: (response: LeaderResponse) => void,
   ) => void;
+  readonly transfer: (to: NodeId, done: (response: LeaderResponse) => void) => void;
   /** Queues a callback for the next iteration of the driver loop. */
   readonly enter: (run: () => void) => void;
   readonly log: (event: string, fields: Readonly<Record<string, string | number | boolean>>) => void;
@@ -66,8 +69,8 @@ interface PendingStep {
 }
 
 /**
- * Promotes stable learners and removes dead members, one at a time. Runs only on the leader. Before proposing an
- * approved change, autopilot checks that the change is still needed.
+ * Promotes stable learners, removes dead members and switches regions, one step at a time. Runs only on the leader.
+ * Before proposing an approved change, autopilot checks that the change is still needed.
  */
 export class Autopilot {
   readonly #options: AutopilotOptions;
@@ -89,7 +92,7 @@ export class Autopilot {
     const nowMs = clock.nowMs();
     this.#expire(nowMs);
     if (core.role !== 'leader') return this.#reset();
-    if (nowMs - this.#lastEvaluationMs < autopilotIntervalMs) return;
+    if (nowMs - this.#lastEvaluationMs < autopilotIntervalMs && !isSwitchingRegions(this.#options.membership())) return;
     this.#lastEvaluationMs = nowMs;
     const due = this.#evaluate(nowMs);
     if (due !== undefined && this.#pending === undefined && nowMs >= this.#retryAtMs) this.#begin(due, nowMs);
@@ -129,8 +132,15 @@ export class Autopilot {
       this.#watch.members.map(({ node, unhealthyReason }) => ({ node, isHealthy: unhealthyReason === undefined })),
     );
     if (host.pauseReason() !== undefined) return undefined;
-    const mayVote = (node: NodeId): boolean => host.mayVote(node);
-    return planNextAutopilotStep({ view, watch: this.#watch, rules, changeRules: this.#changeRules, mayVote });
+    const mayVote = (node: NodeId, byDefault: boolean): boolean => host.mayVote(node, byDefault);
+    return planNextAutopilotStep({
+      view,
+      watch: this.#watch,
+      rules,
+      changeRules: this.#changeRules,
+      mayVote,
+      getReport,
+    });
   }
 
   #reset(): void {
@@ -148,7 +158,7 @@ export class Autopilot {
 
   #propose(pending: PendingStep, isApproved: boolean): void {
     if (this.#pending !== pending) return;
-    const { core, clock, change, timings } = this.#options;
+    const { core, clock, change, transfer, timings } = this.#options;
     const { step, term } = pending;
     if (!isApproved) return this.#end({ kind: 'dropped', text: 'the step could not be started' });
     if (core.role !== 'leader' || core.term !== term)
@@ -159,12 +169,22 @@ export class Autopilot {
       return this.#end({ kind: 'dropped', text: 'the step is no longer needed' });
     const proposed = { ...pending, deadlineMs: nowMs + timings.forwardTimeoutMs, isProposed: true };
     this.#pending = proposed;
-    change(this.#buildChangeRequest(step), (response) => {
-      if (this.#pending === proposed) this.#end(toStepOutcome(response));
-    });
+    const done = (response: LeaderResponse): void => {
+      if (this.#pending === proposed) this.#end(toStepOutcome(response, step));
+    };
+    if (due.kind === 'transfer') transfer(due.node, done);
+    else change(this.#buildChangeRequest(due), done);
   }
 
-  #buildChangeRequest({ kind, node, membershipIndex }: AutopilotStep): LeaderRequest & { readonly kind: 'change' } {
+  #buildChangeRequest(planned: AutopilotStep): LeaderRequest & { readonly kind: 'change' } {
+    const { kind, node, membershipIndex } = planned;
+    if (planned.change !== undefined)
+      return {
+        kind: 'change',
+        change: buildMembershipChange(planned.change),
+        ifMembershipIndex: membershipIndex,
+        votersMin: 1,
+      };
     const step: MembershipStep = { kind: kind === 'promote' ? 'add-voter' : 'remove', node };
     const votersMin = kind === 'promote' ? 1 : (this.#options.host.rules()?.votersMin ?? Number.MAX_SAFE_INTEGER);
     const change = buildMembershipChange({ steps: [step], members: [] });
@@ -184,14 +204,16 @@ export class Autopilot {
     const { host, clock, log } = this.#options;
     const { step } = this.#pending;
     this.#pending = undefined;
-    if (outcome.kind !== 'changed') this.#retryAtMs = clock.nowMs() + autopilotRetryMs;
+    const retryMs = step.kind === 'transfer' || step.change !== undefined ? regionSwitchRetryMs : autopilotRetryMs;
+    if (outcome.kind !== 'changed') this.#retryAtMs = clock.nowMs() + retryMs;
     const details = outcome.kind === 'refused' || outcome.kind === 'dropped' ? { reason: outcome.text } : {};
     log('autopilot-outcome', { step: step.kind, member: step.node, outcome: outcome.kind, ...details });
     host.ended(step, outcome);
   }
 }
 
-function toStepOutcome(response: LeaderResponse): AutopilotStepOutcome {
+function toStepOutcome(response: LeaderResponse, step: AutopilotStep): AutopilotStepOutcome {
+  if (response.kind === 'transferred') return { kind: 'changed', index: step.membershipIndex };
   if (response.kind === 'changed') return { kind: 'changed', index: LogIndex(response.index) };
   return response.kind === 'refused' ? { kind: 'refused', text: response.text } : { kind: 'unknown' };
 }

@@ -94,6 +94,7 @@ function planStep(
     view: buildView(spec),
     watch: observeFor(spec, more.watchedMs ?? 50 * hourMs, effectiveRules),
     rules: effectiveRules,
+    getReport: () => undefined,
     changeRules: getDefaultMembershipChangeRules(defaultRaftTimings),
     mayVote: (node) => !(more.nonVoters ?? []).includes(node),
   });

@@ -1,18 +1,29 @@
 import type { LogIndex, NodeId } from '@lockstep/contract/ids';
 import type { LeaderClusterView } from '../members/members-view.ts';
-import { type MembershipChangeRules, getMembershipIndex, planMembershipChange } from '../members/plan-change.ts';
+import {
+  type MembershipChangeRules,
+  getMembershipIndex,
+  planMembershipChange,
+  type RequestedMembershipChange,
+} from '../members/plan-change.ts';
 import { isJointConfiguration } from '../raft/membership.ts';
 import type { MembershipStep } from '../raft/types.ts';
+import { getIntendedPrimary, getMemberRegion, isStandbyMember } from '../regions/regions.ts';
+import { planSwitchStep } from '../regions/switch-step.ts';
+import type { MemberReportLookup } from './member-health.ts';
 import type { AutopilotRules } from './rules.ts';
 import type { HealthHistory, MemberHealthRecord } from './health-history.ts';
 
-/** A planned promotion or removal. It is valid only for the membership at `membershipIndex`. */
+/** A planned membership change or leadership transfer. It is valid only for the membership at `membershipIndex`. */
 export interface AutopilotStep {
-  readonly kind: 'promote' | 'remove';
+  /** `switch` replaces the voters with those of the leader's region, which becomes the primary. */
+  readonly kind: 'promote' | 'remove' | 'demote' | 'transfer' | 'switch';
   readonly node: NodeId;
   readonly membershipIndex: LogIndex;
-  /** Lower-case explanation of why the promotion or removal is needed. */
+  /** Lower-case explanation of why the step is needed. */
   readonly reason: string;
+  /** The change to propose, if the step is part of a region switch and is not a transfer. */
+  readonly change?: RequestedMembershipChange;
 }
 
 export interface AutopilotInput {
@@ -21,8 +32,9 @@ export interface AutopilotInput {
   readonly rules: AutopilotRules;
   /** Safety rules that apply to every membership change. */
   readonly changeRules: MembershipChangeRules;
-  /** Returns whether a learner is eligible for promotion. */
-  readonly mayVote: (node: NodeId) => boolean;
+  /** Returns whether a member may vote. `byDefault` is the result if no operator has chosen its role. */
+  readonly mayVote: (node: NodeId, byDefault: boolean) => boolean;
+  readonly getReport: MemberReportLookup;
 }
 
 /**
@@ -30,27 +42,36 @@ export interface AutopilotInput {
  *
  * Uses the order of hashicorp/raft-autopilot: promote stable learners, remove dead learners, then remove dead voters,
  * oldest last contact first. It never removes the leader, waits for pending changes, and requires a healthy quorum
- * before and after the change.
+ * before and after the change. A region switch comes first. Members of a standby region are never removed.
  */
 export function planNextAutopilotStep(input: AutopilotInput): AutopilotStep | undefined {
   const { view } = input;
   if (!view.isReady || view.isChangePending || isJointConfiguration(view.membership)) return undefined;
+  const switchStep = planSwitchStep(input);
+  if (switchStep !== undefined) return switchStep;
   if (!hasHealthyQuorum(input, view.membership.voters)) return undefined;
   return planPromotion(input) ?? planRemoval(input);
 }
 
 function planPromotion(input: AutopilotInput): AutopilotStep | undefined {
-  const { view, watch, rules, mayVote } = input;
+  const { view, watch, rules } = input;
   const { voters, learners } = view.membership;
   const ready = watch.members
     .flatMap(({ node, healthyMs }) => (healthyMs === undefined ? [] : [{ node, stableMs: watch.atMs - healthyMs }]))
-    .filter(({ node, stableMs }) => stableMs >= rules.stableMs && learners.includes(node) && mayVote(node))
+    .filter(({ node, stableMs }) => stableMs >= rules.stableMs && learners.includes(node) && isMeantToVote(input, node))
     .toSorted((a, b) => b.stableMs - a.stableMs || a.node - b.node)
     .find(({ node }) => isAllowed(input, { kind: 'add-voter', node }, 1) && hasHealthyQuorum(input, [...voters, node]));
   if (ready === undefined) return undefined;
   const { node, stableMs } = ready;
   const reason = `node ${node} has been healthy for ${Math.round(stableMs)} ms and is eligible for promotion`;
   return { kind: 'promote', node, membershipIndex: getMembershipIndex(view.membership), reason };
+}
+
+function isMeantToVote({ view: { membership }, mayVote }: AutopilotInput, node: NodeId): boolean {
+  const region = getMemberRegion(membership, node);
+  const primary = membership.memberList?.primaryRegion ?? getIntendedPrimary(membership);
+  // An initial member has no stored role, and a switch may have demoted it.
+  return (primary === undefined || region === primary) && mayVote(node, region !== undefined);
 }
 
 function planRemoval(input: AutopilotInput): AutopilotStep | undefined {
@@ -60,7 +81,10 @@ function planRemoval(input: AutopilotInput): AutopilotStep | undefined {
   const isVoter = (node: NodeId): boolean => voters.includes(node);
   const dead = watch.members
     .map((member) => ({ ...member, silentMs: watch.atMs - member.lastContactAtMs }))
-    .filter(({ node, silentMs }) => node !== view.leader && silentMs > rules.deadMs)
+    .filter(
+      ({ node, silentMs }) =>
+        node !== view.leader && silentMs > rules.deadMs && !isStandbyMember(view.membership, node),
+    )
     .toSorted(
       (a, b) =>
         Number(isVoter(a.node)) - Number(isVoter(b.node)) || a.lastContactAtMs - b.lastContactAtMs || a.node - b.node,

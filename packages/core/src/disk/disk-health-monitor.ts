@@ -124,6 +124,11 @@ export class DiskHealthMonitor {
     return this.#reports.isTrusted(node) ? this.#reports.get(node) : undefined;
   }
 
+  /** Returns the highest committed index that a node has ever reported to have on its disk, or 0. */
+  getStoredIndex(node: NodeId): number {
+    return this.#reports.getStoredIndex(node);
+  }
+
   /**
    * Returns the random ID that a node generated at its last start. Returns undefined until it has sent a status report.
    */
@@ -212,6 +217,7 @@ export class DiskHealthMonitor {
       build: node.build ?? { supportedVersion: 0, program: '' },
       spaceShortage: node.machine.spaceShortage?.(),
       checkpoint: node.machine.checkpoint?.(),
+      ...(node.region === undefined ? {} : { region: node.region, isSealed: node.machine.encoder() === undefined }),
     };
   }
 }

@@ -91,16 +91,14 @@ export class Driver {
       memberships: this.membership.history,
       membership: () => this.membership.current,
       timings: this.#timings,
-      leadership: new LeaderReadiness(this.core, {
-        appliedIndex: () => this.feed.applied,
-        isTimeKnown: () => this.#clocks.isKnown(),
-      }),
+      leadership: this.#newLeaderReadiness(),
       time: this.#newTimestampSource(),
       send: (to: NodeId, message: PeerMessage) => this.#messenger.outbox.add(to, message),
       wake: () => this.loop.wake(),
       acceptsRaftFrom: (peer: NodeId) => !this.#isFenced && this.#disk.isTrusted(peer),
       log: options.log,
       disk: this.#disk,
+      hasProvenKeys: (peer: NodeId) => this.#messenger.hasProvenKeys(peer),
       onStateReplaced: (index: LogIndex) => this.compaction.stateReplaced(index),
     };
     this.proposals = new ProposalQueue(parts, generateFirstRequestId(options.random));
@@ -244,6 +242,11 @@ export class Driver {
       transferLeader: (to) => this.transferLeader(to),
       log,
     });
+  }
+
+  #newLeaderReadiness(): LeaderReadiness {
+    const isTimeKnown = (): boolean => this.#clocks.isKnown();
+    return new LeaderReadiness(this.core, { appliedIndex: () => this.feed.applied, isTimeKnown });
   }
 
   #newTimestampSource(): RaftLogTimestampSource {

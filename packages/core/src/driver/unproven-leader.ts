@@ -2,7 +2,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import type { StateMachine } from '../port.ts';
 import { decodeMembershipChange } from '../raft/membership-codec.ts';
 import type { Raft } from '../raft/raft.ts';
-import { decodeMembers } from '../raft/member-list-codec.ts';
+import { decodeMemberListUpdate } from '../raft/member-list-codec.ts';
 import type { Entry, Member, Message } from '../raft/types.ts';
 
 /**
@@ -53,9 +53,11 @@ function isHarmlessChange(data: Uint8Array, members: readonly Member[]): boolean
   try {
     const { steps, context } = decodeMembershipChange(data);
     if (context.length === 0) return steps.length === 0;
+    const update = decodeMemberListUpdate(context);
     return (
+      update.primary === undefined &&
       steps.every(({ kind }) => kind === 'update') &&
-      decodeMembers(context).every((updated) => isFirstIncarnation(updated, members))
+      update.members.every((updated) => isFirstIncarnation(updated, members))
     );
   } catch {
     return false;
@@ -65,12 +67,13 @@ function isHarmlessChange(data: Uint8Array, members: readonly Member[]): boolean
 function isFirstIncarnation(updated: Member, members: readonly Member[]): boolean {
   const before = members.find(({ node }) => node === updated.node);
   if (before === undefined || before.incarnation !== 0) return false;
-  const { name, peerAddress, apiAddress, grpcAddress, pin } = before;
+  const { name, peerAddress, apiAddress, grpcAddress, pin, region } = before;
   return (
     updated.name === name &&
     updated.peerAddress === peerAddress &&
     updated.apiAddress === apiAddress &&
     updated.grpcAddress === grpcAddress &&
-    updated.pin === pin
+    updated.pin === pin &&
+    updated.region === region
   );
 }

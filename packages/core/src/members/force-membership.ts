@@ -5,7 +5,8 @@ import type { StoredLog } from '../log/log-store.ts';
 import { listMemberIds } from '../raft/membership.ts';
 import { removedMemberRecordsMax } from '../raft/limits.ts';
 import { decodeMembers } from '../raft/member-list-codec.ts';
-import type { HardState, Member, Membership, MembershipChange } from '../raft/types.ts';
+import type { HardState, Member, Membership, MembershipChange, PrimaryRegionRecord } from '../raft/types.ts';
+import { getIntendedPrimary, getMemberRegion } from '../regions/regions.ts';
 import { getMembershipStatus } from './membership-status.ts';
 
 /** Plan for a forced recovery that reduces the cluster to one node. */
@@ -74,6 +75,7 @@ export function planForcedMembership(
       0,
       removedMemberRecordsMax,
     ),
+    ...planPrimary(before, node),
   };
   return {
     before,
@@ -88,6 +90,12 @@ export function planForcedMembership(
     // Vote for this node, so that it cannot vote for another in the recovery term.
     hardState: { term: position.term, vote: node, commit: position.index },
   };
+}
+
+/** If the cluster names a primary, the region of its only voter becomes the primary. A switch in progress ends. */
+function planPrimary(before: Membership, node: NodeId): PrimaryRegionRecord {
+  const primaryRegion = getMemberRegion(before, node);
+  return getIntendedPrimary(before) === undefined || primaryRegion === undefined ? {} : { primaryRegion };
 }
 
 function listOtherMembers(before: Membership, pending: readonly MembershipChange[], node: NodeId): readonly Member[] {

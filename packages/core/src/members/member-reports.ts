@@ -163,6 +163,11 @@ export class StatusReportExchange {
     return received.report;
   }
 
+  /** Returns the highest committed index that a node has ever reported to have on its disk, or 0. */
+  getStoredIndex(node: NodeId): number {
+    return this.#highWaterMarks.get(node)?.floor ?? 0;
+  }
+
   /** Returns the random id of a node's current process, or undefined before its first report. */
   getRunId(node: NodeId): number | undefined {
     return node === this.#options.id ? this.#options.run : this.#reports.get(node)?.report.run;

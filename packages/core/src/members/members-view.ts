@@ -29,6 +29,13 @@ export interface MemberHealth {
   readonly isBehindLog: boolean;
 }
 
+/** The committed entries that a member is not known to have on its disk. */
+export interface ReplicationLag {
+  readonly entries: number;
+  /** Age of the oldest of them, or 0 if there is none. It is at most the uptime of the node that measured it. */
+  readonly ms: number;
+}
+
 export function findMemberHealth(view: LeaderClusterView, node: NodeId): MemberHealth | undefined {
   return view.health.find((health) => health.node === node);
 }

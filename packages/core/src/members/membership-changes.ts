@@ -4,7 +4,7 @@ import { pendingAdminRequestsMax } from '../limits.ts';
 import type { LeaderResponse, LeaderRequest } from '../peers/leader-messages.ts';
 import { isJointConfiguration } from '../raft/membership.ts';
 import type { Raft } from '../raft/raft.ts';
-import { decodeMembers } from '../raft/member-list-codec.ts';
+import { decodeMemberListUpdate } from '../raft/member-list-codec.ts';
 import type { Entry, Membership, MembershipChange, ProposeResult } from '../raft/types.ts';
 import type { Clock, RaftTimings } from '../clocks/timings.ts';
 import type { LeaderClusterView } from './members-view.ts';
@@ -73,7 +73,7 @@ export class MembershipChanges {
   change(request: LeaderRequest & { readonly kind: 'change' }, done: Done): void {
     const { core } = this.#options;
     const { change, ifMembershipIndex, votersMin } = request;
-    const wanted = { steps: change.steps, members: decodeMembers(change.context) };
+    const wanted = { steps: change.steps, ...decodeMemberListUpdate(change.context) };
     const plan = planMembershipChange(this.view(), wanted, {
       ...getDefaultMembershipChangeRules(this.#options.timings),
       ifMembershipIndex: ifMembershipIndex === 0 ? undefined : LogIndex(ifMembershipIndex),

@@ -52,6 +52,12 @@ export function markExcludedByForcedRecovery(membership: Membership, node: NodeI
   const { index, members, removed } = membership.memberList ?? { index: LogIndex(0), members: [], removed: [] };
   const pin = members.find((member) => member.node === node)?.pin ?? '';
   const rest = removed.filter((tombstone) => tombstone.node !== node);
-  const memberList = { index, epoch, members, removed: [{ node, pin }, ...rest].slice(0, removedMemberRecordsMax) };
+  const memberList = {
+    ...membership.memberList,
+    index,
+    epoch,
+    members,
+    removed: [{ node, pin }, ...rest].slice(0, removedMemberRecordsMax),
+  };
   return { ...membership, memberList };
 }

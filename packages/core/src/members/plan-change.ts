@@ -1,9 +1,10 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
 import { learnerLagForPromotionMax } from '../limits.ts';
 import { changeMembership, isJointConfiguration, listMemberIds } from '../raft/membership.ts';
-import { encodeMembers } from '../raft/member-list-codec.ts';
+import { encodeMembers, type MemberListUpdate } from '../raft/member-list-codec.ts';
 import { isRemovedMember } from '../raft/member-list.ts';
-import type { Member, Membership, MembershipChange, MembershipStep } from '../raft/types.ts';
+import type { Membership, MembershipChange, MembershipStep } from '../raft/types.ts';
+import { getMemberRegion, isStandbyMember } from '../regions/regions.ts';
 import type { RaftTimings } from '../clocks/timings.ts';
 import { findMemberHealth, getReplicationLag, type LeaderClusterView } from './members-view.ts';
 
@@ -24,6 +25,8 @@ export type MembershipRefusalReason =
   | 'not-member'
   /** The node already has the requested role. */
   | 'no-change'
+  /** The voters would not be in the primary region. */
+  | 'wrong-region'
   | 'invalid';
 
 export interface MembershipChangeRefusal {
@@ -75,13 +78,12 @@ export interface MembershipChangePlan {
 }
 
 /** Steps of a membership change, with the new or updated member records. */
-export interface RequestedMembershipChange {
+export interface RequestedMembershipChange extends MemberListUpdate {
   readonly steps: readonly MembershipStep[];
-  readonly members: readonly Member[];
 }
 
-export function buildMembershipChange({ steps, members }: RequestedMembershipChange): MembershipChange {
-  return { transition: 'auto', steps, context: encodeMembers(members) };
+export function buildMembershipChange({ steps, members, primary }: RequestedMembershipChange): MembershipChange {
+  return { transition: 'auto', steps, context: encodeMembers(members, primary) };
 }
 
 /**
@@ -105,6 +107,7 @@ export function planMembershipChange(
     ...requested.steps.flatMap((step) => checkStep(view, step, rules)),
     ...checkQuorum(states, rules),
     ...checkSuccessor(view, after),
+    ...checkRegions(membership, requested, after),
   ];
   if (outcome.kind === 'refused' && refusals.length === 0) refusals.push({ reason: 'invalid', text: outcome.rule });
   return {
@@ -199,6 +202,31 @@ function checkSuccessor(view: LeaderClusterView, after: Membership): readonly Me
   return [{ reason: 'invalid', text }];
 }
 
+/**
+ * Keeps the votes in the primary region. The only exception is one voter in the target of a switch: with more, a broken
+ * link could leave both regions without a quorum.
+ */
+function checkRegions(
+  before: Membership,
+  requested: RequestedMembershipChange,
+  after: Membership,
+): readonly MembershipChangeRefusal[] {
+  const { primaryRegion, nextPrimaryRegion } = requested.primary ?? before.memberList ?? {};
+  if (primaryRegion === undefined) return [];
+  const refuse = (text: string): readonly MembershipChangeRefusal[] => [{ reason: 'wrong-region', text }];
+  const outside = after.voters.filter((node) => getMemberRegion(before, node) !== primaryRegion);
+  const added = outside.find((node) => !before.voters.includes(node));
+  if (added === undefined)
+    return outside.length > 0 && outside.length === after.voters.length
+      ? refuse(`the primary region "${primaryRegion}" must keep a voter`)
+      : [];
+  if (!isStandbyMember(before, added))
+    return refuse(`node ${added} has no region, and only members of the primary region "${primaryRegion}" can vote`);
+  if (outside.length === 1 && after.voters.length > 1 && getMemberRegion(before, added) === nextPrimaryRegion)
+    return [];
+  return refuse(`node ${added} is not in the primary region "${primaryRegion}": use lockstep region switch`);
+}
+
 function checkPreconditions(
   view: LeaderClusterView,
   { ifMembershipIndex }: MembershipChangeRules,
@@ -246,12 +274,21 @@ function checkPromotion(
   node: NodeId,
   rules: MembershipChangeRules,
 ): readonly MembershipChangeRefusal[] {
-  const refuse = (text: string): readonly MembershipChangeRefusal[] => [{ reason: 'not-caught-up', text }];
-  if (!isReachable(view, node, rules)) return refuse(`node ${node} has been unreachable for ${rules.silentMsMax} ms`);
-  if (findMemberHealth(view, node)?.isBehindLog !== false) return refuse(`node ${node} is still being sent a snapshot`);
+  const problem = findCatchUpProblem(view, node, rules);
+  return problem === undefined ? [] : [{ reason: 'not-caught-up', text: `node ${node} ${problem}` }];
+}
+
+/** Returns why a member is too far behind to be promoted, as a phrase that follows its name. */
+export function findCatchUpProblem(
+  view: LeaderClusterView,
+  node: NodeId,
+  rules: MembershipChangeRules,
+): string | undefined {
+  if (!isReachable(view, node, rules)) return `has been unreachable for ${rules.silentMsMax} ms`;
+  if (findMemberHealth(view, node)?.isBehindLog !== false) return 'is still being sent a snapshot';
   const lag = getReplicationLag(view, node);
-  if (lag <= rules.lagEntriesMax) return [];
-  return refuse(`node ${node} is ${lag} entries behind, at most ${rules.lagEntriesMax} are allowed`);
+  if (lag <= rules.lagEntriesMax) return undefined;
+  return `is ${lag} entries behind, at most ${rules.lagEntriesMax} are allowed`;
 }
 
 function checkQuorum(

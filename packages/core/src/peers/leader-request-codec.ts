@@ -40,6 +40,7 @@ const refusals = [
   'transferring',
   'no-target',
   'transfer-failed',
+  'wrong-region',
 ] as const satisfies readonly LeaderRefusalReason[];
 
 export function writeLeaderRequest(writer: FrameWriter, request: LeaderRequest): void {

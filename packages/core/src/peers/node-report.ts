@@ -1,4 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
+import { regionNameBytesMax } from '../raft/limits.ts';
 import { FrameReader } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
 import { versionStringBytesMax, stateDigestBytesMax } from './limits.ts';
@@ -45,12 +46,16 @@ export interface NodeStatusReport {
   readonly stopBytes: number;
   readonly build: BuildInfo;
   readonly spaceShortage?: SnapshotSpaceShortage | undefined;
+  /** The region in the node's configuration. */
+  readonly region?: string | undefined;
+  /** Reported only by a node that has a region. */
+  readonly isSealed?: boolean | undefined;
   /** Latest digest of the node's state, with its log index. Undefined if the node is sealed or has none yet. */
   readonly checkpoint: StateDigestAtIndex | undefined;
 }
 
 // report := run:u53 sequence:u53 term:u53 lastIndex:u53 floor:u53 disk:u8 freeBytes:u53 stopBytes:u53 build:bytes checkpoint
-// build := supportedVersion:u53 program:str spaceShortage:u8?, followed by fields that later builds may add
+// build := supportedVersion:u53 program:str (spaceShortage:u8 (region:str isSealed:u8)?)?, followed by fields that later builds may add
 // checkpoint := 0 | 1 index:u53 digest:bytes
 const levels = ['ok', 'low', 'full', 'exhausted'] as const satisfies readonly FreeSpaceLevel[];
 const shortages = [undefined, 'sending', 'receiving'] as const;
@@ -98,18 +103,29 @@ function readCheckpoint(reader: FrameReader): StateDigestAtIndex {
   return { index, digest };
 }
 
-function encodeBuild({ build: { supportedVersion, program }, spaceShortage }: NodeStatusReport): Uint8Array {
-  const shortageBytes = spaceShortage === undefined ? 0 : 1;
-  const writer = new FrameWriter(Buffer.alloc(8 + 2 + Buffer.byteLength(program) + shortageBytes));
-  writer.u53('version', supportedVersion);
-  writer.text('program', program, versionStringBytesMax);
-  if (spaceShortage !== undefined) writer.u8(shortages.indexOf(spaceShortage));
+function encodeBuild(report: NodeStatusReport): Uint8Array {
+  const sizing = new FrameWriter(undefined);
+  writeBuild(sizing, report);
+  const writer = new FrameWriter(Buffer.alloc(sizing.length));
+  writeBuild(writer, report);
   return writer.bytes();
 }
 
-function decodeBuild(bytes: Uint8Array): Pick<NodeStatusReport, 'build' | 'spaceShortage'> {
+function writeBuild(writer: FrameWriter, { build, spaceShortage, region, isSealed }: NodeStatusReport): void {
+  const { supportedVersion, program } = build;
+  writer.u53('version', supportedVersion);
+  writer.text('program', program, versionStringBytesMax);
+  if (spaceShortage !== undefined || region !== undefined) writer.u8(shortages.indexOf(spaceShortage));
+  if (region === undefined) return;
+  writer.text('region', region, regionNameBytesMax);
+  writer.flag(isSealed === true);
+}
+
+function decodeBuild(bytes: Uint8Array): Pick<NodeStatusReport, 'build' | 'spaceShortage' | 'region' | 'isSealed'> {
   const reader = new FrameReader(bytes);
   const build = { supportedVersion: reader.u53('version'), program: reader.text('program', versionStringBytesMax) };
   const spaceShortage = reader.offset < bytes.length ? shortages[reader.u8('space shortage')] : undefined;
-  return spaceShortage === undefined ? { build } : { build, spaceShortage };
+  const common = spaceShortage === undefined ? { build } : { build, spaceShortage };
+  if (reader.offset === bytes.length) return common;
+  return { ...common, region: reader.text('region', regionNameBytesMax), isSealed: reader.flag('is sealed') };
 }

@@ -6,6 +6,7 @@ import { LeaderClient, type LeaderClientOptions } from './leader-client.ts';
 import { LeaderTransferHandler } from '../members/leader-transfers.ts';
 import { IncarnationRecorder } from '../members/incarnation-recorder.ts';
 import { MembershipChanges, type MembershipChangesOptions } from '../members/membership-changes.ts';
+import { findMemberHealth, type LeaderClusterView, type ReplicationLag } from '../members/members-view.ts';
 import {
   toAutopilotQueryOutcome,
   toMembershipOutcome,
@@ -21,10 +22,14 @@ import type { Consensus, MembershipOutcome, MembershipRequest, ProposeOutcome } 
 import { generateFirstRequestId, type ProposalQueue } from './proposals.ts';
 import { decodeMembershipChange, encodeMembershipChange } from '../raft/membership-codec.ts';
 import type { Entry, Membership } from '../raft/types.ts';
+import { CommitTimeline } from '../regions/commit-timeline.ts';
+import { type RegionRecorderOptions, recordRegions } from '../regions/region-recorder.ts';
 
 export interface LeaderRequestServiceOptions
   extends Omit<LeaderClientOptions, 'handle'>,
-    Omit<MembershipChangesOptions, 'lastContactAtMs'> {
+    Omit<MembershipChangesOptions, 'lastContactAtMs'>,
+    Pick<RegionRecorderOptions, 'hasProvenKeys' | 'initialPrimaryRegion'> {
+  readonly machine: NodeOptions['machine'];
   readonly proposals: ProposalQueue;
   /** Random ID of this node's disk, if it has one. */
   readonly incarnation?: number;
@@ -33,7 +38,7 @@ export interface LeaderRequestServiceOptions
   readonly autopilot?: AutopilotHost;
   readonly onHostRequest?: NodeOptions['onHostRequest'];
   readonly onMemberRequest?: NodeOptions['onMemberRequest'];
-  readonly disk: Pick<DiskHealthMonitor, 'getReport'>;
+  readonly disk: Pick<DiskHealthMonitor, 'getReport' | 'getStoredIndex'>;
   readonly enter: (run: () => void) => void;
 }
 
@@ -44,6 +49,8 @@ export class LeaderRequestService {
   readonly #changes: MembershipChanges;
   readonly #transfers: LeaderTransferHandler;
   readonly #incarnations: IncarnationRecorder;
+  readonly #regions: RegionRecorderOptions;
+  readonly #commitTimes = new CommitTimeline();
   readonly #autopilot: Autopilot | undefined;
   readonly #lastContactAtMs = new Map<NodeId, number>();
 
@@ -52,6 +59,7 @@ export class LeaderRequestService {
     this.#changes = new MembershipChanges({ ...options, lastContactAtMs: (node) => this.#lastContactAtMs.get(node) });
     this.#transfers = new LeaderTransferHandler(options);
     this.#incarnations = new IncarnationRecorder({ ...options, changes: this.#changes, own: options.incarnation });
+    this.#regions = { ...options, changes: this.#changes, getReport: (node) => options.disk.getReport(node) };
     this.#autopilot = this.#newAutopilot(options.autopilot);
     const handle = (request: LeaderRequest, done: (response: LeaderResponse) => void): void =>
       this.#handle(request, done);
@@ -64,6 +72,7 @@ export class LeaderRequestService {
     | 'changeMembership'
     | 'requestLeaderTransfer'
     | 'members'
+    | 'measureLag'
     | 'autopilot'
     | 'proposeControl'
     | 'callLeaderHost'
@@ -76,6 +85,7 @@ export class LeaderRequestService {
           done(toLeaderTransferOutcome(response)),
         ),
       members: (done) => this.calls.request({ kind: 'members' }, (response) => done(toMembersQueryOutcome(response))),
+      measureLag: (view, node) => this.#measureLag(view, node),
       autopilot: (done) =>
         this.calls.request({ kind: 'autopilot' }, (response) => done(toAutopilotQueryOutcome(response))),
       callLeaderHost: (data, done) =>
@@ -113,11 +123,21 @@ export class LeaderRequestService {
 
   /** Runs periodic work and expires pending requests. Call once per tick. */
   expire(): void {
+    this.#commitTimes.record(this.#options.core.commit, this.#options.clock.nowMs());
     this.#incarnations.record();
+    recordRegions(this.#regions);
     this.#transfers.expire();
     this.#changes.expire();
     this.#autopilot?.tick();
     this.calls.expire();
+  }
+
+  #measureLag(view: LeaderClusterView, node: NodeId): ReplicationLag {
+    const { disk, clock } = this.#options;
+    // A new leader knows nothing about the log of a member that it has not reached yet.
+    const stored = Math.max(findMemberHealth(view, node)?.match ?? 0, disk.getStoredIndex(node));
+    if (stored >= view.commit) return { entries: 0, ms: 0 };
+    return { entries: view.commit - stored, ms: this.#commitTimes.getLagMs(stored, clock.nowMs()) };
   }
 
   #changeMembership(request: MembershipRequest, done: (outcome: MembershipOutcome) => void): void {
@@ -146,6 +166,7 @@ export class LeaderRequestService {
       view: () => this.#changes.view(),
       getReport: (node) => disk.getReport(node),
       change: (request, done) => this.#changes.change(request, done),
+      transfer: (to, done) => this.#transfers.begin(to, done),
     });
   }
 

@@ -69,3 +69,6 @@ export const memberAddressBytesMax: number = 320;
 
 /** Maximum length of a member's public key hash, which is a SHA-256 hash in hexadecimal. */
 export const memberKeyHashBytesMax: number = 64;
+
+/** Maximum length of a region's name. */
+export const regionNameBytesMax: number = 63;

@@ -63,10 +63,19 @@ describe('member list decoding', () => {
     for (let length = 0; length < bytes.length; length += 1)
       expect(() => decodeMemberList(bytes.subarray(0, length))).toThrow('is truncated');
     expect(() => decodeMemberList(Uint8Array.of(...bytes, 0))).toThrow('has 1 trailing bytes');
-    expect(() => decodeMemberList(Uint8Array.of(2, ...bytes.subarray(1)))).toThrow(
-      'has format 2, this version reads format 1',
+    expect(() => decodeMemberList(Uint8Array.of(3, ...bytes.subarray(1)))).toThrow(
+      'has format 3, this version reads formats 1 and 2',
     );
-    expect(() => decodeMembers(Uint8Array.of(2, 0, 0))).toThrow('has format 2, this version reads format 1');
+    expect(() => decodeMembers(Uint8Array.of(3, 0, 0))).toThrow('has format 3, this version reads formats 1 and 2');
+  });
+
+  test('uses format 2, which older builds cannot read, only for regions', () => {
+    const plain = { index: LogIndex(3), epoch: 0, members: [createMember()], removed: [] };
+    const members = [{ ...createMember(), region: 'east' }];
+    const withRegions = { ...plain, members, primaryRegion: 'east', nextPrimaryRegion: 'west' };
+    expect([plain, withRegions].map((list) => encodeMemberList(list)[0])).toEqual([1, 2]);
+    expect([plain.members, members].map((list) => encodeMembers(list)[0])).toEqual([1, 2]);
+    expect(decodeMemberList(encodeMemberList(withRegions))).toEqual(withRegions);
   });
 
   test('rejects node ID 0 and numbers above 53 bits', () => {

@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
 import { clusterMembersMax, removedMemberRecordsMax } from './limits.ts';
-import { decodeMembers } from './member-list-codec.ts';
+import { decodeMemberListUpdate, type MemberListUpdate } from './member-list-codec.ts';
 import type { Member, Membership, MembershipChange, MemberList } from './types.ts';
 
 export type MemberListChangeResult =
@@ -23,14 +23,16 @@ export function applyMemberListChange(
 ): MemberListChangeResult {
   if (before === undefined && change.context.length === 0) return { kind: 'changed', memberList: undefined };
   const memberList = before ?? emptyMemberList;
-  const update = tryDecodeMembers(change.context);
+  const update = tryDecodeUpdate(change.context);
   if (typeof update === 'string') return reject(update);
   const rule =
     checkRemovedNodes(memberList, change) ??
-    update.map((member) => checkMemberUpdate(memberList, member, after.members)).find((reason) => reason !== undefined);
+    update.members
+      .map((member) => checkMemberUpdate(memberList, member, after.members))
+      .find((reason) => reason !== undefined);
   if (rule !== undefined) return reject(rule);
   const members = new Map(memberList.members.map((member) => [member.node, member]));
-  for (const member of update) members.set(member.node, member);
+  for (const member of update.members) members.set(member.node, member);
   const remaining = [...members.values()].filter(({ node }) => after.members.includes(node)).sort(byNode);
   if (remaining.length > clusterMembersMax) return reject(`a cluster has at most ${clusterMembersMax} members`);
   if (hasSharedPin(remaining)) return reject('two members may not have the same key');
@@ -39,7 +41,9 @@ export function applyMemberListChange(
     0,
     removedMemberRecordsMax,
   );
-  return { kind: 'changed', memberList: { index: after.index, epoch: memberList.epoch, members: remaining, removed } };
+  const { primaryRegion: _, nextPrimaryRegion: __, ...withoutPrimary } = memberList;
+  const kept = update.primary === undefined ? memberList : { ...withoutPrimary, ...update.primary };
+  return { kind: 'changed', memberList: { ...kept, index: after.index, members: remaining, removed } };
 }
 
 export function isRemovedMember(memberList: MemberList | undefined, node: NodeId): boolean {
@@ -50,9 +54,9 @@ export function findMemberById(membership: Membership, node: NodeId): Member | u
   return membership.memberList?.members.find((member) => member.node === node);
 }
 
-function tryDecodeMembers(context: Uint8Array): readonly Member[] | string {
+function tryDecodeUpdate(context: Uint8Array): MemberListUpdate | string {
   try {
-    return decodeMembers(context);
+    return decodeMemberListUpdate(context);
   } catch (error) {
     // Return the error as a reason to reject the change. Decoding is deterministic, so all nodes reject it alike.
     if (error instanceof LockstepError) return error.message;

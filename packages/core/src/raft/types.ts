@@ -54,6 +54,15 @@ export interface Member {
    * means that the disk was lost and the node must not vote.
    */
   readonly incarnation: number;
+  /** The member's region. Absent until the leader has recorded it from the member's status report. */
+  readonly region?: string;
+}
+
+/** Names the region that has the voters. Without a primary, the members of all regions may vote. */
+export interface PrimaryRegionRecord {
+  readonly primaryRegion?: string | undefined;
+  /** The target of a switch that is in progress. */
+  readonly nextPrimaryRegion?: string | undefined;
 }
 
 /** A record of a removed member. Its ID cannot be reused, so the node must rejoin under a new one. */
@@ -64,7 +73,7 @@ export interface RemovedMember {
 }
 
 /** The identities and addresses of a cluster's members, derived deterministically from the log. */
-export interface MemberList {
+export interface MemberList extends PrimaryRegionRecord {
   /**
    * Log index of the last membership change. It is the same on every node and serves as the version for
    * compare-and-set.
@@ -86,7 +95,7 @@ export type MembershipStep =
 
 /**
  * The payload of a `membership` log entry. An empty `steps` list ends the joint configuration. `context` holds the
- * encoded details of added or updated members (see `encodeMembers`).
+ * encoded details of added or updated members, and any new primary region (see `encodeMembers`).
  */
 export interface MembershipChange {
   readonly transition: 'auto' | 'joint-implicit' | 'joint-explicit';

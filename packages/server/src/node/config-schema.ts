@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { NodeId } from '@lockstep/contract/ids';
+import { regionNamePattern } from '@lockstep/core/regions/regions';
 import { z } from 'zod';
 import { createAuditApiRestrictionsSchema, createAuditDevicesSchema } from '../features/audit/audit-config.ts';
 import {
@@ -198,6 +199,8 @@ export function createStaticMembershipSchema(context: ConfigParseOptions): z.Zod
   );
 }
 
+const regionSchema = createPatternSchema(regionNamePattern, 'at most 63 letters, digits, dots, dashes and underscores');
+
 function commonKeys(context: ConfigParseOptions) {
   const { file, env, isDev } = context;
   const plugin = createConfigSectionSchema({
@@ -207,6 +210,12 @@ function commonKeys(context: ConfigParseOptions) {
   });
   return {
     data_dir: createFilePathSchema(file).describe('Directory for the Raft log and the state.'),
+    region: regionSchema.optional().describe('Region of this node.'),
+    initial_primary_region: regionSchema
+      .optional()
+      .describe(
+        'Region that gets the voters if the cluster names no primary yet. Use the same value on every node. Default: all regions vote.',
+      ),
     disk: diskSchema(isDev).describe('Free space thresholds for the data directory.'),
     raft: raftConfigSchema.describe('Election timings. Use the same values on every node.'),
     seal: createSealsSchema(context).describe(
@@ -246,7 +255,11 @@ function toCommonConfig(
   given: z.output<z.ZodObject<ReturnType<typeof commonKeys>>>,
   { env, isDev }: ConfigParseOptions,
 ) {
+  if (given.initial_primary_region !== undefined && given.region === undefined)
+    rejectConfigValue(['region'], 'must be given with initial_primary_region');
   return {
+    region: given.region,
+    initialPrimaryRegion: given.initial_primary_region,
     dataDirectory: given.data_dir,
     disk: given.disk,
     raftTimings: given.raft,

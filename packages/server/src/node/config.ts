@@ -77,6 +77,10 @@ export interface NodeConfig {
   readonly onlyTokens?: readonly Secret[];
   readonly clusterId: string;
   readonly node: { readonly id: NodeId; readonly name: string };
+  /** See docs/operations/regions.md. */
+  readonly region?: string | undefined;
+  /** The region that becomes the primary if the cluster names none. */
+  readonly initialPrimaryRegion?: string | undefined;
   readonly dataDirectory: string;
   readonly disk: DiskConfig;
   /** Undefined means the default timings. */

@@ -4,6 +4,7 @@ import { type RouteMatch, RouteTable } from '@lockstep/contract/route-table';
 import { isExcludedFromCluster } from '../features/cluster/excluded-node.ts';
 import { requestLeadershipTransfer } from '../features/cluster/leader-requests.ts';
 import { subscribeRoute } from '../features/events/subscribe-route.ts';
+import { getDrMode, vaultReplicationRoutes } from '../features/regions/vault-replication.ts';
 import { breakGlassRoute } from '../features/seals/break-glass.ts';
 import { keyCeremonyRoutes } from '../features/seals/ceremony-routes.ts';
 import { keyRotationRoutes } from '../features/seals/rotation-routes.ts';
@@ -48,6 +49,7 @@ export const nodeRoutes: RouteTable<NodeRoute<NodeContext>> = new RouteTable([
   ...sealManagementRoutes,
   ...snapshotRoutes,
   subscribeRoute,
+  ...vaultReplicationRoutes,
   route({ operation: 'write', path: 'storage/raft/compact', summary: 'Compact the Raft log', access: 'sudo', fields: {}, handle: async (node) => ({ data: { compacted_index: await node.compact() } }) }),
 ]);
 
@@ -83,7 +85,8 @@ async function handleHealth(node: NodeContext, query: HealthQuery): Promise<Node
     ha_connection_healthy: isCaughtUp,
     performance_standby: false,
     replication_performance_mode: 'disabled',
-    replication_dr_mode: 'disabled',
+    replication_dr_mode: getDrMode(status),
+    ...(node.config.region === undefined ? {} : { region: node.config.region }),
     server_time_utc: Math.floor(node.wallMs() / 1000),
     disk: status.diskSpace?.level ?? 'ok',
     audit_disk: node.isAuditDiskLow() ? 'low' : 'ok',

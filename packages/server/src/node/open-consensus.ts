@@ -4,6 +4,7 @@ import type { AutopilotHost } from '@lockstep/core/autopilot/autopilot';
 import { defaultRaftTimings } from '@lockstep/core/clocks/timings';
 import { type OpenedLog, openLevelLog } from '@lockstep/core/log/level-log';
 import { type ConsensusNode, startNode } from '@lockstep/core/node';
+import type { NodeOptions } from '@lockstep/core/node-options';
 import { openGrpcPeers } from '@lockstep/core/peers/grpc-peers';
 import type { PeerEvents } from '@lockstep/core/peers/peers';
 import type { SnapshotDownloader } from '@lockstep/core/peers/snapshot-transfer';
@@ -115,8 +116,7 @@ export async function openConsensus(dependencies: ConsensusDependencies): Promis
     },
     pullSnapshot,
     machine,
-    members: config.members.map(({ id: node, peerAddress: address, ...member }) => ({ node, address, ...member })),
-    isJoining: config.isJoining,
+    ...toMembershipOptions(config),
     incarnation: identity.incarnation,
     build: { supportedVersion: newestFactVersion, program: version },
     log: (event, fields) => logConsensusEvent(log.named('raft'), event, fields),
@@ -135,6 +135,14 @@ export async function openConsensus(dependencies: ConsensusDependencies): Promis
   driverResources.move();
   restores.connect(createRestorePeerTransport(consensus, pullSnapshot));
   return { consensus, pull: pullSnapshot };
+}
+
+function toMembershipOptions(
+  config: NodeConfig,
+): Pick<NodeOptions, 'members' | 'isJoining' | 'region' | 'initialPrimaryRegion'> {
+  const { isJoining, region, initialPrimaryRegion } = config;
+  const members = config.members.map(({ id: node, peerAddress: address, ...member }) => ({ node, address, ...member }));
+  return { members, isJoining, region, initialPrimaryRegion };
 }
 
 /** Logs leader changes and the loss of quorum until `opened` is disposed. */

@@ -23,6 +23,7 @@ import { leaseRoutes } from '../features/leases/lease-routes.ts';
 import { waitForUnmount } from '../features/leases/wait-for-unmount.ts';
 import { PluginCatalog, type PluginSettings } from '../features/plugins/plugin-catalog.ts';
 import { pluginRoutes } from '../features/plugins/plugin-routes.ts';
+import { regionRoutes } from '../features/regions/region-routes.ts';
 import { formatLegacyUnwrapReply } from '../features/wrapping/legacy-unwrap.ts';
 import { wrapReplyIfRequested } from '../features/wrapping/wrap-reply.ts';
 import { wrappingRoutes } from '../features/wrapping/wrapping-routes.ts';
@@ -34,6 +35,7 @@ import type { HostFeatures } from '../request/host-features.ts';
 import { createMfaEngineHost } from '../request/login/login-mfa.ts';
 import { locateInDescendant } from '../features/namespaces/visible-namespaces.ts';
 import { namespaceRoutes } from '../features/namespaces/namespace-routes.ts';
+import type { NodeConfig } from './config.ts';
 import { nodeRoutes } from './node-routes.ts';
 
 export interface FeatureOptions {
@@ -41,7 +43,8 @@ export interface FeatureOptions {
   /** The routes of `sys/audit`. */
   readonly auditRoutes: Engine;
   readonly plugins: PluginSettings;
-  readonly members: Pick<MemberRouteDependencies, 'clusterId' | 'readBootstrapCa' | 'autoJoin' | 'raftTimings'>;
+  readonly members: Pick<MemberRouteDependencies, 'clusterId' | 'readBootstrapCa' | 'autoJoin' | 'raftTimings'> &
+    Pick<NodeConfig, 'initialPrimaryRegion'>;
 }
 
 /** Creates the features of one node and returns their routes and hooks. */
@@ -60,6 +63,7 @@ export function registerFeatures(host: Host, options: FeatureOptions): HostFeatu
       { path: 'sys/', id: internalMountId, engine: capabilityRoutes(host) },
       { path: 'sys/', id: mounts.lease, engine: leases },
       { path: 'sys/', id: mounts.system, engine: clusterRoutes(host, options) },
+      { path: 'sys/', id: mounts.system, engine: regionRoutes({ ...options.members, consensus: options.consensus }) },
       { path: 'sys/', id: mounts.system, engine: pluginRoutes(plugins) },
       { path: 'sys/', id: mounts.token, engine: wrappingRoutes(host), isNamespaced: true },
       { path: 'sys/', id: mounts.token, engine: sessionRoutes(host) },

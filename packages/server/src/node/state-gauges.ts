@@ -1,6 +1,7 @@
 import type { Consensus } from '@lockstep/core/port';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { registerMemberGauges } from '../features/cluster/member-gauges.ts';
+import { registerRegionGauges } from '../features/regions/region-gauges.ts';
 import { registerOverdueWorkGauges, registerPauseGauge } from '../features/usage/backlog-gauges.ts';
 import { registerMountConditionGauge } from '../features/usage/mount-conditions.ts';
 import { registerCircuitBreakerGauge, registerMountGauges } from '../features/usage/mount-gauges.ts';
@@ -8,15 +9,15 @@ import { registerUsageGauges } from '../features/usage/usage-gauges.ts';
 import type { Host } from '../request/host.ts';
 import type { NodeContext } from './node-context.ts';
 
-interface GaugeDependencies extends Pick<NodeContext, 'metrics' | 'sealController' | 'wallMs'> {
-  readonly consensus: Pick<Consensus, 'autopilot' | 'status'>;
+interface GaugeDependencies extends Pick<NodeContext, 'config' | 'metrics' | 'sealController' | 'wallMs'> {
+  readonly consensus: Pick<Consensus, 'autopilot' | 'members' | 'measureLag' | 'status'>;
   readonly state: StateDb;
 }
 
 /** Registers the gauges that are computed from the replicated state. Only the leader reports usage and overdue work. */
 export function registerStateGauges(
   host: Host,
-  { metrics, sealController, wallMs, consensus, state }: GaugeDependencies,
+  { config, metrics, sealController, wallMs, consensus, state }: GaugeDependencies,
 ): void {
   const isReporting = (): boolean =>
     consensus.status().raft.role === 'leader' && state.integrity.corruption === undefined;
@@ -30,5 +31,6 @@ export function registerStateGauges(
     () => !sealController.isSealed && state.integrity.corruption === undefined,
   );
   registerMemberGauges(metrics.registry, consensus);
+  registerRegionGauges(metrics.registry, consensus, config.raftTimings);
   registerOverdueWorkGauges(metrics.registry, { sealController, host, wallMs }, isReporting);
 }

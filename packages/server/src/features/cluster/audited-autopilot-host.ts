@@ -25,7 +25,7 @@ export interface AuditedAutopilotHostOptions {
 }
 
 /**
- * Gives autopilot access to its stored settings and to the audit log. Before each promotion or removal, it confirms
+ * Gives autopilot access to its stored settings and to the audit log. Before each step, it confirms
  * with a quorum that the settings are current, and writes an audit entry.
  */
 export class AuditedAutopilotHost implements AutopilotHost {
@@ -55,9 +55,9 @@ export class AuditedAutopilotHost implements AutopilotHost {
     return state === undefined ? undefined : toAutopilotRules(readAutopilotSettings(state));
   }
 
-  mayVote(node: NodeId): boolean {
+  mayVote(node: NodeId, byDefault: boolean): boolean {
     const state = this.#options.state();
-    return state !== undefined && readDesiredMemberRole(state, node)?.isVoter === true;
+    return state !== undefined && (readDesiredMemberRole(state, node)?.isVoter ?? byDefault);
   }
 
   pauseReason(): string | undefined {
@@ -77,7 +77,7 @@ export class AuditedAutopilotHost implements AutopilotHost {
   ended(step: AutopilotStep, outcome: AutopilotStepOutcome): void {
     if (outcome.kind !== 'changed') this.#failed++;
     else if (step.kind === 'promote') this.#promoted++;
-    else this.#removed++;
+    else if (step.kind === 'remove') this.#removed++;
     void this.#lines
       .get(step)
       ?.then((lines) => (lines === undefined ? undefined : auditOutcome(lines, outcome)))
@@ -90,7 +90,7 @@ export class AuditedAutopilotHost implements AutopilotHost {
     const { kind, node, membershipIndex, reason } = step;
     const lines = this.#host.audit.begin({
       operation: 'write',
-      path: `sys/cluster/${kind}`,
+      path: kind === 'switch' ? 'sys/regions/switch' : `sys/cluster/${kind}`,
       data: { node: String(node), if_membership_index: membershipIndex, reason },
       token: undefined,
       remoteAddress: '',

@@ -2,6 +2,9 @@
 export const membershipChangeWaitMs = 2_000;
 export const membershipChangePollIntervalMs = 50;
 
+/** Attempts to change the primary region. A switch in progress changes the membership three times. */
+export const primaryChangeAttemptsMax = 5;
+
 /** Maximum number of unused, unexpired invitations. Enough for every node of a large cluster. */
 export const unusedInvitesMax = 64;
 

@@ -37,6 +37,7 @@ function toErrorCode(reason: LeaderRefusalReason): ErrorCode {
     case 'last-voter':
     case 'removed':
     case 'no-change':
+    case 'wrong-region':
     case 'no-target':
       return 'failed-precondition';
     default:

@@ -12,6 +12,7 @@ import {
 } from '@lockstep/core/members/plan-change';
 import { listMemberIds } from '@lockstep/core/raft/membership';
 import { findMemberById } from '@lockstep/core/raft/member-list';
+import { isStandbyMember } from '@lockstep/core/regions/regions';
 import type { NodeId } from '@lockstep/contract/ids';
 
 export interface MembersReplyOptions {
@@ -64,8 +65,11 @@ function buildMemberReply(view: LeaderClusterView, node: NodeId, context: Member
   return {
     id: String(node),
     name: record?.name ?? '',
+    region: record?.region ?? '',
     role: getMemberRole(view, node),
-    is_intended_voter: view.membership.voters.includes(node) || isMeantToVote(node) === true,
+    is_intended_voter:
+      view.membership.voters.includes(node) ||
+      (isMeantToVote(node) === true && !isStandbyMember(view.membership, node)),
     is_leader: node === view.leader,
     peer_address: record?.peerAddress ?? '',
     api_address: record?.apiAddress ?? '',

@@ -1,0 +1,81 @@
+import type { JsonObject } from '@lockstep/client/client';
+import { getObjects } from '../api.ts';
+import { formatMultiColumnTable, formatValue } from '../output.ts';
+
+/** Formats the response of `sys/regions`: a table of the regions, one of their members, and what needs attention. */
+export function formatRegionStatus(data: JsonObject): string {
+  const regions = getObjects(data, 'regions');
+  if (regions.length === 0)
+    return "No member has a region. Set region in the nodes' configuration; see docs/operations/regions.md.\n";
+  const regionRows = regions.map((region) => {
+    const members = getObjects(region, 'members');
+    const reachable = members.filter((member) => member['is_reachable'] === true);
+    return [
+      formatValue(region['name']),
+      formatValue(region['role']),
+      `${reachable.length} of ${members.length}`,
+      ...formatLag(region),
+    ];
+  });
+  const memberRows = regions.flatMap((region) =>
+    getObjects(region, 'members').map((member) => [
+      formatValue(member['name']),
+      formatValue(region['name']),
+      `${formatValue(member['role'])}${member['is_leader'] === true ? ', leads' : ''}`,
+      describeState(member),
+      ...formatLag(member),
+    ]),
+  );
+  return [
+    formatMultiColumnTable(['Region', 'Role', 'Reachable', 'Lag (entries)', 'Lag (seconds)'], regionRows),
+    formatMultiColumnTable(['Member', 'Region', 'Role', 'State', 'Lag (entries)', 'Lag (seconds)'], memberRows),
+    [describePrimary(data), ...listWarnings(data)].map((line) => `${line}\n`).join(''),
+  ].join('\n');
+}
+
+/** Describes the primary and the progress of a switch, in one line. */
+export function describePrimary(data: JsonObject): string {
+  const { primary, next_primary: next } = data;
+  if (data['is_switching'] !== true)
+    return primary === ''
+      ? 'The cluster names no primary, so all regions can vote.'
+      : `The primary is ${formatValue(primary)}.`;
+  const name = formatValue(next === '' ? primary : next);
+  const target = getObjects(data, 'regions').find((region) => region['name'] === name) ?? {};
+  return `Switching to ${name}: ${describeSwitchStep(target)}.`;
+}
+
+function describeSwitchStep(target: JsonObject): string {
+  const { role, switch_blocked_reason: reason = 'it has no members' } = target;
+  if (role === 'primary') return "demoting the other regions' voters";
+  if (reason !== '') return `waiting, because ${formatValue(reason)}`;
+  const members = getObjects(target, 'members');
+  if (members.some((member) => member['is_leader'] === true)) return 'replacing the voters';
+  return members.some((member) => member['role'] === 'voter') ? 'transferring leadership' : 'promoting one member';
+}
+
+function listWarnings(data: JsonObject): readonly string[] {
+  const unplaced = data['members_without_region'];
+  const misplaced = getObjects(data, 'regions').flatMap((region) =>
+    getObjects(region, 'members')
+      .filter(({ configured_region: configured }) => configured !== '' && configured !== region['name'])
+      .map(
+        ({ name, configured_region: configured }) =>
+          `${formatValue(name)} is configured for region ${formatValue(configured)}. It moves there once it is unsealed and is not a voter.`,
+      ),
+  );
+  return [
+    ...(Array.isArray(unplaced) ? unplaced : []).map((name) => `${formatValue(name)} has no region.`),
+    ...misplaced,
+  ];
+}
+
+function describeState(member: JsonObject): string {
+  if (member['is_reachable'] !== true) return 'unreachable';
+  if (member['is_sealed'] === null) return 'unknown';
+  return member['is_sealed'] === true ? 'sealed' : 'unsealed';
+}
+
+function formatLag(subject: JsonObject): readonly string[] {
+  return [formatValue(subject['lag_entries']), formatValue(subject['lag_seconds'])];
+}

@@ -1,0 +1,133 @@
+// START HERE: the routes under sys/regions. Autopilot carries out a switch; see core/src/regions/switch-step.ts.
+import { type Call, createRouteFactory, defineEngine, type Engine } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { booleanField, refuseNull, textField } from '@lockstep/contract/fields';
+import type { JsonObject } from '@lockstep/contract/json';
+import { defaultRaftTimings, type RaftTimings } from '@lockstep/core/clocks/timings';
+import {
+  getDefaultMembershipChangeRules,
+  getMembershipIndex,
+  type RequestedMembershipChange,
+} from '@lockstep/core/members/plan-change';
+import type { Consensus } from '@lockstep/core/port';
+import { planRegionSwitch, type RegionSwitchInput } from '@lockstep/core/regions/plan-switch';
+import { getIntendedPrimary } from '@lockstep/core/regions/regions';
+import { readAutopilotSettings, readDesiredMemberRole } from '@lockstep/engine-system/cluster-state';
+import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
+import { fetchMembers, requestMembershipChange } from '../cluster/leader-requests.ts';
+import { primaryChangeAttemptsMax } from '../cluster/limits.ts';
+import { buildRegionsReply, buildSwitchReply } from './region-replies.ts';
+
+export interface RegionRouteDependencies {
+  readonly consensus: Consensus;
+  /** Undefined means the default timings. */
+  readonly raftTimings?: RaftTimings | undefined;
+  readonly initialPrimaryRegion?: string | undefined;
+}
+
+const route = createRouteFactory<SystemFact>();
+
+/** Returns the routes that read the regions and change the primary. They change the member list, not the state. */
+export function regionRoutes(deps: RegionRouteDependencies): Engine {
+  return defineEngine<SystemFact>({
+    kind: 'regions',
+    description: 'regions',
+    facts: systemFacts,
+    routes: [
+      route({
+        operation: 'read',
+        path: 'regions',
+        isPriority: true,
+        summary: 'List the regions, their members and their replication lag',
+        fields: {},
+        handle: async (call) => ({ reply: { data: buildRegionsReply(deps.consensus, await fetchInput(deps, call)) } }),
+      }),
+      route({
+        operation: 'write',
+        path: 'regions/switch',
+        isPriority: true,
+        summary: 'Start moving the votes to a region; naming the current primary cancels a switch',
+        needsSudo: true,
+        fields: {
+          region: textField({ description: 'Name of the region that becomes the primary', required: true, max: 63 }),
+          dry_run: refuseNull(booleanField({ description: 'Check the region without making changes', default: false })),
+        },
+        handle: async (call, fields) => ({
+          reply: { data: await retryIfOvertaken(() => startSwitch(deps, call, fields)) },
+        }),
+      }),
+      route({
+        operation: 'delete',
+        path: 'regions/primary',
+        summary: 'Name no primary, so that the members of all regions can vote',
+        needsSudo: true,
+        fields: {},
+        handle: async (call) => {
+          await retryIfOvertaken(() => unsetPrimary(deps, call));
+          return { reply: {} };
+        },
+      }),
+    ],
+    apply: () => {
+      throw new Error('invariant broken: the routes of regions record no facts');
+    },
+  });
+}
+
+async function startSwitch(
+  deps: RegionRouteDependencies,
+  call: Call,
+  { region, dry_run: isDryRun }: { readonly region: string; readonly dry_run: boolean },
+): Promise<JsonObject> {
+  const input = await fetchInput(deps, call);
+  const plan = planRegionSwitch(input, region);
+  const reply = buildSwitchReply(input.view, region, plan);
+  if (isDryRun) return { dry_run: true, ...reply };
+  if (plan.blocker !== undefined) throw new LockstepError('failed-precondition', plan.blocker);
+  if (plan.change !== undefined) await recordPrimary(deps, input, plan.change);
+  return reply;
+}
+
+async function unsetPrimary(deps: RegionRouteDependencies, call: Call): Promise<void> {
+  if (deps.initialPrimaryRegion !== undefined)
+    throw new LockstepError(
+      'failed-precondition',
+      "the cluster would name a primary again: first remove initial_primary_region from every node's configuration",
+    );
+  const input = await fetchInput(deps, call);
+  if (getIntendedPrimary(input.view.membership) === undefined) return;
+  await recordPrimary(deps, input, { steps: [{ kind: 'update', node: input.view.leader }], members: [], primary: {} });
+}
+
+/** Fails if the membership has changed since `view`, because the record would undo a step of autopilot. */
+async function recordPrimary(
+  { consensus }: RegionRouteDependencies,
+  { view }: RegionSwitchInput,
+  change: RequestedMembershipChange,
+): Promise<void> {
+  await requestMembershipChange(consensus, { ...change, ifMembershipIndex: getMembershipIndex(view.membership) });
+}
+
+/** Plans a request again if autopilot changed the membership first, as it does several times during a switch. */
+async function retryIfOvertaken<T>(request: () => Promise<T>): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await request();
+    } catch (error) {
+      const isOvertaken = error instanceof LockstepError && error.replyBody?.['reason'] === 'membership-index-mismatch';
+      if (!isOvertaken || attempt >= primaryChangeAttemptsMax) throw error;
+    }
+  }
+}
+
+async function fetchInput(deps: RegionRouteDependencies, { state }: Call): Promise<RegionSwitchInput> {
+  const { consensus, raftTimings = defaultRaftTimings } = deps;
+  const view = await fetchMembers(consensus);
+  const { reports } = consensus.status();
+  return {
+    view,
+    getReport: (node) => reports.get(node),
+    mayVote: (node, byDefault) => readDesiredMemberRole(state, node)?.isVoter ?? byDefault,
+    changeRules: { ...getDefaultMembershipChangeRules(raftTimings), votersMin: readAutopilotSettings(state).minQuorum },
+  };
+}
