@@ -251,6 +251,8 @@ async function restoreOnNewNodes(run: Run): Promise<void> {
 
 async function addNode(run: Run): Promise<void> {
   const machine = run.getMachine('node-5');
+  // The new cluster may still be promoting its third node, and refuses a second membership change.
+  await waitForVoters(run, machine, 3);
   await configureInvitedNode(run, run.getMachine('node-8'));
   const [invite = ''] = readCodeBlocks('membership.md', 'Invite and join');
   await run.run(machine, invite.replaceAll('node-2', 'node-8'));
