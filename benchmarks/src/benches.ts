@@ -9,8 +9,8 @@ import { benchEndurance } from './raft/endurance.ts';
 import { benchFailover } from './raft/failover.ts';
 import { benchRaftClusterSize } from './raft/cluster-size.ts';
 import { scaleBenchmarks } from './scale/benches.ts';
-import { vaultApiBenchmarks } from './vault/benches.ts';
-import { benchRequestWorkers } from './workers/bench-workers.ts';
+import { parseScenarios, vaultApiBenchmarks } from './vault/benches.ts';
+import { benchRequestWorkers, defaultWorkerScenarios } from './workers/bench-workers.ts';
 
 /** A benchmark with its command-line options and its entry point. */
 export interface Benchmark {
@@ -87,15 +87,17 @@ export const benchmarks: { readonly [name: string]: Benchmark } = {
   },
   workers: {
     usage: `  workers     one node's rate and CPU time per request, with and without request workers (needs Linux)
+    --scenarios A,B   default: ${defaultWorkerScenarios.join(',')}
     --workers 2       number of request workers to compare with none
     --seconds 3       duration of each round, after warming up
     --rounds 2        number of rounds
     --concurrency 64  connections
 `,
-    options: ['workers', 'seconds', 'rounds', 'concurrency'],
+    options: ['scenarios', 'workers', 'seconds', 'rounds', 'concurrency'],
     run: (args, report) =>
       benchRequestWorkers(
         {
+          scenarios: args.has('scenarios') ? parseScenarios(args) : defaultWorkerScenarios,
           workers: args.count('workers', 2, 16),
           seconds: args.count('seconds', 3, secondsMax),
           rounds: args.count('rounds', 2, 100),

@@ -163,7 +163,7 @@ function parseComparisonTarget(args: BenchmarkArgs): ClusterComparisonOptions['o
   }
 }
 
-function parseScenarios(args: BenchmarkArgs): readonly Scenario[] {
+export function parseScenarios(args: BenchmarkArgs): readonly Scenario[] {
   if (!args.has('scenarios'))
     return scenarios.filter(
       (scenario) => !httpOnlyScenarios.includes(scenario) || args.text('transport', 'http') === 'http',

@@ -5,12 +5,14 @@ import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { readCpuSeconds, readThreadCpuSeconds } from '@lockstep/test/support/cpu-time';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { fetchNodeMetrics } from '@lockstep/test/support/node-metrics';
-import { pkiRoleName, setUpPki } from '@lockstep/test/support/pki-cluster';
+import type { BenchmarkTarget } from '@lockstep/test/support/targets/target';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
+import { withBenchmarkScenarios } from '../vault/bench-scenario.ts';
 import { LoadClientPool } from '../vault/clients.ts';
-import type { RequestFactory } from '../vault/scenarios.ts';
+import type { RequestFactory, Scenario } from '../vault/scenarios.ts';
 
 export interface WorkersBenchmarkOptions {
+  readonly scenarios: readonly Scenario[];
   readonly workers: number;
   readonly seconds: number;
   readonly rounds: number;
@@ -20,28 +22,20 @@ export interface WorkersBenchmarkOptions {
 interface MeasuredNode {
   readonly cluster: DevCluster;
   readonly workers: number;
-  readonly token: string;
+  readonly target: BenchmarkTarget;
 }
 
 const warmUpMs = 2_500;
-const secretCount = 1_000;
 
-const workloads: { readonly [name: string]: (token: string) => RequestFactory } = {
-  'kv-read': (token) => () => ({ method: 'GET', path: 'secret/data/read', token }),
-  'kv-write': (token) => (n) => ({
-    method: 'POST',
-    path: `secret/data/written-${n % secretCount}`,
-    data: { data: { value: `value-${n}` } },
-    token,
-  }),
-  'pki-issue': (token) => (n) => ({
-    method: 'POST',
-    path: `pki/issue/${pkiRoleName}`,
-    data: { common_name: `host-${n}.test`, ttl: '1h' },
-    token,
-  }),
-  'tls-connect': (token) => () => ({ method: 'GET', path: 'secret/data/read', token, closesConnection: true }),
-};
+export const defaultWorkerScenarios: readonly Scenario[] = [
+  'kv-read',
+  'kv-write',
+  'pki-issue',
+  'tls-connect',
+  'approle-login',
+  'kubernetes-login',
+  'spiffe-mint',
+];
 
 /** Compares a single-node cluster without request workers to one with them, under the same loads and in turns. */
 export async function benchRequestWorkers(
@@ -49,16 +43,23 @@ export async function benchRequestWorkers(
   report: (line: string) => void,
 ): Promise<object> {
   await using started = new AsyncDisposableStack();
-  const nodes = [await startNode(0, started), await startNode(options.workers, started)];
+  const [plain, threaded] = [await startNode(0, started), await startNode(options.workers, started)];
   const results: object[] = [];
-  for (const [workload, createRequests] of Object.entries(workloads)) {
-    report(`measuring ${workload}`);
-    const loads = nodes.map((node) => new MeasuredLoad(node, createRequests(node.token), options.connections));
-    for (const load of loads) await load.warmUp();
-    for (let round = 0; round < options.rounds; round++)
-      for (const load of loads) await load.run(options.seconds * 1_000);
-    for (const load of loads) results.push({ workload, ...load.finish() });
-  }
+  await withBenchmarkScenarios(plain.target, options.scenarios, (getPlainRequests) =>
+    withBenchmarkScenarios(threaded.target, options.scenarios, async (getThreadedRequests) => {
+      for (const workload of options.scenarios) {
+        report(`measuring ${workload}`);
+        const loads = [
+          new MeasuredLoad(plain, getPlainRequests(workload), options.connections),
+          new MeasuredLoad(threaded, getThreadedRequests(workload), options.connections),
+        ];
+        for (const load of loads) await load.warmUp();
+        for (let round = 0; round < options.rounds; round++)
+          for (const load of loads) await load.run(options.seconds * 1_000);
+        for (const load of loads) results.push({ workload, ...load.finish() });
+      }
+    }),
+  );
   return { benchmark: 'workers', machine: describeMachine(), options, results };
 }
 
@@ -73,17 +74,11 @@ async function startNode(workers: number, started: AsyncDisposableStack): Promis
     );
   const cluster = await DevCluster.start(config, { report: () => undefined });
   started.defer(() => cluster.stop());
-  await setUpPki(cluster);
   const node = await cluster.waitForLeader();
-  const policy = ['secret/data/*', 'pki/issue/*'].map(
-    (path) => `path "${path}" { capabilities = ["create", "read", "update"] }`,
-  );
-  await cluster.call(node, 'POST', 'sys/policies/acl/load', { policy: policy.join('\n') });
-  await cluster.call(node, 'POST', 'secret/data/read', { data: { value: 'x'.repeat(100) } });
-  const created = await cluster.call(node, 'POST', 'auth/token/create', { policies: ['load'] });
   if ((await fetchNodeMetrics(cluster, node)).get('lockstep_request_workers') !== (workers || undefined))
     throw new Error(`the node does not run ${workers} request workers`);
-  return { cluster, workers, token: JSON.parse(created.text).auth.client_token };
+  const ca = readFileSync(cluster.files.caFile, 'utf8');
+  return { cluster, workers, target: { name: 'lockstep', addresses: [node.http], ca, token: cluster.rootToken } };
 }
 
 /** One workload on one node, with its totals over all rounds. */
@@ -94,11 +89,8 @@ class MeasuredLoad {
   readonly #p99Ms: number[] = [];
 
   constructor(node: MeasuredNode, requests: RequestFactory, connections: number) {
-    const { cluster, token } = node;
-    const addresses = cluster.nodes.map(({ http }) => http);
-    const target = { name: 'lockstep', addresses, ca: readFileSync(cluster.files.caFile, 'utf8'), token };
     this.#node = node;
-    this.#clients = new LoadClientPool(target, requests, { connections, transport: 'http' });
+    this.#clients = new LoadClientPool(node.target, requests, { connections, transport: 'http' });
   }
 
   async warmUp(): Promise<void> {
