@@ -41,6 +41,8 @@ export default defineConfig({
     hookTimeout: 60_000,
     // Unlike a setup file, a preloaded module also applies to worker threads.
     execArgv: [`--import=${new URL('scripts/loopback-only.mjs', import.meta.url).href}`],
+    // The default number of request workers depends on the machine.
+    env: { LOCKSTEP_REQUEST_WORKERS: process.env['LOCKSTEP_REQUEST_WORKERS'] || '0' },
     pool: 'forks',
     maxWorkers: 2,
     server: { deps: { external: native } },

@@ -5,10 +5,12 @@ import { repositoryRoot } from '../../scripts/source-tree.ts';
  * Environment for running the commands in the documentation. They use the test's Node executable, and its compile cache
  * for speed.
  */
-export const docCommandEnv: { readonly PATH: string; readonly NODE_COMPILE_CACHE: string } = {
-  PATH: `${dirname(process.execPath)}:${process.env['PATH'] ?? ''}`,
-  NODE_COMPILE_CACHE: join(repositoryRoot, 'node_modules', '.cache', 'node'),
-};
+export const docCommandEnv: { readonly [name in 'PATH' | 'NODE_COMPILE_CACHE' | 'LOCKSTEP_REQUEST_WORKERS']: string } =
+  {
+    PATH: `${dirname(process.execPath)}:${process.env['PATH'] ?? ''}`,
+    NODE_COMPILE_CACHE: join(repositoryRoot, 'node_modules', '.cache', 'node'),
+    LOCKSTEP_REQUEST_WORKERS: process.env['LOCKSTEP_REQUEST_WORKERS'] ?? '0',
+  };
 
 /** Joins the `sh` blocks of a Markdown page into one bash script, so that they share variables. */
 export function extractShellScript(page: string): string {

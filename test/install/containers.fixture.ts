@@ -97,10 +97,12 @@ for (const { name, command, environment, mounts, probes } of containers) {
       ['--ro-bind', write(name, 'hosts', hosts), '/etc/hosts'],
       ...mounts,
     ].flat(),
-    ...[['PATH', '/opt/lockstep/bin:/usr/bin:/bin'], ['HOME', '/home/node'], ...environment].flatMap((pair) => [
-      '--setenv',
-      ...pair,
-    ]),
+    ...[
+      ['PATH', '/opt/lockstep/bin:/usr/bin:/bin'],
+      ['HOME', '/home/node'],
+      ['LOCKSTEP_REQUEST_WORKERS', process.env['LOCKSTEP_REQUEST_WORKERS'] ?? '0'],
+      ...environment,
+    ].flatMap((pair) => ['--setenv', ...pair]),
   ];
   const exec = write(name, 'exec', `exec ${shellQuote(sandbox)} --remount-ro / "$@"`);
   write(name, 'start', `exec ${shellQuote(['sh', exec, '--info-fd', '3', ...command])}`);

@@ -128,6 +128,7 @@ async function prepareSandbox(plane: ControlPlane, placement: Placement, folder:
     NODE_COMPILE_CACHE: '/opt/cache',
     KUBERNETES_SERVICE_HOST: '127.0.0.1',
     KUBERNETES_SERVICE_PORT: new URL(plane.url).port,
+    LOCKSTEP_REQUEST_WORKERS: process.env['LOCKSTEP_REQUEST_WORKERS'] ?? '0',
     // The only environment variable without a literal value refers to the pod's name.
     ...Object.fromEntries(
       env.map(({ name, value = pod.metadata.name }) => [name, value.replace('127.0.0.1', address)]),

@@ -47,7 +47,7 @@ server:
   updateStrategyType: OnDelete   # RollingUpdate suits clusters with auto-unseal
   logLevel: ''    # trace, debug, info (default), warn or error
   logFormat: ''   # json (default) or standard
-  resources: {}
+  resources: {}   # the limits, or else the machine, decide the number of request workers: docs/operations/request-workers.md
   dataStorage: { size: 10Gi, storageClass: null, accessMode: ReadWriteOnce, annotations: {}, labels: {} }
   auditStorage: { size: 10Gi, storageClass: null, accessMode: ReadWriteOnce, annotations: {}, labels: {} }
   persistentVolumeClaimRetentionPolicy: {}   # { whenDeleted: Retain, whenScaled: Retain }

@@ -25,6 +25,7 @@ import type { TokenKind, TokenSettings } from './token-settings.ts';
 import type { UndeclaredVaultFieldRule } from './vault-fields.ts';
 import type { Codec } from './wire.ts';
 import type { LoginRoleAndUser } from './login-failure.ts';
+import type { MainThreadTask } from './main-thread-task.ts';
 import type { NamespaceView } from './namespace-view.ts';
 
 /**
@@ -349,6 +350,8 @@ export interface Call {
      */
     readonly isIsolated?: boolean;
   }) => Promise<R>;
+  /** Set in a request worker. Only `defineMainThreadTask` uses it. */
+  readonly relayTask?: ((taskName: string, argument: unknown) => Promise<unknown>) | undefined;
 }
 
 /** The read-only settings of the mount that an engine runs in. */
@@ -563,6 +566,11 @@ export interface EngineSpec<Fact> extends SecretDeclarations {
    */
   readonly isWorkerSafe?: boolean;
   /**
+   * Lets an auth method's `login` route and its `renew` run in a request worker. They must use `call.keep` and the network
+   * only inside the listed tasks, and must not use `call.offload`, which would bypass the queue of unauthenticated clients.
+   */
+  readonly workerSafeLogin?: { readonly mainThreadTasks: readonly MainThreadTask[] } | undefined;
+  /**
    * Returns the fact that clears a user's failed logins. Declaring it marks an auth method as one with user lockout: its
    * mounts accept `user_lockout_config`, and `sys/locked-users` lists and unlocks their users.
    */
@@ -657,6 +665,7 @@ export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { rea
     description: spec.description,
     dependsOnOptions: spec.dependsOnOptions ?? false,
     isWorkerSafe: spec.isWorkerSafe ?? false,
+    workerSafeLogin: spec.workerSafeLogin,
     isSelfContained: spec.isSelfContained ?? spec.revoke === undefined,
     externalSystem: spec.externalSystem ?? (() => undefined),
     gauges: spec.gauges ?? [],

@@ -16,7 +16,10 @@ export class ServerProcesses {
   readonly #options: { readonly cwd: string; readonly env: NodeJS.ProcessEnv };
 
   constructor(folder: string, env: NodeJS.ProcessEnv) {
-    this.#options = { cwd: folder, env: { ...env, HOME: folder } };
+    this.#options = {
+      cwd: folder,
+      env: { ...env, HOME: folder, LOCKSTEP_REQUEST_WORKERS: process.env['LOCKSTEP_REQUEST_WORKERS'] },
+    };
   }
 
   start(name: string): void {

@@ -142,5 +142,6 @@ export const approle: Engine = defineEngine<AppRoleFact>({
   routes: [...roles, ...roleSettingRoutes, ...secretIds, importSecretIdsRoute, login],
   apply: applyAppRoleFact,
   renew: renewLogin,
+  workerSafeLogin: { mainThreadTasks: [] },
   due: purgeSecretIds,
 });

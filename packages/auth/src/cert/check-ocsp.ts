@@ -2,7 +2,9 @@ import type { X509Certificate } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import { defineMainThreadTask, type MainThreadTask } from '@lockstep/contract/main-thread-task';
 import { type OcspQuery, type OcspStatus, readOcspResponse, writeOcspRequest } from '@lockstep/x509/ocsp-client';
+import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import type { Chain } from '@lockstep/x509/path/chain-builder';
 import { roleStorageKey } from '../roles/role-name.ts';
 import { parseSupportedCertificates } from './anchors.ts';
@@ -30,14 +32,31 @@ export async function passesOcspCheck(
   // An OCSP request needs the issuer's certificate. Skip the check if the role trusts the leaf directly, without an
   // issuer.
   if (!role.ocspEnabled || leaf === undefined || issuer === undefined) return true;
-  const request = { issuer, serial: leaf.serial };
-  const cache = call.keep('ocsp', () => new OcspCache());
   // Include the role's version in the cache key, because updating the role may change which OCSP responders are
   // trusted.
   const key = [role.name, call.state.version(roleStorageKey(role.name)), issuer.fingerprint, leaf.serial].join(' ');
+  const servers = role.ocspServers.length > 0 ? role.ocspServers : listResponderUrls(certificate);
+  // Copy the DER, because a view would take its whole buffer to the main thread.
+  return await checkOcspStatus(call, { key, role, servers, issuer: new Uint8Array(issuer.der), serial: leaf.serial });
+}
+
+interface OcspCheck {
+  /** The key of the result in the cache. */
+  readonly key: string;
+  readonly role: TrustedCertificate;
+  readonly servers: readonly string[];
+  /** The issuer's certificate, in DER. */
+  readonly issuer: Uint8Array;
+  readonly serial: string;
+}
+
+export const checkOcspStatus: MainThreadTask<OcspCheck, boolean> = defineMainThreadTask('ocsp', checkStatus);
+
+async function checkStatus(call: Call, { key, role, servers, issuer, serial }: OcspCheck): Promise<boolean> {
+  const cache = call.keep('ocsp', () => new OcspCache());
   const cached = cache.find(key, call.now);
   if (cached !== undefined) return cached;
-  const servers = role.ocspServers.length > 0 ? role.ocspServers : listResponderUrls(certificate);
+  const request = { issuer: parseCertificate(issuer, 'issuer certificate'), serial };
   const answers = await queryResponders(call, role, { request, servers });
   if (answers.some(({ status }) => status === 'revoked')) return false;
   const hasEnoughResponses = answers.length > 0 && (!role.ocspQueryAllServers || answers.length === servers.length);

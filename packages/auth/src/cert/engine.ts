@@ -7,6 +7,7 @@ import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { applyCertAuthFact } from './apply.ts';
 import { crlRoutes, refreshCrl } from './crls.ts';
 import { type CertFact, certFacts } from './facts.generated.ts';
+import { checkOcspStatus } from './check-ocsp.ts';
 import { logIn, renewLogin } from './log-in.ts';
 import { configRoutes } from './settings.ts';
 import { certRoles, certRoleFields, formatCertRole, writeCertRole } from './roles.ts';
@@ -70,6 +71,7 @@ export const cert: Engine = defineEngine<CertFact>({
   ],
   apply: applyCertAuthFact,
   renew: renewLogin,
+  workerSafeLogin: { mainThreadTasks: [checkOcspStatus] },
   due: refreshCrl,
   externalSystem: () => 'crl-distribution-points',
 });

@@ -14,6 +14,8 @@ import { handleCallback, handlePostedCallback } from './callback.ts';
 import { configFields, readConfig, writeConfig, readDefaultRole } from './config.ts';
 import { type JwtFact, jwtFacts } from './facts.generated.ts';
 import { renewLogin } from './grant.ts';
+import { fetchProviderMetadata } from './issuer.ts';
+import { fetchPublicKeys } from '../signed-token/remote-document.ts';
 import { urlLengthMax, nameLengthMax } from './limits.ts';
 import { logIn } from './log-in.ts';
 import { deleteExpiredOidcLogin, pollOidcLogin } from './poll.ts';
@@ -83,6 +85,7 @@ const common = {
   routes,
   apply: applyJwtFact,
   renew: renewLogin,
+  workerSafeLogin: { mainThreadTasks: [fetchProviderMetadata, fetchPublicKeys] },
   due: async (_call: Call, key: string) => deleteExpiredOidcLogin(key),
 } as const;
 export const jwt: Engine = defineEngine<JwtFact>({ ...common, kind: 'jwt', description: 'Login with a signed JWT' });

@@ -1,6 +1,7 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
+import { defineMainThreadTask, type MainThreadTask } from '@lockstep/contract/main-thread-task';
 import { getConfigScopedCache } from '../roles/config-cache.ts';
 import { jwksCacheTtlMs } from '../signed-token/limits.ts';
 import { type ParsedToken, parseToken } from '../signed-token/parse-token.ts';
@@ -76,15 +77,22 @@ function emptyToUndefined(pem: string): string | undefined {
 }
 
 export async function discoverProvider(call: Call, config: JwtConfig): Promise<ProviderMetadata> {
-  const document = getConfigScopedCache(
-    call,
-    { name: 'provider', configKey: configStorageKey },
-    () => new RemoteDocumentCache(parseProviderMetadata),
-  );
-  const provider = await document.get(call, getDiscoverySource(config), jwksCacheTtlMs);
+  const provider = await fetchProviderMetadata(call, getDiscoverySource(config));
   requireMatchingIssuer(config, provider);
   return provider;
 }
+
+export const fetchProviderMetadata: MainThreadTask<IssuerDocumentLocation, ProviderMetadata> = defineMainThreadTask(
+  'provider-metadata',
+  (call, source) => {
+    const document = getConfigScopedCache(
+      call,
+      { name: 'provider', configKey: configStorageKey },
+      () => new RemoteDocumentCache(parseProviderMetadata),
+    );
+    return document.get(call, source, jwksCacheTtlMs);
+  },
+);
 
 function getDiscoverySource(config: JwtConfig) {
   const url = `${config.discoveryUrl.replace(/\/$/, '')}/.well-known/openid-configuration`;

@@ -1,6 +1,7 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
+import { defineMainThreadTask, type MainThreadTask } from '@lockstep/contract/main-thread-task';
 import { limitLogins } from '../roles/limit-logins.ts';
 import { issuerRequestTimeoutMs } from '../signed-token/limits.ts';
 import { type ParsedToken, parseToken } from '../signed-token/parse-token.ts';
@@ -42,7 +43,7 @@ export async function authenticateServiceAccount(
   const { publicKeys, verifiesLocally } = cluster.config;
   if (publicKeys.length > 0 && !(await isSignedBy(parsePemKeys('pem_keys', publicKeys), token)))
     return { reason: "no key in pem_keys verifies the token's signature" };
-  if (!verifiesLocally) return await reviewToken(call, cluster, token);
+  if (!verifiesLocally) return await reviewToken(call, { cluster, jwt });
   if (publicKeys.length === 0) {
     const source = { url: `${cluster.url}/openid/v1/jwks`, ca: cluster.ca, bearer: cluster.reviewerToken ?? jwt };
     if (
@@ -68,7 +69,12 @@ function isFromIssuer({ config }: KubernetesCluster, { claims }: ParsedToken): b
 }
 
 /** Submits a TokenReview, which also checks that the service account and pod still exist. */
-async function reviewToken(
+export const reviewToken: MainThreadTask<
+  { readonly cluster: KubernetesCluster; readonly jwt: string },
+  ServiceAccount | InvalidToken
+> = defineMainThreadTask('token-review', (call, { cluster, jwt }) => submitReview(call, cluster, parseToken(jwt)));
+
+async function submitReview(
   call: Call,
   cluster: KubernetesCluster,
   token: ParsedToken,

@@ -12,6 +12,9 @@ import { applyKubernetesFact } from './apply.ts';
 import { configFields, readConfig, writeConfig } from './cluster.ts';
 import { type KubernetesFact, kubernetesFacts } from './facts.generated.ts';
 import { logIn, renewLogin } from './log-in.ts';
+import { fetchObjectMetadata } from './object-metadata.ts';
+import { reviewToken } from './authenticate-account.ts';
+import { fetchPublicKeys } from '../signed-token/remote-document.ts';
 import { roleFields, formatRole, kubernetesRoles, writeRole } from './write-role.ts';
 import { tokenFormFields } from '../roles/token-form-fields.ts';
 
@@ -47,4 +50,5 @@ export const kubernetes: Engine = defineEngine<KubernetesFact>({
   routes,
   apply: applyKubernetesFact,
   renew: renewLogin,
+  workerSafeLogin: { mainThreadTasks: [reviewToken, fetchPublicKeys, fetchObjectMetadata] },
 });

@@ -2,6 +2,7 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
+import { defineMainThreadTask, type MainThreadTask } from '@lockstep/contract/main-thread-task';
 import { issuerRequestTimeoutMs } from '../signed-token/limits.ts';
 import type { ServiceAccount } from './authenticate-account.ts';
 import type { KubernetesCluster } from './cluster.ts';
@@ -19,14 +20,14 @@ export type AliasMetadata = { readonly [key: string]: string };
 const annotationPrefix = 'vault.hashicorp.com/alias-metadata-';
 
 export async function fetchNamespaceLabels(call: Call, client: AuthenticatedClient): Promise<Labels> {
-  const { labels } = await fetchObjectMetadata(call, client, 'namespaces');
+  const { labels } = await fetchObjectMetadata(call, { ...client, resource: 'namespaces' });
   return isObject(labels) ? labels : {};
 }
 
 /** Returns the alias metadata in the service account's annotations, or none if the mount does not use annotations. */
 export async function fetchAliasMetadata(call: Call, client: AuthenticatedClient): Promise<AliasMetadata> {
   if (!client.cluster.config.usesAnnotations) return {};
-  const { uid, annotations } = await fetchObjectMetadata(call, client, 'serviceaccounts');
+  const { uid, annotations } = await fetchObjectMetadata(call, { ...client, resource: 'serviceaccounts' });
   if (uid !== client.account.uid)
     throw new LockstepError('denied', 'the service account was recreated; use a new token');
   return Object.fromEntries(
@@ -36,12 +37,16 @@ export async function fetchAliasMetadata(call: Call, client: AuthenticatedClient
   );
 }
 
+type ObjectQuery = AuthenticatedClient & { readonly resource: 'namespaces' | 'serviceaccounts' };
+type ObjectMeta = { readonly [name: string]: unknown };
+
 /** Returns the ObjectMeta of the client's namespace or service account. */
-async function fetchObjectMetadata(
-  call: Call,
-  { cluster, account, jwt }: AuthenticatedClient,
-  resource: 'namespaces' | 'serviceaccounts',
-): Promise<{ readonly [name: string]: unknown }> {
+export const fetchObjectMetadata: MainThreadTask<ObjectQuery, ObjectMeta> = defineMainThreadTask(
+  'object-metadata',
+  getObject,
+);
+
+async function getObject(call: Call, { cluster, account, jwt, resource }: ObjectQuery): Promise<ObjectMeta> {
   const namespace = `namespaces/${encodeURIComponent(account.namespace)}`;
   const path = resource === 'namespaces' ? namespace : `${namespace}/${resource}/${encodeURIComponent(account.name)}`;
   const response = await call.fetch(`${cluster.url}/api/v1/${path}`, {

@@ -11,6 +11,9 @@ export interface ParsedToken {
   readonly claims: JsonObject;
 }
 
+/** The part of a JWT that selects its key. */
+export type TokenHeader = Pick<ParsedToken, 'algorithm' | 'keyId'>;
+
 /**
  * Decodes a JWT without verifying it. Rejects ambiguous tokens:
  * - Duplicate claim names, ignoring case. Libraries interpret these inconsistently.

@@ -1,9 +1,10 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
+import { defineMainThreadTask, type MainThreadTask } from '@lockstep/contract/main-thread-task';
 import { getConfigScopedCache } from '../roles/config-cache.ts';
 import { issuerRequestTimeoutMs, jwksCacheTtlMs, jwksRefetchIntervalMsMin, staleJwksAgeMsMax } from './limits.ts';
-import type { ParsedToken } from './parse-token.ts';
+import type { ParsedToken, TokenHeader } from './parse-token.ts';
 import { parseJwks, selectPublicKeysForJwt, type VerificationKey } from './verify-signature.ts';
 
 /** Location of an issuer's JWKS or discovery document. */
@@ -92,24 +93,36 @@ export class RemoteDocumentCache<T> {
   }
 }
 
-/**
- * Returns the issuer's keys that could have signed the token. Refetches the JWKS if no cached key matches. `index`
- * selects the cache, if a mount has several key sets.
- */
-export async function fetchPublicKeysForJwt(
+interface PublicKeyQuery extends IssuerDocumentLocation {
+  readonly configKey: string;
+  /** Selects the cache, if a mount has several key sets. */
+  readonly index?: number;
+  readonly header: TokenHeader;
+}
+
+/** Returns the issuer's keys that could have signed a token. Refetches the JWKS if no cached key matches. */
+export const fetchPublicKeys: MainThreadTask<PublicKeyQuery, readonly VerificationKey[]> = defineMainThreadTask(
+  'public-keys',
+  async (call, { configKey, index = 0, header, ...source }) => {
+    const document = getConfigScopedCache(
+      call,
+      { name: `keys${index}`, configKey },
+      () => new RemoteDocumentCache(readKeySet),
+    );
+    const cached = selectPublicKeysForJwt(await document.get(call, source, jwksCacheTtlMs), header);
+    return cached.length > 0
+      ? cached
+      : selectPublicKeysForJwt(await document.get(call, source, jwksRefetchIntervalMsMin), header);
+  },
+);
+
+/** Like {@link fetchPublicKeys}, for a whole token. Its claims stay in the calling thread. */
+export function fetchPublicKeysForJwt(
   call: Call,
-  { configKey, index = 0, ...source }: IssuerDocumentLocation & { readonly configKey: string; readonly index?: number },
-  token: ParsedToken,
+  source: Omit<PublicKeyQuery, 'header'>,
+  { algorithm, keyId }: ParsedToken,
 ): Promise<readonly VerificationKey[]> {
-  const document = getConfigScopedCache(
-    call,
-    { name: `keys${index}`, configKey },
-    () => new RemoteDocumentCache(readKeySet),
-  );
-  const cached = selectPublicKeysForJwt(await document.get(call, source, jwksCacheTtlMs), token);
-  return cached.length > 0
-    ? cached
-    : selectPublicKeysForJwt(await document.get(call, source, jwksRefetchIntervalMsMin), token);
+  return fetchPublicKeys(call, { ...source, header: { algorithm, keyId } });
 }
 
 /**

@@ -4,7 +4,7 @@ import { isObject } from '@lockstep/contract/fields';
 import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { compactVerify } from 'jose';
 import { publicKeysPerIssuerMax, pemLengthMax } from './limits.ts';
-import type { ParsedToken } from './parse-token.ts';
+import type { ParsedToken, TokenHeader } from './parse-token.ts';
 
 /** Supported signature algorithms. All are asymmetric, so a public key can never be misused as an HMAC secret. */
 export const supportedAlgorithms: readonly string[] = [
@@ -52,7 +52,7 @@ export async function findSigningKey(
 
 export function selectPublicKeysForJwt(
   keys: readonly VerificationKey[],
-  token: ParsedToken,
+  token: TokenHeader,
 ): readonly VerificationKey[] {
   return keys.filter(
     ({ id, algorithm }) =>

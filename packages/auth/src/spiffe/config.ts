@@ -80,11 +80,14 @@ export async function refreshBundle(call: Call): Promise<Decision<SpiffeauthFact
   return { facts: [{ type: 'configWritten', ...config, source }], reply: {} };
 }
 
+const getBundleCache = memoizeParser((): { text?: string; bundle?: TrustBundle } => ({}));
+
 /** Returns the current bundle of the trust domain, or undefined if there is none yet. */
 export function findBundle(call: Call, { mount, trustDomain, source }: Config): TrustBundle | undefined {
   const text = mount === '' ? source?.bundle : call.cluster.findTrustBundle(mount, trustDomain);
-  if (text === undefined || text === '') return undefined;
-  const cache = call.keep('bundle', (): { text?: string; bundle?: TrustBundle } => ({}));
+  const stored = call.state.get(configStorageKey);
+  if (text === undefined || text === '' || stored === undefined) return undefined;
+  const cache = getBundleCache(stored);
   if (cache.text !== text) Object.assign(cache, { bundle: parseBundle(text, 'bundle'), text });
   return cache.bundle;
 }

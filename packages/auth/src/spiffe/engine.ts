@@ -36,6 +36,7 @@ export const spiffeAuth: Engine = defineEngine<SpiffeauthFact>({
   routes,
   apply: applySpiffeAuthFact,
   renew: renewLogin,
+  workerSafeLogin: { mainThreadTasks: [] },
   due: refreshBundle,
   externalSystem: () => 'bundle-endpoint',
 });

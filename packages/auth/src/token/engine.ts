@@ -282,7 +282,8 @@ export function createTokenEngine(host: TokenEngineHost): Engine {
       ...roleRoutes(host),
       ...lookupRoutes(host),
       // Renewing a token calls its auth method.
-      ...renewRoutes(host).map((renewal) => ({ ...renewal, needsMainThread: true })),
+      // A renewal calls the token's auth method. The server knows that method in advance only for the caller's token.
+      ...renewRoutes(host).map((renewal) => ({ ...renewal, needsMainThread: renewal.path !== 'renew-self' })),
       ...revokeRoutes(host),
       tidyRoute,
     ],

@@ -43,7 +43,7 @@ import {
 import type { DiskConfig } from '../disk/node-disk.ts';
 import { logFormatSchema, logLevelSchema } from '../telemetry/log-config.ts';
 import { raftConfigSchema } from './raft-config.ts';
-import { requestWorkersMax } from './workers/limits.ts';
+import { defaultWorkersMax, requestWorkersMax } from './workers/limits.ts';
 
 /** Environment variables for running in a pod: the Kubernetes API server's address and the token directory. */
 const podVariables: readonly string[] = ['KUBERNETES_SERVICE_HOST', 'KUBERNETES_SERVICE_PORT', 'LOCKSTEP_POD_FILES'];
@@ -234,7 +234,7 @@ function commonKeys(context: ConfigParseOptions) {
       .describe('External database plugins.'),
     ui: booleanSchema.default(true).describe('Serve the web console at `/ui/`.'),
     request_workers: createRequestWorkersSchema(env).describe(
-      `Number of threads that serve connections, from 0 to ${requestWorkersMax}. With 0, the main thread does. Default: \`LOCKSTEP_REQUEST_WORKERS\`, or else 0.`,
+      `Number of threads that serve connections, from 0 to ${requestWorkersMax}. With 0, the main thread does. Default: \`LOCKSTEP_REQUEST_WORKERS\`, or else up to ${defaultWorkersMax}, depending on the CPUs and memory. In dev mode it is 0.`,
     ),
     plugin_directory: createFilePathSchema(file).optional().describe('Directory with the files of the plugin catalog.'),
     pod_token_hosts: createListSchema(createPatternSchema(/^https:\/\/[^\s,]+$/, 'an HTTPS URL'))
@@ -281,7 +281,7 @@ function toCommonConfig(
   };
 }
 
-function createRequestWorkersSchema(env: EnvironmentVariables): z.ZodType<number> {
+function createRequestWorkersSchema(env: EnvironmentVariables): z.ZodType<number | undefined> {
   const rule = `must be a whole number from 0 to ${requestWorkersMax}`;
   return z
     .int(rule)
@@ -290,7 +290,8 @@ function createRequestWorkersSchema(env: EnvironmentVariables): z.ZodType<number
     .nullish()
     .transform(
       withConfigErrorsAsZodIssues((given) => {
-        const text = String(given ?? (env['LOCKSTEP_REQUEST_WORKERS'] || 0));
+        const text = String(given ?? env['LOCKSTEP_REQUEST_WORKERS'] ?? '');
+        if (text === '') return undefined;
         if (!/^\d+$/.test(text) || Number(text) > requestWorkersMax)
           rejectConfigValue([], `${rule}, also when it is set by LOCKSTEP_REQUEST_WORKERS`);
         return Number(text);

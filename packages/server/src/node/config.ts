@@ -120,8 +120,8 @@ export interface NodeConfig {
   readonly metricsTokenHash: string | undefined;
   /** Whether to serve the web console under /ui/. */
   readonly hasConsole: boolean;
-  /** Number of threads that serve the listeners; see docs/operations/request-workers.md. By default the main thread does. */
-  readonly requestWorkers?: number;
+  /** Number of threads that serve the listeners. If undefined, `chooseWorkerCount` decides. */
+  readonly requestWorkers?: number | undefined;
   readonly isDev: boolean;
   /** Environment variables that describe the node's Kubernetes pod. */
   readonly environment: { readonly [name: string]: string | undefined };

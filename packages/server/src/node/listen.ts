@@ -15,7 +15,9 @@ import {
   createRejectedRequestHandler,
 } from './node.ts';
 import { getHealthCondition, type NodeContext } from './node-context.ts';
-import { countRequestWorkers, type RequestWorkersOptions, startRequestWorkers } from './workers/request-workers.ts';
+import { type RequestWorkersOptions, startRequestWorkers } from './workers/request-workers.ts';
+import { readResourceLimits } from './workers/resource-limits.ts';
+import { chooseWorkerCount } from './workers/worker-count.ts';
 
 /** Starts the HTTP and gRPC listeners, in request workers if there are any. `nowMs` is the clock for gRPC deadlines. */
 export async function startListeners(
@@ -50,10 +52,11 @@ export async function startListeners(
     log.warn('unauthenticated-generate-root', { port: config.http.port });
   // On shutdown, once the listeners have drained, limit how long background work may wait for Raft.
   opened.defer(() => pendingWrites.waits.shorten(backgroundWorkShutdownTimeoutMs));
+  const workers = countRequestWorkers(node);
   const { http, grpc, close } =
-    countRequestWorkers(config) === 0
+    workers === 0
       ? await startApiListeners(config, hooks)
-      : await startRequestWorkers({ node, hooks, state, offload, onCompleted });
+      : await startRequestWorkers({ node, hooks, state, offload, onCompleted }, workers);
   opened.defer(close);
   // On shutdown, before the listeners drain, limit how long requests may wait for Raft.
   opened.defer(() => pendingWrites.waits.shorten(raftWaitDuringShutdownMs));
@@ -74,4 +77,12 @@ export async function startListeners(
   opened.use(node.readiness.start(reloadCertificates));
   startCaConfigMapPublisher(node, opened);
   return { http, grpc, reloadCertificates };
+}
+
+/** Chooses the number of request workers, and logs the choice. */
+function countRequestWorkers({ config, log }: NodeContext): number {
+  const { cpus, memoryBytes } = readResourceLimits();
+  const chosen = chooseWorkerCount(config, { cpus, memoryBytes, platform: process.platform });
+  log.info('request-workers', { ...chosen, cpus, memory_mib: Math.floor(memoryBytes / 2 ** 20) });
+  return chosen.workers;
 }

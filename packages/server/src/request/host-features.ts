@@ -1,5 +1,5 @@
 import type { Token } from '@lockstep/auth/token/lookup';
-import type { Call, Engine, Reply } from '@lockstep/contract/engine';
+import type { Call, Engine, MountView, Reply } from '@lockstep/contract/engine';
 import type { MountId, TimeMs } from '@lockstep/contract/ids';
 import type { RouteTable } from '@lockstep/contract/route-table';
 import type { Secret } from '@lockstep/contract/secret';
@@ -42,6 +42,10 @@ export interface HostFeatures {
     readonly accept: (request: ScopedRequest, resolution: Resolution, now: TimeMs) => Promise<ApiResponse | undefined>;
     /** Throws if the request's route cannot run in a worker, because its mount was replaced during the request. */
     readonly requireSupported: (admitted: RequestContext['admitted']) => void;
+    /** Returns the `relayTask` of a call. */
+    readonly createTaskRelay: (
+      call: Pick<Call, 'now' | 'from' | 'signal'> & { readonly mount: { readonly view: MountView } },
+    ) => Call['relayTask'];
   };
 }
 

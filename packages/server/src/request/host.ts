@@ -45,7 +45,7 @@ export interface HostOptions {
   readonly state: Pick<StateDb, 'mountState' | 'restored'>;
   readonly replicatedLog: ReplicatedLog;
   readonly audit: RequestAuditor;
-  readonly loginFailures: LoginFailureLog;
+  readonly loginFailures: Pick<LoginFailureLog, 'record' | 'listRecent'>;
   readonly offload: Pick<WorkerPool, 'run' | 'runSlow'>;
   readonly resources: Pick<MountResourceCache, 'forMount' | 'countOpenCircuitBreakers'>;
   readonly sealController: KeyringSource;
@@ -66,7 +66,7 @@ export interface HostOptions {
  */
 export class Host implements Authorizer, EngineRunner {
   readonly audit: RequestAuditor;
-  readonly loginFailures: LoginFailureLog;
+  readonly loginFailures: HostOptions['loginFailures'];
   readonly acls: AclCache = new AclCache();
   /**
    * In-flight requests that were already counted against their token's use limit. Prevents counting a failed request
@@ -261,6 +261,7 @@ export class Host implements Authorizer, EngineRunner {
         work.isSlow === true || work.isIsolated === true
           ? this.#runSlow(work, slowClient, signal, options.deadline)
           : this.#options.offload.run(work, client, tenant),
+      relayTask: this.features.worker?.createTaskRelay(options),
     };
   }
 

@@ -1,5 +1,15 @@
 /** Maximum number of request workers. With more, a worker's share of some connection limits would be too small to use. */
 export const requestWorkersMax = 16;
+/** Most workers by default. The main thread does about a quarter of a write's work, so more would mostly wait for it. */
+export const defaultWorkersMax = 4;
+/** Fewest CPUs with which a node starts workers by default. Workers add CPU time to each request. */
+export const workersCpusMin = 4;
+/** CPUs that the default leaves to the main thread, LevelDB and the task pool. */
+export const mainThreadCpus = 2;
+/** Memory that the default leaves to the rest of the node, as docs/operations/sizing.md recommends. */
+export const mainThreadMemoryBytes: number = 1024 * 1024 * 1024;
+/** Memory that the default requires for each worker. A busy worker uses about 150 MiB. */
+export const workerMemoryBytes: number = 256 * 1024 * 1024;
 /** Timeout for a worker to load its modules and listen. It takes about a second on an idle machine. */
 export const workerStartTimeoutMs = 120_000;
 /** Delay before an exited worker is restarted, so that a worker that cannot start does not occupy a core. */

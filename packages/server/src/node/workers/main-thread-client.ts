@@ -8,7 +8,13 @@ import { DeadlineTracker } from '../../apply/wait.ts';
 import type { OffloadTask } from '../../offload/worker-pool.ts';
 import { createReadTimeoutError, type ReplicatedLog } from '../../request/replicated-log.ts';
 import { toErrorLogFields } from '../../telemetry/log.ts';
-import { getLineFormatIndex, type MainThreadMethods, type NodeStatus, type WorkerSettings } from './protocol.ts';
+import {
+  type EngineTaskCall,
+  getLineFormatIndex,
+  type MainThreadMethods,
+  type NodeStatus,
+  type WorkerSettings,
+} from './protocol.ts';
 import { decodeOutcome } from './relay-codec.ts';
 import { getClockOriginMs, ThreadChannel, toCloneableBytes } from './thread-channel.ts';
 
@@ -91,10 +97,19 @@ export class MainThreadClient implements ReplicatedLog {
   runSlow<R>(work: OffloadTask, client: string, signal: AbortSignal): Promise<R> {
     const id = ++this.#lastTaskId;
     const result = this.channel.call('runSlowTask', { id, task: { ...work, module: work.module.href }, client });
-    const abort = (): void => this.channel.notify('abortSlowTask', id);
+    return this.#forwardAbort(id, signal, result) as Promise<R>;
+  }
+
+  runEngineTask(task: EngineTaskCall, signal: AbortSignal): Promise<unknown> {
+    const id = ++this.#lastTaskId;
+    return this.#forwardAbort(id, signal, this.channel.call('runEngineTask', { ...task, id }));
+  }
+
+  #forwardAbort(id: number, signal: AbortSignal, result: Promise<unknown>): Promise<unknown> {
+    const abort = (): void => this.channel.notify('abortTask', id);
     if (signal.aborted) abort();
     else signal.addEventListener('abort', abort, { once: true });
-    return result.finally(() => signal.removeEventListener('abort', abort)) as Promise<R>;
+    return result.finally(() => signal.removeEventListener('abort', abort));
   }
 
   reportFault(source: 'request' | 'listener', error: unknown, requestId: string): void {

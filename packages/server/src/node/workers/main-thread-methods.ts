@@ -1,15 +1,25 @@
 import type { AuditLineFormat } from '@lockstep/audit/line-format';
-import { LockstepError } from '@lockstep/contract/errors';
+import { assert, LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
+import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import { requestDeadlineMsMax } from '../../limits.ts';
 import type { OffloadTask, WorkerPool } from '../../offload/worker-pool.ts';
 import type { RequestAuditor } from '../../request/audit/request-auditor.ts';
+import type { EngineRunner } from '../../request/host-interfaces.ts';
+import { findMountedEngine } from '../../request/resolve-mount.ts';
 import type { ApiListenerHooks } from '../api-listeners.ts';
 import type { CompletedRequest } from '../node.ts';
 import { type NodeContext, requireNodeCanServeReads } from '../node-context.ts';
-import { type EncodedTask, getLineFormatIndex, type MainThreadMethods, type RelayMethods } from './protocol.ts';
+import {
+  type EncodedTask,
+  type EngineTaskCall,
+  getLineFormatIndex,
+  type MainThreadMethods,
+  type RelayMethods,
+} from './protocol.ts';
 import { encodeOutcome } from './relay-codec.ts';
 import { toBuffer } from './thread-channel.ts';
+import { createMountChangedError } from './worker-routes.ts';
 
 /** The parts of a node that exist once, and that request workers reach through the main thread. */
 export interface MainThreadComponents {
@@ -27,7 +37,7 @@ export function createMainThreadMethods(
 ): Omit<MainThreadMethods, keyof RelayMethods> {
   const { host, log } = node;
   return {
-    ...createTaskMethods(offload, exited),
+    ...createTaskMethods(host, offload, exited),
     confirmRead: async () => {
       requireNodeCanServeReads(node);
       // The worker enforces the deadline of each request.
@@ -57,6 +67,7 @@ export function createMainThreadMethods(
     },
     getJoinCredentials: hooks.getJoinCredentials,
     reportCompleted: onCompleted,
+    reportLoginFailure: (failure) => host.loginFailures.record(failure),
     reportShedConnections: hooks.onConnectionsShed,
     reportTrace: (traced) => node.traces?.add(traced),
     reportCorruption: onCorruption,
@@ -83,23 +94,40 @@ async function recordAuditLine(
   return missing;
 }
 
-/** Runs the workers' CPU-intensive tasks in the node's one pool, so that its threads and queues do not multiply. */
+/** Runs the workers' CPU-intensive tasks in the node's one pool, and their engines' tasks with the node's one `Host`. */
 function createTaskMethods(
+  host: EngineRunner,
   offload: WorkerPool,
   exited: AbortSignal,
-): Pick<MainThreadMethods, 'runTask' | 'runSlowTask' | 'abortSlowTask'> {
-  const slowTasks = new Map<number, AbortController>();
+): Pick<MainThreadMethods, 'runTask' | 'runSlowTask' | 'runEngineTask' | 'abortTask'> {
+  const running = new Map<number, AbortController>();
   exited.addEventListener('abort', () => {
-    for (const canceled of slowTasks.values()) canceled.abort();
+    for (const canceled of running.values()) canceled.abort();
   });
+  const runAbortable = (id: number, run: (signal: AbortSignal) => Promise<unknown>): Promise<unknown> => {
+    const canceled = new AbortController();
+    running.set(id, canceled);
+    return run(canceled.signal).finally(() => running.delete(id));
+  };
   const decode = (task: EncodedTask): OffloadTask => ({ ...task, module: new URL(task.module) });
   return {
     runTask: ({ task, tenant }) => offload.run(decode(task), undefined, tenant),
-    runSlowTask: ({ id, task, client }) => {
-      const canceled = new AbortController();
-      slowTasks.set(id, canceled);
-      return offload.runSlow(decode(task), client, canceled.signal).finally(() => slowTasks.delete(id));
-    },
-    abortSlowTask: (id) => slowTasks.get(id)?.abort(),
+    runSlowTask: ({ id, task, client }) => runAbortable(id, (signal) => offload.runSlow(decode(task), client, signal)),
+    runEngineTask: (task) => runAbortable(task.id, (signal) => runEngineTask(host, task, signal)),
+    abortTask: (id) => running.get(id)?.abort(),
   };
+}
+
+async function runEngineTask(
+  host: EngineRunner,
+  { taskName, argument, namespace, mount, now, address }: EngineTaskCall,
+  signal: AbortSignal,
+): Promise<unknown> {
+  const mounted = findMountedEngine(host.state(getNamespaceMounts(namespace).system), mount);
+  if (mounted === undefined) throw createMountChangedError();
+  const task = mounted.engine.workerSafeLogin?.mainThreadTasks.find((listed) => listed.taskName === taskName);
+  assert(task !== undefined, `the engine ${mounted.engine.kind} must list its task ${taskName}`);
+  const from = address === undefined ? undefined : { address, certificate: undefined };
+  // The cast is safe because the worker called the task of the same name.
+  return await task(host.createInternalCall(mounted.view, now, signal, from), argument as never);
 }

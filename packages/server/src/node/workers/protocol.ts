@@ -1,11 +1,13 @@
 // The calls between the main thread and a request worker. Deadlines and trace times use the main thread's clock.
 import type { AuditLineFormat } from '@lockstep/audit/line-format';
 import type { AuditLineType } from '@lockstep/audit/trail';
-import type { TimeMs } from '@lockstep/contract/ids';
+import type { MountId, NamespaceId, TimeMs } from '@lockstep/contract/ids';
+import type { NodeEnvironment } from '@lockstep/contract/node-environment';
 import type { Member } from '@lockstep/core/raft/types';
 import type { PackedEntryWrites, ReplicaPosition } from '@lockstep/storage/replica-link';
 import type { TlsCredentials } from '../../features/cluster/join-context.ts';
 import type { RejectedRequest } from '../../request/api-request.ts';
+import type { LoginFailure } from '../../request/login/login-failures.ts';
 import type { OffloadTask } from '../../offload/worker-pool.ts';
 import type { RateLimitCharge } from '../../request/pipeline/2-limit/rate-limiter.ts';
 import type { PublishedEvent } from '../../request/subscription.ts';
@@ -22,6 +24,7 @@ export interface WorkerSettings {
   /** The number of requests in flight in each worker, in shared memory. */
   readonly inFlight: Int32Array;
   readonly clusterId: string;
+  readonly environment: NodeEnvironment;
   readonly traces: TraceSampling | undefined;
   readonly mainClockOriginMs: number;
 }
@@ -81,7 +84,10 @@ export interface MainThreadMethods extends RelayMethods {
     readonly task: EncodedTask;
     readonly client: string;
   }) => Promise<unknown>;
-  readonly abortSlowTask: (id: number) => void;
+  /** Runs one of the `mainThreadTasks` of a mount's engine. */
+  readonly runEngineTask: (task: EngineTaskCall & { readonly id: number }) => Promise<unknown>;
+  /** Aborts a slow task or an engine's task. */
+  readonly abortTask: (id: number) => void;
   /** Audits and counts a request that the worker rejected before the pipeline. Returns the error to send. */
   readonly reject: (
     rejected: Omit<RejectedRequest, 'token'> & { readonly token: string | undefined },
@@ -91,6 +97,7 @@ export interface MainThreadMethods extends RelayMethods {
   readonly getJoinCredentials: (nothing: undefined) => Promise<TlsCredentials | undefined>;
   /** Reports a request that ran in the worker, for the metrics and the log. */
   readonly reportCompleted: (request: CompletedRequest) => void;
+  readonly reportLoginFailure: (failure: LoginFailure) => void;
   readonly reportShedConnections: (count: number) => void;
   readonly reportTrace: (traced: TracedRequest) => void;
   readonly reportCorruption: (reason: string) => void;
@@ -112,6 +119,16 @@ export interface RelayResult {
   readonly appliedIndex: number;
   /** Whether the request's token is known to be valid at the source Vault. */
   readonly hasSourceVaultToken: boolean;
+}
+
+/** A call of a `MainThreadTask`, with the parts of the worker's `Call` that the task gets. */
+export interface EngineTaskCall {
+  readonly taskName: string;
+  readonly argument: unknown;
+  readonly namespace: NamespaceId;
+  readonly mount: MountId;
+  readonly now: TimeMs;
+  readonly address: string | undefined;
 }
 
 export type EncodedTask = Omit<OffloadTask, 'module'> & { readonly module: string };

@@ -93,9 +93,15 @@ export class RequestWorker {
     if (next === undefined) return;
     const keyring = decodeKeyring(next.clusterId, new Secret(toBuffer(next.encoded)));
     this.#barrier.state = { state: 'unsealed', keyring };
-    const { clusterId } = this.#settings;
+    const { clusterId, environment } = this.#settings;
     this.#unsealed = {
-      host: createWorkerHost({ main: this.#main, replica: this.#replica, keys: { barrier: this.#barrier }, clusterId }),
+      host: createWorkerHost({
+        main: this.#main,
+        replica: this.#replica,
+        keys: { barrier: this.#barrier },
+        clusterId,
+        environment,
+      }),
       values: new RecordSealer({ keyring, use: 'state', random: randomBytes }),
     };
   }
@@ -145,7 +151,12 @@ export class RequestWorker {
       if (inFlight.reduce((sum, count) => sum + count, 0) > requestsInFlightMax)
         return await this.#reject({ ...request, refusal: tooManyRequests });
       const host = this.#findHost((candidate) =>
-        canRunInWorker(candidate, request, resolveRoute(candidate, resolveRequestScope(candidate, request))),
+        canRunInWorker(
+          candidate,
+          request,
+          resolveRoute(candidate, resolveRequestScope(candidate, request)),
+          this.#wallMs(),
+        ),
       );
       const response = host === undefined ? needsMainThread : await this.#shedder.run(request, this.#runPipeline);
       return response === needsMainThread ? await this.#relay.relay(request) : response;

@@ -5,7 +5,7 @@ import type { TlsCredentials } from '../../features/cluster/join-context.ts';
 import { bindServer } from '../../listeners/port-sharing.ts';
 import type { RequestHandler } from '../../request/api-request.ts';
 import type { ApiListeners, ApiListenerSettings } from '../api-listeners.ts';
-import type { ListenerConfig, NodeConfig } from '../config.ts';
+import type { ListenerConfig } from '../config.ts';
 import { canServeReads } from '../node-context.ts';
 import { workerCheckIntervalMs, workerRestartDelayMs } from './limits.ts';
 import type { MainThreadComponents } from './main-thread-methods.ts';
@@ -16,24 +16,12 @@ export interface RequestWorkersOptions extends Omit<MainThreadComponents, 'onCor
   readonly state: StateDb;
 }
 
-/** Returns the number of request workers that a node runs. */
-export function countRequestWorkers({ requestWorkers = 0, onlyTokens }: NodeConfig): number {
-  // Only the main thread enforces `onlyTokens`.
-  return onlyTokens === undefined ? requestWorkers : 0;
-}
-
 /** Starts the HTTP and gRPC listeners in worker threads, and resolves when all workers accept connections. */
-export async function startRequestWorkers(options: RequestWorkersOptions): Promise<ApiListeners> {
+export async function startRequestWorkers(options: RequestWorkersOptions, threadCount: number): Promise<ApiListeners> {
   const { config } = options.node;
   const { hasConsole, clusterId } = config;
   const [http, grpc] = await resolvePorts(config.http, config.grpc);
-  const workers = new RequestWorkers(options, {
-    http,
-    grpc,
-    hasConsole,
-    clusterId,
-    threadCount: countRequestWorkers(config),
-  });
+  const workers = new RequestWorkers(options, { http, grpc, hasConsole, clusterId, threadCount });
   await workers.start();
   return {
     http: { port: http.port, setCertificate: (tls) => workers.setCertificate('http', tls) },
@@ -132,11 +120,12 @@ class RequestWorkers {
   }
 
   async #startThread(slot: number): Promise<void> {
-    const { clusterId, traces } = this.#components.node.config;
+    const { clusterId, environment, traces } = this.#components.node.config;
     const thread = new WorkerThread(this.#components, {
       slot,
       inFlight: this.#inFlight,
       clusterId,
+      environment,
       traces: traces && { ratio: traces.ratio, followsCaller: traces.followsCaller },
       mainClockOriginMs: getClockOriginMs(),
     });

@@ -131,6 +131,7 @@ export interface EncodedError {
   readonly name: string;
   readonly message: string;
   readonly stack: string;
+  readonly cause?: EncodedError;
   readonly known?: {
     readonly code: ErrorCode;
     readonly options: NonNullable<ConstructorParameters<typeof LockstepError>[2]>;
@@ -139,9 +140,11 @@ export interface EncodedError {
   readonly system?: { readonly code: string; readonly syscall: string };
 }
 
-export function encodeError(error: unknown): EncodedError {
+/** @param causesMax - Number of causes to keep, because the chain may be circular. */
+export function encodeError(error: unknown, causesMax = 4): EncodedError {
   if (!(error instanceof Error)) return { name: 'Error', message: `a ${typeof error} was thrown`, stack: '' };
-  const encoded = { name: error.name, message: error.message, stack: error.stack ?? '' };
+  const cause = error.cause instanceof Error && causesMax > 0 && { cause: encodeError(error.cause, causesMax - 1) };
+  const encoded = { name: error.name, message: error.message, stack: error.stack ?? '', ...cause };
   if ('syscall' in error && 'code' in error)
     return { ...encoded, system: { code: String(error.code), syscall: String(error.syscall) } };
   if (!(error instanceof LockstepError)) return encoded;
@@ -155,9 +158,9 @@ export function encodeError(error: unknown): EncodedError {
   return { ...encoded, known: { code, options } };
 }
 
-export function decodeError({ name, message, stack, known, system }: EncodedError): Error {
+export function decodeError({ name, message, stack, cause, known, system }: EncodedError): Error {
   const error = known === undefined ? new Error(message) : new LockstepError(known.code, message, known.options);
-  return Object.assign(error, { name, stack }, system);
+  return Object.assign(error, { name, stack }, system, cause && { cause: decodeError(cause) });
 }
 
 function createClosedError(): LockstepError {

@@ -1,9 +1,11 @@
-import { assertionPrefix, LockstepError } from '@lockstep/contract/errors';
+import { assertionPrefix } from '@lockstep/contract/errors';
+import type { NodeEnvironment } from '@lockstep/contract/node-environment';
 import { readAuditedHeaders } from '@lockstep/engine-system/audit/records';
 import { cubbyhole } from '@lockstep/engine-system/cubbyhole/engine';
 import { createPooledRandom } from '@lockstep/seal/random';
 import { clusterMounts, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { StateReplica } from '@lockstep/storage/state-replica';
+import { attachSessionCookie } from '../../features/console/session-routes.ts';
 import { formatLegacyUnwrapReply } from '../../features/wrapping/legacy-unwrap.ts';
 import { wrapReplyIfRequested } from '../../features/wrapping/wrap-reply.ts';
 import type { ApiResponse } from '../../request/api-request.ts';
@@ -11,11 +13,10 @@ import { chargeRateLimitQuota } from '../../request/pipeline/2-limit/charge-quot
 import { Host } from '../../request/host.ts';
 import type { HostFeatures } from '../../request/host-features.ts';
 import type { KeyringSource } from '../../request/client-held-value-encryptor.ts';
-import { LoginFailureLog } from '../../request/login/login-failures.ts';
 import { RequestAuditor } from '../../request/audit/request-auditor.ts';
 import { nodeRoutes } from '../node-routes.ts';
 import type { MainThreadClient } from './main-thread-client.ts';
-import { canRunInWorker, isWorkerRoute } from './worker-routes.ts';
+import { canRunInWorker, createMountChangedError, isWorkerRoute } from './worker-routes.ts';
 
 /**
  * The response of a worker's pipeline to a request that turns out to need the main thread. Nothing was charged or
@@ -28,10 +29,11 @@ export interface WorkerHostOptions {
   readonly replica: StateReplica;
   readonly keys: KeyringSource;
   readonly clusterId: string;
+  readonly environment: NodeEnvironment;
 }
 
-/** Creates the `Host` of a request worker. It has only what engines with `isWorkerSafe` use. */
-export function createWorkerHost({ main, replica, keys, clusterId }: WorkerHostOptions): Host {
+/** Creates the `Host` of a request worker. It has only what engines with `isWorkerSafe` or `workerSafeLogin` use. */
+export function createWorkerHost({ main, replica, keys, clusterId, environment }: WorkerHostOptions): Host {
   const auditState = replica.mountState(clusterMounts.audit);
   const audit = new RequestAuditor({
     lines: {
@@ -55,9 +57,12 @@ export function createWorkerHost({ main, replica, keys, clusterId }: WorkerHostO
     offload: main,
     audit,
     sealController: keys,
-    loginFailures: new LoginFailureLog({ warn: requireMainThread }, requireMainThread),
+    loginFailures: {
+      record: (failure) => main.channel.notify('reportLoginFailure', failure),
+      listRecent: requireMainThread,
+    },
     resources: { forMount: () => requireMainThread, countOpenCircuitBreakers: () => 0 },
-    environment: {},
+    environment,
     random: createPooledRandom(),
     clusterId,
     features: (host) => createWorkerFeatures(host, main),
@@ -75,23 +80,28 @@ function createWorkerFeatures(host: Host, main: MainThreadClient): HostFeatures 
     worker: {
       accept: async (request, resolution, now) => {
         // Check again, because the state may have been out of date before the read was confirmed.
-        if (!canRunInWorker(host, request, resolution)) return needsMainThread;
+        if (!canRunInWorker(host, request, resolution, now)) return needsMainThread;
         const charges = host.rateLimits.collect(() => chargeRateLimitQuota(host, request, now, resolution));
         if (charges.length > 0) await main.channel.call('chargeQuotas', charges);
         return undefined;
       },
       requireSupported: ({ engine, route }) => {
-        if (!isWorkerRoute(engine, route))
-          throw new LockstepError('contended', 'the mount changed under this request; nothing was changed, try again');
+        if (!isWorkerRoute(engine, route)) throw createMountChangedError();
       },
+      createTaskRelay:
+        ({ mount: { view }, now, from, signal }) =>
+        (taskName, argument) =>
+          main.runEngineTask(
+            { taskName, argument, namespace: view.namespace, mount: view.id, now, address: from?.address },
+            signal,
+          ),
     },
     // No request runs in a worker during a migration.
     forward: requireMainThread,
     externalTokens: { getResolvedToken: () => undefined, find: requireMainThread, wasValid: requireMainThread },
     wrap: (context, reply) =>
       wrapReplyIfRequested(host, context, formatLegacyUnwrapReply(context.request, context.admitted.token, reply)),
-    // Logins and the session route are public, so they run on the main thread.
-    attachSessionCookie: (_context, reply) => ({ reply }),
+    attachSessionCookie: (context, reply) => attachSessionCookie(host, context, reply),
     databasePlugins: requireMainThread,
   };
 }

@@ -1,19 +1,45 @@
+import { getTokenNamespace } from '@lockstep/auth/token/lookup';
 import type { Engine, Route } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { Secret } from '@lockstep/contract/secret';
 import { readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
-import { clusterMounts } from '@lockstep/storage/mounts';
-import type { StateReader } from '../../request/host-interfaces.ts';
+import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from '../../request/api-request.ts';
+import { findValidToken } from '../../request/authenticate.ts';
+import type { MountRouter, TokenVerifier } from '../../request/host-interfaces.ts';
 import type { Resolution } from '../../request/pipeline/1-resolve/resolve-request.ts';
+import { findMountedEngine } from '../../request/resolve-mount.ts';
 
 /** Returns whether a request may run in a worker. All other requests are relayed to the main thread. */
-export function canRunInWorker(host: StateReader, { token }: ApiRequest, resolution: Resolution): boolean {
-  if (token === undefined || resolution.kind !== 'route' || !isWorkerRoute(resolution.mount.engine, resolution.route))
-    return false;
+export function canRunInWorker(
+  host: TokenVerifier & MountRouter,
+  { token }: ApiRequest,
+  resolution: Resolution,
+  nowMs: number,
+): boolean {
+  if (resolution.kind !== 'route') return false;
+  const { mount, route } = resolution;
+  if (!isWorkerRoute(mount.engine, route) || (token === undefined && !route.isPublic)) return false;
   // During a migration, any path or token may belong to the source Vault.
-  return readSourceVaultConfig(host.state(clusterMounts.forwarding)) === undefined;
+  if (readSourceVaultConfig(host.state(clusterMounts.forwarding)) !== undefined) return false;
+  const isRenewal = mount.engine === host.tokenEngine && route.path === 'renew-self';
+  return !isRenewal || (token !== undefined && canRenewInWorker(host, token, nowMs));
 }
 
-export function isWorkerRoute({ isWorkerSafe }: Engine, { isPublic, needsMainThread }: Route<Uint8Array>): boolean {
-  // Public routes share the node's queue for unauthenticated clients.
-  return isWorkerSafe === true && !isPublic && !needsMainThread;
+export function isWorkerRoute(engine: Engine, { path, isPublic, needsMainThread }: Route<Uint8Array>): boolean {
+  if (needsMainThread) return false;
+  return isPublic ? path === 'login' && engine.workerSafeLogin !== undefined : engine.isWorkerSafe === true;
+}
+
+export function createMountChangedError(): LockstepError {
+  return new LockstepError('contended', 'the mount changed under this request; nothing was changed, try again');
+}
+
+/** A renewal calls the auth method that issued the token, which never changes. */
+function canRenewInWorker(host: TokenVerifier, presented: Secret, nowMs: number): boolean {
+  const token = findValidToken(host, presented, nowMs);
+  if (token === undefined) return false;
+  if (token.loginMount === '') return true;
+  const system = host.state(getNamespaceMounts(getTokenNamespace(token)).system);
+  return findMountedEngine(system, token.loginMount)?.engine.workerSafeLogin !== undefined;
 }
