@@ -6,7 +6,7 @@ import type { Tasks } from './tasks.ts';
  * Runs the task named by the first command-line argument, passing it the remaining arguments. The task replaces this
  * process and receives signals directly. Exits with code 2 if the name is missing or unknown.
  */
-export function runTask(npmScript: string, tasks: Tasks): never {
+export function runTask(npmScript: string, tasks: Tasks, footer?: string): never {
   const [name = '', ...options] = process.argv.slice(2);
   const task = Object.hasOwn(tasks, name) ? tasks[name] : undefined;
   if (task !== undefined) {
@@ -18,7 +18,7 @@ export function runTask(npmScript: string, tasks: Tasks): never {
     throw new Error(`npm run ${npmScript} needs Linux or macOS`);
   }
   const rows = Object.entries(tasks).map(([key, { summary }]) => `  ${key.padEnd(17)}${summary}`);
-  const usage = `usage: npm run ${npmScript} -- NAME [options]\n\n${rows.join('\n')}`;
+  const usage = `usage: npm run ${npmScript} -- NAME [options]\n\n${rows.join('\n')}${footer === undefined ? '' : `\n\n${footer}`}`;
   if (name === '--help' || name === '-h') {
     console.log(usage);
     process.exit(0);

@@ -4,4 +4,21 @@ import { systemTests } from './tasks.ts';
 // Keep the system test, and every Node.js process that it starts, on loopback.
 const guard = new URL('./loopback-only.mjs', import.meta.url);
 process.env['NODE_OPTIONS'] = `--import=${guard.href} ${process.env['NODE_OPTIONS'] ?? ''}`.trim();
-runTask('test:system', systemTests);
+// Always set the number of request workers, so that no test depends on the machine's CPUs.
+process.env['LOCKSTEP_REQUEST_WORKERS'] = takeWorkersOption() ?? (process.env['LOCKSTEP_REQUEST_WORKERS'] || '0');
+runTask(
+  'test:system',
+  systemTests,
+  'Every test takes --workers N, the number of request workers in each node (default: 0).',
+);
+
+/** Removes `--workers N` or `--workers=N` from the command line, and returns N. */
+function takeWorkersOption(): string | undefined {
+  const at = process.argv.findIndex((arg) => /^--workers(=|$)/.test(arg));
+  if (at < 0) return undefined;
+  const [option = ''] = process.argv.splice(at, 1);
+  const [count = ''] = option === '--workers' ? process.argv.splice(at, 1) : option.split('=').slice(1);
+  if (/^\d+$/.test(count)) return count;
+  console.error('--workers must be a whole number');
+  return process.exit(2);
+}

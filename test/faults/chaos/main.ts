@@ -35,7 +35,6 @@ function readArguments(): { readonly [name: string]: string | boolean | undefine
         minutes: { type: 'string' },
         seed: { type: 'string' },
         nodes: { type: 'string' },
-        workers: { type: 'string' },
         only: { type: 'string' },
         sabotage: { type: 'string' },
         keep: { type: 'boolean' },
@@ -62,7 +61,6 @@ const seed = Number(values['seed'] ?? Date.now() % 2 ** 31);
 if (!Number.isSafeInteger(seed) || seed < 0) fail('--seed must be a whole number, not negative');
 const nodes = Number(values['nodes'] ?? 3);
 if (nodes !== 3 && nodes !== 5) fail('--nodes must be 3 or 5');
-if (typeof values['workers'] === 'string') process.env['LOCKSTEP_REQUEST_WORKERS'] = values['workers'];
 const only = typeof values['only'] === 'string' ? values['only'] : undefined;
 const sabotage = values['sabotage'];
 if (sabotage !== undefined && !isInjectedBugName(sabotage)) fail(`unknown sabotage ${sabotage}`);

@@ -24,7 +24,6 @@ function readArguments(): { readonly [name: string]: string | boolean | undefine
       options: {
         trials: { type: 'string' },
         seed: { type: 'string' },
-        workers: { type: 'string' },
         sabotage: { type: 'string' },
         help: { type: 'boolean', short: 'h' },
       },
@@ -45,7 +44,6 @@ if (!Number.isSafeInteger(trials) || trials < 1 || trials > 1_000_000)
 const seed = Number(values['seed'] ?? Date.now() % 2 ** 31);
 if (!Number.isSafeInteger(seed) || seed < 0) fail('--seed must be a whole number, not negative');
 
-if (typeof values['workers'] === 'string') process.env['LOCKSTEP_REQUEST_WORKERS'] = values['workers'];
 const sabotage = values['sabotage'];
 if (sabotage !== undefined && sabotage !== 'stale-reads') fail(`unknown sabotage ${sabotage}`);
 
