@@ -1,9 +1,10 @@
 import { X509Certificate } from 'node:crypto';
-import { pickRenewalDelayMs, type RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
+import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { splitCertificates } from '@lockstep/client/rotation/trust-bundle';
 import { Secret } from '@lockstep/contract/secret';
 import type { WatchChanges } from '../sources/source.ts';
 import type { ItemHealth } from '../workload/item-health.ts';
+import type { RenewalSchedule } from './renewal-schedule.ts';
 import type { BundleLocation, PolledBundle, TrustBundle, TrustBundles } from './trust-bundles.ts';
 
 export interface IssuedCertificate {
@@ -37,6 +38,7 @@ export interface RenewedCertificateOptions {
   /** Completes "cannot …" in error messages. */
   readonly action: string;
   readonly issue: (signal: AbortSignal) => Promise<IssuedCertificate>;
+  readonly schedule: RenewalSchedule;
   readonly bundles: TrustBundles;
   readonly location: BundleLocation;
   readonly changes: WatchChanges;
@@ -152,7 +154,12 @@ export class RenewedCertificate {
       throw new Error("the new certificate has already expired; check this machine's clock");
     // A clock that is behind would make the lifetime appear longer than it is.
     const lifetimeMs = issued.expiresMs - Math.max(nowMs, Date.parse(new X509Certificate(issued.chain).validFrom));
-    return { ...issued, jwtKeyIds, receivedAtMs: nowMs, renewAtMs: nowMs + pickRenewalDelayMs(lifetimeMs) };
+    return {
+      ...issued,
+      jwtKeyIds,
+      receivedAtMs: nowMs,
+      renewAtMs: this.#options.schedule.pickTimeMs(nowMs, lifetimeMs),
+    };
   }
 
   /** Returns how long `next` must wait for peers to fetch its root. It waits for at most half of the current one's remaining time. */

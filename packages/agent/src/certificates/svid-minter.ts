@@ -6,6 +6,7 @@ import { Secret } from '@lockstep/contract/secret';
 import { svidBatchDelayMs, svidBatchSizeMax } from '../workload/limits.ts';
 import type { Requester, SpiffeSpec } from '../workload/options.ts';
 import { isRefusedAs, sendRequest } from '../workload/send-request.ts';
+import { RenewalSchedule } from './renewal-schedule.ts';
 import type { IssuedCertificate } from './renewed-certificate.ts';
 
 interface PendingMint {
@@ -24,6 +25,14 @@ interface Batch {
 /** Mints X.509-SVIDs for keys that it generates. Calls for one token and role that arrive together share a request. */
 export class SvidMinter {
   readonly #open = new Set<Batch>();
+  readonly #schedules = new WeakMap<Requester, RenewalSchedule>();
+
+  /** Returns the schedule of the SVIDs that `client` mints. Only those can share a request. */
+  getSchedule(client: Requester): RenewalSchedule {
+    const schedule = this.#schedules.get(client) ?? new RenewalSchedule();
+    this.#schedules.set(client, schedule);
+    return schedule;
+  }
 
   async mint(client: Requester, spec: SpiffeSpec, signal: AbortSignal): Promise<IssuedCertificate> {
     const { publicKey, privateKey } = generateKeyPairSync('ec', {

@@ -2,6 +2,7 @@ import type { JsonObject } from '@lockstep/client/client';
 import { splitCertificates } from '@lockstep/client/rotation/trust-bundle';
 import type { BundleHolder, BundleSequences } from '../bundle-report/bundle-reports.ts';
 import { requestCertificate } from '../certificates/pki-certificate.ts';
+import { RenewalSchedule } from '../certificates/renewal-schedule.ts';
 import { RenewedCertificate, type RenewedCertificateOptions } from '../certificates/renewed-certificate.ts';
 import { mintJwtSvid } from '../certificates/svid-minter.ts';
 import type { CertificateRequest, FileSource } from '../files/file-spec.ts';
@@ -164,6 +165,7 @@ export class WorkloadCredentials {
     this.#startCertificate('svid', {
       action: `mint an SVID from ${mount}/role/${role}`,
       issue: (signal) => minter.mint(this.#minter, spiffe, signal),
+      schedule: minter.getSchedule(this.#minter),
       location: isFederated ? { kind: 'federated', mount, client: this.#minter } : { kind: 'spiffe', mount, client },
     });
   }
@@ -197,11 +199,15 @@ export class WorkloadCredentials {
     this.#startCertificate(key, {
       action: `obtain a certificate from ${request.mount}/sign/${request.role}`,
       issue: (signal) => requestCertificate(this.#reader, request, { signal, keyQueue: this.#context.keyQueue }),
+      schedule: new RenewalSchedule(),
       location: { kind: 'pki', mount: request.mount, client: this.#context.client },
     });
   }
 
-  #startCertificate(key: string, source: Pick<RenewedCertificateOptions, 'action' | 'issue' | 'location'>): void {
+  #startCertificate(
+    key: string,
+    source: Pick<RenewedCertificateOptions, 'action' | 'issue' | 'schedule' | 'location'>,
+  ): void {
     const { bundles, now } = this.#context;
     const { getHealth, onChange } = this.#hooks;
     const saved = this.#saved?.certificates[key];
