@@ -46,7 +46,7 @@ test('the full run has every system test', () => {
 });
 
 test('the full run has every suite and every test file', () => {
-  const args = systemTestsInFullRun.flatMap((name) => systemTests[name]?.args ?? []);
+  const args = [...new Set(systemTestsInFullRun)].flatMap((name) => systemTests[name]?.args ?? []);
   const suites = ['unit', 'integration', ...args.flatMap((arg) => /^--suite=(.+)/.exec(arg)?.[1] ?? [])];
   expect(full.map(({ command }) => command)).toContain('npm test');
   expect(suites.toSorted()).toEqual(Object.keys(suitePaths).sort());
