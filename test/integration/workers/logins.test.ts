@@ -212,6 +212,25 @@ test('runs Kubernetes logins in workers, and reports why the API server is unrea
   expect((await listFailures('kubernetes'))[0]?.['reason']).toMatch(/^no answer from [\d.:]+: \w+: ./);
 });
 
+test("survives an API server's deeply nested response", async () => {
+  const user = { username: 'system:serviceaccount:shop:web', uid: 'uid' };
+  const nested = `${'['.repeat(50_000)}${']'.repeat(50_000)}`;
+  const api = await listenTls(async ({ method }, response) => {
+    if (method === 'POST') sendJson(response, 201, { status: { authenticated: true, user } });
+    else response.end(`{"metadata":{"uid":${nested},"labels":{"team":"sales","nested":${nested}}}}`);
+  });
+  onTestFinished(api.close);
+  await write('sys/auth/nested', { type: 'kubernetes' });
+  await write('auth/nested/config', { kubernetes_host: api.url, kubernetes_ca_cert: serverCa });
+  await write('auth/nested/role/web', {
+    bound_service_account_names: ['web'],
+    bound_service_account_namespace_selector: '{"matchLabels":{"team":"sales"}}',
+  });
+  const parts = ['{"alg":"RS256"}', '{}', 'signature'].map((part) => Buffer.from(part).toString('base64url'));
+  expect(await send('auth/nested/login', { role: 'web', jwt: parts.join('.') })).toMatchObject({ status: 200 });
+  await expectInWorkers(1);
+});
+
 test('runs certificate logins in workers, with one OCSP cache', async () => {
   const ca = await TestCertificate.root('ca', Date.now());
   let queries = 0;

@@ -21,7 +21,7 @@ const annotationPrefix = 'vault.hashicorp.com/alias-metadata-';
 
 export async function fetchNamespaceLabels(call: Call, client: AuthenticatedClient): Promise<Labels> {
   const { labels } = await fetchObjectMetadata(call, { ...client, resource: 'namespaces' });
-  return isObject(labels) ? labels : {};
+  return labels;
 }
 
 /** Returns the alias metadata in the service account's annotations, or none if the mount does not use annotations. */
@@ -31,14 +31,19 @@ export async function fetchAliasMetadata(call: Call, client: AuthenticatedClient
   if (uid !== client.account.uid)
     throw new LockstepError('denied', 'the service account was recreated; use a new token');
   return Object.fromEntries(
-    Object.entries(isObject(annotations) ? annotations : {})
+    Object.entries(annotations)
       .filter(([name]) => name.startsWith(annotationPrefix))
-      .map(([name, value]) => [name.slice(annotationPrefix.length), String(value)]),
+      .map(([name, value]) => [name.slice(annotationPrefix.length), value]),
   );
 }
 
 type ObjectQuery = AuthenticatedClient & { readonly resource: 'namespaces' | 'serviceaccounts' };
-type ObjectMeta = { readonly [name: string]: unknown };
+
+interface ObjectMeta {
+  readonly uid: string | undefined;
+  readonly labels: { readonly [name: string]: string };
+  readonly annotations: { readonly [name: string]: string };
+}
 
 /** Returns the ObjectMeta of the client's namespace or service account. */
 export const fetchObjectMetadata: MainThreadTask<ObjectQuery, ObjectMeta> = defineMainThreadTask(
@@ -62,5 +67,15 @@ async function getObject(call: Call, { cluster, account, jwt, resource }: Object
   const body: unknown = response.ok ? await response.json().catch(() => undefined) : undefined;
   if (!isObject(body) || !isObject(body['metadata']))
     throw new LockstepError('unavailable', `the API server did not return ${path}: status ${response.status}`);
-  return body['metadata'];
+  const { uid, labels, annotations } = body['metadata'];
+  return {
+    uid: typeof uid === 'string' ? uid : undefined,
+    labels: selectStrings(labels),
+    annotations: selectStrings(annotations),
+  };
+}
+
+function selectStrings(map: unknown): { readonly [name: string]: string } {
+  const entries = Object.entries(isObject(map) ? map : {});
+  return Object.fromEntries(entries.filter((entry): entry is [string, string] => typeof entry[1] === 'string'));
 }
