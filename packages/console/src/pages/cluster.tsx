@@ -8,6 +8,7 @@ import { LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
 import type { HashRoute } from '../router.ts';
 import { IfAllowed } from '../components/if-allowed.tsx';
 import { NodeMetricsCharts } from './cluster-rates.tsx';
+import { RegionsSection } from './cluster-regions.tsx';
 import { SaveSnapshotSection } from './save-snapshot.tsx';
 
 const pollIntervalMs = 2_000;
@@ -31,6 +32,9 @@ export function ClusterPage(_route: HashRoute): JSX.Element {
           <Members members={Array.isArray(cluster.value['members']) ? cluster.value['members'].map(asObject) : []} />
         </>
       ) : null}
+      <IfAllowed path="sys/regions" to="read">
+        <RegionsSection />
+      </IfAllowed>
       <IfAllowed path="sys/metrics" to="read">
         <NodeMetricsCharts />
       </IfAllowed>

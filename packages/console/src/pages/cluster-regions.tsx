@@ -1,0 +1,66 @@
+import type { JSX } from 'preact';
+import { asNumber, asObjectArray, asString, type JsonObject } from '../api/fields.ts';
+import { useSession } from '../api/session.ts';
+import { useQuery } from '../api/use-query.ts';
+import { ApiErrorNotice } from '../components/notices.tsx';
+
+const pollIntervalMs = 2_000;
+
+/** Shows each region's role, lag and seals. Renders nothing if no member has a region. */
+export function RegionsSection(): JSX.Element | null {
+  const session = useSession();
+  const [status] = useQuery(
+    'regions',
+    async (signal) => (await session.request('sys/regions', { signal })).data,
+    pollIntervalMs,
+  );
+  if (status.kind === 'failed') return <ApiErrorNotice error={status.error} resource="the regions" />;
+  if (status.kind !== 'loaded') return null;
+  const regions = asObjectArray(status.value['regions']);
+  if (regions.length === 0) return null;
+  const target = asString(status.value['next_primary']) || asString(status.value['primary']);
+  return (
+    <section>
+      <h2>Regions</h2>
+      {status.value['is_switching'] === true ? <p class="verdict no">A switch to {target} is in progress.</p> : null}
+      <div class="wide-table">
+        <table>
+          <thead>
+            <tr>
+              <th>Region</th>
+              <th>Role</th>
+              <th>Nodes</th>
+              <th>Lag</th>
+            </tr>
+          </thead>
+          <tbody>{regions.map(renderRegion)}</tbody>
+        </table>
+      </div>
+    </section>
+  );
+}
+
+function renderRegion(region: JsonObject): JSX.Element {
+  const name = asString(region['name']);
+  const entries = asNumber(region['lag_entries']).toLocaleString();
+  return (
+    <tr key={name}>
+      <th scope="row">{name}</th>
+      <td>{asString(region['role'])}</td>
+      <td>{asObjectArray(region['members']).map(renderMember)}</td>
+      <td>
+        {entries} entries, {asNumber(region['lag_seconds'])} s
+      </td>
+    </tr>
+  );
+}
+
+function renderMember(member: JsonObject): JSX.Element {
+  const name = asString(member['name']);
+  const problem = member['is_reachable'] === true ? member['is_sealed'] === true && 'sealed' : 'unreachable';
+  return (
+    <div key={name}>
+      {name} {problem === false ? null : <em class="gone">{problem}</em>}
+    </div>
+  );
+}
