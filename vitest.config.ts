@@ -66,6 +66,17 @@ export default defineConfig({
           fileParallelism: false,
         },
       },
+      {
+        extends: true,
+        test: {
+          name: 'regions',
+          include: ['test/regions/**/*.test.ts'],
+          testTimeout: 900_000,
+          hookTimeout: 400_000,
+          // Each file starts up to six nodes, and measures time.
+          fileParallelism: false,
+        },
+      },
       { extends: true, test: { name: 'together', include: nonIsolatedTests, isolate: false } },
       { extends: true, test: { name: 'shared-server', include: sharedServer, isolate: false } },
       {
@@ -73,7 +84,7 @@ export default defineConfig({
         test: {
           name: 'apart',
           include: ['{packages,benchmarks,scripts,protos,test,examples}/**/*.test.ts'],
-          exclude: [...nonIsolatedTests, ...sharedServer, 'test/install/**', '**/node_modules/**'],
+          exclude: [...nonIsolatedTests, ...sharedServer, 'test/{install,regions}/**', '**/node_modules/**'],
         },
       },
     ],

@@ -95,6 +95,7 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
   kubelet: ['test/kubelet'],
   rotation: ['packages/engine-pki/src/rotation/ten-years.test.ts', 'test/rotation'],
   agent: ['test/agent-story'],
+  regions: ['test/regions'],
   mysql: ['packages/engine-database/src/mysql/mysql-server.test.ts'],
 };
 

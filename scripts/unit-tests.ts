@@ -92,6 +92,7 @@ function createReporter(resultFile: string): Reporter {
     counts.push(countModule(module));
   };
   return {
+    onTestCaseAnnotate: (test, { message }) => console.log(`      ${test.name}: ${message}`),
     onTestModuleEnd: count,
     onTestRunEnd: (modules, unhandled) => {
       modules.forEach(count);

@@ -39,10 +39,13 @@ export class KvRegisterWorkload {
   readonly #random: () => number;
   readonly #all: Register[] = [];
   readonly #violations: string[] = [];
+  readonly #folder: string;
   #live: Register[] = [];
   #values = 0;
 
-  constructor(random: () => number) {
+  /** @param folder - The path below which the secrets are created. It must be empty. */
+  constructor(random: () => number, folder = 'secret/data/register') {
+    this.#folder = folder;
     this.#random = random;
   }
 
@@ -121,7 +124,7 @@ export class KvRegisterWorkload {
   #pickRegister(): Register {
     this.#live = this.#live.filter(({ started: begun }) => begun < operationsPerSecretMax);
     while (this.#live.length < workloadSecretCount) {
-      const register: Register = { path: `secret/data/register/${this.#all.length}`, history: [], started: 0 };
+      const register: Register = { path: `${this.#folder}/${this.#all.length}`, history: [], started: 0 };
       this.#all.push(register);
       this.#live.push(register);
     }
