@@ -27,7 +27,7 @@
 {{- $region := get $server.regions $name -}}
 {{- if has $region.release $releases }}{{ fail "each entry of server.regions needs another release name, because nodes are named after their pods" }}{{ end -}}
 {{- $releases = append $releases $region.release -}}
-{{- with $region.seal }}{{ $seals = append $seals (merge dict . (dict "name" $name)) }}{{ end -}}
+{{- with $region.seal }}{{ $seals = append $seals (merge dict . (dict "name" (regexReplaceAll "[._]" (lower $name) "-"))) }}{{ end -}}
 {{- range until (int ($region.replicas | default $server.ha.replicas)) -}}
 {{- $nodes = append $nodes (printf "https://%s-%d.%s:8200" $region.release . $region.domain) -}}
 {{- end -}}

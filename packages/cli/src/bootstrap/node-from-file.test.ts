@@ -57,7 +57,7 @@ cluster:
       http: { tls_cert_file: west.pem }
       nodes: { west-1: w1 }
     east:
-      seal: { type: awskms, name: main }
+      seal: { type: awskms, name: east-b }
       nodes: { east-1: e1, east-2: e2 }
 `;
 
@@ -66,7 +66,7 @@ test("gives a node its region's settings and every region's seal, and lets the p
     region: 'west',
     initial_primary_region: 'east',
     http: { advertise: 'w1:8200', tls_cert_file: 'west.pem' },
-    seal: [{ type: 'shamir' }, { name: 'west', region: 'us-west-2' }, { name: 'main' }],
+    seal: [{ type: 'shamir' }, { name: 'west', region: 'us-west-2' }, { name: 'east-b' }],
     auto_join: { nodes: ['https://e1:8200', 'https://e2:8200', 'https://w1:8200'] },
   });
   expect(loadNode(regions, 'east-2')).not.toHaveProperty('http.tls_cert_file');

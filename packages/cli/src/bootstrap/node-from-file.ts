@@ -128,8 +128,10 @@ function parseRegions(
   for (const [region, input] of Object.entries(regions)) {
     const { nodes, seal, ...settings } = isObject(input) ? input : {};
     const path = ['cluster', 'regions', region];
+    // A seal belongs to the region that it is named after, but its name allows fewer characters.
+    const sealName = region.toLowerCase().replaceAll(/[._]/g, '-');
     if (seal !== undefined)
-      seals.push(isObject(seal) ? { name: region, ...seal } : refuse(`${path.join('.')}.seal`, 'must be one seal'));
+      seals.push(isObject(seal) ? { name: sealName, ...seal } : refuse(`${path.join('.')}.seal`, 'must be one seal'));
     const entries = parseNodes(nodes, [...path, 'nodes'], refuse).map((entry) => ({
       ...entry,
       own: { ...settings, ...entry.own, ...mergeListeners(settings, entry.own), region },
