@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { getLocalApiServerUrl, readPodFile } from '@lockstep/auth/kubernetes/pod';
 import { LockstepError } from '@lockstep/contract/errors';
+import { getMemberRegion } from '@lockstep/core/regions/regions';
 import { readClusterCa } from '@lockstep/engine-system/cluster-state';
 import { sendRequest } from '@lockstep/net/http-client';
 import { encodePem, parsePemBlocks } from '@lockstep/x509/pem';
@@ -12,7 +13,8 @@ import { createBootstrapCaReader } from './open-members.ts';
 
 /**
  * Keeps the CA certificate in the configured Kubernetes ConfigMap, until `opened` is disposed. Only a leader that has
- * confirmed its quorum writes it, so a pod that starts with an old cluster's disk cannot replace the certificate.
+ * confirmed its quorum writes it, so a pod that starts with an old cluster's disk cannot replace the certificate. A region
+ * without the leader has its own ConfigMap, which its nodes write while they are caught up with the leader.
  */
 export function startCaConfigMapPublisher(node: NodeContext, opened: AsyncDisposableStack): void {
   const { config, log } = node;
@@ -22,7 +24,7 @@ export function startCaConfigMapPublisher(node: NodeContext, opened: AsyncDispos
   let dueMs = 0;
   let lastFailure: string | undefined;
   const publishIfDue = async (): Promise<void> => {
-    if (performance.now() < dueMs || getHealthCondition(node) !== 'active') return;
+    if (performance.now() < dueMs || !isPublisher(node)) return;
     dueMs = performance.now() + caConfigMapWriteIntervalMs;
     try {
       await publishCa(node, target, AbortSignal.any([stopped.signal, AbortSignal.timeout(caConfigMapWriteTimeoutMs)]));
@@ -40,6 +42,14 @@ export function startCaConfigMapPublisher(node: NodeContext, opened: AsyncDispos
     clearInterval(timer);
     stopped.abort();
   });
+}
+
+function isPublisher(node: NodeContext): boolean {
+  const condition = getHealthCondition(node);
+  if (condition !== 'standby') return condition === 'active';
+  const { id, raft, membership } = node.consensus.status();
+  const region = getMemberRegion(membership, id);
+  return region !== undefined && raft.leader !== undefined && region !== getMemberRegion(membership, raft.leader);
 }
 
 /** Sets the key `ca.crt` with a JSON merge patch (RFC 7386). The API server stores nothing if the value is unchanged. */
