@@ -85,6 +85,51 @@ tests:
         eval_time: 6m
         exp_samples:
           - { labels: '{alertname="LockstepNoFailureTolerance", job="vault"}', value: 1 }
+  - name: a standby that is cut off, sealed, degraded, lagging or missing raises alerts; a healthy one does not
+    interval: 1m
+    input_series:
+      - { series: 'lockstep_region_primary{job="healthy", region="a"}', values: 1+0x61 }
+      - { series: 'lockstep_region_standby{job="healthy", region="a"}', values: 0+0x61 }
+      - { series: 'lockstep_region_members{job="healthy", region="a"}', values: 3+0x61 }
+      - { series: 'lockstep_region_reachable_members{job="healthy", region="a"}', values: 2+0x61 }
+      - { series: 'lockstep_region_sealed_members{job="healthy", region="a"}', values: 0+0x61 }
+      - { series: 'lockstep_region_switch_pending{job="healthy", region="a"}', values: 0+0x61 }
+      - { series: 'lockstep_region_primary{job="healthy", region="b"}', values: 0+0x61 }
+      - { series: 'lockstep_region_standby{job="healthy", region="b"}', values: 1+0x61 }
+      - { series: 'lockstep_region_members{job="healthy", region="b"}', values: 3+0x61 }
+      - { series: 'lockstep_region_reachable_members{job="healthy", region="b"}', values: 3+0x61 }
+      - { series: 'lockstep_region_sealed_members{job="healthy", region="b"}', values: 0+0x61 }
+      - { series: 'lockstep_region_lag_seconds{job="healthy", region="b"}', values: 1+0x61 }
+      - { series: 'lockstep_region_standby{job="cut", region="b"}', values: 1+0x61 }
+      - { series: 'lockstep_region_members{job="cut", region="b"}', values: 3+0x61 }
+      - { series: 'lockstep_region_reachable_members{job="cut", region="b"}', values: 0+0x61 }
+      - { series: 'lockstep_region_sealed_members{job="cut", region="b"}', values: 0+0x61 }
+      - { series: 'lockstep_region_lag_seconds{job="cut", region="b"}', values: 600+0x61 }
+      - { series: 'lockstep_region_switch_pending{job="cut", region="b"}', values: 1+0x61 }
+      - { series: 'lockstep_region_standby{job="sealed", region="b"}', values: 1+0x61 }
+      - { series: 'lockstep_region_members{job="sealed", region="b"}', values: 3+0x61 }
+      - { series: 'lockstep_region_reachable_members{job="sealed", region="b"}', values: 3+0x61 }
+      - { series: 'lockstep_region_sealed_members{job="sealed", region="b"}', values: 2+0x61 }
+      - { series: 'lockstep_region_standby{job="degraded", region="b"}', values: 1+0x61 }
+      - { series: 'lockstep_region_members{job="degraded", region="b"}', values: 3+0x61 }
+      - { series: 'lockstep_region_reachable_members{job="degraded", region="b"}', values: 2+0x61 }
+      - { series: 'lockstep_region_sealed_members{job="degraded", region="b"}', values: 0+0x61 }
+      - { series: 'lockstep_region_primary{job="promoted", region="b"}', values: 1+0x61 }
+      - { series: 'lockstep_region_standby{job="promoted", region="b"}', values: 0+0x61 }
+      - { series: 'lockstep_region_primary{job="voting", region="a"}', values: 0+0x61 }
+      - { series: 'lockstep_region_standby{job="voting", region="a"}', values: 0+0x61 }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 61m
+        exp_samples:
+          - { labels: '{alertname="LockstepStandbyUnavailable", job="cut"}', value: 1 }
+          - { labels: '{alertname="LockstepStandbyDegraded", job="cut"}', value: 1 }
+          - { labels: '{alertname="LockstepStandbyLagging", job="cut"}', value: 1 }
+          - { labels: '{alertname="LockstepRegionSwitchStuck", job="cut"}', value: 1 }
+          - { labels: '{alertname="LockstepStandbyUnavailable", job="sealed"}', value: 1 }
+          - { labels: '{alertname="LockstepStandbyDegraded", job="sealed"}', value: 1 }
+          - { labels: '{alertname="LockstepStandbyDegraded", job="degraded"}', value: 1 }
+          - { labels: '{alertname="LockstepNoStandby", job="promoted"}', value: 1 }
   - name: 1.5 GiB of free space is too little for 2 GiB of state, and enough for a small state
     interval: 1m
     input_series:

@@ -37,6 +37,45 @@ groups:
         annotations:
           summary: 'one more failed node stops {{ $labels.job }}'
           description: 'A voter is down, lagging, receiving a snapshot or out of disk space. `lockstep cluster members` names it. Restart no other node.'
+      - alert: LockstepStandbyUnavailable
+        expr: >-
+          max by (job, region) (lockstep_region_standby == 1
+          and 2 * (lockstep_region_reachable_members - lockstep_region_sealed_members) <= lockstep_region_members)
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: 'most nodes of standby region {{ $labels.region }} of {{ $labels.job }} are unreachable or sealed'
+          description: 'The region may be unable to take over, and keys cannot be changed. `lockstep region status` names the nodes.'
+      - alert: LockstepStandbyDegraded
+        expr: >-
+          max by (job, region) (lockstep_region_standby == 1
+          and lockstep_region_reachable_members - lockstep_region_sealed_members < lockstep_region_members)
+        for: 30m
+        labels: { severity: ticket }
+        annotations:
+          summary: 'a node of standby region {{ $labels.region }} of {{ $labels.job }} is unreachable or sealed'
+          description: '`lockstep region status` names it. Autopilot does not remove it.'
+      - alert: LockstepStandbyLagging
+        expr: max by (job, region) (lockstep_region_lag_seconds and lockstep_region_standby == 1) > 30
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: 'standby region {{ $labels.region }} of {{ $labels.job }} is {{ $value | humanizeDuration }} behind'
+          description: 'A promotion would lose the writes of that time. Check the link and the disks: docs/operations/regions.md.'
+      - alert: LockstepNoStandby
+        expr: max by (job) (lockstep_region_primary) == 1 unless max by (job) (lockstep_region_standby) == 1
+        for: 1h
+        labels: { severity: ticket }
+        annotations:
+          summary: '{{ $labels.job }} has a primary region but no standby'
+          description: 'After a promotion, see "Fail back" in docs/operations/regions.md.'
+      - alert: LockstepRegionSwitchStuck
+        expr: max by (job, region) (lockstep_region_switch_pending) == 1
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: 'the switch of {{ $labels.job }} to region {{ $labels.region }} has not finished'
+          description: '`lockstep region status` says what it waits for. To cancel it, switch to the current primary.'
       - alert: LockstepAuditFailing
         expr: increase(lockstep_audit_sink_failures_total[5m]) > 0
         labels: { severity: page }

@@ -47,7 +47,7 @@ test('Prometheus, set up as in docs/operations/monitoring.md, has data for every
     .replace('15s', '1s');
   const [hash] = execFileSync('bash', ['-c', script], { cwd, encoding: 'utf8' }).split('\n');
   await node.process.stop();
-  node.configure({ metrics_token_sha256: hash });
+  node.configure({ metrics_token_sha256: hash, region: 'east', initial_primary_region: 'east' });
   node.process.start();
 
   const [ports] = await pickPorts(1, nextBasePort());
