@@ -109,7 +109,7 @@ export class Agents implements AsyncDisposable {
     const env = { ...process.env, ...docCommandEnv };
     const args = [...lockstepArguments, 'agent', '-config', file];
     const child = spawn(process.execPath, args, { env, stdio: ['ignore', 'ignore', 'pipe'] });
-    createInterface(child.stderr).on('line', (line) => cluster.log.push(`${region}-agent ${line}`));
+    createInterface(child.stderr).on('line', (line) => cluster.addLine(`${region}-agent ${line}`));
     return child;
   }
 

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { EventEmitter, on } from 'node:events';
-import { copyFileSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { appendFileSync, copyFileSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -28,6 +28,7 @@ export interface RegionClusterOptions {
 
 /** Six nodes start slowly on a busy machine. */
 const stepTimeoutMs = 240_000;
+const logFile = process.env['LOCKSTEP_REGIONS_LOG'];
 const password = 'a-password-for-this-test';
 const resources = {
   mounts: { secret: { type: 'kv-v2' } },
@@ -61,7 +62,7 @@ export class RegionCluster implements AsyncDisposable {
     this.#resources = stack;
     this.folder = stack.use(mkdtempDisposableSync(join(tmpdir(), 'lockstep-regions-'))).path;
     this.network = network;
-    this.nodes = machines.map((machine) => new RegionNode(machine, this.folder, (line) => this.#addLine(line)));
+    this.nodes = machines.map((machine) => new RegionNode(machine, this.folder, (line) => this.addLine(line)));
     stack.defer(async () => void (await Promise.all(this.nodes.map((node) => node.stop('SIGKILL')))));
   }
 
@@ -150,6 +151,13 @@ export class RegionCluster implements AsyncDisposable {
       });
   }
 
+  /** Adds a line to the log. It must start with the name of its machine. */
+  addLine(line: string): void {
+    this.log.push(line);
+    if (logFile !== undefined) appendFileSync(logFile, `${line}\n`);
+    this.#lines.emit('line', line);
+  }
+
   /** Returns the first node that logs a matching line from now on, without the delay of polling. */
   async waitForLine(pattern: RegExp): Promise<RegionNode> {
     for await (const [line] of on(this.#lines, 'line', { signal: AbortSignal.timeout(stepTimeoutMs) }))
@@ -181,7 +189,13 @@ export class RegionCluster implements AsyncDisposable {
     const login = { LOCKSTEP_ADDR: node?.address, LOCKSTEP_CACERT: this.caFile, LOCKSTEP_TOKEN: this.token };
     const options = { cwd: this.folder, env: { ...env, ...login }, timeout: stepTimeoutMs };
     try {
-      return (await promisify(execFile)('bash', ['-ec', `${this.#defineCommands()}\n${script}`], options)).stdout;
+      const { stdout, stderr } = await promisify(execFile)(
+        'bash',
+        ['-ec', `${this.#defineCommands()}\n${script}`],
+        options,
+      );
+      this.addLine(`operator ${stdout}${stderr}`);
+      return stdout;
     } catch (error) {
       const { stdout, stderr } = Object(error);
       throw new Error(`${script}\nfailed:\n${stdout}${stderr}\n${this.log.slice(-20).join('\n')}`);
@@ -192,11 +206,6 @@ export class RegionCluster implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#resources.disposeAsync();
-  }
-
-  #addLine(line: string): void {
-    this.log.push(line);
-    this.#lines.emit('line', line);
   }
 
   async #bootstrap(cluster: object): Promise<void> {
