@@ -72,3 +72,9 @@ export const memberKeyHashBytesMax: number = 64;
 
 /** Maximum length of a region's name. */
 export const regionNameBytesMax: number = 63;
+
+/**
+ * Maximum unconfirmed ReadIndex rounds that ask only a quorum. A longer backlog suggests that one of its voters is slow,
+ * so further rounds ask all voters.
+ */
+export const narrowReadRoundsMax = 2;

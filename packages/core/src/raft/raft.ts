@@ -14,6 +14,7 @@ import {
   handleHeartbeatReply,
   hasCommittedInTerm,
   handleEntriesFetchedForPeer,
+  sendHeartbeats,
   transferLeadership,
   getProposalDropReason,
 } from './replication.ts';
@@ -186,11 +187,13 @@ export class Raft {
 
   /**
    * Reports that the connection to `node` failed. Messages may have been lost, so the peer returns to the `probe`
-   * state.
+   * state, and unconfirmed reads ask all voters.
    */
   reportUnreachable(node: NodeId): void {
-    const peer = this.#core.progress.get(node);
-    if (peer?.state === 'replicate' && node !== this.#core.id) peer.becomeProbe();
+    const core = this.#core;
+    const peer = core.progress.get(node);
+    if (peer?.state === 'replicate' && node !== core.id) peer.becomeProbe();
+    sendHeartbeats(core, core.reads.widen(core.voters, core.id));
   }
 
   /** Reports that a snapshot requested in `Ready.snapshotsWanted` is available, and announces it to the peer. */
@@ -410,8 +413,11 @@ function tickLeader(core: RaftState, periods: number): void {
     abortLeadershipTransfer(core);
   }
   maybeLeaveJointConfig(core);
+  const unasked = core.reads.widen(core.voters, core.id);
   if (core.heartbeatElapsed >= core.heartbeatTicks) {
     core.heartbeatElapsed = 0;
     broadcastHeartbeat(core);
+  } else {
+    sendHeartbeats(core, unasked);
   }
 }

@@ -1,7 +1,7 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
 import { ReadIndexTracker } from './reads.ts';
-import { encodeText, TestCluster } from './test-cluster.fixture.ts';
+import { createMembership, encodeText, TestCluster } from './test-cluster.fixture.ts';
 import type { Message } from './types.ts';
 
 function createElectedCluster(
@@ -165,6 +165,76 @@ describe('a read', () => {
     cluster.heal();
     cluster.tick(5);
     expect(cluster.node(1)).toMatchObject({ reads: [], readsDropped: [7] });
+  });
+});
+
+describe('the heartbeats of a read', () => {
+  /** Starts a read on node 1, and returns the nodes that were sent a heartbeat for it. */
+  function read(cluster: TestCluster, id: number, running?: readonly number[]): readonly number[] {
+    cluster.sent.length = 0;
+    cluster.raft(1).readIndex(id);
+    cluster.settle(running);
+    return cluster.sent.filter(({ type }) => type === 'heartbeat').map(({ to }) => to);
+  }
+
+  const listConfirmed = (cluster: TestCluster): readonly number[] => cluster.node(1).reads.map(({ id }) => id);
+
+  /** Returns a cluster of three in which node 3 has confirmed read 1, and then stopped responding. */
+  function createClusterWithSilentVoter(): TestCluster {
+    const cluster = createElectedCluster([1, 2, 3], { heartbeatTicks: 5 });
+    read(cluster, 1, [1, 3]);
+    cluster.settle();
+    cluster.partition([1, 2]);
+    return cluster;
+  }
+
+  test('go to the quorum that responded first, and to all voters once after each tick', () => {
+    const cluster = createElectedCluster([1, 2, 3, 4, 5]);
+    expect(read(cluster, 1, [1, 3, 5])).toEqual([2, 3, 4, 5]);
+    cluster.settle();
+    expect(read(cluster, 2)).toEqual([3, 5]);
+    cluster.tick(1);
+    expect(read(cluster, 3, [1, 2, 4])).toEqual([2, 3, 4, 5]);
+    expect(read(cluster, 4)).toEqual([2, 4]);
+    expect(listConfirmed(cluster)).toEqual([1, 2, 3, 4]);
+  });
+
+  test('never go to a learner', () => {
+    const membership = createMembership([1, 2, 3], [4]);
+    const cluster = createElectedCluster([1, 2, 3, 4], { membership });
+    expect(read(cluster, 1)).toEqual([2, 3]);
+    expect(read(cluster, 2)).toEqual([2]);
+  });
+
+  test.for([
+    { name: 'at the next tick', act: (cluster: TestCluster) => cluster.raft(1).tick() },
+    { name: 'when a connection fails', act: (cluster: TestCluster) => cluster.raft(1).reportUnreachable(NodeId(3)) },
+  ])('go to the other voters $name, which are then asked first', ({ act }) => {
+    const cluster = createClusterWithSilentVoter();
+    expect(read(cluster, 2)).toEqual([3]);
+    expect(listConfirmed(cluster)).toEqual([1]);
+    act(cluster);
+    cluster.settle();
+    expect(listConfirmed(cluster)).toEqual([1, 2]);
+    expect([read(cluster, 3), read(cluster, 4)]).toEqual([[2, 3], [2]]);
+  });
+
+  test('go to all voters if two earlier rounds are unconfirmed', () => {
+    const cluster = createClusterWithSilentVoter();
+    expect([read(cluster, 2), read(cluster, 3), read(cluster, 4)]).toEqual([[3], [3], [2, 3]]);
+    expect(listConfirmed(cluster)).toEqual([1, 2, 3, 4]);
+  });
+
+  test('go to all voters if the previous quorum is no longer one', () => {
+    const reads = new ReadIndexTracker(10);
+    const voters = { incoming: [1, 2, 3].map(NodeId), outgoing: [] };
+    reads.beginRound(LogIndex(1));
+    reads.selectRecipients(voters, NodeId(1));
+    reads.recordAck(NodeId(2), 1);
+    reads.confirm(voters, NodeId(1));
+    reads.beginRound(LogIndex(1));
+    const joint = { incoming: [1, 3, 4].map(NodeId), outgoing: voters.incoming };
+    expect(reads.selectRecipients(joint, NodeId(1))).toEqual([3, 4, 2]);
   });
 });
 

@@ -1,5 +1,6 @@
 import { LogIndex, type NodeId } from '@lockstep/contract/ids';
-import { computeQuorumIndex, type Voters } from './quorum.ts';
+import { narrowReadRoundsMax } from './limits.ts';
+import { computeQuorumIndex, isVoter, tallyVotes, type Voters } from './quorum.ts';
 import type { ReadIndexResult } from './types.ts';
 
 /** A batch of reads that is confirmed once a quorum acknowledges the heartbeat with sequence number `position`. */
@@ -17,6 +18,9 @@ const none: readonly never[] = [];
  * Each heartbeat carries a sequence number (`position`). When a quorum acknowledges a heartbeat, all reads requested
  * before that heartbeat are confirmed. Heartbeats do not carry the callers' read IDs, because a stale reply could
  * confirm a reused ID (etcd #20418).
+ *
+ * A round usually asks only the quorum that confirmed the previous round. The choice of recipients affects only
+ * latency, because `confirm` counts acknowledgements regardless of it.
  */
 export class ReadIndexTracker {
   readonly #waitingMax: number;
@@ -25,6 +29,11 @@ export class ReadIndexTracker {
   #waitingCount = 0;
   #position = 0;
   #acks = new Map<NodeId, LogIndex>();
+  /** The peers whose acknowledgements arrived first, and so confirmed the latest confirmed round. */
+  #fastestPeers: readonly NodeId[] = none;
+  /** The peers that were sent the current sequence number. */
+  #askedPeers: readonly NodeId[] = none;
+  #isFullRoundDue = true;
   #confirmed: ReadIndexResult[] = [];
   #dropped: number[] = [];
 
@@ -64,11 +73,35 @@ export class ReadIndexTracker {
     this.#dropped.push(id);
   }
 
-  /** Assigns all queued reads to the next heartbeat sequence number. The caller must then send heartbeats. */
+  /** Assigns all queued reads to the next heartbeat sequence number. The caller must then call `selectRecipients`. */
   beginRound(commit: LogIndex): void {
     this.#position += 1;
     this.#rounds.push({ position: this.#position, index: commit, ids: this.#waiting });
     this.#waiting = [];
+  }
+
+  /** Returns the peers that must be sent a heartbeat for the round that has just begun. Learners are never among them. */
+  selectRecipients(voters: Voters, self: NodeId): readonly NodeId[] {
+    const fastest = this.#fastestPeers.filter((node) => isVoter(voters, node));
+    const isNarrow =
+      !this.#isFullRoundDue &&
+      this.#rounds.length <= narrowReadRoundsMax &&
+      tallyVotes(voters, (node) => node === self || fastest.includes(node)) === 'won';
+    this.#isFullRoundDue = false;
+    this.#askedPeers = isNarrow ? fastest : listOtherVoters(voters, self);
+    return this.#askedPeers;
+  }
+
+  /**
+   * Makes the next round ask all voters, which finds the fastest quorum again. Returns the voters that an unconfirmed
+   * round has not asked; the caller must send them heartbeats.
+   */
+  widen(voters: Voters, self: NodeId): readonly NodeId[] {
+    this.#isFullRoundDue = true;
+    if (this.#rounds.length === 0) return none;
+    const asked = this.#askedPeers;
+    this.#askedPeers = listOtherVoters(voters, self);
+    return this.#askedPeers.filter((node) => !asked.includes(node));
   }
 
   recordAck(node: NodeId, position: number): void {
@@ -92,7 +125,9 @@ export class ReadIndexTracker {
       this.#waitingCount -= round.ids.length;
       done += 1;
     }
+    if (done === 0) return;
     this.#rounds.splice(0, done);
+    this.#fastestPeers = listOtherVoters(voters, self).filter((node) => (this.#acks.get(node) ?? 0) >= confirmed);
   }
 
   /** Drops all pending reads and resets the heartbeat sequence number after a change of term or leader. */
@@ -104,6 +139,7 @@ export class ReadIndexTracker {
     this.#waitingCount = 0;
     this.#position = 0;
     this.#acks.clear();
+    this.#isFullRoundDue = true;
   }
 
   takeConfirmed(): readonly ReadIndexResult[] {
@@ -119,4 +155,8 @@ export class ReadIndexTracker {
     this.#dropped = [];
     return dropped;
   }
+}
+
+function listOtherVoters({ incoming, outgoing }: Voters, self: NodeId): readonly NodeId[] {
+  return [...incoming, ...outgoing.filter((node) => !incoming.includes(node))].filter((node) => node !== self);
 }

@@ -1,6 +1,6 @@
 import { LogIndex } from '@lockstep/contract/ids';
 import type { RaftState } from './core.ts';
-import { broadcastHeartbeat, hasCommittedInTerm, sendPendingAppends } from './replication.ts';
+import { hasCommittedInTerm, sendHeartbeats, sendPendingAppends } from './replication.ts';
 import type { Entry, HardState, Message, PersistBatch, Ready } from './types.ts';
 
 const none: readonly never[] = [];
@@ -27,7 +27,7 @@ export function hasReady(core: RaftState): boolean {
 export function takeReady(core: RaftState): Ready {
   if (isReadRoundDue(core)) {
     core.reads.beginRound(core.log.commit);
-    broadcastHeartbeat(core);
+    sendHeartbeats(core, core.reads.selectRecipients(core.voters, core.id));
     core.reads.confirm(core.voters, core.id);
   }
   if (core.isAppendWanted) sendPendingAppends(core);

@@ -240,10 +240,15 @@ export function handleHeartbeatReply(
  * heartbeat was lost.
  */
 export function broadcastHeartbeat(core: RaftState): void {
+  sendHeartbeats(core, core.progress.keys());
+}
+
+export function sendHeartbeats(core: RaftState, nodes: Iterable<NodeId>): void {
   const { id: from, term, log } = core;
   const readPosition = core.reads.position;
-  for (const peer of core.progress.values()) {
-    if (peer.node === from) continue;
+  for (const node of nodes) {
+    const peer = core.progress.get(node);
+    if (peer === undefined || node === from) continue;
     // Cap the commit index at the peer's match index, or the peer could commit a conflicting entry.
     const commit = LogIndex(Math.min(peer.match, log.commit));
     core.messages.push({ type: 'heartbeat', from, to: peer.node, term, commit, readPosition });
