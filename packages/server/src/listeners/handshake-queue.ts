@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import { RoundRobinQueue } from '@lockstep/net/round-robin-queue';
 import { overloadIntervalMs, queueDelayTargetMs, shedPerTurnMax } from '../request/overload/limits.ts';
 import { OverloadDetector } from '../request/overload/overload-detector.ts';
-import { acceptsPerHandshakeMax, overloadedHandshakeIntervalMs } from './limits.ts';
+import { acceptsPerHandshakeMax, handshakeBatchMax, overloadedHandshakeIntervalMs } from './limits.ts';
 
 export interface HandshakeQueueOptions {
   /** Returns a monotonic time in milliseconds. */
@@ -21,9 +21,11 @@ interface WaitingConnection {
 }
 
 /**
- * Starts the TLS handshakes of one thread, at most one per event loop turn, and client networks in turn. A handshake costs
- * more than most requests, so few start while requests are shed. The excess connections are closed before their
- * handshake, because a 503 would need one.
+ * Starts the TLS handshakes of one thread, on average at most one per event loop turn, and client networks in turn.
+ * Handshakes start in batches, so that the connections' first requests arrive together and share a ReadIndex round.
+ *
+ * A handshake costs more than most requests, so few start while requests are shed. The excess connections are closed
+ * before their handshake, because a 503 would need one.
  *
  * The listeners' limit on unauthenticated connections bounds the queue.
  */
@@ -37,6 +39,8 @@ export class HandshakeQueue {
   #hasAccepted = false;
   #acceptsSinceHandshake = 0;
   #lastHandshakeMs = 0;
+  /** Number of turns to skip, one for each handshake that the latest batch started early. */
+  #turnsOwed = 0;
 
   constructor(options: HandshakeQueueOptions) {
     this.#options = options;
@@ -62,13 +66,25 @@ export class HandshakeQueue {
     const isAccepting = this.#hasAccepted && this.#acceptsSinceHandshake < acceptsPerHandshakeMax;
     this.#hasAccepted = false;
     const waitMs = isThrottled ? this.#lastHandshakeMs + overloadedHandshakeIntervalMs - nowMs : 0;
-    if (waitMs <= 0 && (isThrottled || !isAccepting)) this.#startNext(nowMs);
+    if (isThrottled && waitMs <= 0) this.#startNext(nowMs);
+    else if (!isThrottled && !isAccepting) this.#startBatch(nowMs);
     if (isThrottled || this.#detector.isOverloaded(nowMs)) this.#shed(nowMs);
     this.#isScheduled = this.#waiting.size > 0;
-    if (!this.#isScheduled) return;
-    if (waitMs > 0) setTimeout(this.#advance, waitMs);
+    if (!this.#isScheduled) this.#turnsOwed = 0;
+    else if (waitMs > 0) setTimeout(this.#advance, waitMs);
     else setImmediate(this.#advance);
   };
+
+  #startBatch(nowMs: number): void {
+    this.#acceptsSinceHandshake = 0;
+    if (this.#turnsOwed > 0) {
+      this.#turnsOwed -= 1;
+      return;
+    }
+    const count = Math.min(this.#waiting.size, handshakeBatchMax);
+    for (let started = 0; started < count; started++) this.#startNext(nowMs);
+    this.#turnsOwed = Math.max(0, count - 1);
+  }
 
   #startNext(nowMs: number): void {
     const connection = this.#turns.next();

@@ -85,6 +85,8 @@ export const uploadResponseTimeoutMs: number = 30 * 60_000;
 export const tlsHandshakeTimeoutMs = 5_000;
 /** Maximum connections accepted between two TLS handshakes. Accepting this many costs about as much as one handshake. */
 export const acceptsPerHandshakeMax = 8;
+/** Maximum TLS handshakes that start in one event loop turn. They delay Raft and other requests by about 5 ms. */
+export const handshakeBatchMax = 8;
 /** Interval between a thread's TLS handshakes while it sheds requests. They then take less than a tenth of its time. */
 export const overloadedHandshakeIntervalMs = 25;
 /** Timeout for the first bytes of a connection that may start with a PROXY header. Vault uses the same value. */
