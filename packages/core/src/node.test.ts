@@ -152,6 +152,25 @@ test('a read on a follower takes one round trip with three voters', () => {
   expect(result.outcome?.kind).toBe('confirmed');
 });
 
+test('a follower responds to a heartbeat before it applies the entries that the heartbeat commits', () => {
+  const nodes = startCluster();
+  const follower = nodes.get(2);
+  propose(nodes.get(1), 'a');
+  nodes.time.pass(10);
+  expect(follower.machine.texts).toEqual([]);
+  const apply = follower.machine.apply.bind(follower.machine);
+  let hasResponded: boolean | undefined;
+  follower.machine.apply = (entries) => {
+    hasResponded = nodes.senders.includes(follower.id);
+    return apply(entries);
+  };
+  nodes.senders.length = 0;
+  read(nodes.get(1));
+  nodes.time.pass(2);
+  expect(follower.machine.texts).toHaveLength(1);
+  expect(hasResponded).toBe(true);
+});
+
 test('a read on a follower is not confirmed if the follower and the leader are a minority', () => {
   const nodes = startCluster(5);
   for (const id of [3, 4, 5]) nodes.partitioned.add(nodes.get(id).id);

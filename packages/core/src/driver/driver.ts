@@ -336,7 +336,8 @@ export class Driver {
       unsaved.push(entry.index);
     }
     this.#committedEntries += entries.length;
-    this.feed.committed(entries, unsaved);
+    // A follower learns of a commit from a heartbeat or an append, whose reply the leader's clients are waiting for.
+    this.feed.committed(entries, unsaved, this.core.role === 'leader' ? 'now' : 'next-turn');
     this.core.appliedTo(last.index);
   }
 

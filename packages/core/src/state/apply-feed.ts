@@ -66,8 +66,10 @@ export class EntryApplier {
   /**
    * Delivers newly committed entries to the state machine. Delivery pauses at each index in `unsaved` until `saved`
    * reports that the new membership is on disk.
+   *
+   * @param when - `next-turn` applies the entries in the next loop iteration, after this one's I/O has started.
    */
-  committed(entries: readonly Entry[], unsaved: readonly LogIndex[]): void {
+  committed(entries: readonly Entry[], unsaved: readonly LogIndex[], when: 'now' | 'next-turn' = 'now'): void {
     const [first, last] = [entries.at(0), entries.at(-1)];
     if (first === undefined || last === undefined) return;
     assert(
@@ -78,8 +80,12 @@ export class EntryApplier {
     this.#unsaved.push(...unsaved);
     this.#committedIndex = last.index;
     this.#offerControl(entries);
-    this.#offer(entries);
-    this.advance();
+    const deliver = (): void => {
+      this.#offer(entries);
+      this.advance();
+    };
+    if (when === 'now') deliver();
+    else this.#options.enter(deliver);
   }
 
   /** Unblocks delivery once the membership at `index` is durable. */
