@@ -106,7 +106,7 @@ export async function openRecordReplayNode(options: RecordReplayNodeOptions): Pr
   await sealController.autoUnseal(new AbortController().signal);
   const { audit, auditRoutes } = await openFileAudit(options.directory, { sealController, wallMs: clock.wallMs });
   const offload = new WorkerPool();
-  const members = { clusterId: options.clusterId, readBootstrapCa: () => undefined };
+  const members = { clusterId: options.clusterId, readBootstrapCa: () => undefined, memberSealer: () => undefined };
   const plugins = { databasePlugins: [], pluginDirectory: undefined };
   const host = new Host({
     state,

@@ -93,7 +93,8 @@ export const commandGroups: readonly CommandGroup[] = [
   {
     names: ['region'],
     section: 'operate',
-    load: async ({ connectToCluster }) => (await import('./commands/region.ts')).buildRegionCommand(connectToCluster),
+    load: async ({ connectToCluster, terminal }) =>
+      (await import('./commands/region.ts')).buildRegionCommand(connectToCluster, terminal),
   },
   {
     names: ['upgrade'],

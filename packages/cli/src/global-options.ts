@@ -44,7 +44,7 @@ const singleRequestCommands = matchCommands(
 
 /** The commands that connect to no node, or to the nodes in their own configuration. */
 const commandsWithoutContext = matchCommands(
-  'dev|server|break-glass|csi-driver|completion|version|policy (test|fmt)|cluster (bootstrap|recover)',
+  'dev|server|break-glass|csi-driver|completion|version|policy (test|fmt)|cluster (bootstrap|recover)|region promote',
   '(agent|config|context|plugin)( .+)?',
   '(operator raft )?snapshot (list|inspect|test)',
 );

@@ -87,6 +87,8 @@ export const sudoPaths: readonly (readonly [string, string])[] = [
   ['write', 'sys/plugins/catalog/{type}/{name}'],
   ['delete', 'sys/plugins/catalog/{type}/{name}'],
   ['write', 'sys/policies/explain'],
+  ['write', 'sys/regions/failback/list'],
+  ['write', 'sys/regions/failback/repeat'],
   ['delete', 'sys/regions/primary'],
   ['write', 'sys/regions/switch'],
   ['write', 'sys/rekey-recovery-key/init'],

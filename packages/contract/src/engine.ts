@@ -611,6 +611,14 @@ export interface EngineSpec<Fact> extends SecretDeclarations {
    * the audit line is the only record of an issued credential.
    */
   readonly plainAuditFields?: readonly string[];
+  /**
+   * Selects the facts that `lockstep region failback` records again after a promotion has lost them: revocations, and
+   * records that make a revocation possible. Must return false if the state already has the fact, or if the fact could
+   * undo a later change.
+   */
+  readonly repeatsLostFact?: ((fact: Fact, state: ReadableState) => boolean) | undefined;
+  /** Decodes a fact for display. {@link defineEngine} sets it. */
+  readonly decodeFact?: (bytes: Uint8Array) => unknown;
   /** Returns the SPIFFE bundle that a mount holds for a trust domain, as JSON. See `ClusterView.findTrustBundle`. */
   readonly findTrustBundle?: ((state: ReadableState, trustDomain: string) => string | undefined) | undefined;
   /**
@@ -682,6 +690,8 @@ export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { rea
       ...definition,
       handle: async (call: Call, fields: never) => encode(await definition.handle(call, fields)),
     })),
+    decodeFact: (bytes) => spec.facts.decode(bytes),
+    repeatsLostFact: (bytes, state) => spec.repeatsLostFact?.(spec.facts.decode(bytes), state) ?? false,
     apply: (state, bytes, at) => spec.apply(state, spec.facts.decode(bytes), at),
     ...(buildUnlockFact === undefined ? {} : { buildUnlockFact: (name) => spec.facts.encode(buildUnlockFact(name)) }),
     ...(renew === undefined ? {} : { renew: async (call, credential) => encode(await renew(call, credential)) }),

@@ -22,6 +22,10 @@ export function startNode(options: NodeOptions): ConsensusNode {
     quarantine: () => node.quarantine,
     membershipStatus: () => node.membership.membershipStatus,
     epoch: () => node.membership.current.memberList?.epoch ?? 0,
+    leaderContactMs: () => node.leaderContactMs,
+    stopReplicationWhile: (condition) => {
+      node.isReplicationStopped = condition;
+    },
     compactNow: () => node.compaction.compactNow(),
     ...node.leaderRequests.port,
     refetchState: () => node.loop.enter(() => node.state.refetch()),

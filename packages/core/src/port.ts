@@ -53,6 +53,10 @@ export interface Consensus {
   readonly membershipStatus: () => MembershipStatus;
   /** Returns the number of forced recoveries in this node's membership. */
   readonly epoch: () => number;
+  /** Returns the monotonic time of the last heartbeat from a leader, or undefined if this process has received none. */
+  readonly leaderContactMs: () => number | undefined;
+  /** Makes the node neither vote nor accept entries while `condition` holds. It is called for each Raft message. */
+  readonly stopReplicationWhile: (condition: () => boolean) => void;
   /**
    * Changes the membership, from any node. Calls `done` once with the new membership index, `refused` (no effect) or
    * `unknown` (the response was lost; read the membership to find out).

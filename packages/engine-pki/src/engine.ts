@@ -8,6 +8,7 @@ import { runScheduledAcmeJob } from './acme/due.ts';
 import { authorizationPrefix } from './acme/keys.ts';
 import { acmeRoutes } from './acme/routes.ts';
 import { applyPkiFact } from './apply.ts';
+import { repeatsLostFact } from './certificates/lost-facts.ts';
 import { withCrlRotation } from './conditional-read.ts';
 import { generateIntermediateFields, caKeyFields, generateRootFields } from './issuers/ca-fields.ts';
 import { deleteIssuer, deleteAllIssuersAndKeys } from './issuers/delete-issuers.ts';
@@ -246,6 +247,7 @@ export const pki: Engine = defineEngine<PkiFact>({
     importCertificatesRoute,
   ].map((row) => ({ ...row, handle: withRevocationEvents(withCrlRotation(row.handle)) })),
   apply: applyPkiFact,
+  repeatsLostFact,
   gauges: [...certificateGauges, rotationGauge],
   revoke: withRevocationEvents(revokeLeasedCertificate),
   isSelfContained: true,

@@ -2,13 +2,20 @@
 import { parseArgs } from 'node:util';
 import { handleUncaughtDatabaseDriverError } from '@lockstep/contract/driver-errors';
 import type { Secret } from '@lockstep/contract/secret';
-import { type ConfigSource, type NodeConfig, readLogFlagsAndEnvironment, readStartConfig } from './node/config.ts';
+import {
+  type ConfigSource,
+  type NodeConfig,
+  readLogFlagsAndEnvironment,
+  readStartConfig,
+  type StartConfig,
+} from './node/config.ts';
 import { shutdownTimeoutMs } from './limits.ts';
 import { exitCodeDiskFailure, exitCodeOutdatedBuild } from './node/exit-codes.ts';
-import { toErrorLogFields, type Logger } from './telemetry/log.ts';
+import { toErrorLogFields, type Logger, type RootLogger } from './telemetry/log.ts';
 import { resolveNodeConfig } from './node/bootstrap/resolve-node-config.ts';
 import { deriveInitialRootToken } from './features/cluster/auto-join/initial-root-token.ts';
 import { type RunningNode, openNode } from './node/open-node.ts';
+import { finishPromotion } from './node/recovery/finish-promotion.ts';
 import { formatLocalUrl } from './node/listener-config.ts';
 import { describeStartFailure, isVersionMismatch } from './node/start-failure.ts';
 import { exitCodeInterrupted, onStopSignals } from './node/stop-signals.ts';
@@ -68,13 +75,52 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
   onStopSignals({ stop, forceStop: () => process.exit(exitCodeInterrupted) });
   // Stop when stdin closes, so that a development node never outlives its parent process.
   if (options.stopsWithStdin === true) process.stdin.resume().once('end', () => stop('the starting process ended'));
-  const config = await resolveNodeConfig(start, { log, wallMs: () => Date.now(), signal: startup.signal });
+  const onOpened = (opened: RunningNode | undefined): void => {
+    node = opened;
+  };
+  await startNode({ start, log, onFatal, onOpened, signal: startup.signal, firstStart: options.firstStart });
+}
+
+interface StartOptions extends Pick<ServerOptions, 'firstStart'> {
+  readonly start: StartConfig;
+  readonly log: RootLogger;
+  readonly onFatal: (error: unknown) => void;
+  /** Receives the running node, or undefined while it restarts. */
+  readonly onOpened: (node: RunningNode | undefined) => void;
+  /** Aborted by a stop signal. */
+  readonly signal: AbortSignal;
+}
+
+async function startNode(options: StartOptions): Promise<void> {
+  const { start, log, onFatal, signal, firstStart } = options;
+  const config = await resolveNodeConfig(start, { log, wallMs: () => Date.now(), signal });
   if (config === 'stopping') process.exit(0);
-  const initialisesItself = options.firstStart !== undefined && config.autoJoin !== undefined;
-  node = await openNode({ ...config, initialisesItself }, log, onFatal);
+  await finishPromotion(config, log.named('raft'), Date.now());
+  const initialisesItself = firstStart !== undefined && config.autoJoin !== undefined;
+  const { promise: isRestartDue, resolve: restart } = Promise.withResolvers<void>();
+  const node = await openNode({ ...config, initialisesItself }, log, onFatal, { restart });
   // A stop signal arrived during startup.
-  if (startup.signal.aborted) void node.close().then(() => process.exit(0));
-  else if (options.firstStart !== undefined) await runFirstStart(node, config, { log, firstStart: options.firstStart });
+  if (signal.aborted) return void node.close().then(() => process.exit(0));
+  options.onOpened(node);
+  isRestartDue.then(() => restartNode(node, options)).catch(exitAfterFailedStart);
+  if (firstStart !== undefined) await runFirstStart(node, config, { log, firstStart });
+}
+
+/** Restarts the node in this process, so that a promotion does not depend on a service manager. */
+async function restartNode(node: RunningNode, options: StartOptions): Promise<void> {
+  if (options.signal.aborted) return;
+  options.log.info('restarting');
+  options.onOpened(undefined);
+  const timer = setTimeout(exitAfterFailedStart, shutdownTimeoutMs, new Error('the node did not stop for its restart'));
+  await node.close();
+  clearTimeout(timer);
+  await startNode(options);
+}
+
+function exitAfterFailedStart(error: unknown): never {
+  const { message, exitCode } = describeStartFailure(error);
+  process.stderr.write(`lockstep: ${message}\n`);
+  process.exit(exitCode);
 }
 
 /** Exits after a shutdown timeout. Acknowledged writes are already on disk, so none is lost. */
@@ -134,9 +180,5 @@ if (import.meta.main) {
     process.stderr.write('usage: main.ts --config FILE\n');
     process.exit(2);
   }
-  runServer(values.config, { stopsWithStdin: values['stop-with-stdin'] === true }).catch((error: unknown) => {
-    const { message, exitCode } = describeStartFailure(error);
-    process.stderr.write(`lockstep: ${message}\n`);
-    process.exit(exitCode);
-  });
+  runServer(values.config, { stopsWithStdin: values['stop-with-stdin'] === true }).catch(exitAfterFailedStart);
 }

@@ -18,6 +18,7 @@ import { roleNameField, rolePrefix } from '../roles/role-name.ts';
 import { applyAppRoleFact } from './apply.ts';
 import { destroySecretId, purgeSecretIds } from './destroy-secret-ids.ts';
 import { type AppRoleFact, appRoleFacts } from './facts.generated.ts';
+import { secretIdStorageKey } from './keys.ts';
 import { appRoles, findRoleByRoleId, readSalt, requireRole } from './find-role.ts';
 import { findSecretIdByAccessor, findSecretId, formatSecretId } from './find-secret-id.ts';
 import { importSecretIdsRoute } from './import-secret-ids.ts';
@@ -141,6 +142,11 @@ export const approle: Engine = defineEngine<AppRoleFact>({
   vaultFields: [ignoreVaultFields('secret-id', 'after limit'), aliasMetadataRule],
   routes: [...roles, ...roleSettingRoutes, ...secretIds, importSecretIdsRoute, login],
   apply: applyAppRoleFact,
+  repeatsLostFact: (fact, state) =>
+    fact.type === 'secretIdsDeleted' &&
+    fact.hashes.some((hash) => state.get(secretIdStorageKey({ uid: fact.uid, hash })) !== undefined) &&
+    // A purge continues until the role has no secret IDs, but the role still exists here.
+    !fact.hasMore,
   renew: renewLogin,
   workerSafeLogin: { mainThreadTasks: [] },
   due: purgeSecretIds,

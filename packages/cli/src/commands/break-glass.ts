@@ -1,6 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
+import type { StartConfig } from '@lockstep/server/node/config';
 import { type Command, Option } from 'commander';
-import { createApiClient } from '../api.ts';
+import { type ApiClient, createApiClient } from '../api.ts';
 import { command } from '../command.ts';
 import { createLocalError } from '../failure.ts';
 import { formatJson, formatValue } from '../output.ts';
@@ -8,7 +9,8 @@ import { type GlobalOptions, resolveClientSettings, resolveOutputFormat } from '
 import type { Terminal } from '../terminal.ts';
 import { loadConfigSource } from './server.ts';
 
-interface BreakGlassOptions extends GlobalOptions {
+/** The options that select the node on this machine. */
+export interface LocalNodeOptions extends GlobalOptions {
   readonly config?: string;
   readonly file?: string;
   readonly node?: string;
@@ -24,7 +26,7 @@ export function buildBreakGlassCommand(terminal: Terminal): Command {
     .option('-f, --file <file>', 'the cluster file of the running node')
     .option('--node <name>', "this node's name in the cluster file (default: chosen by hostname)")
     .action(async (_options: object, self: Command) => {
-      const options: BreakGlassOptions = self.optsWithGlobals();
+      const options: LocalNodeOptions = self.optsWithGlobals();
       const format = resolveOutputFormat(options, terminal);
       const token = await requestToken(options, terminal).catch((error: unknown) => {
         throw error instanceof LockstepError ? createLocalError(error.message) : error;
@@ -34,21 +36,30 @@ export function buildBreakGlassCommand(terminal: Terminal): Command {
     });
 }
 
-async function requestToken(options: BreakGlassOptions, terminal: Terminal): Promise<string> {
+async function requestToken(options: LocalNodeOptions, terminal: Terminal): Promise<string> {
+  const { requestBreakGlassToken } = await import('@lockstep/server/features/seals/break-glass');
+  const { api, config } = await connectToLocalNode(options, terminal);
+  const token = await requestBreakGlassToken(config, Date.now, async (fields) =>
+    formatValue((await api.call('write', 'sys/break-glass', fields)).data?.['encrypted_token']),
+  );
+  return token.revealText();
+}
+
+/**
+ * Reads the configuration of the node on this machine, and returns a client for it that has no token. The client does
+ * not verify the certificate, which may be expired or not list the local address, so it must exchange no plaintext secret.
+ */
+export async function connectToLocalNode(
+  options: LocalNodeOptions,
+  terminal: Terminal,
+): Promise<{ readonly api: ApiClient; readonly config: StartConfig['config'] }> {
   const { readStartConfig } = await import('@lockstep/server/node/config');
   const { formatLocalUrl } = await import('@lockstep/server/node/listener-config');
-  const { requestBreakGlassToken } = await import('@lockstep/server/features/seals/break-glass');
   const { config } = readStartConfig(options.config ?? loadConfigSource(options));
-  // Skip certificate verification, because the node's certificate may be expired or not list the local address. This is
-  // safe: the request has no token, and the response is encrypted with the node's auto-unseal key.
   const address = options.address ?? formatLocalUrl(config.http);
   const settings = resolveClientSettings(
     { ...options, address, tlsSkipVerify: true },
     { ...terminal, environment: {} },
   );
-  const api = createApiClient(settings).withToken(undefined);
-  const token = await requestBreakGlassToken(config, Date.now, async (fields) =>
-    formatValue((await api.call('write', 'sys/break-glass', fields)).data?.['encrypted_token']),
-  );
-  return token.revealText();
+  return { api: createApiClient(settings).withToken(undefined), config };
 }

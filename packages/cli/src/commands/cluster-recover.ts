@@ -11,11 +11,15 @@ import { formatMultiColumnTable, formatJson, type TableRow, formatTable } from '
 import { type GlobalOptions, resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 
-interface RecoverCommandOptions extends GlobalOptions {
+/** The options that select a stopped node's data directory. */
+export interface DataDirectoryOptions {
   readonly config?: string;
   readonly file?: string;
   readonly node?: string;
   readonly dir?: string;
+}
+
+interface RecoverCommandOptions extends GlobalOptions, DataDirectoryOptions {
   readonly surviving?: readonly string[];
   readonly allowFenced?: boolean;
   readonly dryRun?: boolean;
@@ -65,7 +69,6 @@ async function recover(options: RecoverCommandOptions, isConfirmed: boolean): Pr
   const targetFlag = 'configFile' in at ? `--config ${at.configFile}` : `--dir ${at.directory}`;
   const commandLine = ['lockstep cluster recover', targetFlag, ...surviving.map((node) => `--surviving ${node}`)];
   if (allowsFenced) commandLine.push('--allow-fenced');
-  const by = `${getUserName()}@${hostname()}`;
   const uid = process.getuid?.();
   try {
     return await recoverNode({
@@ -75,13 +78,18 @@ async function recover(options: RecoverCommandOptions, isConfirmed: boolean): Pr
       isConfirmed,
       nowMs: Date.now(),
       command: commandLine.join(' '),
-      by,
+      by: describeOperator(),
       uid,
     });
   } catch (error) {
     const { describeStartFailure } = await import('@lockstep/server/node/start-failure');
     throw new CliError(1, describeStartFailure(error).message);
   }
+}
+
+/** Returns the `user@host` that runs this command. */
+export function describeOperator(): string {
+  return `${getUserName()}@${hostname()}`;
 }
 
 function getUserName(): string {
@@ -93,7 +101,7 @@ function getUserName(): string {
   }
 }
 
-function parseTarget({ config, file, node, dir }: RecoverCommandOptions): RecoveryConfigFileOrDirectory {
+export function parseTarget({ config, file, node, dir }: DataDirectoryOptions): RecoveryConfigFileOrDirectory {
   if (node !== undefined && file === undefined) throw createLocalError('--node needs a cluster file: add -f');
   if ([config, file, dir].filter((option) => option !== undefined).length === 1) {
     if (config !== undefined) return { configFile: config };

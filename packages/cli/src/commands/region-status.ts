@@ -64,7 +64,10 @@ function listWarnings(data: JsonObject): readonly string[] {
           `${formatValue(name)} is configured for region ${formatValue(configured)}. It moves there once it is unsealed and is not a voter.`,
       ),
   );
+  const members = getObjects(data, 'regions').flatMap((region) => getObjects(region, 'members'));
+  const isSingleCopy = members.length === 1 && [unplaced ?? []].flat().length === 0;
   return [
+    ...(isSingleCopy ? ['There is a single copy of the data until another node has joined.'] : []),
     ...(Array.isArray(unplaced) ? unplaced : []).map((name) => `${formatValue(name)} has no region.`),
     ...misplaced,
   ];

@@ -1,17 +1,22 @@
 import type { Command } from 'commander';
 import { command, type SessionFactory } from '../command.ts';
 import { formatJson, printResponse } from '../output.ts';
+import type { Terminal } from '../terminal.ts';
+import { buildFailbackCommand } from './region-failback.ts';
+import { buildPromoteCommand } from './region-promote.ts';
 import { formatRegionStatus } from './region-status.ts';
 import { buildSwitchCommand } from './region-switch.ts';
 
 /** Builds the `lockstep region` command. */
-export function buildRegionCommand(connect: SessionFactory): Command {
+export function buildRegionCommand(connect: SessionFactory, terminal: Terminal): Command {
   return command('region', 'check the regions, or move the primary', [
     'lockstep region status',
     'lockstep region switch west -dry-run',
   ])
     .addCommand(buildStatusCommand(connect))
     .addCommand(buildSwitchCommand(connect))
+    .addCommand(buildPromoteCommand(terminal))
+    .addCommand(buildFailbackCommand(connect))
     .addCommand(buildUnsetPrimaryCommand(connect));
 }
 

@@ -43,6 +43,8 @@ export class Driver {
   readonly compaction: LogCompactor;
   readonly leaderRequests: LeaderRequestService;
   readonly state: StateCorruptionMonitor;
+  leaderContactMs: number | undefined;
+  isReplicationStopped: () => boolean = () => false;
   readonly #options: NodeOptions;
   readonly #timings: RaftTimings;
   readonly #commits: GroupCommit;
@@ -146,11 +148,11 @@ export class Driver {
   }
 
   /**
-   * Whether this node is forbidden to vote and acknowledge entries, because of its membership status or because its
-   * disk was rolled back.
+   * Whether this node is forbidden to vote and acknowledge entries, because of its membership status, a disk rollback
+   * or the promotion of its region.
    */
   get #isFenced(): boolean {
-    return this.membership.isFenced || this.#disk.quarantine.isFenced;
+    return this.membership.isFenced || this.#disk.quarantine.isFenced || this.isReplicationStopped();
   }
 
   status(): NodeStatusWithMetrics {
@@ -389,6 +391,7 @@ export class Driver {
   }
 
   #receiveRaft(from: NodeId, message: Message): void {
+    if (message.type === 'heartbeat') this.leaderContactMs = this.#options.clock.nowMs();
     if (this.#isFenced || !this.#disk.admits(from, message)) {
       this.#messagesDropped++;
       return;

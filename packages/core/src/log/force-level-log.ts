@@ -55,20 +55,40 @@ export interface ForceMembershipOptions {
  * voter or is not a member.
  */
 export async function forceSingleNodeMembership(options: ForceMembershipOptions): Promise<ForcedRecoveryPlan> {
+  const { node, initialMembers, decide } = options;
+  return await withStoppedLog(options, async (log) => {
+    const plan = await buildPlan(log.database, { recovered: log.recovered, node, initialMembers });
+    const data = await decide(plan);
+    if (data !== undefined) await writeForcedMembership(log, plan.forced, data);
+    return plan.forced;
+  });
+}
+
+/** The open, validated log of a node that is not running. */
+export interface StoppedLog {
+  readonly database: LogDatabase;
+  readonly marker: SyncedLogStateFile;
+  readonly meta: LogMeta;
+  readonly recovered: RecoveredLog;
+}
+
+type LogLocation = Pick<ForceMembershipOptions, 'directory' | 'clusterId' | 'node'>;
+
+/**
+ * Locks a stopped node's log, validates it as on a normal start, and calls `use`.
+ *
+ * @throws {LockstepError} If the log is missing, corrupt or open in another process.
+ */
+export async function withStoppedLog<T>(location: LogLocation, use: (log: StoppedLog) => Promise<T>): Promise<T> {
   try {
-    return await validateAndForce(options);
+    return await validateAndUse(location, use);
   } catch (error) {
-    throw addRecoveryHintIfCorrupt(error, options.directory);
+    throw addRecoveryHintIfCorrupt(error, location.directory);
   }
 }
 
-async function validateAndForce({
-  directory,
-  node,
-  initialMembers,
-  decide,
-  ...options
-}: ForceMembershipOptions): Promise<ForcedRecoveryPlan> {
+async function validateAndUse<T>(location: LogLocation, use: (log: StoppedLog) => Promise<T>): Promise<T> {
+  const { directory } = location;
   await scanLevelDb(directory, { gapBetweenLogs: 'accept', tables: 'check' });
   const database = await openLogDatabase(directory);
   let marker: SyncedLogStateFile | undefined;
@@ -76,14 +96,10 @@ async function validateAndForce({
     marker = await SyncedLogStateFile.open(directory);
     const head = await readLogHeader(database);
     if (head === undefined) throw new LockstepError('not-initialized', `directory ${directory} holds no log`);
-    requireLogBelongsToThisNode(head.meta.identity, { directory, node, ...options });
+    requireLogBelongsToThisNode(head.meta.identity, location);
     if (marker === undefined) throw createCorruptionError(`log in ${directory}`, 'its marker file is missing');
     const recovered = await recoverLog(database, { ...head, mark: marker.mark });
-    const plan = await buildPlan(database, { recovered, node, initialMembers });
-    const data = await decide(plan);
-    if (data !== undefined)
-      await writeForcedMembership({ database, marker, meta: head.meta, recovered }, plan.forced, data);
-    return plan.forced;
+    return await use({ database, marker, meta: head.meta, recovered });
   } finally {
     await marker?.close();
     await database.close();
@@ -112,12 +128,7 @@ async function buildPlan(
 }
 
 async function writeForcedMembership(
-  log: {
-    readonly database: LogDatabase;
-    readonly marker: SyncedLogStateFile;
-    readonly meta: LogMeta;
-    readonly recovered: RecoveredLog;
-  },
+  log: StoppedLog,
   { place, after, hardState, impossibleTerm }: ForcedRecoveryPlan,
   data: Uint8Array,
 ): Promise<void> {

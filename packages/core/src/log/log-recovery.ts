@@ -82,6 +82,13 @@ export async function forEachLogEntryAfter(
   });
 }
 
+/** Yields each entry of a validated log whose index is above `through`, for a caller that must wait between entries. */
+export async function* iterateLogEntriesAfter(database: LogDatabase, through: LogIndex): AsyncGenerator<Entry> {
+  const range = { gte: encodeKey(await findFirstRecord(database, through)), lt: entryKeysEnd, fillCache: false };
+  for await (const [key, value] of database.iterator(range))
+    yield* decodeLogRecord(decodeLogIndexFromKey(key), value).entries.filter(({ index }) => index > through);
+}
+
 /** Validates log records in order, and collects their terms and the most recent entries. */
 class LogScan {
   readonly termRuns: { firstIndex: LogIndex; term: Term }[] = [];

@@ -1,7 +1,13 @@
 import { MemoryState } from '@lockstep/contract/memory-state';
 import { expect, test } from 'vitest';
 import type { EventRecord } from './facts.generated.ts';
-import { findEventBlockAfter, type EventPosition, appendEvents, readEventHistoryBounds } from './event-history.ts';
+import {
+  findEventBlockAfter,
+  formatEventPosition,
+  type EventPosition,
+  appendEvents,
+  readEventHistoryBounds,
+} from './event-history.ts';
 
 const createEvent = (path: string): EventRecord => ({
   type: 'kv-v2/data-write',
@@ -76,4 +82,19 @@ test.each([50, 2_000])('events of a restored snapshot are not served, before or 
   );
   expect([next(40), next(index + 1)]).toEqual([index, undefined]);
   expect(() => next(39)).toThrow('resume after 40-0');
+});
+
+test('an event ID names the epoch that wrote its entry, and does not change in later epochs', () => {
+  const epochs = [
+    { id: 'a', firstIndex: 10 },
+    { id: 'b', firstIndex: 20 },
+  ];
+  const format = (index: number, count: number): string => formatEventPosition({ index, count }, { epochs });
+  expect([format(9, 2), format(10, 0), format(11, 0), format(19, 1), format(21, 1)]).toEqual([
+    '9-2',
+    '10-0',
+    '11-0-a',
+    '19-1-a',
+    '21-1-b',
+  ]);
 });

@@ -16,12 +16,14 @@ import { webhookEngine } from './webhooks/engine.ts';
 import * as engines from '../engines.ts';
 import { OutdatedBuildError } from './outdated-build.ts';
 
+type FactApplier = Pick<Engine, 'apply' | 'decodeFact'>;
+
 export const registeredEngines: readonly Engine[] = Object.values(engines);
 
 const systemEngine = createSystemEngine(registeredEngines);
 
 /** Engines that apply the facts of the built-in mounts, keyed by their IDs in the root namespace. */
-const builtInEngines: ReadonlyMap<MountId, Pick<Engine, 'apply'>> = new Map<MountId, Pick<Engine, 'apply'>>([
+const builtInEngines: ReadonlyMap<MountId, FactApplier> = new Map<MountId, FactApplier>([
   [rootNamespaceMounts.token, tokenFactApplier],
   [rootNamespaceMounts.policy, policyEngine],
   [rootNamespaceMounts.lease, leaseEngine],
@@ -50,10 +52,7 @@ export function findEngine(mount: { readonly class: EngineClass; readonly kind: 
  * @param system - The state of the system mount of the mount's namespace.
  * @throws {OutdatedBuildError} if this build lacks the engine, since skipping its facts would diverge from newer nodes.
  */
-export function findEngineForMountId(
-  id: MountId,
-  system: Pick<ReadableState, 'get'>,
-): Pick<Engine, 'apply'> | undefined {
+export function findEngineForMountId(id: MountId, system: Pick<ReadableState, 'get'>): FactApplier | undefined {
   const fixed = builtInEngines.get(MountId(splitMountId(id).localId));
   const mount = fixed === undefined ? (findMountById(system, id) ?? findRecentlyDisabledMount(system, id)) : undefined;
   if (mount === undefined) return fixed;

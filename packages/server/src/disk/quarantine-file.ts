@@ -1,5 +1,6 @@
-import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, writeSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { writeFileDurably } from './write-durably.ts';
 
 export const quarantineFileName = 'QUARANTINED';
 
@@ -14,19 +15,5 @@ export function readQuarantineReason(directory: string): string | undefined {
 
 /** Durably records that this node has lost acknowledged data, so that it stays out of Raft after a restart too. */
 export function writeQuarantineReason(directory: string, reason: string): void {
-  const path = join(directory, quarantineFileName);
-  const file = openSync(`${path}.new`, 'w', 0o600);
-  try {
-    writeSync(file, `${reason}\n`);
-    fsyncSync(file);
-  } finally {
-    closeSync(file);
-  }
-  renameSync(`${path}.new`, path);
-  const folder = openSync(directory, 'r');
-  try {
-    fsyncSync(folder);
-  } finally {
-    closeSync(folder);
-  }
+  writeFileDurably(join(directory, quarantineFileName), `${reason}\n`);
 }

@@ -40,7 +40,8 @@ export async function authorizeNodeRequest(
     case 'generate-root':
       return await authorizeGenerateRoot(node, request, match);
     case 'break-glass':
-      return await authorizeBreakGlass(node, request);
+    case 'data-directory':
+      return await authorizeProofFile(node, request, access);
     default:
       return access satisfies never;
   }
@@ -108,13 +109,15 @@ async function authorizeGenerateRoot(
   return undefined;
 }
 
-async function authorizeBreakGlass(
+async function authorizeProofFile(
   { config, host, sealController }: NodeContext,
   request: ApiRequest,
-): Promise<TimeMs> {
+  access: 'break-glass' | 'data-directory',
+): Promise<TimeMs | undefined> {
   if (sealController.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
   await consumeBreakGlassProof(config.dataDirectory, parseFields(breakGlassFields, request.data).values.key);
-  const now = await host.confirmRead(getRequestDeadline(request, performance.now()));
+  const now =
+    access === 'break-glass' ? await host.confirmRead(getRequestDeadline(request, performance.now())) : undefined;
   await host.audit.beginLocal(request);
   return now;
 }

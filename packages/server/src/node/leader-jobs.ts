@@ -1,6 +1,7 @@
 import { ExpiryBackpressure } from '../features/cleanup/backpressure.ts';
 import { newSweepCursor, sweepExpiredRecords } from '../features/cleanup/sweep.ts';
 import { ExpirySweeper } from '../features/cleanup/sweeper.ts';
+import { createFencingWait } from '../features/regions/promotion/fencing-wait.ts';
 import { ScheduledJobWorker } from '../features/scheduler/scheduled-job-worker.ts';
 import { toErrorLogFields } from '../telemetry/log.ts';
 import type { NodeContext } from './node-context.ts';
@@ -33,11 +34,12 @@ export function startLeaderJobs(
     onFault: (error) => log.error('sweep-failed', toErrorLogFields(error)),
   });
   opened.defer(() => sweeper.close());
+  const isFencingRuledOut = createFencingWait(options.consensus, () => performance.now());
   const due = new ScheduledJobWorker({
     host,
     log,
     onRemoved,
-    shouldRun: isDue,
+    shouldRun: () => isDue() && isFencingRuledOut(),
     onFault: (error) => log.error('scheduled-job-failed', toErrorLogFields(error)),
   });
   opened.defer(() => due.close());

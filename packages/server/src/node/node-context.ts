@@ -7,6 +7,7 @@ import type { Subscriptions } from '../features/events/subscriptions.ts';
 import { isExcludedFromCluster, createExcludedNodeError } from '../features/cluster/excluded-node.ts';
 import { createCorruptStateError } from '@lockstep/storage/corruption-marker';
 import type { MemberQuery } from '../features/cluster/member-queries.ts';
+import type { RegionPromoter } from '../features/regions/promotion/region-promoter.ts';
 import type { RecordedLoginFailure } from '../request/login/login-failures.ts';
 import type { CertificateReloader } from './certificate-reloader.ts';
 import type { NodeConfig } from './config.ts';
@@ -50,6 +51,7 @@ export interface NodeContext {
   /** The certificates of the listeners that have started. */
   readonly certificates: Set<Pick<CertificateReloader, 'status'>>;
   readonly diagnostics: DiagnosticQueries;
+  readonly promoter: RegionPromoter;
 }
 
 /** Queries for the data that each member keeps for itself. */

@@ -5,6 +5,8 @@ import { isExcludedFromCluster } from '../features/cluster/excluded-node.ts';
 import { requestLeadershipTransfer } from '../features/cluster/leader-requests.ts';
 import { subscribeRoute } from '../features/events/subscribe-route.ts';
 import { getDrMode, vaultReplicationRoutes } from '../features/regions/vault-replication.ts';
+import { failbackRoutes } from '../features/regions/failback/failback-routes.ts';
+import { promoteRoute } from '../features/regions/promotion/promote-route.ts';
 import { breakGlassRoute } from '../features/seals/break-glass.ts';
 import { keyCeremonyRoutes } from '../features/seals/ceremony-routes.ts';
 import { keyRotationRoutes } from '../features/seals/rotation-routes.ts';
@@ -39,6 +41,8 @@ export const nodeRoutes: RouteTable<NodeRoute<NodeContext>> = new RouteTable([
   route({ operation: 'write', path: 'step-down', restrictedBy: ['cluster/transfer'], summary: 'Transfer leadership to another node', access: 'sudo', isPriority: true, fields: {}, handle: handleStepDown }),
   route({ operation: 'read', path: 'metrics', summary: "Read this node's metrics in JSON or Prometheus format", access: 'metrics', isPriority: true, fields: { format: formatField }, handle: (node, { format }) => handleMetrics(node, format) }),
   breakGlassRoute,
+  promoteRoute,
+  ...failbackRoutes,
   ...keyCeremonyRoutes,
   ...keyRotationRoutes,
   route({ operation: 'read', path: 'host-info', summary: "Read this node's processors, memory and data disk", access: 'token', fields: {}, handle: handleHostInfo }),

@@ -181,7 +181,7 @@ async function handleNodeRequest(
   const { scope = rootScope, requestId } = request;
   if (scope.id !== rootNamespace && route.namespaces === undefined) throw createRootOnlyError();
   // An operator must be able to remove a quota that blocks all requests.
-  if (route.access !== 'break-glass') await chargeNodeRequest(node, request);
+  if (route.access !== 'break-glass' && route.access !== 'data-directory') await chargeNodeRequest(node, request);
   const authorizedAt = await authorizeNodeRequest(node, request, match);
   // As in OpenBao, public routes ignore the header. The others can return key shares, which must not leave unwrapped.
   if (route.access !== 'public' && parseWrapTtl(request) !== undefined)

@@ -20,6 +20,7 @@ import { createMetricsSource } from './metrics-source.ts';
 import { Metrics } from '../telemetry/metrics/metrics.ts';
 import { registerStateGauges } from './state-gauges.ts';
 import { ReadinessMonitor } from './readiness.ts';
+import { startPromotion } from './start-promotion.ts';
 import { stepDown } from './step-down.ts';
 import { startListeners } from './listen.ts';
 import { autoInitialize } from './initialize-node.ts';
@@ -72,19 +73,21 @@ export interface RunningNode {
 /**
  * Starts a node, opening its components in dependency order: disk, peers, consensus, listeners.
  *
- * @param system - Overrides for the clock and the free disk space.
+ * @param system - Overrides for the clock and the free disk space. The node calls `restart` if it must be closed and
+ * started again to continue a promotion. By default, it only logs that.
  */
 export async function openNode(
   config: NodeConfig,
   log: RootLogger,
   onFatal: (error: unknown) => void,
-  system: Partial<ClockAndDiskOverrides> = {},
+  system: Partial<ClockAndDiskOverrides> & { readonly restart?: () => void } = {},
 ): Promise<RunningNode> {
   const opened = new AsyncDisposableStack();
   const { wallMs = () => Date.now(), freeBytes = getFreeDiskBytes } = system;
+  const { restart = () => log.warn('restart-needed') } = system;
   const [metrics, diskBudget] = [new Metrics(), new DiskBudget(config.disk.stopFreeBytes)];
   try {
-    return await openComponents({ config, log, onFatal, wallMs, freeBytes, metrics, diskBudget, opened });
+    return await openComponents({ config, log, onFatal, wallMs, freeBytes, restart, metrics, diskBudget, opened });
   } catch (error) {
     await opened.disposeAsync();
     throw error;
@@ -102,6 +105,7 @@ interface NodeDependencies extends ClockAndDiskOverrides {
   readonly config: NodeConfig;
   readonly log: RootLogger;
   readonly onFatal: (error: unknown) => void;
+  readonly restart: () => void;
   readonly metrics: Metrics;
   readonly diskBudget: DiskBudget;
   /** Resources to close, in reverse order, on shutdown or a failed start. */
@@ -119,12 +123,8 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
   const isMultiNode = hasPeers(config, existingLog);
   if (!isMultiNode) directory.requireState();
   // These callbacks do nothing until consensus has started.
-  const callbacks = {
-    unsealed: (): void => {},
-    resumeApply: (): void => {},
-    corrupt: (): void => {},
-    differs: (): void => {},
-  };
+  const ignore = (): void => {};
+  const callbacks = { unsealed: ignore, resumeApply: ignore, corrupt: ignore, differs: ignore };
   const components = await openMachine(dependencies, { directory, canResetState: isMultiNode }, callbacks);
   const { state, sealController, unsealer, machine, snapshots } = components;
   const raftLog = existingLog ?? (await openRaftLog(logParts, directory.canCreateLog(state), driverResources));
@@ -148,6 +148,7 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
     await consensus.close();
   });
   startQuorumStatusLogger(consensus, log, opened);
+  const promoter = startPromotion({ ...dependencies, ...handlers, consensus, machine });
   callbacks.resumeApply = () => consensus.resumeApply();
   callbacks.corrupt = () => consensus.refetchState();
   callbacks.unsealed = () => {
@@ -169,7 +170,8 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
     }),
   );
   callbacks.differs = () => scrubber.requestUrgentScrub();
-  return await startServices({ ...dependencies, ...components, ...handlers, pull, consensus, scrubber, autopilot });
+  const started = { pull, consensus, scrubber, autopilot, promoter };
+  return await startServices({ ...dependencies, ...components, ...handlers, ...started });
 }
 
 function createAutopilot({ state, sealController, snapshots }: StateComponents, log: Logger): AuditedAutopilotHost {
@@ -305,7 +307,7 @@ async function openStateDatabase(
   return state;
 }
 
-interface ServiceDependencies extends PeerRequestHandlers {
+interface ServiceDependencies extends PeerRequestHandlers, Pick<NodeContext, 'promoter'> {
   readonly config: NodeConfig;
   readonly state: StateDb;
   readonly snapshots: RestoreInstallerAndFileStore;
@@ -331,7 +333,8 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
   const { audit, auditFiles, auditRoutes, startHeadPublisher } = await openAudit(auditOptions);
   const resourceCache = new MountResourceCache((error) => log.error('close-failed', toErrorLogFields(error)));
   opened.defer(() => resourceCache.close());
-  const members = { ...config, raftTimings: config.raftTimings, readBootstrapCa: createBootstrapCaReader(config) };
+  const { memberSealer } = dependencies.machine;
+  const members = { ...config, memberSealer, readBootstrapCa: createBootstrapCaReader(config) };
   const host = new Host({
     ...dependencies,
     replicatedLog: createReplicatedLog(consensus, pendingWrites, metrics),
@@ -367,6 +370,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     subscriptions: startEventDelivery(host, dependencies),
     ...createSnapshotServices({ ...dependencies, ...dependencies.snapshots, host, setTimer }, members.readBootstrapCa),
     compact: () => compactLog(dependencies),
+    promoter: dependencies.promoter,
     monitors: new Set(),
     certificates: new Set(),
     diagnostics: defineDiagnosticQueries(dependencies, () => node),

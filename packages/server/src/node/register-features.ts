@@ -43,7 +43,10 @@ export interface FeatureOptions {
   /** The routes of `sys/audit`. */
   readonly auditRoutes: Engine;
   readonly plugins: PluginSettings;
-  readonly members: Pick<MemberRouteDependencies, 'clusterId' | 'readBootstrapCa' | 'autoJoin' | 'raftTimings'> &
+  readonly members: Pick<
+    MemberRouteDependencies,
+    'clusterId' | 'readBootstrapCa' | 'autoJoin' | 'memberSealer' | 'raftTimings'
+  > &
     Pick<NodeConfig, 'initialPrimaryRegion'>;
 }
 

@@ -21,7 +21,9 @@ export type NodeAccess =
   /** As `token` for a read and `sudo` otherwise, unless the listener allows generate-root without a token. */
   | 'generate-root'
   /** A client whose `key` field names a proof file in the node's data directory. */
-  | 'break-glass';
+  | 'break-glass'
+  /** As `break-glass`, but without a leader. The node's state may be out of date. */
+  | 'data-directory';
 
 /** An admitted request to a node-local route. */
 export interface NodeCall<Access extends NodeAccess = NodeAccess> {

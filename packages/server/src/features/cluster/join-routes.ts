@@ -8,8 +8,10 @@ import {
   textField,
   refuseNulls,
 } from '@lockstep/contract/fields';
+import type { StateMachine } from '@lockstep/core/port';
 import { readInvite } from '@lockstep/engine-system/cluster-state';
 import type { ClusterCa, SystemFact } from '@lockstep/engine-system/facts.generated';
+import { deriveRejoinKeys } from './auto-join/rejoin-keys.ts';
 import { admitNode, type AdmitNodeDependencies } from './admit-node.ts';
 import { fetchMembers } from './leader-requests.ts';
 import { generateClusterCa } from './cluster-ca.ts';
@@ -25,6 +27,7 @@ export interface JoinRouteDependencies extends Omit<AdmitNodeDependencies, 'fail
   /** Returns the CA that this node created at bootstrap, while its key is still on the local disk. */
   readonly readBootstrapCa: () => ClusterCa | undefined;
   readonly autoJoin?: AutoJoinConfig | undefined;
+  readonly memberSealer: StateMachine['memberSealer'];
 }
 
 const route = createRouteFactory<SystemFact>();
@@ -135,13 +138,18 @@ function autoJoinRoute(options: JoinRouteDependencies): Route<SystemFact> {
     path: 'cluster/gather',
     summary: 'Request an invitation with the shared auto-join secret',
     isPublic: true,
-    fields: { question: autoJoinRequestField },
-    handle: async (call, { question }) =>
-      await handleAutoJoinRequest(
-        call,
-        { ...(await loadInviteDependencies(options)), autoJoin: options.autoJoin, failedJoins },
-        question,
-      ),
+    fields: {
+      question: autoJoinRequestField,
+      rejoin: booleanField({
+        description: "The node was excluded by a promotion, and uses the cluster's keys instead of the secret",
+        default: false,
+      }),
+    },
+    handle: async (call, { question, rejoin: isRejoin }) => {
+      const autoJoin = isRejoin ? { keys: deriveRejoinKeys(options.memberSealer()) } : options.autoJoin;
+      const dependencies = { ...(await loadInviteDependencies(options)), autoJoin, isRejoin, failedJoins };
+      return await handleAutoJoinRequest(call, dependencies, question);
+    },
   });
 }
 

@@ -70,3 +70,6 @@ export const failedJoinsWindowMs = 60_000;
 
 /** Maximum number of client addresses that the join rate limiter tracks, which bounds its memory use. */
 export const joinRateLimitAddressesMax = 1_024;
+
+/** Time after a promotion in which the region's other nodes may join again without an invitation. */
+export const rejoinWindowMs: number = 7 * 86_400_000;

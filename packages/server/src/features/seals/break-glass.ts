@@ -40,7 +40,7 @@ export const breakGlassRoute: NodeRoute<SealManagementDependencies> =
 /** Deletes the proof file that the key names. Throws `denied` if there is none. */
 export async function consumeBreakGlassProof(dataDirectory: string, key: string): Promise<void> {
   await unlink(getProofPath(dataDirectory, key)).catch((cause: unknown) => {
-    throw new LockstepError('denied', "permission denied: run lockstep break-glass on this node's machine", { cause });
+    throw new LockstepError('denied', "permission denied: run the command on this node's machine", { cause });
   });
 }
 
@@ -83,25 +83,40 @@ export async function requestBreakGlassToken(
 ): Promise<Secret> {
   const failures = new Set<string>();
   for (const seal of await createAutoSeals(config.seals, { wallMs, onCall: () => undefined })) {
-    const key = randomBytes(32).toString('hex');
-    const proofPath = getProofPath(config.dataDirectory, key);
-    await writeFile(proofPath, '', { flag: 'wx', mode: 0o600 }).catch((cause: unknown) => {
-      const message = `cannot write to ${config.dataDirectory}: run this on the node's machine, as the node's user`;
-      throw new LockstepError('failed-precondition', message, { cause });
+    const token = await withProofFile(config.dataDirectory, async (key) => {
+      try {
+        const encrypted = Buffer.from(await send({ key, seal: seal.name }), 'base64');
+        return await seal.unwrap(encrypted, buildSealContext(key), AbortSignal.timeout(unsealTimeoutMs));
+      } catch (error) {
+        failures.add(error instanceof Error ? error.message : String(error));
+        return undefined;
+      }
     });
-    try {
-      const encrypted = Buffer.from(await send({ key, seal: seal.name }), 'base64');
-      return await seal.unwrap(encrypted, buildSealContext(key), AbortSignal.timeout(unsealTimeoutMs));
-    } catch (error) {
-      failures.add(error instanceof Error ? error.message : String(error));
-    } finally {
-      await rm(proofPath, { force: true });
-    }
+    if (token !== undefined) return token;
   }
   throw new LockstepError(
     'failed-precondition',
     [...failures].join('\n') || 'this node has no auto-unseal, so use key shares: see docs/operations/break-glass.md',
   );
+}
+
+/**
+ * Creates a proof file in the data directory, and calls `use` with its single-use key.
+ *
+ * @throws {LockstepError} `failed-precondition` if this process cannot write to the directory.
+ */
+export async function withProofFile<T>(dataDirectory: string, use: (key: string) => Promise<T>): Promise<T> {
+  const key = randomBytes(32).toString('hex');
+  const proofPath = getProofPath(dataDirectory, key);
+  await writeFile(proofPath, '', { flag: 'wx', mode: 0o600 }).catch((cause: unknown) => {
+    const message = `cannot write to ${dataDirectory}: run this on the node's machine, as the node's user`;
+    throw new LockstepError('failed-precondition', message, { cause });
+  });
+  try {
+    return await use(key);
+  } finally {
+    await rm(proofPath, { force: true });
+  }
 }
 
 function getProofPath(dataDirectory: string, key: string): string {

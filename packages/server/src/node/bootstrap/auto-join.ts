@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { DynamicMembershipConfig } from '../config.ts';
+import { setAsideFolderName } from '../../disk/set-aside.ts';
 import type { Logger } from '../../telemetry/log.ts';
 import { createBootstrapIdentity, generateClusterId } from './bootstrap-cluster.ts';
 import { loadOrCreatePendingIdentity, joinCluster } from './join-cluster.ts';
@@ -58,11 +59,34 @@ export async function runAutoJoin(options: AutoJoinOptions): Promise<NodeIdentit
       log.info('bootstrapping', { nodes: autoJoin.nodes.length });
       return await createBootstrapIdentity(config, { clusterId: generateClusterId(), nowMs: options.wallMs() });
     }
-    const summary = unreachable.map(({ address, reason = '' }) => `${address}${reason}`).join(', ');
+    const summary = describeUnreachable(unreachable);
     if (summary !== lastLogged)
       log.info('auto-join-waiting', { bootstrap_node: autoJoin.nodes[0] ?? '', unreachable: summary });
     lastLogged = summary;
   }
+}
+
+/**
+ * Asks the nodes once for an invitation, on behalf of a node that a promotion has excluded.
+ *
+ * @returns The join token, or a description of why no node gave one.
+ */
+export async function requestRejoinToken(
+  rejoin: AutoJoinConfig,
+  self: { readonly node: number; readonly address: string },
+): Promise<JoinToken | string> {
+  const request = { ...self, nonce: randomBytes(16).toString('hex') };
+  const probes = rejoin.nodes.map((address) => probeNode(address, rejoin, request, { rejoin: true }));
+  try {
+    // Take the first invitation, so that a machine that is down causes no delay.
+    return await Promise.any(probes.map(async (probe) => buildJoinToken(rejoin, request.nonce, [await probe])));
+  } catch {
+    return describeUnreachable(await Promise.all(probes));
+  }
+}
+
+function describeUnreachable(results: readonly ProbeResult[]): string {
+  return results.map(({ address, reason = '' }) => `${address}${reason}`).join(', ');
 }
 
 /** Throws if the directory holds data of an earlier node, which must not bootstrap or join under a new identity. */
@@ -73,6 +97,8 @@ function requireUnusedDirectory(dataDirectory: string): void {
   } catch (error) {
     if (!(error instanceof Error && 'code' in error && error.code === 'ENOENT')) throw error;
   }
+  // A directory whose data was set aside keeps the files that belong to no node id.
+  if (names.includes(setAsideFolderName) && !names.includes('log')) return;
   const others = names.filter((name) => name !== 'identity' && name !== 'lost+found');
   if (others.length > 0)
     throw new LockstepError(
@@ -86,12 +112,13 @@ async function probeNode(
   address: string,
   { keys }: AutoJoinConfig,
   request: { readonly nonce: string; readonly node: number; readonly address: string },
+  fields: object = {},
 ): Promise<ProbeResult> {
   try {
     const ciphertext = sealAutoJoinRequest(keys, request, randomBytes);
     const { status, body } = await postWithoutTlsVerification(
       { address, path: 'sys/cluster/gather' },
-      { question: ciphertext },
+      { ...fields, question: ciphertext },
     );
     const data = body['data'];
     const sealed = typeof data === 'object' && data !== null && 'answer' in data ? data.answer : undefined;

@@ -13,6 +13,7 @@ import type { AutoJoinConfig } from '../../features/cluster/auto-join/protocol.t
 import { joinCluster } from './join-cluster.ts';
 import { decodeJoinToken } from '../../features/cluster/join-token.ts';
 import { NodeIdentityStore, type NodeIdentity } from './node-identity.ts';
+import { dropReplacedIdentity, rejoinIfRequested } from './rejoin-cluster.ts';
 import { waitForJoinToken } from './waiting-node.ts';
 
 export interface ResolveNodeConfigOptions {
@@ -29,11 +30,13 @@ export interface ResolveNodeConfigOptions {
  * auto-join, with a configured join token, or with a token sent by an operator.
  */
 export async function resolveNodeConfig(
-  start: StartConfig,
+  configured: StartConfig,
   options: ResolveNodeConfigOptions,
 ): Promise<NodeConfig | 'stopping'> {
+  const start = dropReplacedIdentity(configured);
   if (start.kind === 'configured') return start.config;
   try {
+    await rejoinIfRequested({ ...options, config: start.config });
     return await loadIdentityOrJoin(start.config, options);
   } catch (error) {
     if (options.signal.aborted) return 'stopping';

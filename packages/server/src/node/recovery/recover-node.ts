@@ -11,6 +11,7 @@ import type { Recovery } from '@lockstep/contract/log.generated';
 import { DataDirectory } from '../../disk/data-directory.ts';
 import { readQuarantineReason } from '../../disk/quarantine-file.ts';
 import { NodeIdentityStore } from '../bootstrap/node-identity.ts';
+import { dropReplacedIdentity } from '../bootstrap/rejoin-cluster.ts';
 import { RestoreFileStore } from '../../features/snapshots/restore/restore-file-store.ts';
 import { CorruptionMarker } from '@lockstep/storage/corruption-marker';
 import { inspectCurrentDatabase } from '@lockstep/storage/state-directory';
@@ -26,7 +27,9 @@ export type RecoveryConfigFileOrDirectory =
   | { readonly directory: string };
 
 export interface RecoverOptions {
-  readonly target: RecoveryConfigFileOrDirectory;
+  readonly target: RecoveryConfigFileOrDirectory | { readonly config: NodeConfig };
+  /** The standby region that has elected this node. The election replaces the probes of the members. */
+  readonly promotedRegion?: string;
   /** Ids or names of the other nodes that still exist. */
   readonly surviving: readonly string[];
   /** Whether to recover a node that an earlier recovery excluded. */
@@ -76,7 +79,8 @@ export async function recoverNode(options: RecoverOptions): Promise<RecoveryResu
       const disk = await inspectDisk(dataDirectory, identity, forcePlan);
       // Probe this node's own address too, because this disk may be a copy of a running node's.
       const { after, leftBehind } = forcePlan.forced;
-      const probes = await probeMembers([...(after.memberList?.members ?? []), ...leftBehind], clusterId);
+      const probed = options.promotedRegion === undefined ? [...(after.memberList?.members ?? []), ...leftBehind] : [];
+      const probes = await probeMembers(probed, clusterId);
       const plan = planRecovery(disk, { surviving, probes, allowsFenced });
       found.plan = plan;
       if (!isConfirmed) return undefined;
@@ -98,8 +102,10 @@ interface ResolvedTarget {
   readonly members: readonly MemberConfig[];
 }
 
-function resolveTarget(target: RecoveryConfigFileOrDirectory): ResolvedTarget {
-  const start = 'configFile' in target ? readStartConfig(target.configFile) : undefined;
+function resolveTarget(target: RecoverOptions['target']): ResolvedTarget {
+  if ('config' in target)
+    return { ...resolveTarget({ directory: target.config.dataDirectory }), members: target.config.members };
+  const start = 'configFile' in target ? dropReplacedIdentity(readStartConfig(target.configFile)) : undefined;
   const directory = 'configFile' in target ? (start?.config.dataDirectory ?? '') : target.directory;
   const identity = existsSync(directory) ? DataDirectory.readIdentity(directory) : undefined;
   if (identity === undefined)
@@ -132,7 +138,7 @@ function requireNotQuarantined(directory: string): void {
  * Throws unless this process runs as the directory's owner. Otherwise LevelDB would create files that the node cannot
  * open.
  */
-function requireOwner(directory: string, uid: number | undefined): void {
+export function requireOwner(directory: string, uid: number | undefined): void {
   const owner = DataDirectory.getOwnerUid(directory);
   if (uid !== undefined && uid !== owner)
     throw new LockstepError(
@@ -157,7 +163,8 @@ async function inspectDisk(
   };
 }
 
-function buildRecoveryRecord({ forced, self }: RecoveryPlan, { nowMs, command, by }: RecoverOptions): Recovery {
+function buildRecoveryRecord({ forced, self }: RecoveryPlan, options: RecoverOptions): Recovery {
+  const { nowMs, command, by, promotedRegion: region = '' } = options;
   const { after, lastIndex, lastTerm, commit, leftBehind } = forced;
   return {
     epoch: after.memberList?.epoch ?? 0,
@@ -171,7 +178,7 @@ function buildRecoveryRecord({ forced, self }: RecoveryPlan, { nowMs, command, b
     commit,
     removedNodes: leftBehind.map((member) => member.node),
     epochId: randomBytes(epochIdBytes).toString('hex'),
-    region: '',
-    rejoiningAddresses: [],
+    region,
+    rejoiningAddresses: leftBehind.filter((member) => member.region === region).map(({ apiAddress }) => apiAddress),
   };
 }

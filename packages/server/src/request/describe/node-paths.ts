@@ -9,7 +9,7 @@ export function describeNodeLocalRoutes(host: MountRouter, namespace: NamespaceI
     .filter(({ namespaces }) => namespace === rootNamespace || namespaces !== undefined)
     .map((route) => ({
       ...route,
-      isPublic: route.access === 'public' || route.access === 'break-glass',
+      isPublic: ['public', 'break-glass', 'data-directory'].includes(route.access),
       needsSudo: needsSudo(route),
       isPathHint: false,
       exists: undefined,

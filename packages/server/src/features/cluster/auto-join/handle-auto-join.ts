@@ -6,6 +6,7 @@ import { findMemberById } from '@lockstep/core/raft/member-list';
 import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
 import { readClusterCa, readInvite } from '@lockstep/engine-system/cluster-state';
 import type { SystemFact } from '@lockstep/engine-system/facts.generated';
+import { requireMayRejoin } from './rejoin-keys.ts';
 import type { JoinRateLimiter } from '../join-rate-limiter.ts';
 import { type InviteDependencies, readInvitesAndCheckLimit, buildInviteFacts } from '../invite.ts';
 import { deriveJoinKey } from '../join-token.ts';
@@ -25,7 +26,8 @@ export const autoJoinRequestField = textField({
 });
 
 interface AutoJoinDependencies extends InviteDependencies {
-  readonly autoJoin: AutoJoinConfig | undefined;
+  readonly autoJoin: Pick<AutoJoinConfig, 'keys'> | undefined;
+  readonly isRejoin: boolean;
   readonly failedJoins: JoinRateLimiter;
 }
 
@@ -45,6 +47,7 @@ export async function handleAutoJoinRequest(
       'this node has no shared secret for automatic joining ("auto_join" in its configuration)',
     );
   const request = countFailures(call, deps.failedJoins, () => openAutoJoinRequest(autoJoin.keys, ciphertext));
+  if (deps.isRejoin) requireMayRejoin(call, request.address);
   requireNewAddress(deps, request);
   const buildReply = (pin: string, expiresMs: number): Decision<SystemFact>['reply'] => ({
     data: {

@@ -1,0 +1,31 @@
+import { MountId } from '@lockstep/contract/ids';
+import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
+import { leaseKey } from '@lockstep/engine-system/leases/keys';
+import { tokenFacts } from '@lockstep/auth/token/facts.generated';
+import { tokenStorageKey } from '@lockstep/auth/token/keys';
+import { expect, test } from 'vitest';
+import type { FactRecord, TransactionExpectation } from '../../../apply/transaction.ts';
+import { isCleanupTransaction } from './lost-transaction.ts';
+
+const record = (mount: string, fact: Uint8Array): FactRecord => ({ mount: MountId(mount), factVersion: 6, fact });
+const unchanged = (mount: string, key: string): TransactionExpectation => ({
+  kind: 'unchanged',
+  mount: MountId(mount),
+  key,
+  version: 1,
+});
+const token = record('token', tokenFacts.encode({ type: 'tokenRevoked', id: 't', orphansChildren: false }));
+const cleanedUp = record('token', tokenFacts.encode({ type: 'dependentsCleanedUp', ids: ['t'] }));
+const lease = record('ns.lease', leaseFacts.encode({ type: 'leaseRevocationsStarted', ids: ['l'] }));
+const sameToken = unchanged('token', tokenStorageKey('t'));
+
+test.each<readonly [string, FactRecord[], TransactionExpectation[], boolean]>([
+  ['the expiry of a token', [token], [sameToken], true],
+  ['the expiry of a lease', [lease], [unchanged('ns.lease', leaseKey('l'))], true],
+  ['the cleanup after a token', [cleanedUp, lease], [], true],
+  ['an unconditional revocation', [lease], [], false],
+  ['a revocation by a client', [token], [sameToken, { kind: 'token-alive', tokenId: 't' }], false],
+  ['a revocation that read a policy', [token], [sameToken, unchanged('policy', 'admin')], false],
+])('classifies %s', (_name, facts, expects, expected) => {
+  expect(isCleanupTransaction({ facts, expects, idempotency: undefined, restoredIndex: 0 })).toBe(expected);
+});

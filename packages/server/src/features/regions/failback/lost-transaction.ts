@@ -1,0 +1,90 @@
+import { tokenFacts } from '@lockstep/auth/token/facts.generated';
+import { tokenStorageKey } from '@lockstep/auth/token/keys';
+import { readTokenRecord } from '@lockstep/auth/token/lookup';
+import { isObject } from '@lockstep/contract/fields';
+import { type MountId, splitMountId } from '@lockstep/contract/ids';
+import type { JsonObject } from '@lockstep/contract/json';
+import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
+import { leaseKey } from '@lockstep/engine-system/leases/keys';
+import { readLease } from '@lockstep/engine-system/leases/read-leases';
+import { clusterMounts, getSiblingMounts, internalMountId } from '@lockstep/storage/mounts';
+import { findEngineForMountId } from '../../../apply/mount-engines.ts';
+import type { FactRecord, Transaction } from '../../../apply/transaction.ts';
+import type { StateReader } from '../../../request/host-interfaces.ts';
+import { findMountedEngine } from '../../../request/resolve-mount.ts';
+import { findScope } from '../../../request/scope.ts';
+
+type Host = Pick<StateReader, 'state'>;
+
+/** A fact of a transaction that a promotion lost. */
+export interface LostFact {
+  /** What an operator sees. It has names, and no values. */
+  readonly description: JsonObject;
+  /** The fact to record now, if it is a revocation or a certificate that the state lacks. */
+  readonly repeat: FactRecord | undefined;
+}
+
+/** The fields of a fact that name its subject. They also appear in request paths, so none is secret. */
+const nameFields = ['name', 'path', 'serial'];
+
+/** Describes the facts of a lost transaction, except for the server's bookkeeping, and selects those to repeat. */
+export function examineLostTransaction(host: Host, transaction: Transaction): readonly LostFact[] {
+  const isCleanup = isCleanupTransaction(transaction);
+  return transaction.facts.flatMap((record): readonly LostFact[] => {
+    if (record.mount === internalMountId) return [];
+    const { namespace, localId } = splitMountId(record.mount);
+    const system = host.state(getSiblingMounts(record.mount).system);
+    const fact = findEngineForMountId(record.mount, system)?.decodeFact?.(record.fact);
+    const fields = isObject(fact) ? fact : {};
+    // A mount that was enabled after the fork has no known engine.
+    const type = typeof fields['type'] === 'string' ? fields['type'] : 'unknown';
+    if (type === 'chainHeadsReported') return [];
+    const description = {
+      namespace: findScope(host, namespace)?.path ?? namespace,
+      mount: findMountedEngine(system, record.mount)?.view.path ?? localId,
+      type,
+      name: nameFields.map((name) => fields[name]).find((value) => typeof value === 'string') ?? '',
+    };
+    const repeated = isCleanup ? undefined : selectFactToRepeat(host, record);
+    return [{ description, repeat: repeated === undefined ? undefined : { ...record, fact: repeated } }];
+  });
+}
+
+function selectFactToRepeat(host: Host, { mount, fact: bytes }: FactRecord): Uint8Array | undefined {
+  const state = host.state(mount);
+  if (mount === clusterMounts.token) {
+    const fact = tokenFacts.decode(bytes);
+    return fact.type === 'tokenRevoked' && readTokenRecord(state, fact.id) !== undefined ? bytes : undefined;
+  }
+  if (isLeaseMount(mount)) {
+    const fact = leaseFacts.decode(bytes);
+    if (fact.type !== 'leaseRevocationsStarted') return undefined;
+    const ids = fact.ids.filter((id) => readLease(state, id)?.isRevoking === false);
+    return ids.length === 0 ? undefined : leaseFacts.encode({ ...fact, ids });
+  }
+  const found = findMountedEngine(host.state(getSiblingMounts(mount).system), mount);
+  return found?.leftMs === undefined && found?.engine.repeatsLostFact?.(bytes, state) === true ? bytes : undefined;
+}
+
+/**
+ * Returns whether the old leader removed tokens or leases by itself. That must not be repeated: the new primary may have
+ * renewed what expired there, and it cleans up after a repeated revocation anyway.
+ *
+ * An expiry expects only that its records are unchanged. A request expects either nothing, or more.
+ */
+export function isCleanupTransaction({ facts, expects }: Transaction): boolean {
+  const endedKeys = new Set<string>();
+  for (const { mount, fact: bytes } of facts) {
+    const fact = mount === clusterMounts.token ? tokenFacts.decode(bytes) : undefined;
+    if (fact?.type === 'dependentsCleanedUp') return true;
+    if (fact?.type === 'tokenRevoked') endedKeys.add(tokenStorageKey(fact.id));
+    const lease = isLeaseMount(mount) ? leaseFacts.decode(bytes) : undefined;
+    if (lease?.type === 'leaseRevocationsStarted' || lease?.type === 'leasesDeleted')
+      for (const id of lease.ids) endedKeys.add(leaseKey(id));
+  }
+  return expects.length > 0 && expects.every((expect) => expect.kind === 'unchanged' && endedKeys.has(expect.key));
+}
+
+function isLeaseMount(mount: MountId): boolean {
+  return mount === getSiblingMounts(mount).lease;
+}

@@ -1,0 +1,17 @@
+import { LogIndex, Term } from '@lockstep/contract/ids';
+import { expect, test } from 'vitest';
+import { findForkIndex } from './read-lost-entries.ts';
+
+// The survivor's log ended at index 20 in term 2, and was committed up to index 15.
+test.each([
+  ['continues the survivor’s', { 1: 2, 25: 3 }, 30, 20],
+  ['has replaced the survivor’s last entries', { 1: 2, 18: 3 }, 30, 15],
+  ['is a prefix of the survivor’s', { 1: 2 }, 17, 17],
+  ['ends with entries of an earlier leader', { 1: 1 }, 17, 15],
+])('finds the fork of a log that %s', (_name, terms, lastIndex, expected) => {
+  const termRuns = Object.entries(terms).map(([at, term]) => ({ firstIndex: LogIndex(Number(at)), term: Term(term) }));
+  const membership = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+  const snapshot = { id: '', index: LogIndex(0), term: Term(0), membership };
+  const stored = { termRuns, snapshot, lastIndex: LogIndex(lastIndex) };
+  expect(findForkIndex(stored, { lastIndex: 20, lastTerm: 2, commit: 15 })).toBe(expected);
+});

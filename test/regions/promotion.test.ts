@@ -1,0 +1,249 @@
+import { execFile } from 'node:child_process';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
+import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { repositoryRoot } from '../../scripts/source-tree.ts';
+import { getAt } from '../support/login-mfa.fixture.ts';
+
+// One node in `east` is the primary, and three in `west` are the standby. The tests share state and run in order.
+const timeout = 300_000;
+vi.setConfig({ testTimeout: timeout, hookTimeout: timeout });
+const directory = mkdtempSync(join(tmpdir(), 'lockstep-promote-'));
+let cluster: DevCluster;
+let database: PostgresqlTestServer;
+/** What the old primary issued, before or after the fork. */
+const old = {
+  token: '',
+  secretId: '',
+  serial: '',
+  lostSerial: '',
+  revokedUser: '',
+  renewedUser: '',
+  lostUser: '',
+  owner: '',
+};
+
+const getNode = (at: number): DevNode => cluster.nodes[at] ?? expect.unreachable();
+const [east, west, latecomer] = [() => getNode(0), () => getNode(1), () => getNode(3)];
+const getDataDirectory = (node: DevNode): string => join(dirname(node.configFile), 'data');
+const until = (check: () => unknown): Promise<unknown> => vi.waitFor(check, { timeout: timeout / 2, interval: 200 });
+
+async function call(node: DevNode, method: string, path: string, body?: { [name: string]: unknown }): Promise<unknown> {
+  const response = await cluster.call(node, method, path, body);
+  expect(response.status, response.text).toBeLessThan(300);
+  return response.body;
+}
+
+async function post(node: DevNode, path: string, body: { [name: string]: unknown }, field = ''): Promise<string> {
+  return String(getAt(await call(node, 'POST', path, body), field));
+}
+
+interface CliResult {
+  readonly code: unknown;
+  readonly out: string;
+  readonly err: string;
+}
+
+function lockstep(line: string): Promise<CliResult> {
+  const environment = {
+    LOCKSTEP_ADDR: west().http,
+    LOCKSTEP_CACERT: cluster.files.caFile,
+    LOCKSTEP_TOKEN: cluster.rootToken,
+  };
+  const command = [join(repositoryRoot, 'packages/cli/src/main.ts'), ...line.split(' ')];
+  return new Promise((resolve) => {
+    execFile(
+      process.execPath,
+      command,
+      { env: { ...process.env, ...environment, HOME: directory } },
+      (error, out, err) => resolve({ code: error?.code ?? 0, out, err }),
+    );
+  });
+}
+
+const promote = (node: DevNode, flags: string): Promise<CliResult> =>
+  lockstep(`region promote --config ${node.configFile} ${flags}`);
+
+/** Leases a database user with a token of its own, or with the root token. */
+async function leaseUser(
+  node: DevNode,
+  role: string,
+  token = cluster.rootToken,
+): Promise<{ id: string; name: string }> {
+  const { body, text } = await sendAdminRequest({
+    address: node.http,
+    caFile: cluster.files.caFile,
+    token,
+    method: 'GET',
+    path: `database/creds/${role}`,
+  });
+  expect(body, text).toHaveProperty('lease_id');
+  return { id: String(body['lease_id']), name: String(getAt(body, 'data.username')) };
+}
+
+async function hasUser(name: string): Promise<boolean> {
+  return (await database.query(`SELECT 1 FROM pg_roles WHERE rolname = '${name}'`)).length > 0;
+}
+
+async function countMembers(): Promise<number> {
+  return [getAt(await call(west(), 'GET', 'sys/cluster/members'), 'data.members')].flat().length;
+}
+
+beforeAll(async () => {
+  database = await startPostgresql();
+  const regions = ['east', 'west', 'west', 'west'];
+  const config = { directory, nodes: regions.length, regions, basePort: nextBasePort(), plainHttp: false };
+  cluster = await DevCluster.start(config, { report: () => undefined });
+  await post(east(), 'sys/mounts/database', { type: 'database' });
+  const connection = { plugin_name: 'postgresql-database-plugin', allowed_roles: '*', ...database.admin };
+  await post(east(), 'database/config/main', {
+    ...connection,
+    connection_url: `${database.connectionUrl}?sslmode=disable`,
+  });
+  const role = { db_name: 'main', creation_statements: [`CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}'`] };
+  await post(east(), 'database/roles/long', { ...role, default_ttl: '1h' });
+  await post(east(), 'database/roles/short', { ...role, default_ttl: '2s' });
+  await post(east(), 'sys/mounts/pki', { type: 'pki' });
+  await post(east(), 'pki/root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '48h' });
+  await post(east(), 'pki/roles/web', { allow_any_name: true, key_type: 'ec', ttl: '1h' });
+  await post(east(), 'sys/auth/approle', { type: 'approle' });
+  await post(east(), 'auth/approle/role/web', { role_id: 'web', token_policies: 'default' });
+  await post(east(), 'sys/policy/db', { policy: 'path "database/creds/*" { capabilities = ["read"] }' });
+});
+
+afterAll(async () => {
+  await cluster.stop();
+  await database.stop();
+  rmSync(directory, { recursive: true, force: true });
+});
+
+test('refuses a promotion while the standby hears a leader, or without access to the data directory', async () => {
+  const refused = await promote(west(), '-yes-primary-is-stopped');
+  expect([refused.code, refused.err]).toEqual([2, expect.stringContaining('hears a leader')]);
+  expect((await promote(east(), '-yes-primary-is-stopped')).out).toContain('already the primary');
+  expect((await cluster.call(west(), 'POST', 'sys/regions/promote', { key: 'guess' })).status).toBe(403);
+});
+
+test('the primary accepts writes that the standby never receives', async () => {
+  old.token = await post(east(), 'auth/token/create', { policies: ['default'] }, 'auth.client_token');
+  old.secretId = await post(east(), 'auth/approle/role/web/secret-id', {}, 'data.secret_id');
+  old.serial = await post(east(), 'pki/issue/web', { common_name: 'a.example' }, 'data.serial_number');
+  const revoked = await leaseUser(east(), 'long');
+  const owner = await post(east(), 'auth/token/create', { policies: ['db'], ttl: '1h' }, 'auth.client_token');
+  Object.assign(old, { revokedUser: revoked.name, renewedUser: (await leaseUser(east(), 'long', owner)).name });
+  // The standby sees the owner's token expire soon, and misses its second renewal.
+  await post(east(), 'auth/token/renew', { token: owner, increment: '20s' });
+  for (const node of cluster.nodes.slice(1)) await call(node, 'GET', 'sys/mounts');
+  await Promise.all(cluster.nodes.slice(1).map((node) => node.process.kill()));
+  await post(east(), 'auth/token/renew', { token: owner, increment: '1h' });
+  old.lostSerial = await post(east(), 'pki/issue/web', { common_name: 'b.example' }, 'data.serial_number');
+  old.lostUser = (await leaseUser(east(), 'long')).name;
+  await Promise.all([
+    post(east(), 'secret/data/lost', { data: { word: 'plugh-xyzzy' } }),
+    post(east(), 'auth/token/revoke', { token: old.token }),
+    post(east(), 'auth/approle/role/web/secret-id/destroy', { secret_id: old.secretId }),
+    post(east(), 'pki/revoke', { serial_number: old.serial }),
+    post(east(), 'sys/leases/revoke', { lease_id: revoked.id }),
+  ]);
+  await east().process.kill();
+  // Create the user again, as if the old primary had not reached the database.
+  await database.query(`CREATE ROLE "${revoked.name}" ADMIN ${database.admin.username}`);
+  old.owner = owner;
+});
+
+test('refuses a promotion by a minority, or without the confirmation', async () => {
+  for (const at of [1, 2]) {
+    getNode(at).process.start();
+    await until(async () => expect(await call(getNode(at), 'GET', 'sys/seal-status')).toMatchObject({ sealed: false }));
+    const expected = at === 1 ? 'a majority of region "west" must be running' : 'needs --yes-primary-is-stopped';
+    await until(async () => expect((await promote(west(), '-format=table')).err).toContain(expected));
+  }
+  const { code, out } = await promote(west(), '-dry-run');
+  expect([code, out]).toEqual([0, expect.stringMatching(/log ends at entry \d+\. Its last applied entry is from 20/)]);
+});
+
+test('promotions on two machines recover one node, and the others join again by themselves', async () => {
+  const results = await Promise.all([1, 2].map((at) => promote(getNode(at), '-yes-primary-is-stopped')));
+  expect(results.map(({ code, err }) => code === 0 || err)).toEqual([true, true]);
+  expect((await promote(west(), '-yes-primary-is-stopped')).out).toContain('already the primary');
+  latecomer().process.start();
+  await until(async () => expect(await countMembers()).toBe(3));
+  await cluster.waitUntilReady(latecomer());
+  expect(getAt(await call(latecomer(), 'GET', 'sys/cluster/members'), 'data.recoveries')).toMatchObject([
+    { epoch: 1, promoted_region: 'west', command: 'lockstep region promote' },
+  ]);
+  expect(readdirSync(join(getDataDirectory(latecomer()), 'set-aside'))).toEqual([String(latecomer().id)]);
+  expect((await cluster.call(west(), 'GET', 'secret/data/lost')).status).toBe(404);
+});
+
+test('a lost event position is refused, and an index of the old epoch blocks no read', async () => {
+  const { err } = await lockstep('events subscribe kv* -after 999999-1');
+  expect(err).toMatch(/was lost in a forced recovery.*resume after \d+-0\b/);
+  const read = async (epoch: number): Promise<number> => {
+    const index = Buffer.from(`v1:${cluster.files.clusterId}:999999:${epoch}:`).toString('base64');
+    const admin = { address: west().http, caFile: cluster.files.caFile, token: cluster.rootToken };
+    return (
+      await sendAdminRequest({ ...admin, method: 'GET', path: 'sys/mounts', headers: { 'X-Vault-Index': index } })
+    ).status;
+  };
+  expect([await read(0), await read(1)]).toEqual([200, 412]);
+});
+
+test('new credentials are issued, renewed, revoked and expired at once, but older ones and rotations wait', async () => {
+  await until(async () => {
+    const { status } = await cluster.call(west(), 'POST', 'auth/token/lookup', { token: old.owner });
+    expect(status).toBe(403);
+  });
+  const { id, name } = await leaseUser(west(), 'long');
+  await post(west(), 'sys/leases/renew', { lease_id: id });
+  await post(west(), 'sys/leases/revoke', { lease_id: id, sync: true });
+  expect(await hasUser(name)).toBe(false);
+  const token = await post(west(), 'auth/token/create', { policies: ['db'], ttl: '8s' }, 'auth.client_token');
+  for (const user of [await leaseUser(west(), 'long', token), await leaseUser(west(), 'short')])
+    await until(async () => expect(await hasUser(user.name)).toBe(false));
+  expect([await hasUser(old.renewedUser), await hasUser(old.lostUser)]).toEqual([true, true]);
+  expect((await cluster.call(west(), 'POST', 'database/rotate-root/main')).text).toContain('lease resume');
+  expect((await cluster.call(west(), 'GET', 'sys/metrics')).text).toContain('lockstep_leases_paused 1');
+});
+
+test('a restarted old primary is fenced, and keeps its data', async () => {
+  east().process.start();
+  await until(async () => expect((await cluster.call(east(), 'GET', 'sys/health')).status).toBe(530));
+  const running = await lockstep(`region failback --config ${east().configFile}`);
+  expect([running.code, running.err]).toEqual([1, expect.stringContaining("can't be opened")]);
+  await east().process.stop();
+  expect(existsSync(join(getDataDirectory(east()), 'set-aside'))).toBe(false);
+});
+
+test('failback lists the lost writes without values, and repeats the revocations once', async () => {
+  const failBack = (flags: string): Promise<CliResult> =>
+    lockstep(`region failback --config ${east().configFile} ${flags}`);
+  const logIn = (): ReturnType<DevCluster['call']> =>
+    cluster.call(west(), 'POST', 'auth/approle/login', { role_id: 'web', secret_id: old.secretId });
+  const { out, err } = await failBack('-dry-run');
+  expect(out, err).toMatch(/secret\/ +secretWritten "lost"/);
+  expect(out).toContain('to repeat: 5.');
+  expect(out).not.toMatch(/plugh|WARNING/);
+  expect((await logIn()).status).toBe(200);
+  for (const count of [5, 0])
+    expect(JSON.parse((await failBack('-format=json')).out)).toMatchObject({ repeated_facts: count, rejoins: true });
+  expect((await logIn()).status).toBe(400);
+  expect((await cluster.call(west(), 'POST', 'auth/token/lookup', { token: old.token })).status).toBe(403);
+  expect(getAt(await call(west(), 'GET', `pki/cert/${old.serial}`), 'data.revocation_time')).toBeGreaterThan(0);
+  await post(west(), 'pki/revoke', { serial_number: old.lostSerial });
+  await until(async () => expect(await hasUser(old.revokedUser)).toBe(false));
+});
+
+test('the old machine joins as a standby, and older leases expire after the resume', async () => {
+  east().process.start();
+  await cluster.waitUntilReady(east());
+  expect(await call(east(), 'GET', 'sys/health?standbyok=true')).toMatchObject({ replication_dr_mode: 'secondary' });
+  expect(readFileSync(east().logFile, 'utf8')).toContain('data-set-aside');
+  await post(east(), 'sys/leases/resume', {});
+  await until(async () => expect(await hasUser(old.renewedUser)).toBe(false));
+});
