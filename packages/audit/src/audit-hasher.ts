@@ -1,6 +1,5 @@
-import type { KeyObject } from 'node:crypto';
+import { createHmac, type KeyObject } from 'node:crypto';
 import { GenerationalCache } from '@lockstep/contract/generational-cache';
-import { HmacSha256 } from '@lockstep/contract/hmac';
 import {
   auditHmacCacheSize,
   cachedAuditListsMax,
@@ -14,13 +13,13 @@ import {
  * value but cannot recover one.
  */
 export class AuditHasher {
-  readonly #hmac: HmacSha256;
+  readonly #key: KeyObject;
   readonly #cache = new GenerationalCache<string>(auditHmacCacheSize);
   readonly #seenOnce = new GenerationalCache<true>(auditHmacRepeatDetectionSetSize);
   readonly #lists = new GenerationalCache<string>(cachedAuditListsMax / 2);
 
   constructor(key: KeyObject) {
-    this.#hmac = new HmacSha256(key);
+    this.#key = key;
   }
 
   /**
@@ -37,11 +36,11 @@ export class AuditHasher {
 
   /** Returns the same fingerprint as `hashText`, without reading or updating the cache. */
   hashTextUncached(value: string): string {
-    return `hmac-sha256:${this.#hmac.digest(value, 'hex')}`;
+    return `hmac-sha256:${createHmac('sha256', this.#key).update(value).digest('hex')}`;
   }
 
   hashBytes(value: Uint8Array): string {
-    return `hmac-sha256:${this.#hmac.digest(value, 'hex')}`;
+    return `hmac-sha256:${createHmac('sha256', this.#key).update(value).digest('hex')}`;
   }
 
   /**
@@ -49,7 +48,7 @@ export class AuditHasher {
    * so a repeated list costs one HMAC, and the cache holds no plaintext.
    */
   hashList(values: readonly string[]): string {
-    const key = this.#hmac.digest(JSON.stringify(values), 'base64url');
+    const key = createHmac('sha256', this.#key).update(JSON.stringify(values)).digest('base64url');
     const cached = this.#lists.get(key);
     if (cached !== undefined) return cached;
     const json = JSON.stringify(values.map((value) => this.hashTextUncached(value)));

@@ -1,5 +1,4 @@
 import { createSecretKey, type KeyObject } from 'node:crypto';
-import { HmacSha256 } from './hmac.ts';
 import { memoizeParser } from './state.ts';
 
 /**
@@ -7,8 +6,3 @@ import { memoizeParser } from './state.ts';
  * microseconds faster with a `KeyObject` than with raw bytes.
  */
 export const loadSymmetricKey: (bytes: Uint8Array) => KeyObject = memoizeParser((bytes) => createSecretKey(bytes));
-
-/** Returns the HMAC under a stored salt, cached by the identity of the array. */
-export const loadHmac: (salt: Uint8Array) => HmacSha256 = memoizeParser(
-  (salt) => new HmacSha256(createSecretKey(salt)),
-);

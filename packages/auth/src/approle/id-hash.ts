@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto';
-import { loadHmac } from '@lockstep/contract/symmetric-key';
+import { loadSymmetricKey } from '@lockstep/contract/symmetric-key';
 import { formatUuid } from '@lockstep/contract/uuid';
 
 /**
@@ -10,7 +10,7 @@ export function hashAppRoleCredential(
   salt: Uint8Array,
   { scope, id }: { readonly scope: string; readonly id: string },
 ): string {
-  return loadHmac(salt).digest(`${scope}\0${id}`, 'base64url');
+  return createHmac('sha256', loadSymmetricKey(salt)).update(`${scope}\0${id}`).digest('base64url');
 }
 
 /** Prefix of the hashes of imported secret IDs. No other hash contains a colon. */
