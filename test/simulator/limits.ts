@@ -60,3 +60,9 @@ export const linearizabilityStepsMax = 1_000_000;
 
 /** Maximum nodes created per run, including removed ones. Enough to replace a five-node cluster. */
 export const simulatedNodesMax = 12;
+
+/** A run with twice this many nodes has two regions. */
+export const nodesPerRegion = 3;
+
+/** One-way latency between the regions. */
+export const regionLinkDelayMs = 40;

@@ -2,6 +2,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import type { InFlightFrame } from '@lockstep/core/peers/memory-peers.fixture';
 import type { EventScheduler } from './event-scheduler.ts';
 import type { SeededRandom } from './random.ts';
+import { getRegionDelayMs } from './regions.ts';
 import type { FaultAndLoadConfig } from './swarm.ts';
 import type { SimulationTrace } from './trace.ts';
 
@@ -64,6 +65,7 @@ export class NetworkLinks {
     // messages may be reordered.
     const name = this.swarm.isReordering ? `${linkKey(from, to)} ${kind}` : linkKey(from, to);
     let atMs = this.#scheduler.nowMs + this.#delay();
+    if (this.swarm.regionSwitchMs !== undefined) atMs += getRegionDelayMs(from, to);
     if (isOrdered) atMs = Math.max(atMs, this.#lastArrival.get(name) ?? 0);
     this.#lastArrival.set(name, atMs);
     this.#scheduler.after(atMs - this.#scheduler.nowMs, () => {

@@ -10,15 +10,15 @@ import { SeededRandom } from './random.ts';
 import { type FaultAndLoadOverrides, simplifyFaultAndLoadConfig } from './simplify.ts';
 import { generateFaultAndLoadConfig } from './swarm.ts';
 
-export const usage: string = `usage: npm run simulate -- [--seed N] [--seeds K] [--seconds S] [--nodes 3|5] [--threads T] [--resume FILE] [--json]
-       npm run simulate -- --seed N [--seconds S] [--nodes 3|5] [--trace | --minimise] [--lines L] [--state-trace FILE]
+export const usage: string = `usage: npm run simulate -- [--seed N] [--seeds K] [--seconds S] [--nodes 3|5|6] [--threads T] [--resume FILE] [--json]
+       npm run simulate -- --seed N [--seconds S] [--nodes 3|5|6] [--trace | --minimise] [--lines L] [--state-trace FILE]
                            [--without NAME,…] [--clients C] [--keys K] [--mutant NAME]
 
 Runs whole clusters on a virtual clock, network and disk, one for each seed, with faults; then heals them and checks that they agree.
   --seed N          the first seed; default: a fresh one, which is printed
   --seeds K         number of seeds; default 1
   --seconds S       simulated seconds with faults for each seed; default 60, with a mutant 20
-  --nodes 3|5       initial cluster size; default: derived from the seed
+  --nodes 3|5|6     initial cluster size; default: 3 or 5, from the seed. Six nodes are two regions, which switch
   --threads T       default: one for each core
   --resume FILE     save progress to FILE, and resume from it if it exists
   --json            the result as one JSON object, and nothing else

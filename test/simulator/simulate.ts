@@ -11,6 +11,7 @@ import { checkHistoryLinearizability } from './history.ts';
 import { eventsPerSimulationMax } from './limits.ts';
 import { SimulatedOperators } from './operators.ts';
 import { SeededRandom } from './random.ts';
+import { SimulatedRegions } from './regions.ts';
 import { RestoreWorkload } from './restores.ts';
 import { SimulatedServers } from './servers.ts';
 import { type FaultAndLoadOverrides, simplifyFaultAndLoadConfig } from './simplify.ts';
@@ -85,6 +86,7 @@ export class SimulatedCluster {
   swarm: FaultAndLoadConfig;
   readonly #seed: number;
   readonly operators: SimulatedOperators;
+  readonly regions: SimulatedRegions | undefined;
   readonly #faults: FaultInjector;
   readonly #restores: RestoreWorkload | undefined;
   readonly #context: SimulationContext;
@@ -112,6 +114,7 @@ export class SimulatedCluster {
     const arrived = (to: NodeId, arrive: () => void): void => this.nodes[to - 1]?.deliver(arrive);
     this.links = new NetworkLinks({ scheduler, random: this.random.fork(), trace, swarm, arrived });
     const network = new MemoryNetwork((delivery) => this.links.transmit(delivery, this.#frameKind));
+    this.regions = swarm.regionSwitchMs === undefined ? undefined : new SimulatedRegions(this, this.random.fork());
     this.#context = this.#createContext(network, options.stateTrace);
     const { committed } = this.checker;
     this.#bootstrap(swarm.nodes);
@@ -173,11 +176,13 @@ export class SimulatedCluster {
       this.clients.start(this.swarm, () => isOver);
       this.operators.start(this.swarm);
       this.#restores?.start();
+      this.regions?.start(this.swarm.regionSwitchMs ?? 0);
       this.advance(faultyMs);
       isOver = true;
       this.#faults.stop();
       this.operators.stop();
       this.#restores?.stop();
+      this.regions?.stop();
       this.finish();
     } catch (error) {
       failure = { ...describeFailure(error), atMs: this.scheduler.nowMs };
@@ -192,6 +197,7 @@ export class SimulatedCluster {
   /** Removes all faults, then checks convergence and linearizability. */
   finish(): void {
     clearFaultsAndAssertRecovery(this);
+    this.regions?.assertSettles();
     this.#checkHistory();
   }
 
@@ -256,6 +262,7 @@ export class SimulatedCluster {
       checker,
       network,
       swarm: () => this.swarm,
+      regions: this.regions,
       newRaft: stateTrace === undefined ? undefined : createTracedRaftFactory(stateTrace, () => scheduler.nowMs),
       runTurn: (id, turn) => {
         this.#activeNode = id;
@@ -269,6 +276,7 @@ export class SimulatedCluster {
       },
       onApply: (node, entry, applied) => {
         trace.record(scheduler.nowMs, 'apply', node.id, entry.index, entry.term);
+        if (entry.type === 'membership') this.regions?.checkVoters(entry.index);
         this.servers.onApply(node, entry, applied);
       },
       onInstall: (node, index) => {

@@ -8,6 +8,7 @@ import type { EventScheduler } from './event-scheduler.ts';
 import type { InvariantChecker } from './check/checker.ts';
 import type { AppliedTransaction } from './key-value.ts';
 import type { SeededRandom } from './random.ts';
+import type { SimulatedRegions } from './regions.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import type { FaultAndLoadConfig } from './swarm.ts';
 import type { SimulationTrace } from './trace.ts';
@@ -23,6 +24,7 @@ export interface SimulationContext {
   readonly checker: InvariantChecker;
   readonly network: MemoryNetwork;
   readonly swarm: () => FaultAndLoadConfig;
+  readonly regions: SimulatedRegions | undefined;
   /** Custom Raft core factory, or undefined for the production default. */
   readonly newRaft: ((options: RaftOptions) => Raft) | undefined;
   /** Runs one turn of a node's event loop and reports its core's output to the checker. */

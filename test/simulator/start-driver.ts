@@ -54,6 +54,7 @@ export function startSimulatedRaftDriver(options: SimulatedRaftDriverOptions): C
   const { scheduler, random, swarm, trace } = context;
   const { tickMs, heartbeatTicks, electionTicks, compaction } = swarm();
   let endpoint: MemoryEndpoint | undefined;
+  const instrumented = instrumentStateMachine(machine, hooks);
   return startNode({
     ...node,
     clock: {
@@ -74,7 +75,8 @@ export function startSimulatedRaftDriver(options: SimulatedRaftDriverOptions): C
       if (endpoint === undefined) throw new Error('invariant broken: snapshot pulled before joining the network');
       return endpoint.pullSnapshot(...call);
     },
-    machine: instrumentStateMachine(machine, hooks),
+    machine: instrumented,
+    ...context.regions?.buildNodeOptions(node.id, instrumented),
     log: (event) => trace.record(scheduler.nowMs, event, node.id),
     onFatal: options.onFatal,
     timings: { tickMs, heartbeatTicks, electionTicks, snapshotOfferMs: 3_000, readResendMs: 500 },

@@ -1,4 +1,5 @@
 import { defaultRaftLimits, type RaftLimits } from '@lockstep/core/raft/limits';
+import { nodesPerRegion } from './limits.ts';
 import type { SeededRandom } from './random.ts';
 
 /**
@@ -39,6 +40,8 @@ export interface FaultAndLoadConfig {
   readonly membershipMs: number;
   /** Mean interval between backups or restores. 0 disables them. */
   readonly restoreMs: number;
+  /** Mean interval between requests for a region switch. Absent if the cluster has no regions. */
+  readonly regionSwitchMs?: number;
   readonly syncMs: { readonly min: number; readonly meanExtra: number };
   readonly downMs: number;
   readonly partitionMs: number;
@@ -69,6 +72,13 @@ export function getRaftLimits({ raft }: FaultAndLoadConfig): RaftLimits {
 }
 
 export function generateFaultAndLoadConfig(random: SeededRandom, nodes: number | undefined): FaultAndLoadConfig {
+  const config = generateSingleRegionConfig(random, nodes);
+  if (nodes !== 2 * nodesPerRegion) return config;
+  // An election timeout must cover several round trips between the regions. Only autopilot changes the membership.
+  return { ...config, tickMs: 50, membershipMs: 0, regionSwitchMs: random.pick([300, 1_500, 5_000]) };
+}
+
+function generateSingleRegionConfig(random: SeededRandom, nodes: number | undefined): FaultAndLoadConfig {
   const maybe = (probability: number, from: number, to: number): number =>
     random.chance(probability) ? random.between(from, to) : 0;
   // Always consume this random value, so that an explicit node count does not change the other settings.

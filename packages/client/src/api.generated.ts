@@ -2544,6 +2544,8 @@ export interface Member {
    * healthy.
    */
   readonly unhealthy_reason: string;
+  /** Empty if the member has no region. */
+  readonly region: string;
 }
 
 export interface ClusterChangeMemberRequest {

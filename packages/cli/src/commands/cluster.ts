@@ -63,9 +63,12 @@ function members(connect: SessionFactory): Command {
 }
 
 function formatMembers(data: JsonObject): string {
+  const hasRegions = getObjects(data, 'members').some(({ region = '' }) => region !== '');
+  const headings = ['Id', 'Name', ...(hasRegions ? ['Region'] : []), 'Role', 'Reachable', 'Behind', 'Peers', 'API'];
   const rows = getObjects(data, 'members').map((member) => [
     formatValue(member['id']),
     formatValue(member['name']),
+    ...(hasRegions ? [formatValue(member['region'])] : []),
     member['is_leader'] === true ? `${formatValue(member['role'])}, leads` : formatValue(member['role']),
     member['is_reachable'] === true ? 'yes' : 'no',
     formatValue(member['entries_behind']),
@@ -74,7 +77,7 @@ function formatMembers(data: JsonObject): string {
   ]);
   const { voters = 0, quorum, failures_tolerated: tolerated, failures_left: left } = getQuorum(data, 'quorum');
   const unhealthy = listUnhealthyMembers(data).map((reason) => `${reason}.\n`);
-  return `${formatMultiColumnTable(['Id', 'Name', 'Role', 'Reachable', 'Behind', 'Peers', 'API'], rows)}
+  return `${formatMultiColumnTable(headings, rows)}
 ${formatValue(voters)} voters, ${formatValue(quorum)} are a quorum: ${formatValue(tolerated)} may fail, ${formatValue(left)} more as things are now.
 ${unhealthy.join('')}Membership ${formatValue(data['membership_index'])}${data['is_joint'] === true ? ', which is being changed' : ''}, epoch ${formatValue(data['epoch'])}.
 `;

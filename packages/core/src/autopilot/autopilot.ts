@@ -12,8 +12,7 @@ import type { Membership, MembershipStep } from '../raft/types.ts';
 import { isSwitchingRegions } from '../regions/regions.ts';
 import type { Clock, RaftTimings } from '../clocks/timings.ts';
 import { type ClusterHealth, computeClusterHealth, type AutopilotMemberState } from './autopilot-state.ts';
-import type { MemberReportLookup } from './member-health.ts';
-import { type AutopilotStep, planNextAutopilotStep } from './next-step.ts';
+import { type AutopilotInput, type AutopilotStep, planNextAutopilotStep } from './next-step.ts';
 import type { AutopilotRules } from './rules.ts';
 import { type HealthHistory, updateHealthHistory } from './health-history.ts';
 
@@ -50,7 +49,7 @@ export interface AutopilotOptions {
   readonly host: AutopilotHost;
   readonly membership: () => Membership;
   readonly view: () => LeaderClusterView;
-  readonly getReport: MemberReportLookup;
+  readonly getReport: AutopilotInput['getReport'];
   readonly change: (
     request: LeaderRequest & { readonly kind: 'change' },
     done: (response: LeaderResponse) => void,

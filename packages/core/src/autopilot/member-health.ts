@@ -6,7 +6,7 @@ import type { AutopilotRules } from './rules.ts';
 /** Returns a member's latest status report, or undefined if it is missing, stale or untrusted. */
 export type MemberReportLookup = (
   node: NodeId,
-) => Pick<MemberStatusReport, 'term' | 'disk' | 'spaceShortage' | 'isSealed'> | undefined;
+) => Pick<MemberStatusReport, 'term' | 'disk' | 'spaceShortage'> | undefined;
 
 /**
  * Returns a lower-case reason why a member is unhealthy, or undefined if it is healthy.

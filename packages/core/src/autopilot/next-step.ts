@@ -1,4 +1,5 @@
 import type { LogIndex, NodeId } from '@lockstep/contract/ids';
+import type { MemberStatusReport } from '../members/member-reports.ts';
 import type { LeaderClusterView } from '../members/members-view.ts';
 import {
   type MembershipChangeRules,
@@ -10,7 +11,6 @@ import { isJointConfiguration } from '../raft/membership.ts';
 import type { MembershipStep } from '../raft/types.ts';
 import { getIntendedPrimary, getMemberRegion, isStandbyMember } from '../regions/regions.ts';
 import { planSwitchStep } from '../regions/switch-step.ts';
-import type { MemberReportLookup } from './member-health.ts';
 import type { AutopilotRules } from './rules.ts';
 import type { HealthHistory, MemberHealthRecord } from './health-history.ts';
 
@@ -34,7 +34,7 @@ export interface AutopilotInput {
   readonly changeRules: MembershipChangeRules;
   /** Returns whether a member may vote. `byDefault` is the result if no operator has chosen its role. */
   readonly mayVote: (node: NodeId, byDefault: boolean) => boolean;
-  readonly getReport: MemberReportLookup;
+  readonly getReport: (node: NodeId) => MemberStatusReport | undefined;
 }
 
 /**

@@ -125,7 +125,7 @@ describe('a switch', () => {
     const startedMs = cluster.nodes.time.nowMs;
     cluster.requestSwitch('west');
     expect(cluster.waitForPrimary('west').membership).toMatchObject({ voters: west, learners: east });
-    expect(cluster.nodes.time.nowMs - startedMs).toBeLessThan(1_500);
+    expect(cluster.nodes.time.nowMs - startedMs).toBeLessThan(2_500);
     cluster.nodes.time.pass(10_000);
     expect(cluster.steps.map(({ kind }) => kind)).toEqual(['promote', 'transfer', 'switch']);
     expect(cluster.plan('west').change).toBeUndefined();

@@ -79,10 +79,11 @@ function planDemotion(input: AutopilotInput, node: NodeId, reason: string): Auto
 }
 
 function planTransfer(input: AutopilotInput, voters: readonly NodeId[], reason: string): AutopilotStep | undefined {
+  const membershipIndex = getMembershipIndex(input.view.membership);
+  // A member ignores a transfer until it has learned of its promotion, and writes would wait for the transfer's timeout.
   // Do not choose by lag, which changes between the approval of a step and its proposal.
-  const [node] = voters;
-  if (node === undefined) return undefined;
-  return { kind: 'transfer', node, reason, membershipIndex: getMembershipIndex(input.view.membership) };
+  const node = voters.find((voter) => (input.getReport(voter)?.floor ?? 0) >= membershipIndex);
+  return node === undefined ? undefined : { kind: 'transfer', node, reason, membershipIndex };
 }
 
 /** Returns the step if its change passes the safety checks, and the current voters can commit it. */
