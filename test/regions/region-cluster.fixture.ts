@@ -14,8 +14,8 @@ import { requestOrThrow } from '../faults/grants/request-or-throw.ts';
 import { openRealNode } from '../support/real-node.fixture.ts';
 import { requireStringField } from '../support/require-string-field.ts';
 import { pause } from '../support/wait.ts';
-import { type Machine, RegionNetwork } from './region-network.fixture.ts';
-import { lockstepArguments, RegionNode } from './region-node.fixture.ts';
+import { RegionNetwork } from './region-network.fixture.ts';
+import { type ListeningMachine, lockstepArguments, RegionNode } from './region-node.fixture.ts';
 
 export interface RegionClusterOptions {
   /** The number of nodes in each region. The first region is the primary. Defaults to three in `east` and three in `west`. */
@@ -58,7 +58,7 @@ export class RegionCluster implements AsyncDisposable {
   readonly #lines = new EventEmitter();
   readonly #resources: AsyncDisposableStack;
 
-  private constructor(stack: AsyncDisposableStack, network: RegionNetwork, machines: readonly Machine[]) {
+  private constructor(stack: AsyncDisposableStack, network: RegionNetwork, machines: readonly ListeningMachine[]) {
     this.#resources = stack;
     this.folder = stack.use(mkdtempDisposableSync(join(tmpdir(), 'lockstep-regions-'))).path;
     this.network = network;
@@ -246,8 +246,6 @@ async function listMachines(sizes: NonNullable<RegionClusterOptions['sizes']>): 
     return { name: '', region: '', ...names[at], source: host, host, ports };
   });
 }
-
-type ListeningMachine = Machine & { readonly ports: { readonly grpc: number } };
 
 function describeNode({ name, host, ports }: ListeningMachine, network: RegionNetwork): object {
   return {

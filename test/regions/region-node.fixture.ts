@@ -7,6 +7,8 @@ import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { docCommandEnv } from '../docs/page-commands.ts';
 import type { Machine } from './region-network.fixture.ts';
 
+export type ListeningMachine = Machine & { readonly ports: { readonly grpc: number } };
+
 /** The arguments of `node` that run `lockstep` on the machine in `MACHINE_ADDRESS`. */
 export const lockstepArguments: readonly string[] = [
   `--import=${new URL('machine.fixture.ts', import.meta.url).href}`,
@@ -24,6 +26,7 @@ export class RegionNode {
   readonly source: string;
   /** The URL of the API for the test's own clients, without a delay. */
   readonly address: string;
+  readonly grpcAddress: string;
   /** The exit code or signal of each exit that `stop` did not cause. */
   readonly exits: (number | string | null)[] = [];
   readonly #folder: string;
@@ -31,11 +34,12 @@ export class RegionNode {
   #child: ChildProcess | undefined;
   #restartTimer: NodeJS.Timeout | undefined;
 
-  constructor({ name, region, source, host, ports }: Machine, folder: string, log: (line: string) => void) {
+  constructor({ name, region, source, host, ports }: ListeningMachine, folder: string, log: (line: string) => void) {
     this.name = name;
     this.region = region;
     this.source = source;
     this.address = `https://${host}:${ports.http}`;
+    this.grpcAddress = `${host}:${ports.grpc}`;
     this.#folder = folder;
     this.#log = log;
   }

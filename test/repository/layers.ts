@@ -96,6 +96,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/policy-name',
     'contract/secret',
     'contract/secret-fields',
+    'contract/standby-rules',
     'contract/uuid',
     'contract/vault-fields',
     'contract/wire',

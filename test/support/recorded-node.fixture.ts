@@ -20,6 +20,8 @@ import { RequestAuditor } from '@lockstep/server/request/audit/request-auditor';
 import { decodeActiveSealConfiguration } from '@lockstep/server/apply/control-entry';
 import type { ApiRequest } from '@lockstep/server/request/api-request';
 import { DiskBudget } from '@lockstep/storage/disk-budget';
+import { MemberQueries } from '@lockstep/server/features/cluster/member-queries';
+import { defineRegionSealCheck } from '@lockstep/server/features/seals/region-seals';
 import { createReplicatedLog } from '@lockstep/server/request/replicated-log';
 import { Host } from '@lockstep/server/request/host';
 import { NodeStateMachine } from '@lockstep/server/apply/state-machine';
@@ -108,6 +110,7 @@ export async function openRecordReplayNode(options: RecordReplayNodeOptions): Pr
   const offload = new WorkerPool();
   const members = { clusterId: options.clusterId, readBootstrapCa: () => undefined, memberSealer: () => undefined };
   const plugins = { databasePlugins: [], pluginDirectory: undefined };
+  const checkSeals = defineRegionSealCheck({ memberQueries: new MemberQueries(rethrow), consensus, sealController });
   const host = new Host({
     state,
     replicatedLog: createReplicatedLog(consensus, pendingWrites),
@@ -119,7 +122,7 @@ export async function openRecordReplayNode(options: RecordReplayNodeOptions): Pr
     random: randomBytes,
     clusterId: options.clusterId,
     features: (created) => {
-      const features = registerFeatures(created, { consensus, auditRoutes, plugins, members });
+      const features = registerFeatures(created, { consensus, auditRoutes, plugins, members, checkSeals });
       return { ...features, mounts: [...features.mounts, ...(options.mounts?.(created) ?? [])] };
     },
     loginFailures: new LoginFailureLog(createLogger({ node: '', wallMs: () => 0, write: () => undefined }), () => 0),

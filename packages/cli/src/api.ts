@@ -11,6 +11,7 @@ import {
 import type { subscribeToEvents, SubscriptionResult } from '@lockstep/client/http-events';
 import { download, type StreamRequest, upload } from '@lockstep/client/http-streams';
 import { isRawNumber, parseExactJson } from '@lockstep/contract/json';
+import { standbyWarningPrefix } from '@lockstep/contract/standby-rules';
 import {
   remoteErrorExitCode,
   CliEmptyResultError,
@@ -287,13 +288,16 @@ function parseResponse(
     );
   }
   const isEnveloped = body !== undefined && 'request_id' in body;
+  const warnings = Array.isArray(body?.['warnings']) ? body['warnings'].map(String) : [];
+  const isAboutStandby = (warning: string): boolean => warning.startsWith(standbyWarningPrefix);
+  for (const warning of warnings.filter(isAboutStandby)) settings.onStandbyWarning(warning);
   return {
     status: result.status,
     body,
     data: isEnveloped ? getObjectField(body, 'data') : body,
     auth: isEnveloped ? getObjectField(body, 'auth') : undefined,
     wrapInfo: isEnveloped ? getObjectField(body, 'wrap_info') : undefined,
-    warnings: isEnveloped && Array.isArray(body['warnings']) ? body['warnings'].map(String) : [],
+    warnings: isEnveloped ? warnings.filter((warning) => !isAboutStandby(warning)) : [],
     raw: isJson || text === '' ? undefined : text,
   };
 }

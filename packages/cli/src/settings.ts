@@ -41,6 +41,8 @@ export interface ClientSettings {
   readonly wrapTtl: string | undefined;
   /** If set, the first request is printed in this form instead of being sent, and the command ends. */
   readonly preview: 'curl' | 'policy' | undefined;
+  /** Receives each warning that the standby region has not confirmed a write, so that no command can drop it. */
+  readonly onStandbyWarning: (warning: string) => void;
 }
 
 /** What a command prints. For YAML, it prints JSON, which `program.ts` converts. */
@@ -53,7 +55,12 @@ const timeoutMsDefault = 60_000;
 export function resolveClientSettings(options: GlobalOptions, terminal: Terminal): ClientSettings {
   const { context, environment } = selectContext(options, terminal);
   const fromEnvironment = (name: string): string | undefined => environmentValue(environment, name);
+  const printed = new Set<string>();
   return restrictTokenToAddress({
+    onStandbyWarning: (warning) => {
+      if (!printed.has(warning)) terminal.printError(`WARNING! ${warning}\n`);
+      printed.add(warning);
+    },
     address: options.address ?? context?.address ?? fromEnvironment('ADDR') ?? addressDefault,
     context: context?.name,
     ...resolveToken(context, { ...terminal, environment }),

@@ -826,19 +826,25 @@ export interface TokenRenewResponse {
 
 export type TokenRevokeSelfRequest = Record<string, never>;
 
-export type TokenRevokeSelfResponse = Record<string, never>;
+export interface TokenRevokeSelfResponse {
+  readonly warnings: readonly string[];
+}
 
 export interface TokenRevokeRequest {
   readonly token: string;
 }
 
-export type TokenRevokeResponse = Record<string, never>;
+export interface TokenRevokeResponse {
+  readonly warnings: readonly string[];
+}
 
 export interface TokenRevokeAccessorRequest {
   readonly accessor: string;
 }
 
-export type TokenRevokeAccessorResponse = Record<string, never>;
+export interface TokenRevokeAccessorResponse {
+  readonly warnings: readonly string[];
+}
 
 export interface TokenRenewAccessorRequest {
   readonly accessor: string;
@@ -855,7 +861,9 @@ export interface TokenRevokeOrphanRequest {
   readonly token: string;
 }
 
-export type TokenRevokeOrphanResponse = Record<string, never>;
+export interface TokenRevokeOrphanResponse {
+  readonly warnings: readonly string[];
+}
 
 export interface TokenListAccessorsRequest {
   /** Pagination cursor: only accessors after this one are returned. */
@@ -944,7 +952,9 @@ export interface DeleteTokenRoleRequest {
   readonly role_name: string;
 }
 
-export type DeleteTokenRoleResponse = Record<string, never>;
+export interface DeleteTokenRoleResponse {
+  readonly warnings: readonly string[];
+}
 
 export interface AppRoleLoginRequest {
   readonly mount?: string | undefined;
@@ -2047,7 +2057,9 @@ export interface PkiDeleteRoleRequest {
   readonly name: string;
 }
 
-export type PkiDeleteRoleResponse = Record<string, never>;
+export interface PkiDeleteRoleResponse {
+  readonly warnings: readonly string[];
+}
 
 export interface PkiListIssuersRequest {
   readonly mount?: string | undefined;
@@ -2107,6 +2119,7 @@ export interface PkiConfigureRotationResponse {
   readonly enabled: boolean;
   readonly ttl: number;
   readonly parent: string;
+  readonly warnings: readonly string[];
 }
 
 export interface PkiGetRotationRequest {
@@ -2173,6 +2186,7 @@ export interface PkiTaintIssuerResponse {
   readonly problem: string;
   readonly csr: string;
   readonly tainted: readonly ScheduledIssuer[];
+  readonly warnings: readonly string[];
 }
 
 export interface SpiffeMintX509SvidRequest {
@@ -2655,7 +2669,9 @@ export interface ClusterRevokeInviteRequest {
   readonly id: string;
 }
 
-export type ClusterRevokeInviteResponse = Record<string, never>;
+export interface ClusterRevokeInviteResponse {
+  readonly warnings: readonly string[];
+}
 
 export interface ClusterJoinRequest {
   readonly token: string;
@@ -3159,6 +3175,7 @@ export interface LockNamespaceRequest {
 
 export interface LockNamespaceResponse {
   readonly unlock_key: string;
+  readonly warnings: readonly string[];
 }
 
 export interface UnlockNamespaceRequest {

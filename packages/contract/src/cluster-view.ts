@@ -2,7 +2,7 @@ import type { StateRollback } from './rollback.ts';
 
 /** Read-only cluster information that is available to an engine. */
 export interface ClusterView {
-  /** Returns the cluster's HTTP base URL, without a trailing slash. Every node returns the same member's address. */
+  /** Returns the cluster's HTTP base URL, without a trailing slash. It is `sys/config/cluster-address`, or else one member's address. */
   readonly address: () => string;
   /**
    * Returns when a snapshot restore or disaster recovery last rolled the cluster's state back, or `neverRolledBack` if none
@@ -23,4 +23,11 @@ export interface ClusterView {
   readonly hasChildNamespace: (name: string) => boolean;
   /** Returns whether `id` is an entity or a group of an ancestor of the call's namespace, or undefined if it is neither. */
   readonly findAncestorIdentity: (id: string) => 'entity' | 'group' | undefined;
+  /**
+   * Waits until the standby region has every committed write on disk. Returns at once in a cluster without one. Call it
+   * after reading a stored password, and before setting that password in an external system.
+   *
+   * @throws {LockstepError} `failed-precondition` if the standby does not confirm in time, unless an operator waived that.
+   */
+  readonly requireStandby: () => Promise<void>;
 }

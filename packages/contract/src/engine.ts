@@ -27,6 +27,7 @@ import type { Codec } from './wire.ts';
 import type { LoginRoleAndUser } from './login-failure.ts';
 import type { MainThreadTask } from './main-thread-task.ts';
 import type { NamespaceView } from './namespace-view.ts';
+import { hasKeyFact, isRestrictingWrite, type StandbyRules } from './standby-rules.ts';
 
 /**
  * Whether an engine is a secrets engine or an auth method. A secrets engine and an auth method may share a type name.
@@ -159,6 +160,8 @@ export interface Decision<Fact> {
   readonly isUntracked?: boolean;
   /** Applies a namespace's storage quota although the route is `allowedWhenDiskFull`, because the facts store new data. */
   readonly addsData?: boolean;
+  /** True if a fact is one of `StandbyRules.keyFacts`. {@link defineEngine} sets it. */
+  readonly hasKeyFact?: boolean;
 }
 
 /** The settings of a wrapping token. */
@@ -440,6 +443,8 @@ export interface Route<Fact> {
   readonly isNamespaced: boolean;
   /** Why a locked namespace still serves the route. If undefined, the route returns 503 there. */
   readonly lockExemption: LockExemption | undefined;
+  /** True if the response waits for the standby region. {@link defineEngine} derives it from `EngineSpec.standby`. */
+  readonly waitsForStandby?: boolean;
   readonly handle: (call: Call, fields: never) => Decision<Fact> | Promise<Decision<Fact>>;
 }
 
@@ -555,6 +560,8 @@ export interface EngineSpec<Fact> extends SecretDeclarations {
   readonly routes: readonly Route<Fact>[];
   /** How to treat fields of Vault's API that the routes do not declare. Any other unknown field causes a warning. */
   readonly vaultFields?: readonly UndeclaredVaultFieldRule[];
+  /** Which writes wait for the standby region. */
+  readonly standby?: StandbyRules<Fact>;
   /**
    * True if the engine's writes depend on the mount's options. A handler is then run again if the mount table changes
    * before its write commits.
@@ -664,8 +671,12 @@ export type Engine = EngineSpec<Uint8Array>;
  * });
  */
 export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { readonly class?: EngineClass }): Engine {
-  const { renew, revoke, due, handleDelegated, buildUnlockFact } = spec;
-  const encode = (decision: Decision<Fact>): Decision<Uint8Array> => encodeDecision(decision, spec.facts);
+  const { renew, revoke, due, handleDelegated, buildUnlockFact, standby = {} } = spec;
+  const encode = (call: Call, decision: Decision<Fact>): Decision<Uint8Array> | Promise<Decision<Uint8Array>> => {
+    const encoded = encodeDecision(decision, spec.facts, encode);
+    if (!hasKeyFact(standby, decision.facts ?? [], call.state)) return encoded;
+    return call.cluster.requireStandby().then(() => ({ ...encoded, hasKeyFact: true }));
+  };
   return {
     class: spec.class ?? 'secret',
     kind: spec.kind,
@@ -683,32 +694,40 @@ export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { rea
       ...new Set([...(spec.secretFields ?? []), ...spec.routes.flatMap(({ fields }) => listSecretFieldNames(fields))]),
     ],
     vaultFields: spec.vaultFields ?? [],
+    standby,
     hasSecretBodies: spec.hasSecretBodies ?? false,
     irreplaceableLists: spec.irreplaceableLists,
     facts: { encode: (fact) => Buffer.from(fact.buffer, fact.byteOffset, fact.length), decode: (bytes) => bytes },
     routes: spec.routes.map((definition) => ({
       ...definition,
-      handle: async (call: Call, fields: never) => encode(await definition.handle(call, fields)),
+      waitsForStandby: isRestrictingWrite(standby, definition),
+      handle: async (call: Call, fields: never) => encode(call, await definition.handle(call, fields)),
     })),
     decodeFact: (bytes) => spec.facts.decode(bytes),
     repeatsLostFact: (bytes, state) => spec.repeatsLostFact?.(spec.facts.decode(bytes), state) ?? false,
     apply: (state, bytes, at) => spec.apply(state, spec.facts.decode(bytes), at),
     ...(buildUnlockFact === undefined ? {} : { buildUnlockFact: (name) => spec.facts.encode(buildUnlockFact(name)) }),
-    ...(renew === undefined ? {} : { renew: async (call, credential) => encode(await renew(call, credential)) }),
-    ...(revoke === undefined ? {} : { revoke: async (call, credential) => encode(await revoke(call, credential)) }),
-    ...(due === undefined ? {} : { due: async (call, key) => encode(await due(call, key)) }),
+    ...(renew === undefined ? {} : { renew: async (call, credential) => encode(call, await renew(call, credential)) }),
+    ...(revoke === undefined
+      ? {}
+      : { revoke: async (call, credential) => encode(call, await revoke(call, credential)) }),
+    ...(due === undefined ? {} : { due: async (call, key) => encode(call, await due(call, key)) }),
     ...(handleDelegated === undefined
       ? {}
-      : { handleDelegated: async (call, request, child) => encode(await handleDelegated(call, request, child)) }),
+      : { handleDelegated: async (call, request, child) => encode(call, await handleDelegated(call, request, child)) }),
   };
 }
 
-function encodeDecision<Fact>(decision: Decision<Fact>, codec: Codec<Fact>): Decision<Uint8Array> {
+function encodeDecision<Fact>(
+  decision: Decision<Fact>,
+  codec: Codec<Fact>,
+  encodeStep: (call: Call, step: Decision<Fact>) => Decision<Uint8Array> | Promise<Decision<Uint8Array>>,
+): Decision<Uint8Array> {
   const { effect, facts = [], completionFacts, ...rest } = decision;
   return {
     ...rest,
     facts: facts.map((fact) => codec.encode(fact)),
     ...(completionFacts === undefined ? {} : { completionFacts: completionFacts.map((fact) => codec.encode(fact)) }),
-    ...(effect === undefined ? {} : { effect: async (call) => encodeDecision(await effect(call), codec) }),
+    ...(effect === undefined ? {} : { effect: async (call) => encodeStep(call, await effect(call)) }),
   };
 }

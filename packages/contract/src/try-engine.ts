@@ -125,6 +125,7 @@ const harnessCluster: Omit<Call['cluster'], 'rollback'> = {
   findTrustBundle: () => undefined,
   hasChildNamespace: () => false,
   findAncestorIdentity: () => undefined,
+  requireStandby: async () => undefined,
 };
 
 function buildMountView(options: TryEngineOptions): MountView {

@@ -78,6 +78,15 @@ export const database: Engine = defineEngine<DatabaseFact>({
   description: 'dynamic database credentials',
   irreplaceableLists: { config: 'root passwords', 'static-roles': 'rotated passwords' },
   facts: databaseFacts,
+  standby: {
+    ordinaryWrites: ['reset/*', 'try/*'],
+    keyFacts: {
+      rootPasswordGenerated: true,
+      staticCredentialGenerated: true,
+      staticRoleWritten: ({ name, next }, state) =>
+        next !== undefined && next.rotation !== findStaticRole(state, name)?.next?.rotation,
+    },
+  },
   vaultFields: [
     rejectVaultFields('static-roles/*', 'password self_managed_password skip_import_rotation', notImplemented),
   ],

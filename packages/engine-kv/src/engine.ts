@@ -243,6 +243,7 @@ export const kv: Engine = defineEngine<KvFact>({
   // Mounts of both versions have the type `kv`. Version 1 lists its secrets at the root.
   irreplaceableLists: { '': 'secrets', metadata: 'secrets' },
   facts: kvFacts,
+  standby: { ordinaryWrites: ['*'] },
   vaultFields: [ignoreVaultFields('data/.+', 'version'), ignoreVaultFields('metadata/.+', 'after limit')],
   routes: [...secretRoutes, ...versionRoutes, importRoute, ...metadataRoutes, ...configRoutes, ...pathHintRoutes],
   apply: applyKvFact,

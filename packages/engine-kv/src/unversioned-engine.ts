@@ -53,6 +53,7 @@ export const unversionedKv: Engine = defineEngine<KvFact>({
   isWorkerSafe: true,
   irreplaceableLists: { '': 'secrets' },
   facts: kvFacts,
+  standby: { ordinaryWrites: ['*'] },
   hasSecretBodies: true,
   // Make writes conditional on unchanged mount options. Otherwise a write racing with an upgrade to KV v2 could
   // overwrite the secret's version history.

@@ -229,6 +229,12 @@ export const pki: Engine = defineEngine<PkiFact>({
   isWorkerSafe: true,
   irreplaceableLists: { keys: 'private keys', issuers: 'issuers', certs: 'certificates', eab: 'ACME account keys' },
   facts: pkiFacts,
+  standby: {
+    // biome-ignore format: a list of globs
+    ordinaryWrites: ['*issue/:role', '*issue-many/*', '*sign/:role', '*sign-*', '*acme/new-eab', 'trust-bundle/report', 'tidy*'],
+    publicRevocations: ['*acme/revoke-cert', '*acme/key-change', '*acme/account/:kid'],
+    keyFacts: { keyAdded: true, issuerAdded: true, defaultIssuerSet: true },
+  },
   vaultFields,
   secretFields: ['key', 'pkcs12'],
   routes: [

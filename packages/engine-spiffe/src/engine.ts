@@ -34,6 +34,7 @@ import {
   reportBundle,
   withBundleEvent,
 } from './trust-bundle.ts';
+import { changesSigningIssuers } from './records.ts';
 
 const route = createRouteFactory<SpiffeFact>();
 
@@ -82,6 +83,10 @@ export const spiffe: Engine = defineEngine<SpiffeFact>({
   findTrustBundle,
   gauges: [rotationGauge],
   facts: spiffeFacts,
+  standby: {
+    ordinaryWrites: ['*/mintx509', '*/mintjwt', 'trust_bundle/report'],
+    keyFacts: { issuersChanged: changesSigningIssuers },
+  },
   routes,
   apply: applySpiffeFact,
   due: async (call, key) => {

@@ -34,6 +34,13 @@ export const listIssuers = ({ retired, active, next }: IssuerSlots): readonly Is
   ...(next === undefined ? [] : [next]),
 ];
 
+/** Reports whether a fact has an active or next issuer that the state does not have in that place. */
+export function changesSigningIssuers({ active, next }: IssuerSet, state: ReadableState): boolean {
+  if (state.get(issuersKey) === undefined) return true;
+  const stored = requireIssuers(state);
+  return active?.jwtKeyId !== stored.active.jwtKeyId || (next !== undefined && next.jwtKeyId !== stored.next?.jwtKeyId);
+}
+
 /** Returns the root certificates of the trust domain, in DER. There are none if the parent has revoked them all. */
 export const listRoots = (slots: IssuerSlots): readonly Uint8Array[] =>
   slots.active.chain.length > 0 ? slots.parentRoots : listIssuers(slots).map(({ certificate }) => certificate);

@@ -276,6 +276,7 @@ export const ssh: Engine = defineEngine<SshFact>({
   isWorkerSafe: true,
   irreplaceableLists: { issuers: 'private keys' },
   facts: sshFacts,
+  standby: { ordinaryWrites: ['sign/*', 'issue/*', 'creds/*', 'lookup'], keyFacts: { issuerAdded: true } },
   vaultFields: [
     externalKeyRule,
     rejectVaultFields('roles/*', 'admin_user install_script key key_option_specs', 'dynamic keys are not implemented'),

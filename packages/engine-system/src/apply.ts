@@ -4,6 +4,7 @@ import { tokenMountRecord } from './built-in-mounts.ts';
 import { encodeFactVersion, readStoredFactVersion } from './fact-version.ts';
 import { importRecordKey } from './import-records.ts';
 import {
+  clusterAddressKey,
   clusterCaStorageKey,
   autopilotConfigStorageKey,
   mountPendingDeletionStorageKey,
@@ -16,6 +17,7 @@ import {
   quotaSettingsKey,
   quotasKey,
   keyShareBackupStorageKey,
+  standbyWaiverKey,
   tokenSettingsKey,
 } from './keys.ts';
 import { readMountTable } from './mount-table.ts';
@@ -23,6 +25,7 @@ import { applyPluginFact, readPlugins } from './plugin-catalog.ts';
 import { readQuotas } from './quotas/read-quotas.ts';
 import {
   autopilotSettingsCodec,
+  clusterAddressSetCodec,
   clusterCaCodec,
   importRecordCodec,
   memberIntentCodec,
@@ -32,6 +35,7 @@ import {
   type Quota,
   quotaSettingsCodec,
   shareBackupCodec,
+  standbyWaivedCodec,
   storedInviteCodec,
   storedDetachedMountCodec,
   storedMountsCodec,
@@ -67,21 +71,14 @@ export function applySystemFact(state: WritableState, fact: SystemFact, at: Appl
     case 'leaderVersionRecorded':
       return appendVersionHistory(state, { version: fact.version, sinceMs: at.timeMs });
     case 'clusterCaCreated':
-      return putOrDelete(state, clusterCaStorageKey, clusterCaCodec.encode(fact));
     case 'inviteCreated':
-      state.put(inviteStorageKey(fact.id), storedInviteCodec.encode({ ...fact, use: undefined }));
-      return undefined;
     case 'inviteUsed':
-      return useInvite(state, fact);
     case 'invitesDeleted':
-      for (const id of fact.ids) state.delete(inviteStorageKey(id));
-      return undefined;
     case 'memberIntentSet':
-      if (fact.isRemoved) state.delete(desiredMemberRoleStorageKey(fact.node));
-      else state.put(desiredMemberRoleStorageKey(fact.node), memberIntentCodec.encode(fact));
-      return undefined;
     case 'autopilotConfigured':
-      return putOrDelete(state, autopilotConfigStorageKey, autopilotSettingsCodec.encode(fact));
+    case 'clusterAddressSet':
+    case 'standbyWaived':
+      return applyClusterFact(state, fact);
     case 'pluginRegistered':
     case 'pluginDeregistered':
     case 'pluginReloaded':
@@ -99,6 +96,38 @@ export function applySystemFact(state: WritableState, fact: SystemFact, at: Appl
       return putOrDelete(state, importRecordKey(fact.path), importRecordCodec.encode(fact));
     case 'importRecordDeleted':
       return putOrDelete(state, importRecordKey(fact.path), undefined);
+    default:
+      return fact satisfies never;
+  }
+}
+
+type ClusterFact = Extract<
+  SystemFact,
+  { type: `cluster${string}` | `invite${string}` | 'memberIntentSet' | 'autopilotConfigured' | 'standbyWaived' }
+>;
+
+function applyClusterFact(state: WritableState, fact: ClusterFact): undefined {
+  switch (fact.type) {
+    case 'clusterCaCreated':
+      return putOrDelete(state, clusterCaStorageKey, clusterCaCodec.encode(fact));
+    case 'inviteCreated':
+      state.put(inviteStorageKey(fact.id), storedInviteCodec.encode({ ...fact, use: undefined }));
+      return undefined;
+    case 'inviteUsed':
+      return useInvite(state, fact);
+    case 'invitesDeleted':
+      for (const id of fact.ids) state.delete(inviteStorageKey(id));
+      return undefined;
+    case 'memberIntentSet':
+      if (fact.isRemoved) state.delete(desiredMemberRoleStorageKey(fact.node));
+      else state.put(desiredMemberRoleStorageKey(fact.node), memberIntentCodec.encode(fact));
+      return undefined;
+    case 'autopilotConfigured':
+      return putOrDelete(state, autopilotConfigStorageKey, autopilotSettingsCodec.encode(fact));
+    case 'clusterAddressSet':
+      return putOrDelete(state, clusterAddressKey, clusterAddressSetCodec.encode(fact));
+    case 'standbyWaived':
+      return putOrDelete(state, standbyWaiverKey, fact.untilMs === 0 ? undefined : standbyWaivedCodec.encode(fact));
     default:
       return fact satisfies never;
   }

@@ -25,6 +25,7 @@ import { createQuotaRoutes } from './quotas/routes.ts';
 import { keyShareBackupRoutes } from './share-backup.ts';
 import { getMountClass, findMountRecordByPath, readMountTable } from './mount-table.ts';
 import { versionRoutes } from './version-history.ts';
+import { standbySettingRoutes } from './standby-settings.ts';
 
 const route = createRouteFactory<SystemFact>();
 
@@ -111,6 +112,7 @@ export function createSystemEngine(
     kind: 'system',
     description: 'mounts and cluster configuration',
     facts: systemFacts,
+    standby: { ordinaryWrites: ['regions/waiver', 'storage/raft/*'] },
     vaultFields: [
       rejectVaultFields('tune', 'allowed_managed_keys delegated_auth_accessors identity_token_key', notImplemented),
       rejectVaultFields('rate-limit/*', 'group_by secondary_rate', 'requests are counted by client address', 'ip'),
@@ -120,6 +122,7 @@ export function createSystemEngine(
       ...autopilotRoutes,
       ...createQuotaRoutes(available, locate),
       ...keyShareBackupRoutes,
+      ...standbySettingRoutes,
       ...versionRoutes,
     ],
     apply: applySystemFact,

@@ -421,6 +421,23 @@ export const importRecordDeletedCodec: wire.MessageCodec<ImportRecordDeleted> = 
   path: wire.text(1),
 });
 
+/** Sets the base URL that reaches the cluster in any region. Requires fact version 6. */
+export interface ClusterAddressSet {
+  readonly address: string;
+}
+export const clusterAddressSetCodec: wire.MessageCodec<ClusterAddressSet> = wire.message({
+  address: wire.text(1),
+});
+
+/** Allows new keys while a standby region is unavailable. Requires fact version 6. */
+export interface StandbyWaived {
+  /** 0 ends the waiver. */
+  readonly untilMs: number;
+}
+export const standbyWaivedCodec: wire.MessageCodec<StandbyWaived> = wire.message({
+  untilMs: wire.uint(1),
+});
+
 export type SystemFact =
   | ({ readonly type: 'mountEnabled' } & MountRecord)
   | ({ readonly type: 'mountDisabled' } & MountDisabled)
@@ -447,7 +464,9 @@ export type SystemFact =
   | ({ readonly type: 'mountDetached' } & MountDetached)
   | ({ readonly type: 'leaderVersionRecorded' } & LeaderVersionRecorded)
   | ({ readonly type: 'importRecorded' } & ImportRecord)
-  | ({ readonly type: 'importRecordDeleted' } & ImportRecordDeleted);
+  | ({ readonly type: 'importRecordDeleted' } & ImportRecordDeleted)
+  | ({ readonly type: 'clusterAddressSet' } & ClusterAddressSet)
+  | ({ readonly type: 'standbyWaived' } & StandbyWaived);
 export const systemFacts: wire.Codec<SystemFact> = wire.createFactCodec({
   mountEnabled: [1, mountRecordCodec],
   mountDisabled: [2, mountDisabledCodec],
@@ -474,6 +493,8 @@ export const systemFacts: wire.Codec<SystemFact> = wire.createFactCodec({
   leaderVersionRecorded: [23, leaderVersionRecordedCodec],
   importRecorded: [24, importRecordCodec],
   importRecordDeleted: [25, importRecordDeletedCodec],
+  clusterAddressSet: [26, clusterAddressSetCodec],
+  standbyWaived: [27, standbyWaivedCodec],
 });
 
 /** State record of all quotas. They share one record because every request reads them. */

@@ -28,6 +28,10 @@ export const clusterCaStorageKey = 'cluster/authority';
 export const autopilotConfigStorageKey = 'cluster/autopilot';
 export const invitePrefix = 'cluster/invite/';
 export const desiredMemberRolePrefix = 'cluster/intent/';
+/** Storage key of the cluster's stable address. */
+export const clusterAddressKey = 'cluster/address';
+/** Storage key of the waiver of the wait for standby regions. */
+export const standbyWaiverKey = 'cluster/standby-waiver';
 
 /** Returns the storage key of an invitation to join the cluster. */
 export function inviteStorageKey(id: string): string {

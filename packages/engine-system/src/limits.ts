@@ -62,3 +62,9 @@ export const auditNonHmacKeysMax = 64;
 export const auditNonHmacKeyLengthMax = 64;
 /** Maximum length of a name in a mount's header lists. */
 export const mountHeaderLengthMax = 64;
+
+/** Maximum length of the cluster's address: a scheme, a DNS name and a port. */
+export const clusterAddressLengthMax = 300;
+
+/** Maximum duration of a waiver, so that a forgotten one ends. */
+export const standbyWaiverSecondsMax: number = 7 * 24 * 3600;

@@ -22,6 +22,7 @@ export const totp: Engine = defineEngine<TotpFact>({
   isWorkerSafe: true,
   irreplaceableLists: { keys: 'TOTP secrets' },
   facts: totpFacts,
+  standby: { ordinaryWrites: ['code/*'] },
   vaultFields: [ignoreVaultFields('code/*', 'expire_time generated period')],
   secretFields: ['barcode'],
   routes: [

@@ -317,6 +317,11 @@ export const transit: Engine = defineEngine<TransitFact>({
   isWorkerSafe: true,
   irreplaceableLists: { keys: 'key versions' },
   facts: transitFacts,
+  standby: {
+    // biome-ignore format: a list of globs
+    ordinaryWrites: ['encrypt/*', 'decrypt/*', 'rewrap/*', 'datakey/*', 'sign/*', 'verify/*', 'hmac/*', 'hash', 'random', '*/csr'],
+    keyFacts: { keyCreated: true, versionWritten: true },
+  },
   vaultFields,
   secretFields: ['key', 'keys', 'random_bytes'],
   routes: [

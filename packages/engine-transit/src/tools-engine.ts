@@ -13,6 +13,7 @@ export const toolsEngine: Engine = defineEngine<never>({
   kind: 'tools',
   description: 'hashes and random bytes',
   facts: { encode: neverRecorded, decode: neverRecorded },
+  standby: { ordinaryWrites: ['*'] },
   routes: [
     ...withAliases(
       route({ operation: 'write', path: 'tools/hash', summary: 'Hash', fields: hashFields, handle: hashInput }),

@@ -218,6 +218,12 @@ export const autoUnsealRetryMsMin = 500;
 export const autoUnsealRetryMsMax = 30_000;
 /** Interval between seal health checks, as in Vault. */
 export const sealHealthCheckIntervalMs = 600_000;
+
+/** Time that a member gives its region's seals when an operator checks them. */
+export const regionSealCheckTimeoutMs = 4_000;
+
+/** Time for which a member reuses the result of that check. */
+export const regionSealCheckCacheMs = 10_000;
 /** Idle time after which a rekey or root token generation is canceled. Long enough for key holders to coordinate. */
 export const keyCeremonyIdleTimeoutMs = 900_000;
 /**

@@ -98,6 +98,8 @@ async function recordForwarding({ record }: ScenarioContext): Promise<void> {
     systemFacts.encode({ ...imported, path: 'sys/policies/acl/admin' }),
     systemFacts.encode({ ...imported, path: 'sys/policies/acl/root-of-old' }),
     systemFacts.encode({ type: 'importRecordDeleted', path: 'sys/policies/acl/root-of-old' }),
+    systemFacts.encode({ type: 'clusterAddressSet', address: 'https://lockstep.example.com' }),
+    systemFacts.encode({ type: 'standbyWaived', untilMs: 1 }),
   ]);
 }
 

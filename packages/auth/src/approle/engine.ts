@@ -139,6 +139,7 @@ export const approle: Engine = defineEngine<AppRoleFact>({
   description: 'Application login with a role ID and secret ID',
   irreplaceableLists: { role: 'role IDs and secret IDs' },
   facts: appRoleFacts,
+  standby: { ordinaryWrites: ['role/:role_name/secret-id', '*/custom-secret-id', '*/lookup', 'tidy/*', 'import/*'] },
   vaultFields: [ignoreVaultFields('secret-id', 'after limit'), aliasMetadataRule],
   routes: [...roles, ...roleSettingRoutes, ...secretIds, importSecretIdsRoute, login],
   apply: applyAppRoleFact,

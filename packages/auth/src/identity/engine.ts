@@ -12,7 +12,7 @@ import { pendingLoginPrefix } from './mfa/keys.ts';
 import { expirePendingLogin } from './mfa/pending-login.ts';
 import { signingKeyRoutes } from './oidc/key-routes.ts';
 import { roleRoutes } from './oidc/role-routes.ts';
-import { rotateKeyIfDue } from './oidc/signing-keys.ts';
+import { hasNewKeyVersion, rotateKeyIfDue } from './oidc/signing-keys.ts';
 import { tokenRoutes } from './oidc/token-routes.ts';
 import {
   findAliasByName,
@@ -56,6 +56,7 @@ export const identity: Engine = defineEngine<IdentityFact>({
   kind: 'identity',
   description: 'identity store',
   facts: identityFacts,
+  standby: { ordinaryWrites: ['lookup/*', 'oidc/introspect'], keyFacts: { oidcKeyStored: hasNewKeyVersion } },
   vaultFields: [
     // Ignore identifying fields in the body, which clients send when they write back an object that they read. Only the
     // path may select the record, because policies check only the path.

@@ -277,6 +277,7 @@ export function createTokenEngine(host: TokenEngineHost): Engine {
     vaultFields: [ignoreVaultFields('(lookup|renew)-self', 'token')],
     isWorkerSafe: true,
     facts: tokenFacts,
+    standby: { ordinaryWrites: ['create*', 'lookup*', 'renew*', 'tidy'] },
     routes: [
       ...createRoutes(host),
       ...roleRoutes(host),

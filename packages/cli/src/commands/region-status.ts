@@ -15,6 +15,7 @@ export function formatRegionStatus(data: JsonObject): string {
       formatValue(region['role']),
       `${reachable.length} of ${members.length}`,
       ...formatLag(region),
+      region['can_unseal_alone'] === true ? 'yes' : 'no',
     ];
   });
   const memberRows = regions.flatMap((region) =>
@@ -27,7 +28,10 @@ export function formatRegionStatus(data: JsonObject): string {
     ]),
   );
   return [
-    formatMultiColumnTable(['Region', 'Role', 'Reachable', 'Lag (entries)', 'Lag (seconds)'], regionRows),
+    formatMultiColumnTable(
+      ['Region', 'Role', 'Reachable', 'Lag (entries)', 'Lag (seconds)', 'Unseals alone'],
+      regionRows,
+    ),
     formatMultiColumnTable(['Member', 'Region', 'Role', 'State', 'Lag (entries)', 'Lag (seconds)'], memberRows),
     [describePrimary(data), ...listWarnings(data)].map((line) => `${line}\n`).join(''),
   ].join('\n');
@@ -55,7 +59,10 @@ function describeSwitchStep(target: JsonObject): string {
 }
 
 function listWarnings(data: JsonObject): readonly string[] {
-  const unplaced = data['members_without_region'];
+  const { members_without_region: unplaced, waiver_expire_time: waiverEnd = '' } = data;
+  const sealProblems = getObjects(data, 'regions').flatMap(({ name, seal_problems: problems = [] }) =>
+    [problems].flat().map((problem) => `Seals of ${formatValue(name)}: ${formatValue(problem)}.`),
+  );
   const misplaced = getObjects(data, 'regions').flatMap((region) =>
     getObjects(region, 'members')
       .filter(({ configured_region: configured }) => configured !== '' && configured !== region['name'])
@@ -70,6 +77,8 @@ function listWarnings(data: JsonObject): readonly string[] {
     ...(isSingleCopy ? ['There is a single copy of the data until another node has joined.'] : []),
     ...(Array.isArray(unplaced) ? unplaced : []).map((name) => `${formatValue(name)} has no region.`),
     ...misplaced,
+    ...sealProblems,
+    ...(waiverEnd === '' ? [] : [`Until ${formatValue(waiverEnd)}, new keys and passwords do not need the standby.`]),
   ];
 }
 

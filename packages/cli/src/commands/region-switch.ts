@@ -43,7 +43,7 @@ async function waitForSwitch(
   deadlineMs: number,
 ): Promise<NodeResponse> {
   for (let printed = ''; ; await sleep(pollIntervalMs)) {
-    const response = await api.forLookup().call('read', 'sys/regions').catch(ignoreUnavailable);
+    const response = await api.forLookup().call('read', 'sys/regions', { check_seals: false }).catch(ignoreUnavailable);
     const { data } = response ?? {};
     if (response !== undefined && data !== undefined) {
       const intended = data['next_primary'] || data['primary'];

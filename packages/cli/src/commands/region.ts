@@ -21,7 +21,7 @@ export function buildRegionCommand(connect: SessionFactory, terminal: Terminal):
 }
 
 function buildStatusCommand(connect: SessionFactory): Command {
-  return command('status', "show the primary, and each region's members and lag", [
+  return command('status', "show the primary, and each region's members, lag and seals", [
     'lockstep region status',
     'lockstep region status -format=json',
   ]).action(async (_options: object, self: Command) => {

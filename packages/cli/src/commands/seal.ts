@@ -298,9 +298,10 @@ function sealAdd(connect: SessionFactory): Command {
 function sealRemove(connect: SessionFactory): Command {
   return command('remove', 'remove a seal from the cluster', ['lockstep seal remove awskms'])
     .argument('<name>', 'the name from lockstep seal list')
-    .action(async (name: string, _options: object, self: Command) => {
+    .option('--force', 'remove the seal even if it is the last one of a region')
+    .action(async (name: string, { force }: { readonly force?: boolean }, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const response = await api.call('delete', `sys/seals/${name}`);
+      const response = await api.call('delete', `sys/seals/${name}`, force === true ? { force } : {});
       printResponse(terminal, response, { format, done: `Success! ${name} can no longer unseal the cluster.` });
     });
 }

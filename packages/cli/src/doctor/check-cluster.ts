@@ -6,6 +6,7 @@ import { diagnoseCluster } from './cluster.ts';
 import { diagnoseMembers, listCertificateExpiries } from './diagnostics.ts';
 import { type DoctorFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 import { diagnoseCertificate, diagnoseNode, type NodeProbeResult, probeNode } from './node.ts';
+import { checkRegions } from './regions.ts';
 import { checkAuthorities } from './rotation.ts';
 
 /**
@@ -37,6 +38,7 @@ export async function checkCluster(api: ApiClient, addresses: readonly string[])
         leases: await read('sys/leases', { include_child_namespaces: true }),
         sealStatus: await read('sys/seal-status'),
       }),
+      ...(await checkRegions(api, members)),
       ...(await checkAuthorities(api, new Date())),
     ];
   } catch (error) {

@@ -1,8 +1,8 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { type ApiClient, getObjectField, isObject, type NodeResponse } from '../api.ts';
-import { CliError } from '../failure.ts';
 import { formatValue } from '../output.ts';
 import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
+import { readAndDiagnose } from './read-and-diagnose.ts';
 
 /** Time before its expiry at which a CA that does not rotate is reported. */
 const caNoticeMs = 30 * 24 * 3600_000;
@@ -27,33 +27,14 @@ export async function checkAuthorities(api: ApiClient, now: Date): Promise<reado
         ...warnings.map((text) => createWarningFinding(`${path}: ${text}`, 'see docs/engines/ca-rotation.md')),
       ];
     };
-    findings.push(...(await readAndDiagnose(api, `${path}rotation`, `the CA of ${path}`, diagnose)));
+    findings.push(...(await readAndDiagnose(api, { path: `${path}rotation`, subject: `the CA of ${path}` }, diagnose)));
   }
   const others = await readAndDiagnose(
     api,
-    'sys/mount-conditions',
-    'the state of namespaces and federations',
+    { path: 'sys/mount-conditions', subject: 'the state of namespaces and federations' },
     (response) => diagnoseConditions(response.data ?? {}, diagnosedPaths),
   );
   return [...findings, ...others];
-}
-
-/** Returns the findings for the response at `path`, or a warning if it cannot be read. */
-async function readAndDiagnose(
-  api: ApiClient,
-  path: string,
-  subject: string,
-  diagnose: (response: NodeResponse) => readonly DoctorFinding[],
-): Promise<readonly DoctorFinding[]> {
-  try {
-    return diagnose(await api.call('read', path));
-  } catch (error) {
-    if (!(error instanceof CliError)) throw error;
-    // An older node, or the source Vault of a forwarded mount, has no such route.
-    if (error.status === 404) return [];
-    const reason = error.message.replaceAll(/\s+/g, ' ');
-    return [createWarningFinding(`${subject} was not checked: ${reason}`, `lockstep read ${path}`)];
-  }
 }
 
 const conditionDescriptions: { readonly [condition: string]: string } = {

@@ -15,6 +15,7 @@ import { readBooleanSetting, readStringSetting } from './detail-fields.ts';
 import { findConnection, requireConnection } from './find-connection.ts';
 import { isRejectedByDatabase } from './is-rejection.ts';
 import { prefixErrorMessage, withTemporaryDatabase, withDatabase } from './open-databases.ts';
+import { changeCredential } from './change-credential.ts';
 
 /**
  * Rotates the administrator's password: records the new one, sets it, verifies it, then discards the old one. An
@@ -140,7 +141,7 @@ function setPassword(call: Call, database: Database, connection: Connection, pas
   const decode = (text: string): string => (hasEscapedLogin(connection) ? unescape(text) : text);
   const username = decode(readStringSetting(JSON.parse(connection.details), 'username'));
   const credential = { type: 'password', password: Secret.fromText(decode(Buffer.from(password).toString())) } as const;
-  return database.changeUser({ username, credential, statements: connection.rootRotationStatements }, call.signal);
+  return changeCredential(call, database, { username, credential, statements: connection.rootRotationStatements });
 }
 
 /** Reports whether a new session can log in with the connection's current password. Throws if that is unknown. */

@@ -1,3 +1,4 @@
+import { LockstepError } from '@lockstep/contract/errors';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { rotationRetryDelayMs } from '../limits.ts';
@@ -285,4 +286,31 @@ describe("a static role for the connection's own account", () => {
     await engine.request('write', 'rotate-role/fixed');
     await expectWorkingConnection(engine);
   });
+});
+
+test('sets no password before the standby region has it', async () => {
+  let confirmationsLeft = Number.POSITIVE_INFINITY;
+  const requireStandby = async (): Promise<void> => {
+    if (confirmationsLeft-- <= 0) throw new LockstepError('failed-precondition', 'the standby is away');
+  };
+  await server.query(`CREATE ROLE regional LOGIN CREATEROLE PASSWORD 'old'`);
+  await server.query(`CREATE ROLE regional_app LOGIN PASSWORD 'old' ADMIN regional`);
+  const connection = { ...plugin, connection_url: server.connectionUrl, username: 'regional', password: 'old' };
+  const engine = await createAccountHarness(connection, { cluster: { requireStandby } });
+  await engine.writeStaticRole('regional_app');
+  const before = await engine.readStaticLogin();
+  // The standby fails before the new password is stored, then just after that, and is still away at the retry.
+  for (const confirmations of [0, 1, 0])
+    for (const path of ['rotate-root/db', 'rotate-role/fixed']) {
+      confirmationsLeft = confirmations;
+      await expect(engine.request('write', path)).rejects.toThrow('the standby is away');
+    }
+  await engine.writeStaticRole('regional_app', { rotation_period: '2h' });
+  await server.logIn('regional', 'old');
+  expect(await expectWorkingPassword(engine)).toEqual(before);
+  confirmationsLeft = Number.POSITIVE_INFINITY;
+  engine.advance(rotationRetryDelayMs);
+  await engine.runDue();
+  await expect(server.logIn('regional', 'old')).rejects.toThrow('password authentication failed');
+  expect(await expectWorkingPassword(engine)).not.toEqual(before);
 });

@@ -9,6 +9,7 @@ import { withDatabase } from '../connections/open-databases.ts';
 import { buildCredentialFromSecret } from '../credentials/generate-credential.ts';
 import type { StaticCredential, StaticRole } from '../facts.generated.ts';
 import { testLogin } from './login-check.ts';
+import { changeCredential } from '../connections/change-credential.ts';
 
 /**
  * Sets a static role's credential in the database and verifies it. Safe to repeat.
@@ -22,7 +23,7 @@ export async function setCredential(call: Call, role: StaticRole, next: StaticCr
   const change = { username: next.username, credential, statements: role.rotationStatements };
   return await withDatabase(call, connection, async (database) => {
     try {
-      await database.changeUser(change, call.signal);
+      await changeCredential(call, database, change);
     } catch (error) {
       if (error instanceof LoginRefused || !isRejectedByDatabase(error) || credential.type !== 'password') throw error;
       // Check whether the password was set despite the error. The statement that failed may have come after the

@@ -42,6 +42,7 @@ export const cubbyhole: Engine = defineEngine<CubbyholeFact>({
   description: 'per-token private secret storage',
   isWorkerSafe: true,
   facts: cubbyholeFacts,
+  standby: { ordinaryWrites: ['*'] },
   hasSecretBodies: true,
   routes: [
     route({

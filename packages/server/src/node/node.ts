@@ -8,7 +8,7 @@ import type { TokenChecker } from '../listeners/connection-tracker.ts';
 import { requestDeadlineMs, requestsInFlightMax } from '../limits.ts';
 import { canServeReads, type NodeContext, requireNodeCanServeReads } from './node-context.ts';
 import { getRequestDeadline } from '../apply/wait.ts';
-import type { NodeCall, NodeRoute } from '../request/node-route.ts';
+import type { NodeCall, NodeReply, NodeRoute } from '../request/node-route.ts';
 import { authorizeNodeRequest } from './authorize-node-request.ts';
 import { matchNodeRoute } from './node-routes.ts';
 import { authenticatesConnection } from '../request/authenticate.ts';
@@ -22,6 +22,7 @@ import { LogRateLimiter } from '../telemetry/log-rate-limiter.ts';
 import { createRootOnlyError, type MaybeScopedRequest, rootScope } from '../request/scope.ts';
 import { parseWrapTtl } from '../request/wrapping/wrapping-token.ts';
 import { chargeNodeRequest, mayBeNamespacedNodeRequest, resolveNodeRequestScope } from './scope-node-request.ts';
+import { warnUnlessReplicated } from '../request/standby/await-standby.ts';
 
 /** Creates the request handler that the HTTP and gRPC listeners share. */
 export function createRequestHandler(
@@ -189,10 +190,17 @@ async function handleNodeRequest(
   if (request.rawBody !== undefined) throw new LockstepError('unsupported-media-type', 'this path takes JSON');
   const { values, unknown } = parseFields(route.fields, request.data, parameters);
   const call: NodeCall = { request, authorizedAt, unknownFields: unknown };
-  const reply = await route.handle(node, values as never, call as never);
+  const deadline = getRequestDeadline(request, performance.now());
+  let reply = await route.handle(node, values as never, call as never);
+  if (route.waitsForStandby === true) reply = await addStandbyWarning(node, reply, deadline);
   const response: ApiResponse = 'kind' in reply ? reply : { kind: 'reply', requestId, reply };
   await node.host.audit.getLocalWriter(request)?.response(toAuditReply(response));
   return response;
+}
+
+async function addStandbyWarning({ host }: NodeContext, reply: NodeReply, deadline: number): Promise<NodeReply> {
+  if (!('kind' in reply)) return await warnUnlessReplicated(host, reply, deadline);
+  return reply.kind === 'flat' ? { ...reply, body: await warnUnlessReplicated(host, reply.body, deadline) } : reply;
 }
 
 function toAuditReply(reply: ApiResponse): Reply {

@@ -41,6 +41,7 @@ import { startLeaderJobs } from './leader-jobs.ts';
 import { AutoUnsealer } from '../features/seals/auto-unsealer.ts';
 import { TraceExporter } from '../telemetry/tracing/traces.ts';
 import { recordRootToken } from '../features/seals/record-root-token.ts';
+import { defineRegionSealCheck } from '../features/seals/region-seals.ts';
 import { startKeyManagement } from '../features/seals/start-key-management.ts';
 import { markMissingStateAsCorrupt } from '@lockstep/storage/corruption-marker';
 import { DiskBudget } from '@lockstep/storage/disk-budget';
@@ -335,6 +336,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
   opened.defer(() => resourceCache.close());
   const { memberSealer } = dependencies.machine;
   const members = { ...config, memberSealer, readBootstrapCa: createBootstrapCaReader(config) };
+  const checkSeals = defineRegionSealCheck(dependencies);
   const host = new Host({
     ...dependencies,
     replicatedLog: createReplicatedLog(consensus, pendingWrites, metrics),
@@ -344,7 +346,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     environment: config.environment,
     random: createPooledRandom(),
     clusterId: config.clusterId,
-    features: (created) => registerFeatures(created, { consensus, auditRoutes, plugins: config, members }),
+    features: (created) => registerFeatures(created, { consensus, auditRoutes, plugins: config, members, checkSeals }),
     loginFailures: new LoginFailureLog(log.named('auth'), wallMs),
     logFault: (error, { requestId }) => logRequestFault(log, requestId, error),
   });

@@ -24,6 +24,7 @@ import { waitForUnmount } from '../features/leases/wait-for-unmount.ts';
 import { PluginCatalog, type PluginSettings } from '../features/plugins/plugin-catalog.ts';
 import { pluginRoutes } from '../features/plugins/plugin-routes.ts';
 import { regionRoutes } from '../features/regions/region-routes.ts';
+import type { RegionSealCheck } from '../features/seals/region-seals.ts';
 import { formatLegacyUnwrapReply } from '../features/wrapping/legacy-unwrap.ts';
 import { wrapReplyIfRequested } from '../features/wrapping/wrap-reply.ts';
 import { wrappingRoutes } from '../features/wrapping/wrapping-routes.ts';
@@ -43,6 +44,7 @@ export interface FeatureOptions {
   /** The routes of `sys/audit`. */
   readonly auditRoutes: Engine;
   readonly plugins: PluginSettings;
+  readonly checkSeals: RegionSealCheck;
   readonly members: Pick<
     MemberRouteDependencies,
     'clusterId' | 'readBootstrapCa' | 'autoJoin' | 'memberSealer' | 'raftTimings'
@@ -66,7 +68,7 @@ export function registerFeatures(host: Host, options: FeatureOptions): HostFeatu
       { path: 'sys/', id: internalMountId, engine: capabilityRoutes(host) },
       { path: 'sys/', id: mounts.lease, engine: leases },
       { path: 'sys/', id: mounts.system, engine: clusterRoutes(host, options) },
-      { path: 'sys/', id: mounts.system, engine: regionRoutes({ ...options.members, consensus: options.consensus }) },
+      { path: 'sys/', id: mounts.system, engine: regionRoutes({ ...options.members, ...options }) },
       { path: 'sys/', id: mounts.system, engine: pluginRoutes(plugins) },
       { path: 'sys/', id: mounts.token, engine: wrappingRoutes(host), isNamespaced: true },
       { path: 'sys/', id: mounts.token, engine: sessionRoutes(host) },

@@ -1,4 +1,6 @@
 import type { ClusterView } from '@lockstep/contract/cluster-view';
+import type { TimeMs } from '@lockstep/contract/ids';
+import { readClusterAddress } from '@lockstep/engine-system/standby-settings';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { tokenMountRecord } from '@lockstep/engine-system/built-in-mounts';
 import { findMountByPath, getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
@@ -9,21 +11,26 @@ import { findEngine } from '../apply/mount-engines.ts';
 import type { StateReader } from './host-interfaces.ts';
 import type { ReplicatedLog } from './replicated-log.ts';
 import type { Scope } from './scope.ts';
+import { requireStandby, type StandbyWaiter } from './standby/await-standby.ts';
 
 /** Returns the read-only cluster information that engines may access. */
 export function createClusterView(
-  host: Pick<StateReader, 'state' | 'rollback'>,
+  host: StandbyWaiter & Pick<StateReader, 'rollback'>,
   scope: Scope,
   log: Pick<ReplicatedLog, 'listMembers'>,
+  now: TimeMs,
 ): ClusterView {
   return {
     address: () => {
+      const stable = readClusterAddress(host.state(clusterMounts.system));
+      if (stable !== '') return stable;
       // Use the member with the lowest id, so that all nodes report the same address. Otherwise tokens signed by one
       // node would fail verification on another.
       const [first] = [...log.listMembers()].sort((a, b) => a.node - b.node);
       return first?.apiAddress ?? '';
     },
     rollback: () => host.rollback,
+    requireStandby: () => requireStandby(host, now),
     loginMount: (accessor) => {
       const { mounts } = readMountTable(host.state(scope.mounts.system));
       const found = [tokenMountRecord, ...mounts].find(

@@ -61,6 +61,13 @@ export interface LogWriter extends StateReader {
     changes: { readonly facts: readonly FactRecord[]; readonly expects: readonly TransactionExpectation[] },
     deadline: number,
   ) => Promise<readonly FactApplyResult[]>;
+  /**
+   * Waits until a majority of each standby region has, on disk, every entry that this node knows to be committed. Returns
+   * at once if the cluster has no standby, or if a standby is known to be unreachable.
+   *
+   * @returns The regions that did not confirm within `timeoutMs`.
+   */
+  readonly waitForStandby: (timeoutMs: number) => Promise<readonly string[]>;
 }
 
 /** Validates tokens and compiles their policies. */

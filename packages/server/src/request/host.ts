@@ -156,6 +156,10 @@ export class Host implements Authorizer, EngineRunner {
     return this.#withoutTracking(() => this.#options.replicatedLog.record(transaction, deadline, requestOptions));
   }
 
+  waitForStandby(timeoutMs: number): Promise<readonly string[]> {
+    return this.#withoutTracking(() => this.#options.replicatedLog.waitForStandby(timeoutMs));
+  }
+
   async recordFacts(
     changes: { readonly facts: readonly FactRecord[]; readonly expects: readonly TransactionExpectation[] },
     deadline: number,
@@ -240,7 +244,7 @@ export class Host implements Authorizer, EngineRunner {
       random: this.#options.random,
       mount: options.mount.view,
       namespace: scope,
-      cluster: createClusterView(this, scope, this.#options.replicatedLog),
+      cluster: createClusterView(this, scope, this.#options.replicatedLog, options.now),
       delegation: createDelegationClient(this, { mount: options.mount.view, scope, now: options.now, signal }),
       caller: options.caller,
       presentedToken: options.presentedToken,

@@ -55,6 +55,8 @@ export interface NodeRouteDescription {
   readonly namespaces?: 'any' | 'ignored';
   /** True if an overloaded node serves the route first, even to clients without a token. */
   readonly isPriority?: boolean;
+  /** True if the response waits for the standby region. See `StandbyRules`. */
+  readonly waitsForStandby?: boolean;
   /** True if the listener streams the body to the handler as `request.body`. The path must have no parameters. */
   readonly takesStreamedBody?: boolean;
   /** The path of the route for which this route is another name. See {@link defineAliases}. */

@@ -7,6 +7,7 @@ import type { PendingWrites, WriteOutcome } from '../apply/pending-writes.ts';
 import type { DeadlineTracker } from '../apply/wait.ts';
 import { createDiskFullError } from '../disk/disk-errors.ts';
 import type { Metrics } from '../telemetry/metrics/metrics.ts';
+import { StandbyProgress } from './standby/standby-progress.ts';
 
 /** The Raft log as a `Host` uses it; `Host` documents the methods. A request worker reaches it through the main thread. */
 export interface ReplicatedLog {
@@ -18,6 +19,7 @@ export interface ReplicatedLog {
     deadline: number,
     requestOptions: { readonly allowedWhenDiskFull: boolean },
   ) => Promise<WriteOutcome>;
+  readonly waitForStandby: (timeoutMs: number) => Promise<readonly string[]>;
 }
 
 /** Returns the log of the Raft node that runs in this thread. It reports each applied transaction to `metrics`. */
@@ -32,8 +34,10 @@ export function createReplicatedLog(
       if (outcome.kind === 'applied') metrics?.recordCommit(performance.now() - startMs, outcome.results);
       resolve(outcome);
     };
+  const standby = new StandbyProgress(consensus, pendingWrites.waits);
   return {
     waits: pendingWrites.waits,
+    waitForStandby: (timeoutMs) => standby.wait(timeoutMs),
     listMembers: () => consensus.status().members,
     confirmRead: (deadline) =>
       pendingWrites.waits.until<TimeMs>(

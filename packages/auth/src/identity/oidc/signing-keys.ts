@@ -30,6 +30,12 @@ export function findSigningKey(call: Pick<Call, 'state'>, name: string): OidcKey
   return value === undefined ? (name === defaultKeyName ? builtInKey : undefined) : decode(value);
 }
 
+/** Reports whether `key` has a version that is not stored yet. */
+export function hasNewKeyVersion(key: OidcKey, state: Call['state']): boolean {
+  const stored = new Set(findSigningKey({ state }, key.name)?.versions.map(({ id }) => id));
+  return key.versions.some(({ id }) => !stored.has(id));
+}
+
 /** Generates key pairs as needed, so that the signing key has both a current version and a next version. */
 export async function ensureCurrentAndNextKeyVersions(call: Call, key: OidcKey): Promise<OidcKey> {
   const versions = [...key.versions];

@@ -48,6 +48,7 @@ export function capabilityRoutes(host: Authorizer): Engine {
       rejectVaultFields('capabilities(-self|-accessor)?', 'namespace', 'use the X-Vault-Namespace header'),
     ],
     facts: { encode: () => Buffer.alloc(0), decode: neverRecorded },
+    standby: { ordinaryWrites: ['*'] },
     routes: [
       ...allowInNamespaces([
         ...capabilityQueryRoutes(host),

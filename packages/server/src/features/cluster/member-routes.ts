@@ -52,6 +52,18 @@ export function memberRoutes(options: MemberRouteDependencies): Engine {
     kind: 'members',
     description: 'cluster membership',
     facts: systemFacts,
+    standby: {
+      ordinaryWrites: [
+        'cluster/promote',
+        'cluster/demote',
+        'cluster/remove',
+        'cluster/transfer',
+        'cluster/leave',
+        'cluster/upgrade',
+        'cluster/invite',
+        'storage/raft/*',
+      ],
+    },
     routes: [
       ...clusterRoutes(options),
       ...upgradeRoutes(options),

@@ -25,6 +25,7 @@ export function importRecordRoutes(host: Host): Engine {
     kind: 'import',
     description: 'records of imported mounts and objects',
     facts: systemFacts,
+    standby: { ordinaryWrites: ['*'] },
     routes: [...mountRoutes(host), listRoute(), ...objectRoutes(host)],
     apply: () => {
       throw new Error('import records are applied by the system engine, not by their routes');

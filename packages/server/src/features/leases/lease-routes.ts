@@ -42,6 +42,7 @@ export function leaseRoutes(host: EngineRunner, onPrefixRevoked: PrefixRevocatio
     kind: 'lease',
     description: 'lease lookup, renewal and revocation',
     facts: leaseFacts,
+    standby: { ordinaryWrites: ['leases/lookup', 'leases/renew', 'leases/tidy', 'leases/resume', 'locked-users/*'] },
     routes: [
       ...allowInNamespaces([
         ...lookupRoutes(host),

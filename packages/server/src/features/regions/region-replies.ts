@@ -15,6 +15,7 @@ import { listRegionStatuses, type RegionMemberStatus } from './region-status.ts'
 export function buildRegionsReply(
   consensus: Pick<Consensus, 'status' | 'measureLag'>,
   input: RegionSwitchInput,
+  sealFields?: ReadonlyMap<string, JsonObject>,
 ): JsonObject {
   const { view, changeRules } = input;
   const { primaryRegion = '', nextPrimaryRegion = '', members = [], epoch = 0 } = view.membership.memberList ?? {};
@@ -23,6 +24,7 @@ export function buildRegionsReply(
     name: region.name,
     role: region.role,
     ...buildLagReply(region.lag),
+    ...sealFields?.get(region.name),
     switch_blocked_reason: region.role === 'primary' ? '' : (checkRegionReadiness(input, region.name).blocker ?? ''),
     members: region.members.map((member) => ({
       ...buildMemberReply(view, member),

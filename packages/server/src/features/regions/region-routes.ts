@@ -14,6 +14,8 @@ import { planRegionSwitch, type RegionSwitchInput } from '@lockstep/core/regions
 import { getIntendedPrimary } from '@lockstep/core/regions/regions';
 import { readAutopilotSettings, readDesiredMemberRole } from '@lockstep/engine-system/cluster-state';
 import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
+import { formatWaiverEnd, readClusterAddress } from '@lockstep/engine-system/standby-settings';
+import type { RegionSealCheck } from '../seals/region-seals.ts';
 import { fetchMembers, requestMembershipChange } from '../cluster/leader-requests.ts';
 import { primaryChangeAttemptsMax } from '../cluster/limits.ts';
 import { buildRegionsReply, buildSwitchReply } from './region-replies.ts';
@@ -23,9 +25,15 @@ export interface RegionRouteDependencies {
   /** Undefined means the default timings. */
   readonly raftTimings?: RaftTimings | undefined;
   readonly initialPrimaryRegion?: string | undefined;
+  readonly checkSeals: RegionSealCheck;
 }
 
 const route = createRouteFactory<SystemFact>();
+
+const checkSealsField = booleanField({
+  description: "Have each member decrypt the root key with its own region's seals, and report the results",
+  default: true,
+});
 
 /** Returns the routes that read the regions and change the primary. They change the member list, not the state. */
 export function regionRoutes(deps: RegionRouteDependencies): Engine {
@@ -33,14 +41,15 @@ export function regionRoutes(deps: RegionRouteDependencies): Engine {
     kind: 'regions',
     description: 'regions',
     facts: systemFacts,
+    standby: { ordinaryWrites: ['*'] },
     routes: [
       route({
         operation: 'read',
         path: 'regions',
         isPriority: true,
         summary: 'List the regions, their members and their replication lag',
-        fields: {},
-        handle: async (call) => ({ reply: { data: buildRegionsReply(deps.consensus, await fetchInput(deps, call)) } }),
+        fields: { check_seals: checkSealsField },
+        handle: async (call, fields) => ({ reply: { data: await readRegions(deps, call, fields.check_seals) } }),
       }),
       route({
         operation: 'write',
@@ -72,6 +81,15 @@ export function regionRoutes(deps: RegionRouteDependencies): Engine {
       throw new Error('invariant broken: the routes of regions record no facts');
     },
   });
+}
+
+async function readRegions(deps: RegionRouteDependencies, call: Call, checksSeals: boolean): Promise<JsonObject> {
+  const seals = checksSeals ? await deps.checkSeals(call.signal) : undefined;
+  return {
+    ...buildRegionsReply(deps.consensus, await fetchInput(deps, call), seals),
+    cluster_address: readClusterAddress(call.state),
+    waiver_expire_time: formatWaiverEnd(call),
+  };
 }
 
 async function startSwitch(

@@ -3,10 +3,17 @@ import { booleanField, type FieldValues, integerField, listField, textField } fr
 import { pgpKeyCharsMax } from '@lockstep/seal/limits';
 import { readPgpKeys } from '@lockstep/seal/pgp-keys';
 import { shamirSealType } from '@lockstep/seal/seal-configuration';
-import { createNodeRouteFactory, type NodeRoute, defineAliases, type NodeReply } from '../../request/node-route.ts';
+import {
+  createNodeRouteFactory,
+  type NodeCall,
+  type NodeRoute,
+  defineAliases,
+  type NodeReply,
+} from '../../request/node-route.ts';
 import { runCeremonyStepOnLeader } from './ceremony-rpc.ts';
 import type { KeyCeremonyStep } from './ceremonies.ts';
 import type { SealManagementDependencies } from './seal-context.ts';
+import { requireStandby } from '../../request/standby/await-standby.ts';
 
 const route = createNodeRouteFactory<SealManagementDependencies>();
 
@@ -63,14 +70,23 @@ function defineRekeyRoutes(
   run: (node: SealManagementDependencies, step: KeyCeremonyStep) => Promise<NodeReply>,
 ): readonly NodeRoute<SealManagementDependencies>[] {
   const [init, update, verify] = [`${prefix}/init`, `${prefix}/update`, `${prefix}/verify`];
+  // Any share may complete the rekey. A standby that missed it would accept only the old shares.
+  const submit = async (
+    node: SealManagementDependencies,
+    step: KeyCeremonyStep,
+    call: NodeCall<'sudo'>,
+  ): Promise<NodeReply> => {
+    await requireStandby(node.host, call.authorizedAt);
+    return await run(node, step);
+  };
   // biome-ignore format: a table, one row for each route
   return [
     route({ operation: 'read', path: init, summary: 'Read the progress of a rekey', access: 'token', fields: {}, handle: (node) => run(node, { of: 'rekey', step: 'read' }) }),
     route({ operation: 'write', path: init, summary: 'Start a rekey', access: 'sudo', fields: rekeyFields, handle: async (node, values) => await run(node, await parseRekeyStart(values)) }),
-    route({ operation: 'write', path: update, summary: 'Submit an old share', access: 'sudo', fields: keyShareFields, handle: (node, share) => run(node, { of: 'rekey', step: 'update', ...share }) }),
+    route({ operation: 'write', path: update, summary: 'Submit an old share', access: 'sudo', waitsForStandby: true, fields: keyShareFields, handle: (node, share, call) => submit(node, { of: 'rekey', step: 'update', ...share }, call) }),
     route({ operation: 'delete', path: init, summary: 'Cancel the rekey', access: 'sudo', fields: {}, handle: (node) => run(node, { of: 'rekey', step: 'cancel' }) }),
     route({ operation: 'read', path: verify, summary: 'Read the progress of the verification', access: 'token', fields: {}, handle: (node) => run(node, { of: 'rekey', step: 'read-verification' }) }),
-    route({ operation: 'write', path: verify, summary: 'Submit a new share to verify it', access: 'sudo', fields: keyShareFields, handle: (node, share) => run(node, { of: 'rekey', step: 'verify', ...share }) }),
+    route({ operation: 'write', path: verify, summary: 'Submit a new share to verify it', access: 'sudo', waitsForStandby: true, fields: keyShareFields, handle: (node, share, call) => submit(node, { of: 'rekey', step: 'verify', ...share }, call) }),
     route({ operation: 'delete', path: verify, summary: 'Restart the verification', access: 'sudo', fields: {}, handle: (node) => run(node, { of: 'rekey', step: 'restart-verification' }) }),
   ];
 }

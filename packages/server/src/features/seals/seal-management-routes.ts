@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldValues, integerField, textField, refuseNulls } from '@lockstep/contract/fields';
+import { booleanField, type FieldValues, integerField, textField, refuseNulls } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Secret } from '@lockstep/contract/secret';
+import { listRegions } from '@lockstep/core/regions/regions';
 import { generateSymmetricKey } from '@lockstep/seal/keyring';
 import { unwrapRootKeyWithAutoSeals } from '@lockstep/seal/open-root-key';
 import { wrapRootKey, splitRootKey } from '@lockstep/seal/root-key';
@@ -15,6 +16,7 @@ import { requestDeadlineMs } from '../../limits.ts';
 import { changeSealConfiguration, rotateKeyring } from './change-configuration.ts';
 import { wrapRootKeyWithAutoSeals } from './wrap-with-auto-seals.ts';
 import type { SealManagementDependencies } from './seal-context.ts';
+import { listRegionsLosingSeal } from './region-seals.ts';
 
 const route = createNodeRouteFactory<SealManagementDependencies>();
 
@@ -24,6 +26,10 @@ const addFields = refuseNulls({
   secret_shares: integerField({ description: 'Number of shares to generate', min: 1, max: 255, default: 5 }),
   secret_threshold: integerField({ description: 'Shares needed to unseal', min: 1, max: 255, default: 3 }),
 });
+const removeFields = refuseNulls({
+  name: nameField,
+  force: booleanField({ description: 'Remove the seal even if it is the last one of a region', default: false }),
+});
 
 /** The routes of `sys/seals`. */
 // biome-ignore format: a table, one row for each route
@@ -31,8 +37,8 @@ export const sealManagementRoutes: readonly NodeRoute<SealManagementDependencies
   ...(['read', 'list'] as const).map((operation) =>
     route({ operation, path: 'seals', summary: 'List the configured seals', access: 'token', fields: {}, handle: list }),
   ),
-  route({ operation: 'write', path: 'seals/:name', summary: 'Add a seal', access: 'sudo', fields: addFields, handle: add }),
-  route({ operation: 'delete', path: 'seals/:name', summary: 'Remove a seal', access: 'sudo', fields: { name: nameField }, handle: (node, { name }) => remove(node, name) }),
+  route({ operation: 'write', path: 'seals/:name', summary: 'Add a seal', access: 'sudo', waitsForStandby: true, fields: addFields, handle: add }),
+  route({ operation: 'delete', path: 'seals/:name', summary: 'Remove a seal', access: 'sudo', waitsForStandby: true, fields: removeFields, handle: remove }),
 ];
 
 function list(node: SealManagementDependencies): Reply {
@@ -95,19 +101,13 @@ async function addShares(node: SealManagementDependencies, shares: number, thres
 }
 
 /** Removes a seal after checking that a remaining one can still unseal the cluster. */
-async function remove(node: SealManagementDependencies, name: string): Promise<Reply> {
+async function remove(
+  node: SealManagementDependencies,
+  { name, force }: FieldValues<typeof removeFields>,
+): Promise<Reply> {
   const { sealController, log, wallMs } = node;
-  const without = (current: SealConfiguration): readonly WrappedRootKey[] => {
-    const remaining = current.seals.filter((seal) => seal.name !== name);
-    if (remaining.length === current.seals.length)
-      throw new LockstepError('not-found', `the cluster is not sealed by "${name}"`);
-    if (remaining.length === 0)
-      throw new LockstepError(
-        'failed-precondition',
-        `"${name}" is the only seal of the cluster: add another one first`,
-      );
-    return remaining;
-  };
+  const without = ({ seals }: SealConfiguration): readonly WrappedRootKey[] =>
+    removeSeal(seals, name, force ? [] : listRegions(node.consensus.status().membership));
   const { configuration } = sealController;
   if (configuration === undefined) throw new LockstepError('sealed', 'Vault is sealed');
   const left = { ...configuration, seals: without(configuration) };
@@ -139,4 +139,22 @@ async function remove(node: SealManagementDependencies, name: string): Promise<R
   if (!keepsShares || name === shamirSealType) return {};
   const warning = `Anyone with access to "${name}" can still decrypt older copies of the log, and the root key in them. Rekey to replace it.`;
   return { warnings: [warning] };
+}
+
+/** Returns the other seals. Throws if the cluster, or one of `regions`, would be left without any. */
+function removeSeal(
+  before: readonly WrappedRootKey[],
+  name: string,
+  regions: readonly string[],
+): readonly WrappedRootKey[] {
+  const after = before.filter((seal) => seal.name !== name);
+  if (after.length === before.length) throw new LockstepError('not-found', `the cluster is not sealed by "${name}"`);
+  if (after.length === 0)
+    throw new LockstepError('failed-precondition', `"${name}" is the only seal of the cluster: add another one first`);
+  const [region] = listRegionsLosingSeal(regions, { before, after });
+  if (region === undefined) return after;
+  throw new LockstepError(
+    'failed-precondition',
+    `"${name}" is the last seal of region "${region}", which could then not unseal alone: add another one for it first, or use force`,
+  );
 }

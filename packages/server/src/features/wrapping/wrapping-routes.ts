@@ -33,6 +33,7 @@ export function wrappingRoutes(host: TokenVerifier): Engine {
     kind: 'wrapping',
     description: 'response wrapping',
     facts: tokenFacts,
+    standby: { ordinaryWrites: ['*'] },
     routes: [
       route({
         operation: 'write',

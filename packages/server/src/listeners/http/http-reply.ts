@@ -37,8 +37,13 @@ function buildDefaultReply(operation: Operation, path: string, response: UnaryRe
   if (response.kind === 'flat') return buildJsonReply(response.status, response.body);
   const { reply } = response;
   if (reply.raw !== undefined) {
-    if (reply.raw.body.length === 0) return empty;
-    return { status: 200, contentType: reply.raw.contentType, body: reply.raw.body, headers: [] };
+    // The body has no place for warnings.
+    const headers = (reply.warnings ?? []).flatMap((warning) => [
+      'X-Lockstep-Warning',
+      warning.replaceAll(/[^ -~]/g, '?'),
+    ]);
+    if (reply.raw.body.length === 0) return { ...empty, headers };
+    return { status: 200, contentType: reply.raw.contentType, body: reply.raw.body, headers };
   }
   if (isEmptyReadResult(operation, reply)) return buildErrorReply({ kind: 'error', code: 'not-found', messages: [] });
   const parts = [reply.data, reply.auth, reply.warnings, reply.lease, reply.wrapped];

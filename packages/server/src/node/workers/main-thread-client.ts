@@ -76,6 +76,11 @@ export class MainThreadClient implements ReplicatedLog {
     return decodeOutcome(await this.channel.call('record', write));
   }
 
+  async waitForStandby(timeoutMs: number): Promise<readonly string[]> {
+    const hasRegions = this.status.members.some(({ region }) => region !== undefined);
+    return hasRegions ? await this.channel.call('waitForStandby', timeoutMs) : [];
+  }
+
   /** Formats an audit line in this thread, and resolves when the main thread has written it to a device. */
   async recordAuditLine(type: AuditLineType, format: (form: AuditLineFormat) => string): Promise<void> {
     const formatted: (string | undefined)[] = [];

@@ -53,6 +53,7 @@ export function createMainThreadMethods(
         );
       return encodeOutcome(await host.record(toBuffer(transaction), deadline, { allowedWhenDiskFull }));
     },
+    waitForStandby: (timeoutMs) => host.waitForStandby(timeoutMs),
     audit: (line) => recordAuditLine(host.audit, line),
     admitUnauthenticatedLine: (address) => host.audit.admitUnauthenticatedLine(address),
     chargeQuotas: (charges) => {

@@ -68,6 +68,7 @@ export interface MainThreadMethods extends RelayMethods {
     readonly deadline: number;
     readonly allowedWhenDiskFull: boolean;
   }) => Promise<EncodedOutcome>;
+  readonly waitForStandby: (timeoutMs: number) => Promise<readonly string[]>;
   /**
    * Writes an audit line, given in the formats that the worker knows about and indexed by `getLineFormatIndex`. If a
    * device needs another format, writes nothing and returns that format.

@@ -44,6 +44,7 @@ import { encodeNamespaceId, type TimeMs } from '@lockstep/contract/ids';
 import { describeLoginFailure } from '../login/login-failures.ts';
 import { type ScopedRequest, rootScope } from '../scope.ts';
 import { type Resolution, resolveRequest, resolveRoute } from './1-resolve/resolve-request.ts';
+import { requireKeyReplicated } from '../standby/await-standby.ts';
 
 /**
  * Handles a request that needs the replicated state. The steps are:
@@ -196,6 +197,7 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   if (outcome.kind === 'retry') return outcome;
   if (use.facts.length > 0) host.chargedRequests.add(request);
   if (refusal !== undefined) throw refusal;
+  if (decision.hasKeyFact === true) await requireKeyReplicated(host, call.now);
   const reply =
     decision.effect === undefined
       ? outcome.reply

@@ -43,6 +43,7 @@ export const failbackRoutes: readonly NodeRoute<FailbackContext>[] = [
   route({
     ...common,
     path: 'regions/failback/repeat',
+    waitsForStandby: true,
     restrictedBy: ['regions/failback/list'],
     summary: "Repeat the revocations in an old primary's log entries, and import their certificates",
     handle: (node, _fields, { request }) => handleEntries(node, request, true),

@@ -12,6 +12,7 @@ import { findValidToken } from '../../authenticate.ts';
 import type { Host } from '../../host.ts';
 import type { LogWriter } from '../../host-interfaces.ts';
 import { isLoginRoute } from '../../login/login-failures.ts';
+import { warnUnlessReplicated } from '../../standby/await-standby.ts';
 
 export interface RequestContext {
   readonly request: ApiRequest;
@@ -20,7 +21,7 @@ export interface RequestContext {
 }
 
 /**
- * Wraps the reply if requested and writes its audit line. If the request was slow, also checks that the issued
+ * Wraps the reply if requested, waits for the standby if the route does, and writes the audit line. If the request was slow, also checks that the issued
  * credentials are still valid. Revokes the new lease if any step fails.
  */
 export async function finalizeResponse(
@@ -33,7 +34,10 @@ export async function finalizeResponse(
   { reply, leased }: { readonly reply: Reply; readonly leased: Lease | undefined },
 ): Promise<Reply> {
   try {
-    const response = await host.features.wrap(context, reply);
+    let response = await host.features.wrap(context, reply);
+    // The warning is added after wrapping, so that the requester sees it. ACME returns its errors as replies.
+    if (context.admitted.route.waitsForStandby === true && (reply.http?.status ?? 200) < 400)
+      response = await warnUnlessReplicated(host, response, context.deadline);
     const login = isLoginRoute(context.admitted) ? { ...context.subject, auth: reply.auth } : undefined;
     await context.audited.response(response, login);
     const leaseId = leased?.id ?? reply.lease?.id;

@@ -1,0 +1,20 @@
+import type { ApiClient, NodeResponse } from '../api.ts';
+import { CliError } from '../failure.ts';
+import { createWarningFinding, type DoctorFinding } from './finding.ts';
+
+/** Returns the findings for the response at `path`, or a warning if it cannot be read. */
+export async function readAndDiagnose(
+  api: ApiClient,
+  { path, subject }: { readonly path: string; readonly subject: string },
+  diagnose: (response: NodeResponse) => readonly DoctorFinding[],
+): Promise<readonly DoctorFinding[]> {
+  try {
+    return diagnose(await api.call('read', path));
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error;
+    // An older node, or the source Vault of a forwarded mount, has no such route.
+    if (error.status === 404) return [];
+    const reason = error.message.replaceAll(/\s+/g, ' ');
+    return [createWarningFinding(`${subject} was not checked: ${reason}`, `lockstep read ${path}`)];
+  }
+}

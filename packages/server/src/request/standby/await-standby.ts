@@ -1,0 +1,61 @@
+// Enforces `contract/standby-rules.ts`. See docs/operations/regions.md.
+import type { Reply } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { standbyWarningPrefix } from '@lockstep/contract/standby-rules';
+import { readWaiverEndMs } from '@lockstep/engine-system/standby-settings';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import type { LogWriter } from '../host-interfaces.ts';
+import { keyStandbyWaitMs, revocationStandbyWaitMs, standbyWaitDeadlineMarginMs } from './limits.ts';
+
+export type StandbyWaiter = Pick<LogWriter, 'state' | 'waitForStandby'>;
+
+/**
+ * Waits briefly for the standby, and returns the reply with a warning if the standby did not confirm. Never fails.
+ *
+ * @param deadline - The request's deadline on the `performance.now()` clock.
+ */
+export async function warnUnlessReplicated<R extends Pick<Reply, 'warnings'>>(
+  host: StandbyWaiter,
+  reply: R,
+  deadline: number,
+): Promise<R> {
+  const leftMs = deadline - performance.now() - standbyWaitDeadlineMarginMs;
+  const regions = await host.waitForStandby(Math.min(revocationStandbyWaitMs, leftMs));
+  if (regions.length === 0) return reply;
+  const warning = `${standbyWarningPrefix}${formatRegions(regions)} has not confirmed this change, and a promotion before it catches up would undo it; see lockstep region status`;
+  return { ...reply, warnings: [...(reply.warnings ?? []), warning] };
+}
+
+/** See `ClusterView.requireStandby`. `nowMs` is the cluster time. */
+export async function requireStandby(host: StandbyWaiter, nowMs: number): Promise<void> {
+  const regions = await waitUnlessWaived(host, nowMs);
+  if (regions.length === 0) return;
+  throw new LockstepError(
+    'failed-precondition',
+    `${formatRegions(regions)} is unreachable or lags, so a promotion could lose a new key or password; wait for it (lockstep region status), or accept that risk with lockstep write sys/regions/waiver ttl=1h`,
+  );
+}
+
+/**
+ * Waits until the standby has a key that was just recorded.
+ *
+ * @throws {LockstepError} `outcome-unknown` if it does not confirm, unless an operator waived that.
+ */
+export async function requireKeyReplicated(host: StandbyWaiter, nowMs: number): Promise<void> {
+  const regions = await waitUnlessWaived(host, nowMs);
+  if (regions.length === 0) return;
+  throw new LockstepError(
+    'outcome-unknown',
+    `the key or password is stored, but ${formatRegions(regions)} has not confirmed it, and a promotion could lose it; do not use it until lockstep region status shows no lag`,
+  );
+}
+
+/** A waiver does not skip the wait, so that a standby that has returned protects keys again. */
+async function waitUnlessWaived(host: StandbyWaiter, nowMs: number): Promise<readonly string[]> {
+  const regions = await host.waitForStandby(keyStandbyWaitMs);
+  return regions.length > 0 && readWaiverEndMs(host.state(clusterMounts.system)) > nowMs ? [] : regions;
+}
+
+function formatRegions(regions: readonly string[]): string {
+  return `standby region ${regions.map((region) => `"${region}"`).join(' or ')}`;
+}
