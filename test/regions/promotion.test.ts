@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
@@ -127,6 +127,16 @@ test('refuses a promotion while the standby hears a leader, or without access to
   expect([refused.code, refused.err]).toEqual([2, expect.stringContaining('hears a leader')]);
   expect((await promote(east(), '-yes-primary-is-stopped')).out).toContain('already the primary');
   expect((await cluster.call(west(), 'POST', 'sys/regions/promote', { key: 'guess' })).status).toBe(403);
+});
+
+test('a node resumes replication if the node for which it voted has given up', async () => {
+  await latecomer().process.kill();
+  const vote = join(getDataDirectory(latecomer()), 'promotion-vote');
+  writeFileSync(vote, JSON.stringify({ candidate: west().id }));
+  latecomer().process.start();
+  await cluster.waitUntilReady(latecomer());
+  await until(() => expect(existsSync(vote)).toBe(false));
+  await post(latecomer(), 'secret/data/kept', { data: { word: 'plover' } });
 });
 
 test('the primary accepts writes that the standby never receives', async () => {
