@@ -21,12 +21,19 @@ interface CacheEntry<T> {
   readonly atMs: number;
 }
 
+/** The document of one source, and the request that is fetching it. */
+interface SourceState<T> {
+  readonly key: string;
+  fetched?: CacheEntry<T>;
+  inFlight?: { readonly fetched: Promise<CacheEntry<T>>; readonly signal: AbortSignal } | undefined;
+}
+
+type FetchingCall = Pick<Call, 'fetch' | 'now' | 'signal'>;
+
 /** Per-node cache of an issuer's JSON document. It is fetched on demand, and concurrent callers share one request. */
 export class RemoteDocumentCache<T> {
   readonly #read: (json: unknown) => T | undefined;
-  #sourceKey = '';
-  #fetched: CacheEntry<T> | undefined;
-  #inFlight: { readonly fetched: Promise<CacheEntry<T>>; readonly signal: AbortSignal } | undefined;
+  #latest: SourceState<T> | undefined;
 
   /** @param read - Parses the document, and returns undefined if it is invalid. */
   constructor(read: (json: unknown) => T | undefined) {
@@ -37,25 +44,23 @@ export class RemoteDocumentCache<T> {
    * Returns the document, refetching it if it is older than `freshMs`. If the fetch fails, returns a cached copy
    * younger than `staleJwksAgeMsMax` or throws `unavailable`.
    */
-  async get(call: Call, source: IssuerDocumentLocation, freshMs: number): Promise<T> {
-    const sourceKey = JSON.stringify([source.url, source.ca]);
-    if (sourceKey !== this.#sourceKey) {
-      this.#sourceKey = sourceKey;
-      this.#fetched = undefined;
-      this.#inFlight = undefined;
-    }
-    const cached = this.#fetched;
+  async get(call: FetchingCall, source: IssuerDocumentLocation, freshMs: number): Promise<T> {
+    const key = JSON.stringify([source.url, source.ca]);
+    // Replace the state instead of clearing it, because a call for the previous source may still write to it.
+    if (this.#latest?.key !== key) this.#latest = { key };
+    const state = this.#latest;
+    const cached = state.fetched;
     if (cached !== undefined && call.now - cached.atMs < freshMs) return cached.content;
     try {
-      return (await this.#fetchOnce(call, source)).content;
+      return (await this.#fetchOnce(call, source, state)).content;
     } catch (error) {
       if (cached !== undefined && call.now - cached.atMs < staleJwksAgeMsMax) return cached.content;
       throw error;
     }
   }
 
-  async #fetchOnce(call: Call, source: IssuerDocumentLocation): Promise<CacheEntry<T>> {
-    const inFlight = this.#inFlight;
+  async #fetchOnce(call: FetchingCall, source: IssuerDocumentLocation, state: SourceState<T>): Promise<CacheEntry<T>> {
+    const { inFlight } = state;
     if (inFlight !== undefined) {
       try {
         return await inFlight.fetched;
@@ -66,17 +71,17 @@ export class RemoteDocumentCache<T> {
       }
     }
     const attempt = { fetched: this.#fetch(call, source), signal: call.signal };
-    this.#inFlight = attempt;
+    state.inFlight = attempt;
     try {
       const fetched = await attempt.fetched;
-      if (this.#inFlight === attempt) this.#fetched = fetched;
+      if (state.inFlight === attempt) state.fetched = fetched;
       return fetched;
     } finally {
-      if (this.#inFlight === attempt) this.#inFlight = undefined;
+      if (state.inFlight === attempt) state.inFlight = undefined;
     }
   }
 
-  async #fetch(call: Call, { url, ca, bearer }: IssuerDocumentLocation): Promise<CacheEntry<T>> {
+  async #fetch(call: FetchingCall, { url, ca, bearer }: IssuerDocumentLocation): Promise<CacheEntry<T>> {
     const response = await call.fetch(url, {
       timeoutMs: issuerRequestTimeoutMs,
       ca,
