@@ -40,7 +40,7 @@ beforeAll(async () => {
   east = cluster.openClient('east', { fallbackAddresses: [] });
   west = cluster.openClient('west', { fallbackAddresses: [] });
   agents = resources.use(await Agents.start(cluster));
-  await canLogIn(postgresql.login, 'CREATE ROLE report LOGIN');
+  await query(postgresql.login, 'CREATE ROLE report LOGIN');
   for (const [path, data] of Object.entries(listSetupWrites())) await write(east, path, data);
 });
 
@@ -119,7 +119,12 @@ test('a restarted old primary drops no new database user, and is fenced on conta
   // The clock is ahead by more than the interval between scans for orphaned accounts.
   for (const node of old) node.start(11 * 60_000);
   await cluster.waitUntilSettled('east', old);
-  await pause(5_000);
+  // A restarted leader postpones its jobs. It has resumed them once it drops the user whose lease has expired.
+  await cluster.waitUntil('the jobs of the old primary', async () => {
+    const rows = await query(newUser.data, 'SELECT rolname FROM pg_roles');
+    return !JSON.stringify(rows).includes(requireStringField(before.lostUser.data, 'username'));
+  });
+  await pause(3_000);
   cluster.network.heal();
   await cluster.waitUntil('the old primary to be fenced', async () => {
     const states = await Promise.all(old.map((node) => cluster.tryRead(node, 'sys/health')));
@@ -129,8 +134,10 @@ test('a restarted old primary drops no new database user, and is fenced on conta
 });
 
 test('fails back: lists the lost writes, repeats their revocations, and rejoins the old machines', async () => {
-  await cluster.run('lockstep lease resume');
+  await cluster.run('lockstep lease resume -dry-run; lockstep lease resume');
   const output = await runSection('Fail back');
+  await cluster.waitUntilSettled('west');
+  await cluster.run('lockstep region switch east');
   await cluster.waitUntilSettled('east');
   expect(output).toContain('sweepStarted');
   for (const { path } of await before.load.findLost(east)) expect(output.includes(path.slice(12)), path).toBe(true);
@@ -178,6 +185,7 @@ async function losePrimary() {
   const rotations = ['rotate-root/shop', 'rotate-role/report'].map((path) => once.request('write', `database/${path}`));
   await write(east, 'sys/leases/renew', { lease_id: renewedUser.lease?.id ?? '', increment: 3_600 });
   for (const use of singleUses) expect(await use(east)).toMatchObject({ kind: 'applied' });
+  const lostUser = await requestOrThrow(east, ['read', 'database/creds/short']);
   const { data: certificate } = await write(east, 'pki/issue/web', { common_name: 'lost.example.com' });
   await load.stop();
   expect((await write(east, 'auth/token/revoke', { token: revokedLate })).warnings).toHaveLength(1);
@@ -188,7 +196,8 @@ async function losePrimary() {
   await Promise.all(cluster.listNodes('east').map((node) => node.stop('SIGKILL')));
   const lostSerial = requireStringField(certificate, 'serial_number');
   const lostAtMs = performance.now();
-  return { load, cutAtMs, lostAtMs, singleUses, revokedEarly, revokedLate, renewedUser, firstExpiryMs, lostSerial };
+  const credentials = { singleUses, revokedEarly, revokedLate, renewedUser, lostUser, lostSerial };
+  return { load, cutAtMs, lostAtMs, firstExpiryMs, ...credentials };
 }
 
 function listSetupWrites(): { readonly [path: string]: JsonObject } {
@@ -232,16 +241,19 @@ async function isValid(token: string): Promise<boolean> {
   return outcome.kind === 'applied';
 }
 
-/** Runs a statement as a database user. Returns false if PostgreSQL rejects the password. */
-async function canLogIn(login: JsonObject, statement = 'SELECT 1'): Promise<boolean> {
+async function canLogIn(login: JsonObject): Promise<boolean> {
+  return (await query(login, 'SELECT 1')) !== undefined;
+}
+
+/** Runs a statement as a database user. Returns undefined if PostgreSQL rejects the password. */
+async function query(login: JsonObject, statement: string): Promise<readonly unknown[] | undefined> {
   const [user, password] = [requireStringField(login, 'username'), requireStringField(login, 'password')];
   const client = new pg.Client({ host: '127.0.0.1', port: postgresql.port, database: 'postgres', user, password });
   try {
     await client.connect();
-    await client.query(statement);
-    return true;
+    return (await client.query(statement)).rows;
   } catch (error) {
-    if (error instanceof pg.DatabaseError && error.code === '28P01') return false;
+    if (error instanceof pg.DatabaseError && error.code === '28P01') return undefined;
     throw error;
   } finally {
     await client.end();

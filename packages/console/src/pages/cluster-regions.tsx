@@ -1,10 +1,12 @@
 import type { JSX } from 'preact';
-import { asNumber, asObjectArray, asString, type JsonObject } from '../api/fields.ts';
+import { asNumber, asObjectArray, asString, asStringArray, type JsonObject } from '../api/fields.ts';
 import { useSession } from '../api/session.ts';
-import { useQuery } from '../api/use-query.ts';
+import { type QueryState, useQuery } from '../api/use-query.ts';
 import { ApiErrorNotice } from '../components/notices.tsx';
 
 const pollIntervalMs = 2_000;
+/** Each check calls the KMS from every member, and waits for those that are unreachable. */
+const sealCheckIntervalMs = 30_000;
 
 /** Shows each region's role, lag and seals. Renders nothing if no member has a region. */
 export function RegionsSection(): JSX.Element | null {
@@ -23,6 +25,19 @@ export function RegionsSection(): JSX.Element | null {
     <section>
       <h2>Regions</h2>
       {status.value['is_switching'] === true ? <p class="verdict no">A switch to {target} is in progress.</p> : null}
+      <RegionTable regions={regions} />
+    </section>
+  );
+}
+
+function RegionTable({ regions }: { readonly regions: readonly JsonObject[] }): JSX.Element {
+  const session = useSession();
+  const [seals] = useQuery(
+    'seals',
+    async (signal) => (await session.request('sys/regions', { query: { check_seals: 'true' }, signal })).data,
+    sealCheckIntervalMs,
+  );
+  return (
       <div class="wide-table">
         <table>
           <thead>
@@ -31,16 +46,16 @@ export function RegionsSection(): JSX.Element | null {
               <th>Role</th>
               <th>Nodes</th>
               <th>Lag</th>
+              <th>Unseals alone</th>
             </tr>
           </thead>
-          <tbody>{regions.map(renderRegion)}</tbody>
+          <tbody>{regions.map((region) => renderRegion(region, seals))}</tbody>
         </table>
       </div>
-    </section>
   );
 }
 
-function renderRegion(region: JsonObject): JSX.Element {
+function renderRegion(region: JsonObject, seals: QueryState<JsonObject>): JSX.Element {
   const name = asString(region['name']);
   const entries = asNumber(region['lag_entries']).toLocaleString();
   return (
@@ -51,6 +66,7 @@ function renderRegion(region: JsonObject): JSX.Element {
       <td>
         {entries} entries, {asNumber(region['lag_seconds'])} s
       </td>
+      <td>{renderSeals(seals, name)}</td>
     </tr>
   );
 }
@@ -62,5 +78,20 @@ function renderMember(member: JsonObject): JSX.Element {
     <div key={name}>
       {name} {problem === false ? null : <em class="gone">{problem}</em>}
     </div>
+  );
+}
+
+function renderSeals(seals: QueryState<JsonObject>, name: string): JSX.Element {
+  if (seals.kind === 'failed') return <em class="gone">unknown: {seals.error.message}</em>;
+  const regions = seals.kind === 'loaded' ? asObjectArray(seals.value['regions']) : [];
+  const region = regions.find((one) => one['name'] === name);
+  if (region === undefined) return <>checking…</>;
+  return (
+    <>
+      {region['can_unseal_alone'] === true ? 'yes' : <em class="gone">no</em>}
+      {asStringArray(region['seal_problems']).map((problem) => (
+        <div key={problem}>{problem}</div>
+      ))}
+    </>
   );
 }
