@@ -62,6 +62,10 @@ test('switches to the standby and back', async () => {
   expect(await load.findLost(west)).toEqual([]);
 });
 
+test('logs only JSON, even while the standby is joining', () => {
+  expect(cluster.log.filter((line) => /^(east|west)-\d [^{]/.test(line))).toEqual([]);
+});
+
 test('refuses a promotion while the primary is heard', async () => {
   await expect(runSection('Promote the standby')).rejects.toThrow(/would be refused.*leader/);
 });
@@ -212,7 +216,8 @@ function listSetupWrites(): { readonly [path: string]: JsonObject } {
     'sys/mounts/database': { type: 'database' },
     'database/config/shop': {
       plugin_name: 'postgresql-database-plugin',
-      connection_url: `postgresql://{{username}}:{{password}}@127.0.0.1:${postgresql.port}/postgres`,
+      // PostgreSQL accepts only 127.0.0.1, and a node that dials a name keeps that source address.
+      connection_url: `postgresql://{{username}}:{{password}}@localhost:${postgresql.port}/postgres`,
       ...postgresql.login,
       allowed_roles: '*',
     },

@@ -27,7 +27,10 @@ export async function applyClusterFileOnFirstStart(
 ): Promise<void> {
   const environment = { VAULT_TOKEN: rootToken.revealText() };
   // Skip TLS verification, because this client connects to a listener in the same process.
-  const api = createApiClient(resolveClientSettings({ address, tlsSkipVerify: true }, { ...terminal, environment }));
+  const api = createApiClient({
+    ...resolveClientSettings({ address, tlsSkipVerify: true }, { ...terminal, environment }),
+    onStandbyWarning: (warning) => log.warn('first-start-warning', { warning }),
+  });
   let failures = 0;
   for (;;) {
     try {
