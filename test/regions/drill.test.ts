@@ -73,21 +73,30 @@ test('refuses a promotion while the primary is heard', async () => {
 test('promotes the standby after the primary and its KMS are lost', async ({ annotate }) => {
   await agents.waitForRenewal();
   before = await losePrimary();
-  const output = await runSection('Promote the standby', /lease resume/);
-  newUser = await requestOrThrow(west, ['read', 'database/creds/long']);
-  await annotate(
-    `${((performance.now() - before.lostAtMs) / 1_000).toFixed(1)} s from the loss to a new database user`,
-  );
+  const report = (event: string): Promise<unknown> =>
+    annotate(`${((performance.now() - before.lostAtMs) / 1_000).toFixed(1)} s from the loss to ${event}`);
+  const requestUser = async (): Promise<void> => {
+    await cluster.waitUntil('a new database user', async () => {
+      const outcome = await west.request('read', 'database/creds/long', undefined, { deadlineMs: 3_000 });
+      if (outcome.kind === 'applied') newUser = outcome;
+      return outcome.kind === 'applied';
+    });
+    await report('a new database user');
+  };
+  const [output] = await Promise.all([runSection('Promote the standby', /lease resume/), requestUser()]);
   lastEntryMs = Date.parse(/last applied entry is from (\S+)\.$/m.exec(output)?.[1] ?? '');
   await cluster.waitUntilSettled('west', cluster.listNodes('west'));
-  await annotate(`${((performance.now() - before.lostAtMs) / 1_000).toFixed(1)} s from the loss to three voters`);
+  await report('three voters');
 });
 
 test('has lost only writes after the reported entry', async ({ annotate }) => {
   const { load, cutAtMs } = before;
   const lost = await load.findLost(west);
   expect(lost.length).toBeGreaterThan(0);
-  expect(Math.min(...lost.map(({ createdMs }) => createdMs))).toBeGreaterThanOrEqual(lastEntryMs - 1_000);
+  // A write gets its time before it enters the log, and its response afterwards.
+  expect(Math.min(...lost.map(({ createdMs, latencyMs }) => createdMs + latencyMs))).toBeGreaterThanOrEqual(
+    lastEntryMs,
+  );
   const isInLastSecond = ({ atMs }: { readonly atMs: number }): boolean => atMs <= cutAtMs && atMs > cutAtMs - 1_000;
   await annotate(
     `at ${load.acknowledged.filter(isInLastSecond).length} writes/s, ${lost.filter(({ atMs }) => atMs <= cutAtMs).length} ` +
@@ -109,7 +118,7 @@ test('accepts no single-use credential twice, and no token whose revocation had 
 });
 
 test('keeps a database user whose renewal was lost', async () => {
-  await pause(before.firstExpiryMs + 5_000 - Date.now());
+  await pause(Math.max(0, before.firstExpiryMs + 5_000 - Date.now()));
   expect(await canLogIn(before.renewedUser.data)).toBe(true);
 });
 

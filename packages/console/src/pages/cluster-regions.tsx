@@ -38,20 +38,20 @@ function RegionTable({ regions }: { readonly regions: readonly JsonObject[] }): 
     sealCheckIntervalMs,
   );
   return (
-      <div class="wide-table">
-        <table>
-          <thead>
-            <tr>
-              <th>Region</th>
-              <th>Role</th>
-              <th>Nodes</th>
-              <th>Lag</th>
-              <th>Unseals alone</th>
-            </tr>
-          </thead>
-          <tbody>{regions.map((region) => renderRegion(region, seals))}</tbody>
-        </table>
-      </div>
+    <div class="wide-table">
+      <table>
+        <thead>
+          <tr>
+            <th>Region</th>
+            <th>Role</th>
+            <th>Nodes</th>
+            <th>Lag</th>
+            <th>Unseals alone</th>
+          </tr>
+        </thead>
+        <tbody>{regions.map((region) => renderRegion(region, seals))}</tbody>
+      </table>
+    </div>
   );
 }
 
