@@ -109,7 +109,8 @@ export const systemTests: Tasks = {
   },
   rotation: suiteTask(['rotation'], 'Run the example services through credential, CA and leader changes'),
   agent: suiteTask(['agent'], 'Feed go-spiffe, Envoy and psql from the agent while everything rotates'),
-  regions: suiteTask(['regions'], 'Switch, promote and fail back between two regions; a path selects one scenario'),
+  regions: suiteTask(['regions'], 'Switch and promote between two regions, with faults; a path selects one scenario'),
+  'region-drill': suiteTask(['region-drill'], "Run the regions guide's drill, and promote during a CA rotation"),
   install: suiteTask(['install'], 'Build, verify, install and run a release (needs Go and cosign)'),
   image: suiteTask(['image'], 'Build the container image and run it (needs root, buildah and debootstrap)'),
 };

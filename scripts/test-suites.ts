@@ -96,6 +96,7 @@ export const suitePaths: { readonly [suite: string]: readonly string[] } = {
   rotation: ['packages/engine-pki/src/rotation/ten-years.test.ts', 'test/rotation'],
   agent: ['test/agent-story'],
   regions: ['test/regions'],
+  'region-drill': ['test/regions/ca-rotation.test.ts', 'test/regions/drill.test.ts'],
   mysql: ['packages/engine-database/src/mysql/mysql-server.test.ts'],
 };
 

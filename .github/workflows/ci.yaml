@@ -38,7 +38,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [suites, programs, consensus, faults, security, workers, compatibility, lifecycle, k8s]
+        part: [suites, programs, consensus, faults, regions, security, workers, compatibility, lifecycle, k8s]
     steps:
       - uses: actions/checkout@v5
         with:
