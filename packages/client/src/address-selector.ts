@@ -19,14 +19,17 @@ export function shuffleAddresses({ addresses, fallbackAddresses = [] }: AddressO
 }
 
 /**
- * Selects the address of each attempt. The selector keeps an address until it fails, and then takes the next one. While it uses a
- * fallback address, it periodically offers one preferred address, and returns to it if it works.
+ * Selects the address of each attempt. The selector keeps an address until it fails, and then takes the next one of the same
+ * list. It changes lists after all addresses of one have failed in a row. While it uses a fallback address, it periodically offers
+ * one preferred address, and returns to it if it works.
  */
 export class AddressSelector {
   readonly count: number;
   readonly #preferredCount: number;
   readonly #now: () => number;
   #current = 0;
+  /** Consecutive failures in the list of the current address. */
+  #failureCount = 0;
   #probeCount = 0;
   #probeAtMs = 0;
 
@@ -58,13 +61,20 @@ export class AddressSelector {
 
   recordSuccess(index: number): void {
     if (this.isFallback(this.#current) && !this.isFallback(index)) this.#current = index;
+    if (index === this.#current) this.#failureCount = 0;
   }
 
   /** Concurrent failures at one address advance the selector once. A failed probe does not advance it. */
   recordFailure(index: number): void {
     if (index !== this.#current) return;
-    this.#current = (index + 1) % this.count;
-    if (this.#current === this.#preferredCount) this.#postponeProbe();
+    const [start, end] = this.isFallback(index) ? [this.#preferredCount, this.count] : [0, this.#preferredCount];
+    if (++this.#failureCount < end - start || end - start === this.count) {
+      this.#current = index + 1 < end ? index + 1 : start;
+      return;
+    }
+    this.#failureCount = 0;
+    this.#current = end % this.count;
+    this.#postponeProbe();
   }
 
   /** The delay is random, so that clients that left together return apart. */

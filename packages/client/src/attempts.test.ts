@@ -204,7 +204,12 @@ describe('with fallback addresses', () => {
 
   test('uses one only after every preferred address has failed, and keeps it', async () => {
     const { request } = openRetrier();
-    expect([await request('0'), await request('01'), await request('')]).toEqual(['01', '12', '2']);
+    expect([await request('0'), await request('01'), await request('')]).toEqual(['01', '102', '2']);
+  });
+
+  test('stays in its region while the nodes restart one at a time', async () => {
+    const { request } = openRetrier();
+    expect([await request('0'), await request('1'), await request('0')]).toEqual(['01', '10', '01']);
   });
 
   test('tries one preferred address in each interval, and returns when one works', async () => {
