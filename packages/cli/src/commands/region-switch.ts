@@ -30,6 +30,8 @@ export function buildSwitchCommand(connect: SessionFactory): Command {
       const deadlineMs = performance.now() + 1_000 * parseDuration('--wait', options.wait);
       const isDryRun = options.dryRun === true;
       const response = await api.call('write', 'sys/regions/switch', { region, dry_run: isDryRun });
+      const { warning = '' } = response.data ?? {};
+      if (warning !== '') terminal.printError(`Warning: ${formatValue(warning)}.\n`);
       if (isDryRun) return printDryRun(session, region, response);
       for (const problem of listStrings(response.data ?? {}, 'problems')) terminal.printError(`Warning: ${problem}.\n`);
       const { body } = await waitForSwitch(session, region, deadlineMs);

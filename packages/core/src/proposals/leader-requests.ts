@@ -5,6 +5,7 @@ import type { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
 import { LeaderClient, type LeaderClientOptions } from './leader-client.ts';
 import { LeaderTransferHandler } from '../members/leader-transfers.ts';
 import { IncarnationRecorder } from '../members/incarnation-recorder.ts';
+import type { MemberStatusReport } from '../members/member-reports.ts';
 import { MembershipChanges, type MembershipChangesOptions } from '../members/membership-changes.ts';
 import { findMemberHealth, type LeaderClusterView, type ReplicationLag } from '../members/members-view.ts';
 import {
@@ -159,15 +160,21 @@ export class LeaderRequestService {
 
   #newAutopilot(host: AutopilotHost | undefined): Autopilot | undefined {
     if (host === undefined) return undefined;
-    const { disk } = this.#options;
     return new Autopilot({
       ...this.#options,
       host,
       view: () => this.#changes.view(),
-      getReport: (node) => disk.getReport(node),
+      getReport: (node) => this.#getVerifiedReport(node),
       change: (request, done) => this.#changes.change(request, done),
       transfer: (to, done) => this.#transfers.begin(to, done),
     });
+  }
+
+  /** Counts a peer as sealed until it has proven the cluster's keys, so that a switch cannot make a stolen disk the leader. */
+  #getVerifiedReport(node: NodeId): MemberStatusReport | undefined {
+    const { id, disk, hasProvenKeys } = this.#options;
+    const report = disk.getReport(node);
+    return report?.isSealed === false && node !== id && !hasProvenKeys(node) ? { ...report, isSealed: true } : report;
   }
 
   #getAutopilotState(): LeaderResponse {

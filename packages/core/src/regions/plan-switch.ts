@@ -7,7 +7,8 @@ import {
   type RequestedMembershipChange,
 } from '../members/plan-change.ts';
 import { findMemberById } from '../raft/member-list.ts';
-import { getIntendedPrimary, getMemberRegion, listRegionMembers, listRegions } from './regions.ts';
+import type { Membership } from '../raft/types.ts';
+import { getIntendedPrimary, getMemberRegion, isStandbyMember, listRegionMembers, listRegions } from './regions.ts';
 
 export interface RegionSwitchInput {
   readonly view: LeaderClusterView;
@@ -30,6 +31,8 @@ export interface RegionReadiness {
 export interface RegionSwitchPlan extends RegionReadiness {
   /** The change that starts or cancels the switch. Undefined if the region already is, or is becoming, the primary. */
   readonly change: RequestedMembershipChange | undefined;
+  /** Set if the switch would leave fewer voters, which tolerate fewer failures. */
+  readonly warning?: string | undefined;
 }
 
 /**
@@ -47,7 +50,15 @@ export function planRegionSwitch(input: RegionSwitchInput, region: string): Regi
     ...readiness,
     blocker: isCancelling ? undefined : readiness.blocker,
     change: { steps: [{ kind: 'update', node: leader }], members: [], primary },
+    warning: isCancelling ? undefined : findShrinkWarning(membership, readiness),
   };
+}
+
+function findShrinkWarning(membership: Membership, { ready, blocker }: RegionReadiness): string | undefined {
+  const countTolerated = (voterCount: number): number => Math.floor((voterCount - 1) / 2);
+  const voterCount = membership.voters.filter((node) => !isStandbyMember(membership, node)).length;
+  if (blocker !== undefined || countTolerated(ready.length) >= countTolerated(voterCount)) return undefined;
+  return `the switch reduces the voters from ${voterCount} to ${ready.length}, so the cluster tolerates fewer failures`;
 }
 
 /** A region is ready if most of its members that are meant to vote are reachable, caught up and unsealed. */
@@ -70,7 +81,8 @@ export function findLeadershipProblem(input: RegionSwitchInput, node: NodeId): s
   const name = getName(view, node);
   if (problem !== undefined) return `${name} ${problem}`;
   if (report === undefined) return `${name} has sent no recent status report`;
-  if (report.isSealed === true) return `${name} is sealed`;
+  if (report.isSealed === undefined) return `${name} has no region in its configuration`;
+  if (report.isSealed) return `${name} is sealed`;
   return report.disk === 'full' || report.disk === 'exhausted' ? `${name} has a full disk` : undefined;
 }
 

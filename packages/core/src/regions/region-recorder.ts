@@ -6,7 +6,7 @@ import type { StateMachine } from '../port.ts';
 import { isJointConfiguration } from '../raft/membership.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Member, Membership } from '../raft/types.ts';
-import { getIntendedPrimary, getMemberRegion, listRegions, regionNamePattern } from './regions.ts';
+import { getIntendedPrimary, getMemberRegion, listRegions, listStandbyRegions, regionNamePattern } from './regions.ts';
 
 /** The first fact version whose builds can read a member list with regions. */
 export const regionsFactVersion = 6;
@@ -41,18 +41,24 @@ function planMemberUpdates(options: RegionRecorderOptions): RequestedMembershipC
   const members = (options.membership().memberList?.members ?? []).flatMap((member) => {
     const { region } = options.getReport(member.node) ?? {};
     if (region === undefined || region === member.region || !regionNamePattern.test(region)) return [];
-    return member.region === undefined || mayChangeRegion(options, member) ? [{ ...member, region }] : [];
+    return mayRecordRegion(options, member, region) ? [{ ...member, region }] : [];
   });
   return members.length === 0 ? undefined : { steps: [{ kind: 'update', node: options.id }], members };
 }
 
 /**
+ * Reports are authenticated only by the member's TLS key. Without proof of the cluster's keys, a member can only enter an
+ * existing standby, and only if it has no region yet. Otherwise a stolen disk could gain a vote in the primary, or create a
+ * standby for which key rotations wait.
+ *
  * A voter keeps its region while the cluster names a primary, so that a wrong configuration cannot demote the voters.
- * Reports are authenticated only by the member's TLS key, so a change also needs proof of the cluster's keys.
  */
-function mayChangeRegion({ id, membership, hasProvenKeys }: RegionRecorderOptions, { node }: Member): boolean {
-  const isFixed = getIntendedPrimary(membership()) !== undefined && membership().voters.includes(node);
-  return !isFixed && (node === id || hasProvenKeys(node));
+function mayRecordRegion(options: RegionRecorderOptions, member: Member, region: string): boolean {
+  const membership = options.membership();
+  const isProven = member.node === options.id || options.hasProvenKeys(member.node);
+  if (member.region === undefined) return isProven || listStandbyRegions(membership).includes(region);
+  const isFixed = getIntendedPrimary(membership) !== undefined && membership.voters.includes(member.node);
+  return isProven && !isFixed;
 }
 
 function planInitialPrimary(options: RegionRecorderOptions): RequestedMembershipChange | undefined {

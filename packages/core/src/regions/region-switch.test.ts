@@ -58,6 +58,13 @@ class TwoRegions {
     this.nodes.start(NodeId(id), ids, { ...this.#options, ...identity, build, machine, ...options });
   }
 
+  /** Restarts a node as an attacker with its disk would: it reports that it is unsealed, but cannot prove it. */
+  impersonate(id: number, options: TestNodeOptions = {}): void {
+    const disk = this.nodes.crash(id);
+    const machine = Object.assign(new TestStateMachine(NodeId(id)), { memberSealer: () => undefined });
+    this.start(id, { ...disk, machine, ...options });
+  }
+
   get membership(): Membership {
     return this.nodes.leader().node.status().membership;
   }
@@ -185,6 +192,31 @@ describe('a switch', () => {
     expect(cluster.plan('west').blocker).toMatch(/node 4 is sealed, and node 5 has been unreachable/);
     expect(cluster.plan('north').blocker).toBe('no member is in region "north"; the regions are east, west');
   });
+
+  test('does not count a member that has restarted without a region, and so does not report its seal', () => {
+    const cluster = startSettled();
+    cluster.start(4, { ...cluster.nodes.crash(4), region: undefined });
+    cluster.nodes.get(4).machine.isSealed = true;
+    cluster.nodes.time.pass(3_000);
+    expect(cluster.plan('west')).toMatchObject({ ready: [5, 6], problems: [expect.stringContaining('has no region')] });
+  });
+
+  test('does not give leadership to a member that has not proven the keys', () => {
+    const cluster = startSettled();
+    cluster.impersonate(4);
+    cluster.nodes.time.pass(3_000);
+    cluster.requestSwitch('west');
+    cluster.waitForPrimary('west');
+    expect(cluster.steps.slice(0, 2)).toMatchObject([{ node: 5 }, { kind: 'transfer', node: 5 }]);
+  });
+
+  test('has a warning if the new voters tolerate fewer failures', () => {
+    const cluster = startSettled();
+    expect(cluster.plan('west').warning).toBeUndefined();
+    for (const node of [4, 5])
+      runMembershipChange(cluster.nodes, cluster.nodes.leader(), { steps: [{ kind: 'remove', node: NodeId(node) }] });
+    expect(cluster.plan('west').warning).toContain('from 3 to 1');
+  });
 });
 
 describe('a standby', () => {
@@ -229,4 +261,21 @@ test('a new region in the configuration moves a learner, but not a voter', () =>
   for (const id of [2, 5]) cluster.start(id, { ...cluster.nodes.crash(id), region: 'north' });
   cluster.nodes.time.pass(10_000);
   expect([2, 5].map((id) => getMemberRegion(cluster.membership, NodeId(id)))).toEqual(['east', 'north']);
+});
+
+test.each([
+  ['east', undefined],
+  ['north', undefined],
+  ['west', 'west'],
+])('a member without a region or the keys that claims %s is recorded in %s', (region, recorded) => {
+  const cluster = new TwoRegions({ factVersion: 5 });
+  cluster.nodes.time.pass(3_000);
+  cluster.start(6, { ...cluster.nodes.crash(6), region: undefined });
+  cluster.nodes.time.pass(3_000);
+  runMembershipChange(cluster.nodes, cluster.nodes.leader(), { steps: [{ kind: 'add-learner', node: NodeId(6) }] });
+  cluster.factVersion = 6;
+  cluster.waitForPrimary('east').impersonate(6, { region });
+  cluster.nodes.time.pass(10_000);
+  expect(getMemberRegion(cluster.membership, NodeId(6))).toBe(recorded);
+  expect(cluster.membership.voters).toEqual(east);
 });

@@ -58,6 +58,7 @@ export function buildSwitchReply(
     voters: listNames(membership.voters),
     ready_members: listNames(plan.ready),
     problems: plan.problems,
+    warning: plan.warning ?? '',
   };
 }
 
