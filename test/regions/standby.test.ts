@@ -96,6 +96,9 @@ test('reports whether each region unseals alone, and keeps its last seal', async
     kind: 'refused',
     message: expect.stringContaining('the last seal of region "west"'),
   });
+  await cluster.run('lockstep seal remove west --force', cluster.getNode('east-1'));
+  expect((await send('read', 'sys/seals')).data['keys']).not.toContain('west');
+  await send('write', 'sys/seals/west');
 });
 
 test('without the standby, ordinary writes succeed, revocations warn, and keys need a waiver', async () => {
@@ -123,6 +126,10 @@ test('without the standby, ordinary writes succeed, revocations warn, and keys n
   const paths = ['transit/keys/app/rotate', 'database/rotate-root/db'];
   for (const path of paths)
     expect(await east.request('write', path)).toMatchObject({ kind: 'refused', code: 'failed-precondition' });
+  expect(await east.request('write', 'sys/rekey/update', { key: 'AAAA', nonce: 'none' })).toMatchObject({
+    kind: 'refused',
+    message: expect.stringContaining('is unreachable or lags'),
+  });
   await send('write', 'sys/regions/waiver', { ttl: '1h' });
   for (const path of paths) expect((await send('write', path)).warnings).toEqual(notReplicated);
   await send('delete', 'sys/regions/waiver');

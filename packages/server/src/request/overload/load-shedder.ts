@@ -53,11 +53,17 @@ export class LoadShedder {
   }
 
   async #runInSlot(slot: Slot, request: ApiRequest, handle: RequestHandler): Promise<ApiResponse> {
-    try {
-      return await handle(request);
-    } finally {
+    let isReleased = false;
+    const releaseSlot = (): void => {
+      if (isReleased) return;
+      isReleased = true;
       this.#queue.complete(slot);
       if (this.#queue.waitingCount > 0) this.#schedule();
+    };
+    try {
+      return await handle({ ...request, releaseSlot });
+    } finally {
+      releaseSlot();
     }
   }
 

@@ -13,14 +13,19 @@ export type StandbyWaiter = Pick<LogWriter, 'state' | 'waitForStandby'>;
  * Waits briefly for the standby, and returns the reply with a warning if the standby did not confirm. Never fails.
  *
  * @param deadline - The request's deadline on the `performance.now()` clock.
+ * @param releaseSlot - See `ApiRequest.releaseSlot`. Otherwise a slow standby would make ordinary requests queue.
  */
 export async function warnUnlessReplicated<R extends Pick<Reply, 'warnings'>>(
-  host: StandbyWaiter,
+  host: Pick<StandbyWaiter, 'waitForStandby'>,
   reply: R,
   deadline: number,
+  releaseSlot?: () => void,
 ): Promise<R> {
   const leftMs = deadline - performance.now() - standbyWaitDeadlineMarginMs;
+  // Without a standby, the wait ends within this turn of the event loop, and the request keeps its slot.
+  const release = releaseSlot && setImmediate(releaseSlot);
   const regions = await host.waitForStandby(Math.min(revocationStandbyWaitMs, leftMs));
+  clearImmediate(release);
   if (regions.length === 0) return reply;
   const warning = `${standbyWarningPrefix}${formatRegions(regions)} has not confirmed this change, and a promotion before it catches up would undo it; see lockstep region status`;
   return { ...reply, warnings: [...(reply.warnings ?? []), warning] };

@@ -7,6 +7,15 @@ import { listRegionMembers, listRegions } from '@lockstep/core/regions/regions';
 import type { DeadlineTracker } from '../../apply/wait.ts';
 import { standbyPollIntervalMs, standbySilentMsMax } from './limits.ts';
 
+/** The waits that began during one query. They share each check, so its cost does not grow with their number. */
+interface WaitGroup {
+  /** This node's commit index when the last of the waits began, at `startMs`. */
+  commit: number;
+  startMs: number;
+  pending: readonly string[];
+  waiters: number;
+}
+
 /**
  * Waits for standby regions by polling the leader's replication progress. It sends nothing while no request waits.
  *
@@ -18,6 +27,8 @@ export class StandbyProgress {
   readonly #consensus: Pick<Consensus, 'status' | 'members'>;
   readonly #waits: DeadlineTracker;
   #nextView: Promise<LeaderClusterView | undefined> | undefined;
+  /** The group that has not received its first view yet. */
+  #joinable: { readonly group: WaitGroup; readonly done: Promise<void> } | undefined;
 
   constructor(consensus: Pick<Consensus, 'status' | 'members'>, waits: DeadlineTracker) {
     this.#consensus = consensus;
@@ -27,31 +38,40 @@ export class StandbyProgress {
   /** See `LogWriter.waitForStandby`. */
   async wait(timeoutMs: number): Promise<readonly string[]> {
     const { membership, raft } = this.#consensus.status();
-    let pending = listRegionsToAwait(membership);
+    const pending = listRegionsToAwait(membership);
     if (pending.length === 0) return pending;
     const startMs = performance.now();
-    let isOver = false;
-    const poll = async (): Promise<readonly string[]> => {
-      let index: number | undefined;
-      while (!isOver) {
-        const view = await this.#fetchView();
-        if (view === undefined || !view.isReady || view.commit < raft.commit) continue;
-        index ??= view.commit;
-        const { reports } = this.#consensus.status();
-        const progress = checkStandbyProgress(view, { index, elapsedMs: performance.now() - startMs }, reports);
-        pending = progress.pending;
-        if (!progress.canSucceed || pending.length === 0) break;
-      }
-      return pending;
-    };
-    return await this.#waits.until<readonly string[]>(
-      startMs + timeoutMs,
-      (resolve, reject) => void poll().then(resolve, reject),
-      (resolve) => {
-        isOver = true;
-        resolve(pending);
-      },
-    );
+    const latest = { commit: raft.commit, startMs, pending };
+    if (this.#joinable === undefined) {
+      const created = { ...latest, waiters: 0 };
+      this.#joinable = { group: created, done: this.#poll(created) };
+    }
+    const { group, done } = this.#joinable;
+    Object.assign(group, latest, { waiters: group.waiters + 1 });
+    await this.#waits
+      .until<void>(
+        startMs + timeoutMs,
+        (resolve, reject) => void done.then(resolve, reject),
+        (resolve) => resolve(),
+      )
+      .finally(() => {
+        group.waiters -= 1;
+      });
+    return group.pending;
+  }
+
+  async #poll(group: WaitGroup): Promise<void> {
+    let view = await this.#fetchView().finally(() => {
+      this.#joinable = undefined;
+    });
+    for (let index: number | undefined; group.waiters > 0; view = await this.#fetchView()) {
+      if (view === undefined || !view.isReady || view.commit < group.commit) continue;
+      index ??= view.commit;
+      const { reports } = this.#consensus.status();
+      const progress = checkStandbyProgress(view, { index, elapsedMs: performance.now() - group.startMs }, reports);
+      group.pending = progress.pending;
+      if (!progress.canSucceed || progress.pending.length === 0) return;
+    }
   }
 
   #fetchView(): Promise<LeaderClusterView | undefined> {

@@ -21,8 +21,8 @@ export interface RequestContext {
 }
 
 /**
- * Wraps the reply if requested, waits for the standby if the route does, and writes the audit line. If the request was slow, also checks that the issued
- * credentials are still valid. Revokes the new lease if any step fails.
+ * Wraps the reply if requested, waits for the standby if the route does, and writes the audit line. If the request was
+ * slow, also checks that the issued credentials are still valid. Revokes the new lease if any step fails.
  */
 export async function finalizeResponse(
   host: Host,
@@ -37,7 +37,7 @@ export async function finalizeResponse(
     let response = await host.features.wrap(context, reply);
     // The warning is added after wrapping, so that the requester sees it. ACME returns its errors as replies.
     if (context.admitted.route.waitsForStandby === true && (reply.http?.status ?? 200) < 400)
-      response = await warnUnlessReplicated(host, response, context.deadline);
+      response = await warnUnlessReplicated(host, response, context.deadline, context.request.releaseSlot);
     const login = isLoginRoute(context.admitted) ? { ...context.subject, auth: reply.auth } : undefined;
     await context.audited.response(response, login);
     const leaseId = leased?.id ?? reply.lease?.id;
