@@ -754,6 +754,19 @@ describe('the sweeper', () => {
     expect(await findExpiredTokens(state, { nowMs, from: third.next, limit: 0 })).toMatchObject({ next: third.next });
   });
 
+  it('does not count skipped tokens as lag, and reports a page full of them', async () => {
+    const { store } = await withUser();
+    for (const ttl of ['1s', '2s']) await store.create(store.root, { ttl, policies: ['default'] });
+    store.harness.advance(100_000);
+    const createdFromMs = store.harness.nowMs();
+    await store.create(store.root, { ttl: '1s', policies: ['default'] });
+    const range = { nowMs: createdFromMs + 1_500, from: '', createdFromMs };
+    const find = (limit: number): Promise<unknown> =>
+      findExpiredTokens(store.harness.state.readable, { ...range, limit });
+    expect(await find(2)).toMatchObject({ ids: [], isFull: true });
+    expect(await find(10)).toMatchObject({ ids: [expect.any(String)], lagMs: 500, isFull: false });
+  });
+
   it('conflicts with a renewal that commits first', async () => {
     const { store } = await withUser();
     const { clientToken } = await store.create(store.root, { ttl: '10s', policies: ['default'] });

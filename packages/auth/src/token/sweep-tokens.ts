@@ -25,18 +25,19 @@ interface SweepRange {
 /**
  * Finds up to `limit` expired tokens and returns facts that revoke them. This only frees storage: authentication
  * already rejects expired tokens and their descendants. `lagMs` is the time since the oldest of them expired.
+ * `isFull` says that more may follow, even if all of these were skipped.
  */
 export async function findExpiredTokens(
   state: ReadableState,
   { nowMs, from, limit, createdFromMs }: SweepRange,
-): Promise<TokenSweepBatch & { readonly ids: readonly string[]; readonly lagMs: number }> {
+): Promise<TokenSweepBatch & { readonly ids: readonly string[]; readonly lagMs: number; readonly isFull: boolean }> {
   const keys = await state.keys({ prefix: expiryIndexPrefix, limit, ...(from === '' ? {} : { from }) });
   const due = keys.filter((key) => parseExpiryFromIndexKey(key) <= nowMs);
-  const ids = due
-    .map((key) => key.slice(key.lastIndexOf('/') + 1))
-    .filter((id) => isCreatedFrom(state, id, createdFromMs));
-  const lagMs = due[0] === undefined ? 0 : nowMs - parseExpiryFromIndexKey(due[0]);
-  return { ...buildRevocations(state, ids), next: due.at(-1) ?? from, ids, lagMs };
+  const parseId = (key: string): string => key.slice(key.lastIndexOf('/') + 1);
+  const removable = due.filter((key) => isCreatedFrom(state, parseId(key), createdFromMs));
+  const ids = removable.map(parseId);
+  const lagMs = removable[0] === undefined ? 0 : nowMs - parseExpiryFromIndexKey(removable[0]);
+  return { ...buildRevocations(state, ids), next: due.at(-1) ?? from, ids, lagMs, isFull: due.length === limit };
 }
 
 /**

@@ -108,6 +108,7 @@ export async function sweepExpiredRecords(
   // Request another round if this one cleaned up a mount or a namespace, because its next step may now be possible.
   const isUnfinished =
     namespaceKeys > 0 ||
+    expired.isFull ||
     mounts.some(({ keys }) => keys > 0) ||
     dependents.next !== undefined ||
     dependents.hasQueuedMore;
