@@ -128,7 +128,7 @@ export async function buildFactsToPurgeDisabledMounts(
 }
 
 export function buildLeaseRevocationFacts(
-  host: StateReader,
+  host: Pick<StateReader, 'factVersion'>,
   mount: MountId,
   ids: readonly string[],
 ): readonly FactRecord[] {

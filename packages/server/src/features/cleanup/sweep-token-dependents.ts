@@ -12,6 +12,8 @@ import type { StateReader } from '../../request/host-interfaces.ts';
 import { buildLeaseRevocationFacts, type CleanupBatch } from './sweep-dependents.ts';
 import { isNamespaceLive } from '../../request/scope.ts';
 
+type CleanupHost = Pick<StateReader, 'state' | 'factVersion'>;
+
 /** A position in the index of tokens that await cleanup. */
 export interface TokenCleanupCursor {
   /** Index key of the token at which the scan resumes. */
@@ -54,7 +56,7 @@ interface DependentsBatch extends CleanupBatch {
  * @param cursor - The `next` of the last batch that was applied. Undefined means the start of the index.
  */
 export async function sweepTokenChildrenAndLeases(
-  host: StateReader,
+  host: CleanupHost,
   cursor: TokenCleanupCursor | undefined,
 ): Promise<DependentsBatch & { readonly next: TokenCleanupCursor | undefined }> {
   const state = host.state(clusterMounts.token);
@@ -89,7 +91,7 @@ export async function sweepTokenChildrenAndLeases(
 
 /** Lists up to `limit` dependents of each kind. */
 async function listDependents(
-  host: StateReader,
+  host: CleanupHost,
   { key, afterLeaseId }: TokenCleanupCursor,
   limit: number,
 ): Promise<Dependents> {
@@ -118,7 +120,7 @@ function countDependents({ namespaces, childIds, leaseIds, cubbyholeKeys }: Depe
   return namespaces.length + childIds.length + leaseIds.length + cubbyholeKeys.length;
 }
 
-function buildBatch(host: StateReader, batch: readonly Dependents[]): DependentsBatch {
+function buildBatch(host: CleanupHost, batch: readonly Dependents[]): DependentsBatch {
   const { factVersion } = host;
   const finished = batch.filter(({ isComplete }) => isComplete).map(({ cleanupId }) => cleanupId);
   const tokens = [
@@ -128,7 +130,8 @@ function buildBatch(host: StateReader, batch: readonly Dependents[]): Dependents
     ...batch
       .filter(({ namespaces }) => namespaces.length > 0)
       .map(({ cleanupId: id, namespaces }) => tokenFacts.encode({ type: 'dependentsQueued', id, namespaces })),
-    ...(finished.length === 0 ? [] : [tokenFacts.encode({ type: 'dependentsCleanedUp', ids: finished })]),
+    // Record this even without a finished token. A failback relies on it to tell a cleanup from a client's revocation.
+    ...(batch.length === 0 ? [] : [tokenFacts.encode({ type: 'dependentsCleanedUp', ids: finished })]),
   ];
   const data = [...Map.groupBy(batch, ({ mounts }) => mounts.lease)].flatMap(([mount, group]) => [
     ...buildLeaseRevocationFacts(
@@ -149,7 +152,7 @@ function buildBatch(host: StateReader, batch: readonly Dependents[]): Dependents
   };
 }
 
-function buildCubbyholeClearFacts(host: StateReader, mount: MountId, keys: readonly string[]): readonly FactRecord[] {
+function buildCubbyholeClearFacts(host: CleanupHost, mount: MountId, keys: readonly string[]): readonly FactRecord[] {
   if (keys.length === 0) return [];
   const fact = cubbyholeFacts.encode({ type: 'cubbyholesCleared', keys });
   return [{ mount, factVersion: host.factVersion, fact }];

@@ -1,10 +1,13 @@
 import { MountId } from '@lockstep/contract/ids';
+import { MemoryState } from '@lockstep/contract/memory-state';
 import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { leaseKey } from '@lockstep/engine-system/leases/keys';
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
-import { tokenStorageKey } from '@lockstep/auth/token/keys';
+import { childTokensPrefix, revokedTokenCleanupStorageKey, tokenStorageKey } from '@lockstep/auth/token/keys';
 import { expect, test } from 'vitest';
 import type { FactRecord, TransactionExpectation } from '../../../apply/transaction.ts';
+import { keysPerExpirySweepMax } from '../../../limits.ts';
+import { sweepTokenChildrenAndLeases } from '../../cleanup/sweep-token-dependents.ts';
 import { isCleanupTransaction } from './lost-transaction.ts';
 
 const record = (mount: string, fact: Uint8Array): FactRecord => ({ mount: MountId(mount), factVersion: 6, fact });
@@ -28,4 +31,15 @@ test.each<readonly [string, FactRecord[], TransactionExpectation[], boolean]>([
   ['a revocation that read a policy', [token], [sameToken, unchanged('policy', 'admin')], false],
 ])('classifies %s', (_name, facts, expects, expected) => {
   expect(isCleanupTransaction({ facts, expects, idempotency: undefined, restoredIndex: 0 })).toBe(expected);
+});
+
+test('classifies the first of several cleanup batches after one token', async () => {
+  const state = new MemoryState();
+  const children = Array.from({ length: keysPerExpirySweepMax + 1 }, (_, at) => `${childTokensPrefix('t')}${at}`);
+  state.transact(1, ({ put }) => {
+    for (const key of [revokedTokenCleanupStorageKey('t'), ...children]) put(key, new Uint8Array());
+  });
+  const { facts, next } = await sweepTokenChildrenAndLeases({ state: () => state.readable, factVersion: 6 }, undefined);
+  expect(next).toBeDefined();
+  expect(isCleanupTransaction({ facts, expects: [], idempotency: undefined, restoredIndex: 0 })).toBe(true);
 });
