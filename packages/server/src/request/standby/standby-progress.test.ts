@@ -1,8 +1,10 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import type { LeaderClusterView, MemberHealth } from '@lockstep/core/members/members-view';
+import type { Consensus } from '@lockstep/core/port';
 import type { Membership } from '@lockstep/core/raft/types';
 import { expect, test } from 'vitest';
-import { checkStandbyProgress, listRegionsToAwait } from './standby-progress.ts';
+import { DeadlineTracker } from '../../apply/wait.ts';
+import { checkStandbyProgress, listRegionsToAwait, StandbyProgress } from './standby-progress.ts';
 
 const toIds = (nodes: readonly number[]): readonly NodeId[] => nodes.map((node) => NodeId(node));
 
@@ -61,4 +63,23 @@ test.for<[string, Omit<MemberHealth, 'node'>[], number[], 'confirmed' | 'waiting
     pending: expected === 'confirmed' ? [] : ['west'],
     canSucceed: expected !== 'hopeless',
   });
+});
+
+test('a wait that joins an earlier one is not confirmed by the earlier index', async () => {
+  const membership = buildMembership('east', [1, 2, 3]);
+  let [commit, match] = [LogIndex(10), LogIndex(10)];
+  const consensus: Pick<Consensus, 'status' | 'members'> = {
+    status: () => Object({ membership, raft: { commit }, reports: new Map() }),
+    members: (done) => {
+      const health = toIds([4, 5, 6]).map((node) => ({ node, match, silentMs: 0, isBehindLog: false }));
+      const leader = { leader: NodeId(1), term: Term(1), isReady: true, isChangePending: false };
+      done({ kind: 'members', view: { ...leader, commit, lastIndex: commit, membership, health } });
+    },
+  };
+  const progress = new StandbyProgress(consensus, new DeadlineTracker());
+  const patient = progress.wait(60_000);
+  commit = LogIndex(11);
+  expect(await progress.wait(50)).toEqual(['west']);
+  match = commit;
+  expect([await patient, await progress.wait(60_000)]).toEqual([[], []]);
 });
