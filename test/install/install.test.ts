@@ -29,11 +29,11 @@ describe.each([
   // Keep the checkout's bundled Node off the PATH.
   const env = { PATH: `${join(installed, 'bin')}:/usr/bin:/bin` };
 
-  test('runs a node with workers, gRPC and the console, which exits with 0 on SIGTERM', async () => {
+  test('runs a node with a request worker, gRPC and the console, which exits with 0 on SIGTERM', async () => {
     await using resources = new AsyncDisposableStack();
     const cluster = resources.adopt(new DynamicMembershipTestCluster(), (nodes) => nodes.close());
     const node = await cluster.createNode('node-1');
-    node.configure({ dev: false, disk: { ballast_bytes: 0 } });
+    node.configure({ dev: false, disk: { ballast_bytes: 0 }, request_workers: 1 });
     await bash('lockstep cluster bootstrap --config node.json', node.folder, env);
     const server = spawn('lockstep', ['server', '--config', node.configFile], { env, stdio: 'ignore' });
     resources.defer(() => void server.kill('SIGKILL'));
@@ -42,7 +42,15 @@ describe.each([
     cluster.rootToken = String((await node.data('PUT', 'sys/init', {}))['root_token']);
     await expect.poll(() => node.call('GET', 'sys/mounts'), pollOptions).toMatchObject({ status: 200 });
 
-    // Exercise the worker threads, which generate RSA keys and hash passwords.
+    // The request worker runs this login.
+    await node.data('POST', 'sys/auth/approle', { type: 'approle' });
+    await node.data('POST', 'auth/approle/role/app', { role_id: 'app' });
+    const { secret_id } = await node.data('POST', 'auth/approle/role/app/secret-id', {});
+    await node.data('POST', 'auth/approle/login', { role_id: 'app', secret_id });
+    const { text: metrics } = await node.call('GET', 'sys/metrics?format=prometheus');
+    expect(metrics).toMatch(/^lockstep_request_workers\b.* 1$/m);
+
+    // Exercise the task pool's threads, which generate RSA keys and hash passwords.
     await node.data('POST', 'sys/mounts/pki', { type: 'pki' });
     await node.data('POST', 'pki/root/generate/internal', { common_name: 'Root', key_type: 'rsa' });
     await node.data('POST', 'sys/auth/userpass', { type: 'userpass' });
