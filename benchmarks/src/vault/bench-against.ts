@@ -19,8 +19,11 @@ export interface ClusterComparisonOptions {
   /** Measurement time per cluster and round. */
   readonly seconds: number;
   readonly rounds: number;
-  /** The system to compare with: an OpenBao executable, or Lockstep with additional Node.js arguments. */
-  readonly other: { readonly bao: string } | { readonly nodeArguments: readonly string[] };
+  /** The system to compare with: an OpenBao executable, or Lockstep with other Node.js arguments or another `main.ts`. */
+  readonly other:
+    | { readonly bao: string }
+    | { readonly nodeArguments: readonly string[] }
+    | { readonly program: string };
 }
 
 type Report = (line: string) => void;
@@ -111,8 +114,8 @@ async function startOther(
       { ...clusterOptions, bao: other.bao, authority: await createDevCa({ nowMs: Date.now() }) },
       report,
     );
-  const { nodeArguments } = other;
-  return { ...(await startLockstep({ ...clusterOptions, nodeArguments }, report)), name: nodeArguments.join(' ') };
+  const name = 'program' in other ? 'other checkout' : other.nodeArguments.join(' ');
+  return { ...(await startLockstep({ ...clusterOptions, ...other }, report)), name };
 }
 
 export interface Comparison {

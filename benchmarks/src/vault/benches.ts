@@ -1,4 +1,5 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 import type { Benchmark } from '../benches.ts';
 import { type BenchmarkArgs, UsageError } from '@lockstep/test/support/benchmark-args';
 import { type ClusterComparisonOptions, runClusterComparison } from './bench-against.ts';
@@ -62,13 +63,14 @@ export const vaultApiBenchmarks: { readonly [name: string]: Benchmark } = {
     bao               OpenBao, with equal settings: TLS, audit file, raft storage, a policy. --bao FILE names its program.
                       For spiffe-mint*, OpenBao runs pki-sign-no-store, and certificates are compared
     options           Lockstep with other options for Node: --node-options "--max-semi-space-size=64"
+    checkout          Lockstep from another checkout, in which \`npm run setup\` has run: --dir FOLDER
     --scenarios LIST  comma-separated scenarios (default: all)
     --seconds 5       how long each is measured in one round
     --rounds 3        number of rounds; medians are reported
     --connections, --rate, --transport, --nodes, --html as above
 `,
-    options: [...commonOptions, 'scenarios', 'bao', 'node-options'],
-    positionals: ['bao', 'options'],
+    options: [...commonOptions, 'scenarios', 'bao', 'node-options', 'dir'],
+    positionals: ['bao', 'options', 'checkout'],
     run: (args, report) => runAgainst(args, report),
   },
 };
@@ -149,7 +151,7 @@ async function runAgainst(args: BenchmarkArgs, report: (line: string) => void): 
 }
 
 function parseComparisonTarget(args: BenchmarkArgs): ClusterComparisonOptions['other'] {
-  const kind = args.oneOf('word', ['bao', 'options']);
+  const kind = args.oneOf('word', ['bao', 'options', 'checkout']);
   switch (kind) {
     case 'bao':
       return { bao: findOpenBaoExecutable(args.has('bao') ? args.text('bao', '') : undefined) };
@@ -157,6 +159,11 @@ function parseComparisonTarget(args: BenchmarkArgs): ClusterComparisonOptions['o
       if (!args.has('node-options'))
         throw new UsageError('missing option, for example --node-options "--max-semi-space-size=64"');
       return { nodeArguments: args.text('node-options', '').split(' ') };
+    }
+    case 'checkout': {
+      const program = resolve(args.text('dir', ''), 'packages/server/src/main.ts');
+      if (!args.has('dir') || !existsSync(program)) throw new UsageError('--dir must name a checkout of Lockstep');
+      return { program };
     }
     default:
       return kind satisfies never;

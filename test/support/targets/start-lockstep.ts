@@ -8,19 +8,21 @@ export interface LockstepTargetOptions {
   readonly basePort: number;
   /** Additional Node.js arguments for each node process. */
   readonly nodeArguments?: readonly string[];
+  /** Path of another checkout's `main.ts` to run instead of this one's. */
+  readonly program?: string;
   /** Delay added to each fsync. */
   readonly diskDelayMs?: number | undefined;
 }
 
 /** Starts a local Lockstep cluster with TLS, a file audit device and a static seal. */
 export async function startLockstep(
-  { nodeArguments = [], diskDelayMs, ...clusterOptions }: LockstepTargetOptions,
+  { nodeArguments = [], program, diskDelayMs, ...clusterOptions }: LockstepTargetOptions,
   report: (line: string) => void,
 ): Promise<RunningBenchmarkCluster & { readonly cluster: DevCluster }> {
   const delay = diskDelayMs === undefined ? [] : ['--import', delayModule(diskDelayMs)];
   const cluster = await DevCluster.start(
     { ...clusterOptions, plainHttp: false },
-    { report, nodeArguments: [...nodeArguments, ...delay] },
+    { report, nodeArguments: [...nodeArguments, ...delay], ...(program === undefined ? {} : { program }) },
   );
   const first = await cluster.waitForLeader();
   return {
