@@ -44,14 +44,17 @@ const vaultSudoPaths = [
 ];
 
 /**
- * Additional paths where writes need sudo, because changing members or replacing the state gives control of the
- * cluster.
+ * Additional paths where writes need sudo, because changing members, regions or the cluster's address, or replacing the
+ * state, gives control of the cluster.
  */
 const lockstepSudoPaths = [
   'sys/cluster/*',
+  'sys/config/cluster-address',
   'sys/generate-root*',
   'sys/leases/resume',
+  'sys/regions/*',
   'sys/rekey*',
+  'sys/replication/*',
   'sys/rotate/*',
   'sys/seals/*',
   'sys/storage/raft/*',
