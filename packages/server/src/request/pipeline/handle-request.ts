@@ -30,6 +30,7 @@ import { chargeRateLimitQuota } from './2-limit/charge-quota.ts';
 import { expectWithinQuotas } from '../namespace-quotas.ts';
 import { isUnauthenticated } from '../wrapping/public-wrapping.ts';
 import { requireWrappable } from '../wrapping/wrapping-token.ts';
+import { replayReply } from './4-commit/replay-reply.ts';
 import { runEffects } from './4-commit/run-effects.ts';
 import { finalizeResponse } from './5-respond/finalize-response.ts';
 import { consumeTokenUseOnFailure, type RequestProgressAtFailure } from './4-commit/token-uses.ts';
@@ -157,7 +158,8 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   const idempotency = findIdempotencyRecord(host, request, admitted);
   const previous = idempotency?.outcome;
   const mayReplay = route.onRepeat === 'replay' && !hasIssuedCredentials(previous?.results ?? []);
-  if (previous !== undefined && mayReplay) return { kind: 'completed', reply: replayReply(previous) };
+  if (previous !== undefined && mayReplay)
+    return { kind: 'completed', reply: await replayReply(host, previous, call.now) };
   if (previous !== undefined) await requireLiveRetry(attempt);
   const replaceable = requireTokensReplaceableOnRetry(host, previous?.results ?? [], call.now);
   const decision = await runHandler(host, attempt, previous?.results);
@@ -387,17 +389,6 @@ function listOtherInputs(
   );
 }
 
-// Rebuilds the original reply for an idempotent retry. The handler must not run again, because the state has changed.
-function replayReply(outcome: IdempotentOutcome): Reply {
-  if (outcome.reply !== undefined) return JSON.parse(outcome.reply);
-  const first = outcome.results[0];
-  if (outcome.isFromResult) return first === undefined ? {} : { data: first };
-  throw new LockstepError(
-    'failed-precondition',
-    'an earlier request with this idempotency key was applied, and its reply contained a secret that is not stored; look the result up, or use a new key',
-  );
-}
-
 interface TransactionInput {
   readonly admitted: AdmittedRequest;
   readonly decision: Decision<Uint8Array>;
@@ -457,7 +448,7 @@ function buildIdempotencyWrite(
     typeof decision.reply !== 'function' &&
     decision.reply.auth === undefined &&
     decision.reply.raw === undefined;
-  const reply = isStorable ? JSON.stringify(decision.reply) : undefined;
+  const reply = isStorable ? JSON.stringify({ ...decision.reply, hasKeyFact: decision.hasKeyFact }) : undefined;
   if (reply !== undefined && reply.length > idempotencyReplyBytesMax) {
     throw new LockstepError(
       'too-large',

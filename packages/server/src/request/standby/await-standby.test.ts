@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import type { ApiRequest, ApiResponse } from '../api-request.ts';
 import { windowSlotsMin } from '../overload/limits.ts';
 import { LoadShedder } from '../overload/load-shedder.ts';
+import { replayReply } from '../pipeline/4-commit/replay-reply.ts';
 import { requireKeyReplicated, warnUnlessReplicated } from './await-standby.ts';
 
 const request: ApiRequest = {
@@ -53,4 +54,7 @@ test('a request keeps its slot in a cluster without a standby', async () => {
 test('the outcome of a stored key is unknown if the standby does not confirm it', async () => {
   const host = { state: () => new MemoryState().readable, waitForStandby: () => Promise.resolve(['west']) };
   await expect(requireKeyReplicated(host, 1)).rejects.toMatchObject({ code: 'outcome-unknown' });
+  const replay = (reply: string): Promise<unknown> => replayReply(host, Object({ reply }), 1);
+  await expect(replay('{"hasKeyFact":true}')).rejects.toMatchObject({ code: 'outcome-unknown' });
+  expect(await replay('{"data":{}}')).toEqual({ data: {} });
 });
