@@ -196,6 +196,8 @@ test('rejects recovery of a quarantined or unused data directory', async () => {
 test('a recovered node starts alone, unseals, keeps its data and reports the recovery', {
   timeout: readyTimeoutMs,
 }, async () => {
+  // The node has voted in a promotion whose candidate is lost too.
+  writeFileSync(join(survivor().data, 'promotion-vote'), JSON.stringify({ candidate: nodeAt(1).id }));
   const done = await recover();
   expect(done).toMatchObject({ isDone: true, forced: { after: { voters: [survivor().id] } } });
   await expect(recover()).rejects.toThrow('is its cluster’s only voter');

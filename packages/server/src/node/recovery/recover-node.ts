@@ -9,6 +9,7 @@ import { type MemberConfig, type NodeConfig, readStartConfig } from '../config.t
 import { encodeControlEntry } from '../../apply/control-entry.ts';
 import type { Recovery } from '@lockstep/contract/log.generated';
 import { DataDirectory } from '../../disk/data-directory.ts';
+import { openPromotionFiles } from '../../disk/promotion-files.ts';
 import { readQuarantineReason } from '../../disk/quarantine-file.ts';
 import { NodeIdentityStore } from '../bootstrap/node-identity.ts';
 import { dropReplacedIdentity } from '../bootstrap/rejoin-cluster.ts';
@@ -86,6 +87,8 @@ export async function recoverNode(options: RecoverOptions): Promise<RecoveryResu
       if (!isConfirmed) return undefined;
       const [refusal] = plan.refusals;
       if (refusal !== undefined) throw new LockstepError('failed-precondition', refusal);
+      // Only the candidate can release a vote, and the recovery excludes it. A node with a vote never leads.
+      openPromotionFiles(directory).write('promotion-vote', undefined);
       const recovery = buildRecoveryRecord(plan, options);
       return encodeControlEntry({ seal: undefined, bootstrap: new Uint8Array(0), restore: undefined, recovery });
     },
