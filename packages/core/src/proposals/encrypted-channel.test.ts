@@ -123,3 +123,17 @@ test.each(responses)('round-trips an encrypted $kind', (response) => {
     response,
   ]);
 });
+
+test.each([
+  ['accepts a key proof that arrived while it was sealed', leader, false, true],
+  ['rejects the earlier proof of another node', other, false, false],
+  ['rejects the proof of an earlier connection', leader, true, false],
+])('a node that has just unsealed %s', (_name, prover, isReconnected, expected) => {
+  const { messages, machine } = createEndpoint(requester, runs);
+  machine.isSealed = true;
+  for (const proof of createEndpoint(prover, runs).messages.greeting(requester)) messages.receive(leader, proof);
+  expect(messages.hasProvenKeys(leader)).toBe(false);
+  if (isReconnected) messages.disconnected(leader);
+  machine.isSealed = false;
+  expect(messages.hasProvenKeys(leader)).toBe(expected);
+});

@@ -46,6 +46,8 @@ export class EncryptedPeerChannel {
   /** Last process id and sequence number from each sender, for replay protection. */
   readonly #lastReceived = new Map<NodeId, { readonly run: number; readonly sequence: number }>();
   readonly #provenPeers = new Set<NodeId>();
+  /** The last key proof on each connection that arrived while this node was sealed. */
+  readonly #unverifiedProofs = new Map<NodeId, Sealed>();
   /** Peers that have confirmed, using the cluster keys, that the local disk was not rolled back. */
   readonly #vouched = new Set<NodeId>();
   #sequence = 0;
@@ -107,6 +109,11 @@ export class EncryptedPeerChannel {
    * connection needs a new proof.
    */
   hasProvenKeys(node: NodeId): boolean {
+    if (this.#provenPeers.has(node)) return true;
+    // The next proof can be a second away. Until then, the leader's membership changes would count as forgeries.
+    const proof = this.#unverifiedProofs.get(node);
+    this.#unverifiedProofs.delete(node);
+    if (proof !== undefined) this.#open(node, proof);
     return this.#provenPeers.has(node);
   }
 
@@ -120,6 +127,7 @@ export class EncryptedPeerChannel {
 
   disconnected(node: NodeId): void {
     this.#provenPeers.delete(node);
+    this.#unverifiedProofs.delete(node);
   }
 
   /**
@@ -142,11 +150,13 @@ export class EncryptedPeerChannel {
     return [];
   }
 
-  #open(from: NodeId, { about, id, sequence, sealed }: Sealed): PeerMessage | undefined {
+  #open(from: NodeId, received: Sealed): PeerMessage | undefined {
+    const { about, id, sequence, sealed } = received;
     const { id: to, machine, onRequestWhileSealed, send } = this.#options;
     const reports = this.#options.reports();
     const sealer = machine.memberSealer();
     if (sealer === undefined) {
+      if (about === 'key-proof') this.#unverifiedProofs.set(from, received);
       if (!isRequest(about)) return undefined;
       onRequestWhileSealed(from);
       send(from, [buildRefusal(about, id)]);

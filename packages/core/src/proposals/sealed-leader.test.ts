@@ -137,3 +137,16 @@ test('the first node unsealed after a full restart becomes leader without a peer
   expect(nodes.leader().id).toBe(unsealed.id);
   expect(unsealed.node.status().forgeries).toBe(0);
 });
+
+test('a follower that has just unsealed does not count its leader’s entries as forgeries', () => {
+  const nodes = new TestNodes(3);
+  const [leader, follower] = [nodes.get(1), nodes.get(2)];
+  follower.machine.isSealed = true;
+  leader.node.campaign();
+  nodes.time.pass(2_500);
+  follower.machine.isSealed = false;
+  leader.node.proposeControl(Buffer.from('seal configuration'), () => undefined);
+  nodes.time.pass(100);
+  const { lastIndex } = leader.node.status().raft;
+  expect(follower.node.status()).toMatchObject({ forgeries: 0, raft: { lastIndex } });
+});

@@ -23,8 +23,8 @@ const levelsByEvent: ReadonlyMap<string, LogLevel> = new Map([
   // messages.
   ['unproven-refusal', 'warn'],
   ['unproven-request', 'warn'],
-  // Only a warning, because a node that has just unsealed rejects membership changes until its leader has proven the
-  // cluster's keys. The leader sends them again.
+  // Only a warning, because a node also rejects the membership changes of a genuine leader that is sealed or has just
+  // unsealed. The leader sends them again.
   ['protocol-violation', 'warn'],
 ]);
 
