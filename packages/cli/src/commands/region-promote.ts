@@ -19,6 +19,8 @@ interface PromoteOptions extends LocalNodeOptions {
 /** The wait includes the copy of the state to this node, unless it is the survivor. */
 const promotionTimeoutMs = 600_000;
 const pollIntervalMs = 200;
+/** Interval between checks that the promotion is still in progress. Most promotions end before the first. */
+const surveyIntervalMs = 10_000;
 
 /** Builds `lockstep region promote`, which needs no token, because none can be checked without a quorum. */
 export function buildPromoteCommand(terminal: Terminal): Command {
@@ -46,12 +48,15 @@ async function promote(options: PromoteOptions, terminal: Terminal): Promise<voi
   const isConfirmed = options.dryRun !== true && options.yesPrimaryIsStopped === true;
   const { api, config } = await connectToLocalNode(options, terminal);
   const { withProofFile } = await import('@lockstep/server/features/seals/break-glass');
-  const { data = {} } = await withProofFile(config.dataDirectory, (key) =>
-    api.call('write', 'sys/regions/promote', { key, by: describeOperator(), dry_run: !isConfirmed }),
-  );
+  const send = (isDryRun: boolean): Promise<JsonObject> =>
+    withProofFile(config.dataDirectory, async (key) => {
+      const fields = { key, by: describeOperator(), dry_run: isDryRun };
+      return (await api.call('write', 'sys/regions/promote', fields)).data ?? {};
+    });
+  const data = await send(!isConfirmed);
   if (!isJson) terminal.print(formatPlan(data));
   const mustWait = isConfirmed && data['state'] === 'promoting';
-  if (mustWait) await waitUntilPrimary(api, terminal);
+  if (mustWait) await waitUntilPrimary(api, terminal, () => send(true));
   if (isJson) terminal.print(formatJson(mustWait ? { ...data, state: 'primary' } : data));
   else if (mustWait) terminal.print(`Region ${formatValue(data['region'])} is the primary.\n${nextSteps}`);
   if (data['state'] === 'refused') throw createLocalError(`it would be refused: ${formatValue(data['refusal'])}`);
@@ -78,14 +83,23 @@ A promotion loses every write that the old primary accepted after that entry. Th
 `;
 }
 
-async function waitUntilPrimary(api: ApiClient, terminal: Terminal): Promise<void> {
+async function waitUntilPrimary(api: ApiClient, terminal: Terminal, survey: () => Promise<JsonObject>): Promise<void> {
   const deadline = performance.now() + promotionTimeoutMs;
+  let surveyAtMs = performance.now() + surveyIntervalMs;
   for (let reported = ''; performance.now() < deadline; await sleep(pollIntervalMs)) {
     const health = await readHealth(api);
     if (health?.['ha_connection_healthy'] === true && health['replication_dr_mode'] === 'primary') return;
     const step = describeStep(health);
     if (step !== reported) terminal.printError(`${step}\n`);
     reported = step;
+    if (performance.now() < surveyAtMs) continue;
+    surveyAtMs = performance.now() + surveyIntervalMs;
+    if ((await survey().catch(ignoreRequestFailure))?.['state'] === 'ready')
+      throw new CliError(
+        remoteErrorExitCode,
+        'the promotion was abandoned, and nothing was changed',
+        "Run the command again. If the survivor's log has promotion-refused, stop that node first.",
+      );
   }
   throw new CliError(
     remoteErrorExitCode,
@@ -96,12 +110,12 @@ async function waitUntilPrimary(api: ApiClient, terminal: Terminal): Promise<voi
 
 async function readHealth(api: ApiClient): Promise<JsonObject | undefined> {
   const codes = ['standby', 'haunhealthy', 'uninit', 'sealed', 'removed'].map((name) => [`${name}code`, 200]);
-  try {
-    return (await api.call('read', 'sys/health', Object.fromEntries(codes))).body;
-  } catch (error) {
-    if (error instanceof CliError) return undefined;
-    throw error;
-  }
+  return (await api.call('read', 'sys/health', Object.fromEntries(codes)).catch(ignoreRequestFailure))?.body;
+}
+
+/** Requests fail while the node restarts or is sealed. */
+function ignoreRequestFailure(error: unknown): undefined {
+  if (!(error instanceof CliError)) throw error;
 }
 
 function describeStep(health: JsonObject | undefined): string {
