@@ -111,6 +111,7 @@ beforeAll(async () => {
   await post(east(), 'sys/mounts/pki', { type: 'pki' });
   await post(east(), 'pki/root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '48h' });
   await post(east(), 'pki/roles/web', { allow_any_name: true, key_type: 'ec', ttl: '1h' });
+  await post(east(), 'sys/auth/userpass', { type: 'userpass' });
   await post(east(), 'sys/auth/approle', { type: 'approle' });
   await post(east(), 'auth/approle/role/web', { role_id: 'web', token_policies: 'default' });
   await post(east(), 'sys/policy/db', { policy: 'path "database/creds/*" { capabilities = ["read"] }' });
@@ -154,6 +155,7 @@ test('the primary accepts writes that the standby never receives', async () => {
   old.lostSerial = await post(east(), 'pki/issue/web', { common_name: 'b.example' }, 'data.serial_number');
   old.lostUser = (await leaseUser(east(), 'long')).name;
   await Promise.all([
+    call(east(), 'DELETE', 'sys/auth/userpass'),
     post(east(), 'secret/data/lost', { data: { word: 'plugh-xyzzy' } }),
     post(east(), 'auth/token/revoke', { token: old.token }),
     post(east(), 'auth/approle/role/web/secret-id/destroy', { secret_id: old.secretId }),
@@ -237,6 +239,7 @@ test('failback lists the lost writes without values, and repeats the revocations
     cluster.call(west(), 'POST', 'auth/approle/login', { role_id: 'web', secret_id: old.secretId });
   const { out, err } = await failBack('-dry-run');
   expect(out, err).toMatch(/secret\/ +secretWritten "lost"/);
+  expect(out).toMatch(/mountClosed "(auth\/)?userpass\/"[^]*NOT repeated/);
   expect(out).toContain('to repeat: 5.');
   expect(out).not.toMatch(/plugh|WARNING/);
   expect((await logIn()).status).toBe(200);

@@ -120,7 +120,7 @@ function formatSummary(range: LostEntryRange, findings: Findings, isDryRun: bool
     `The logs fork after entry ${forkIndex}, and this one ends at ${lastIndex}. Lost transactions: ${transactionCount}.`,
     `Revocations and certificates ${isDryRun ? 'to repeat' : 'repeated'}: ${repeatedCount}.`,
     transactionCount > 0 &&
-      'Make the other changes again yourself, above all those that restrict a policy, role or user.',
+      'Changes marked "-" are NOT repeated. A policy, role, user or mount that was restricted or deleted grants its old access until you change it again.',
     lastIndex > Math.max(forkIndex, commitIndex) && `Entries after ${commitIndex} may never have been acknowledged.`,
     controlCount > 0 && `Changes of the members, seals or keys, and restores, which are not listed: ${controlCount}.`,
     compactedCount > 0 &&

@@ -1,5 +1,6 @@
 import { MountId } from '@lockstep/contract/ids';
 import { MemoryState } from '@lockstep/contract/memory-state';
+import { ReadSet } from '@lockstep/contract/read-set';
 import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { leaseKey } from '@lockstep/engine-system/leases/keys';
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
@@ -8,7 +9,7 @@ import { expect, test } from 'vitest';
 import type { FactRecord, TransactionExpectation } from '../../../apply/transaction.ts';
 import { keysPerExpirySweepMax } from '../../../limits.ts';
 import { sweepTokenChildrenAndLeases } from '../../cleanup/sweep-token-dependents.ts';
-import { isCleanupTransaction } from './lost-transaction.ts';
+import { examineLostTransaction, isCleanupTransaction } from './lost-transaction.ts';
 
 const record = (mount: string, fact: Uint8Array): FactRecord => ({ mount: MountId(mount), factVersion: 6, fact });
 const unchanged = (mount: string, key: string): TransactionExpectation => ({
@@ -42,4 +43,12 @@ test('classifies the first of several cleanup batches after one token', async ()
   const { facts, next } = await sweepTokenChildrenAndLeases({ state: () => state.readable, factVersion: 6 }, undefined);
   expect(next).toBeDefined();
   expect(isCleanupTransaction({ facts, expects: [], idempotency: undefined, restoredIndex: 0 })).toBe(true);
+});
+
+test('a repeated revocation does not conflict with a renewal', () => {
+  const [state, reads] = [new MemoryState().readable, new ReadSet()];
+  const facts = [token, { ...lease, mount: MountId('lease') }];
+  const transaction = { facts, expects: [], idempotency: undefined, restoredIndex: 0 };
+  expect(examineLostTransaction({ state: (mount) => reads.track(mount, state) }, transaction)).toHaveLength(2);
+  expect(reads.take([]).filter(({ mount }) => facts.some((fact) => fact.mount === mount))).toEqual([]);
 });

@@ -4,6 +4,8 @@ import { readTokenRecord } from '@lockstep/auth/token/lookup';
 import { isObject } from '@lockstep/contract/fields';
 import { type MountId, splitMountId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
+import type { ReadableState } from '@lockstep/contract/state';
 import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { leaseKey } from '@lockstep/engine-system/leases/keys';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
@@ -25,7 +27,10 @@ export interface LostFact {
 }
 
 /** The fields of a fact that name its subject. They also appear in request paths, so none is secret. */
-const nameFields = ['name', 'path', 'serial'];
+const nameFields = ['name', 'path', 'serial', 'issuerId', 'entityId', 'groupId', 'accountId', 'trustDomain'];
+
+/** The types of facts whose `id` is as public as a name. */
+const publicIdTypes = /^(?:alias|entity|group|mfaEnforcement|mfaMethod|mount|namespace)/;
 
 /** Describes the facts of a lost transaction, except for the server's bookkeeping, and selects those to repeat. */
 export function examineLostTransaction(host: Host, transaction: Transaction): readonly LostFact[] {
@@ -43,23 +48,30 @@ export function examineLostTransaction(host: Host, transaction: Transaction): re
       namespace: findScope(host, namespace)?.path ?? namespace,
       mount: findMountedEngine(system, record.mount)?.view.path ?? localId,
       type,
-      name: nameFields.map((name) => fields[name]).find((value) => typeof value === 'string') ?? '',
+      name: findSubject(system, type, fields),
     };
     const repeated = isCleanup ? undefined : selectFactToRepeat(host, record);
     return [{ description, repeat: repeated === undefined ? undefined : { ...record, fact: repeated } }];
   });
 }
 
+function findSubject(system: ReadableState, type: string, fields: { readonly [name: string]: unknown }): string {
+  const id = publicIdTypes.test(type) && typeof fields['id'] === 'string' ? fields['id'] : '';
+  const name = nameFields.map((field) => fields[field]).find((value) => typeof value === 'string');
+  return name ?? findMountedEngine(system, id)?.view.path ?? id;
+}
+
 function selectFactToRepeat(host: Host, { mount, fact: bytes }: FactRecord): Uint8Array | undefined {
   const state = host.state(mount);
+  const untracked = ignoreConflicts(state, 'the holder of a token or lease must not stop the failback by renewing it');
   if (mount === clusterMounts.token) {
     const fact = tokenFacts.decode(bytes);
-    return fact.type === 'tokenRevoked' && readTokenRecord(state, fact.id) !== undefined ? bytes : undefined;
+    return fact.type === 'tokenRevoked' && readTokenRecord(untracked, fact.id) !== undefined ? bytes : undefined;
   }
   if (isLeaseMount(mount)) {
     const fact = leaseFacts.decode(bytes);
     if (fact.type !== 'leaseRevocationsStarted') return undefined;
-    const ids = fact.ids.filter((id) => readLease(state, id)?.isRevoking === false);
+    const ids = fact.ids.filter((id) => readLease(untracked, id)?.isRevoking === false);
     return ids.length === 0 ? undefined : leaseFacts.encode({ ...fact, ids });
   }
   const found = findMountedEngine(host.state(getSiblingMounts(mount).system), mount);
