@@ -45,7 +45,7 @@ test(
     });
     expect(stdout).toContain('Success! Enabled the file audit device at: second/');
     expect(stdout).toMatch(/^second\/ +file +\S+second\.log/m);
-    expect(stdout.match(/, 1 runs of device file of node \d+, 0 problems$/gm)).toHaveLength(2);
+    expect(stdout.match(/, 1 run of device file of node \d+, 0 problems$/gm)).toHaveLength(2);
     // Expect the results of three audit searches: through the node, in the audit files, and with JSON output.
     const found = stdout.match(/update {2}sys\/config\/auditing\/request-headers\/X-Request-Id {2}succeeded$/gim);
     expect(found).toHaveLength(2);

@@ -236,7 +236,7 @@ async function loseCluster(run: Run): Promise<{ readonly [when in 'saved' | 'und
 
 async function verifyAuditLog(site: TestInfrastructure, machine: Machine): Promise<void> {
   const output = await site.run(machine, 'lockstep audit verify /var/log/lockstep/audit.log*');
-  assert.match(output, /^\d+ lines, \d+ runs of device file of node \d+, 0 problems\n$/);
+  assert.match(output, /^\d+ lines, \d+ runs? of device file of node \d+, 0 problems\n$/);
 }
 
 async function restoreOnNewNodes(run: Run): Promise<void> {

@@ -78,5 +78,9 @@ function formatReport({ lines, runs, of: origin, startsAt, problems, problemCoun
   const source = origin === undefined ? 'the node' : `device ${origin.device} of node ${origin.node}`;
   const start =
     startsAt === undefined ? '' : `lines before ${startsAt} are not in these files, and were not verified\n`;
-  return `${found}${more}${start}${lines} lines, ${runs.length} runs of ${source}${declared}, ${problemCount} problems\n`;
+  return `${found}${more}${start}${formatCount(lines, 'line')}, ${formatCount(runs.length, 'run')} of ${source}${declared}, ${formatCount(problemCount, 'problem')}\n`;
+}
+
+function formatCount(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
