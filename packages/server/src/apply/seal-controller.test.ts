@@ -41,3 +41,16 @@ test('uses a keyring that was rotated during auto-unseal', async () => {
   expect(timesUnsealed).toBe(1);
   expect(sealController.barrier.openEntry({ ...position, sealed }).timeMs).toBe(3);
 });
+
+test('names the seals of both sides if a node has none of the cluster’s', async () => {
+  const seal = createStaticSeal({ key: new Secret(randomBytes(32)), random: randomBytes });
+  const { first } = await createRotatedCluster([{ kind: 'auto', seal }]);
+  const findMismatch = (autoSeals: SealController['autoSeals']): string | undefined => {
+    const callbacks = { onUnsealed: () => undefined, onSealed: () => undefined };
+    const sealController = new SealController({ barrier: newBarrier(), autoSeals, random: randomBytes, ...callbacks });
+    sealController.adopt(first);
+    return sealController.sealMismatch;
+  };
+  expect(findMismatch([{ ...seal, name: 'east' }])).toContain('by "static" (static), but this node has only "east"');
+  expect([findMismatch([seal]), findMismatch([])]).toEqual([undefined, undefined]);
+});

@@ -6,7 +6,12 @@ import type { Barrier } from '@lockstep/seal/barrier';
 import { unwrapRootKeyWithAutoSeals, findLocalSealsUsedByCluster } from '@lockstep/seal/open-root-key';
 import type { Random } from '@lockstep/seal/random';
 import { unwrapRootKeyWithShamirKey } from '@lockstep/seal/root-key';
-import { encodeSealConfiguration, type SealConfiguration, findShamirSeal } from '@lockstep/seal/seal-configuration';
+import {
+  encodeSealConfiguration,
+  type SealConfiguration,
+  findShamirSeal,
+  shamirSealType,
+} from '@lockstep/seal/seal-configuration';
 import { UnsealShareCollector } from '@lockstep/seal/shamir/share-collection';
 
 export interface UnsealProgress {
@@ -89,6 +94,16 @@ export class SealController {
     const configuration = this.#configuration;
     if (configuration === undefined || this.hasKeys || this.#isManuallySealed) return false;
     return findLocalSealsUsedByCluster(configuration, this.autoSeals).length > 0;
+  }
+
+  /** Explains why a node stays sealed if both it and the cluster have auto seals, but none in common. */
+  get sealMismatch(): string | undefined {
+    if (this.hasKeys || this.#isManuallySealed || this.canAutoUnseal) return undefined;
+    const used = (this.#configuration?.seals ?? []).filter(({ kind }) => kind !== shamirSealType);
+    if (used.length === 0 || this.autoSeals.length === 0) return undefined;
+    const describe = (seals: readonly Pick<AutoSeal, 'name' | 'kind'>[]): string =>
+      seals.map(({ name, kind }) => `"${name}" (${kind})`).join(' or ');
+    return `the cluster is sealed by ${describe(used)}, but this node has only ${describe(this.autoSeals)}; add one of the cluster's seals to its configuration, and restart it`;
   }
 
   get progress(): UnsealProgress {

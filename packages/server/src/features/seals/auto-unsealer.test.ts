@@ -10,7 +10,7 @@ test.each([
   const events: string[] = [];
   const timers: number[] = [];
   const refusal = Promise.withResolvers<void>();
-  const sealController = { canAutoUnseal: true, autoUnseal: () => refusal.promise };
+  const sealController = { canAutoUnseal: true, sealMismatch: undefined, autoUnseal: () => refusal.promise };
   const unsealer = new AutoUnsealer({
     sealController,
     log: createLogger({ node: 'n', wallMs: () => 0, write: (line) => events.push(JSON.parse(line).event) }),

@@ -7,7 +7,7 @@ import type { SealController } from '../../apply/seal-controller.ts';
  * operator.
  */
 export class AutoUnsealer {
-  readonly #sealController: Pick<SealController, 'canAutoUnseal' | 'autoUnseal'>;
+  readonly #sealController: Pick<SealController, 'canAutoUnseal' | 'sealMismatch' | 'autoUnseal'>;
   readonly #log: Logger;
   readonly #setTimer: (ms: number, run: () => void) => () => void;
   readonly #closing = new AbortController();
@@ -16,7 +16,7 @@ export class AutoUnsealer {
   #backoffMs = autoUnsealRetryMsMin;
 
   constructor(options: {
-    readonly sealController: Pick<SealController, 'canAutoUnseal' | 'autoUnseal'>;
+    readonly sealController: Pick<SealController, 'canAutoUnseal' | 'sealMismatch' | 'autoUnseal'>;
     readonly log: Logger;
     readonly setTimer: (ms: number, run: () => void) => () => void;
   }) {
@@ -27,6 +27,8 @@ export class AutoUnsealer {
 
   /** Starts an unseal attempt if one is needed and none is running. */
   wake(): void {
+    const { sealMismatch } = this.#sealController;
+    if (sealMismatch !== undefined) this.#log.error('unseal-failed', { error: sealMismatch });
     if (this.#inFlight !== undefined || this.#closing.signal.aborted || !this.#sealController.canAutoUnseal) return;
     this.#stopTimer?.();
     this.#inFlight = this.#attempt().finally(() => {
