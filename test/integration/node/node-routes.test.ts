@@ -63,6 +63,10 @@ test('only status, initialization and unsealing are public', () => {
   expect(new Set(open)).toEqual(new Set(['health', 'leader', 'seal-status', 'init', 'unseal', ...replication]));
 });
 
+test('reports the replication status of a cluster without regions as Vault 2.0.1 does', async () => {
+  expect(await root.as('').read('data', 'sys/replication/status')).toEqual({ mode: 'disabled' });
+});
+
 describe('an unauthorized client', () => {
   let before: unknown;
   beforeAll(async () => {

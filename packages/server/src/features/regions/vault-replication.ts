@@ -40,8 +40,8 @@ export function getDrMode({ id, membership }: NodeStatus): 'disabled' | 'primary
 
 function buildCombinedStatus(node: ReplicationContext): JsonObject {
   const dr = buildDrStatus(node);
-  // Vault's community edition and OpenBao respond with only this `mode`.
-  return { ...(dr['mode'] === 'disabled' ? disabled : {}), dr, performance: disabled };
+  // Vault's community edition responds with only this `mode`.
+  return dr['mode'] === 'disabled' ? disabled : { dr, performance: disabled };
 }
 
 function buildDrStatus({ consensus, config }: ReplicationContext): JsonObject {
