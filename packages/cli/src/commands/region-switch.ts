@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { JsonObject } from '@lockstep/client/client';
-import { parseDuration } from '@lockstep/contract/duration';
+import { tryParseDuration } from '@lockstep/contract/duration';
 import type { Command } from 'commander';
 import type { NodeResponse } from '../api.ts';
 import { command, type CommandSession, type SessionFactory } from '../command.ts';
-import { CliConnectionError, CliError, remoteErrorExitCode } from '../failure.ts';
+import { CliConnectionError, CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { formatJson, formatValue } from '../output.ts';
 import { describePrimary } from './region-status.ts';
 
@@ -27,7 +27,9 @@ export function buildSwitchCommand(connect: SessionFactory): Command {
     .action(async (region: string, options: SwitchOptions, self: Command) => {
       const session = connect(self);
       const { api, format, terminal } = session;
-      const deadlineMs = performance.now() + 1_000 * parseDuration('--wait', options.wait);
+      const waitSeconds = tryParseDuration(options.wait) ?? -1;
+      if (waitSeconds < 0) throw createLocalError('-wait must be a duration, such as 60s');
+      const deadlineMs = performance.now() + 1_000 * waitSeconds;
       const isDryRun = options.dryRun === true;
       const response = await api.call('write', 'sys/regions/switch', { region, dry_run: isDryRun });
       const { warning = '' } = response.data ?? {};

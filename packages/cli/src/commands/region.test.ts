@@ -72,10 +72,18 @@ describe('a cluster in two regions', { timeout: timeoutMs }, () => {
   test.each([
     ['region switch north', 'the regions are east, west'],
     ['cluster promote node-3', 'use lockstep region switch'],
-    ['region unset-primary', 'first remove initial_primary_region'],
+    ['region unset-primary', 'remove initial_primary_region'],
+    ['region unset-primary', 'first add a third region'],
     ['write -f sys/replication/dr/primary/enable', 'docs/operations/regions.md'],
   ])('refuses %s', async (line, message) => {
     expect(await lockstep(line)).toMatchObject({ code: 2, err: expect.stringContaining(message) });
+  });
+
+  test('refuses a wait that is not a duration', async () => {
+    expect(await lockstep('region switch west -wait=soon')).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('-wait must be a duration'),
+    });
   });
 
   test('switches, and keeps the new primary when a snapshot from before is restored', async () => {
@@ -102,7 +110,7 @@ describe('a cluster in two regions', { timeout: timeoutMs }, () => {
     expect(await readMetrics()).toMatch(/^lockstep_region_lag_seconds\{region="west"\} [1-9]/m);
     expect(await lockstep('region switch west -dry-run')).toMatchObject({
       code: 2,
-      out: expect.stringContaining('node-3 has been unreachable'),
+      out: expect.stringContaining('node-3 has been unreachable for over'),
     });
   });
 });

@@ -133,13 +133,13 @@ describe('refuses a change', () => {
       'that promotes an unreachable learner',
       plan({ ...three, learners: [4], dead: [4] }, [buildPromoteStep(4)]),
       'not-caught-up',
-      'node 4 has been unreachable for 2000 ms',
+      'node 4 has been unreachable for over 2000 ms',
     ],
     [
       'that promotes a learner that never connected',
       plan({ ...three, learners: [4], neverContacted: [4] }, [buildPromoteStep(4)]),
       'not-caught-up',
-      'node 4 has been unreachable for 2000 ms',
+      'node 4 has been unreachable for over 2000 ms',
     ],
     [
       'that promotes a learner during a snapshot transfer',

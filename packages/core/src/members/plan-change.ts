@@ -284,7 +284,7 @@ export function findCatchUpProblem(
   node: NodeId,
   rules: MembershipChangeRules,
 ): string | undefined {
-  if (!isReachable(view, node, rules)) return `has been unreachable for ${rules.silentMsMax} ms`;
+  if (!isReachable(view, node, rules)) return `has been unreachable for over ${rules.silentMsMax} ms`;
   if (findMemberHealth(view, node)?.isBehindLog !== false) return 'is still being sent a snapshot';
   const lag = getReplicationLag(view, node);
   if (lag <= rules.lagEntriesMax) return undefined;

@@ -11,7 +11,7 @@ import {
 } from '@lockstep/core/members/plan-change';
 import type { Consensus } from '@lockstep/core/port';
 import { planRegionSwitch, type RegionSwitchInput } from '@lockstep/core/regions/plan-switch';
-import { getIntendedPrimary } from '@lockstep/core/regions/regions';
+import { getIntendedPrimary, listRegions } from '@lockstep/core/regions/regions';
 import { readAutopilotSettings, readDesiredMemberRole } from '@lockstep/engine-system/cluster-state';
 import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { formatWaiverEnd, readClusterAddress } from '@lockstep/engine-system/standby-settings';
@@ -107,13 +107,16 @@ async function startSwitch(
 }
 
 async function unsetPrimary(deps: RegionRouteDependencies, call: Call): Promise<void> {
-  if (deps.initialPrimaryRegion !== undefined)
-    throw new LockstepError(
-      'failed-precondition',
-      "the cluster would name a primary again: first remove initial_primary_region from every node's configuration",
-    );
   const input = await fetchInput(deps, call);
-  if (getIntendedPrimary(input.view.membership) === undefined) return;
+  const { membership } = input.view;
+  if (getIntendedPrimary(membership) === undefined) return;
+  const blockers = [
+    listRegions(membership).length === 2 &&
+      'with voters in two regions, a broken link could stop both: first add a third region',
+    deps.initialPrimaryRegion !== undefined &&
+      "the cluster would name a primary again: first remove initial_primary_region from every node's configuration",
+  ].filter((blocker) => blocker !== false);
+  if (blockers.length > 0) throw new LockstepError('failed-precondition', blockers.join('; '));
   await recordPrimary(deps, input, { steps: [{ kind: 'update', node: input.view.leader }], members: [], primary: {} });
 }
 
