@@ -29,7 +29,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: '{{ $labels.job }} has no leader: writes are rejected'
-          description: 'A quorum of the voters must reach each other. If quorum is permanently lost, see docs/operations/recovery.md.'
+          description: 'A quorum of the voters must reach each other. If quorum is permanently lost, promote the standby region if there is one (docs/operations/regions.md), or see docs/operations/recovery.md.'
       - alert: LockstepNoFailureTolerance
         expr: min by (job) (lockstep_autopilot_failure_tolerance) == 0
         for: 5m

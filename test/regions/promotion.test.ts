@@ -175,6 +175,7 @@ test('refuses a promotion by a minority, or without the confirmation', async () 
     const expected = at === 1 ? 'a majority of region "west" must be running' : 'needs --yes-primary-is-stopped';
     await until(async () => expect((await promote(west(), '-format=table')).err).toContain(expected));
   }
+  expect((await lockstep('region status')).err).toContain('if the primary region is lost, see lockstep region promote');
   const { code, out } = await promote(west(), '-dry-run');
   expect([code, out]).toEqual([0, expect.stringMatching(/log ends at entry \d+\. Its last applied entry is from 20/)]);
 });
@@ -226,8 +227,9 @@ test('new credentials are issued, renewed, revoked and expired at once, but olde
 test('a restarted old primary is fenced, and keeps its data', async () => {
   east().process.start();
   await until(async () => expect((await cluster.call(east(), 'GET', 'sys/health')).status).toBe(530));
+  expect((await cluster.call(east(), 'GET', 'sys/mounts')).text).toContain('lockstep region failback');
   const running = await lockstep(`region failback --config ${east().configFile}`);
-  expect([running.code, running.err]).toEqual([1, expect.stringContaining("can't be opened")]);
+  expect([running.code, running.err]).toEqual([1, expect.stringContaining('if the node is running, stop it')]);
   await east().process.stop();
   expect(existsSync(join(getDataDirectory(east()), 'set-aside'))).toBe(false);
 });

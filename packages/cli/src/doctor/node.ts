@@ -47,7 +47,9 @@ export function diagnoseNode(node: NodeProbeResult, now: Date): readonly DoctorF
     found.push(
       createProblemFinding(
         `${name} has no leader or has not caught up`,
-        'lockstep cluster members; check that the nodes can reach each other on the peer port',
+        health['replication_dr_mode'] === 'secondary'
+          ? 'check its link to the primary region; if that region is lost, run lockstep region promote   (docs/operations/regions.md)'
+          : 'lockstep cluster members; check that the nodes can reach each other on the peer port',
       ),
     );
   if (health['quarantined'] === true)
@@ -109,7 +111,9 @@ function diagnoseNonMember(name: string, health: JsonObject): readonly DoctorFin
     return [
       createProblemFinding(
         `${name} is fenced: the cluster was recovered without it`,
-        'if that recovery was a mistake, keep its directory; otherwise join again with an empty one   (docs/operations/recovery.md)',
+        health['replication_dr_mode'] === 'primary'
+          ? 'keep its directory; after a promotion, stop it and run lockstep region failback   (docs/operations/regions.md)'
+          : 'if that recovery was a mistake, keep its directory; otherwise join again with an empty one   (docs/operations/recovery.md)',
       ),
     ];
   return [];

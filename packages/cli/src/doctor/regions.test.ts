@@ -45,3 +45,14 @@ test.for<[JsonObject, JsonObject, string]>([
 ])('reports %j with the west %j', ([cluster, west, expected]) => {
   expect(listIssues(cluster, west)).toEqual([expect.stringContaining(expected)]);
 });
+
+test('reports a primary without a standby, as after a promotion', () => {
+  const regions = [{ ...healthy, name: 'east', role: 'primary', members: [voter] }];
+  expect(listIssues({ regions }, {})).toEqual([expect.stringContaining('warning: the cluster has no standby')]);
+});
+
+test('does not suggest a new seal for nodes that are down', () => {
+  const members = [{ ...learner, is_reachable: false }];
+  const regions = ['east', 'west'].map((name) => ({ name, members, can_unseal_alone: false }));
+  expect(JSON.stringify(diagnoseRegions({ primary: 'east', regions }))).not.toContain('seal add');
+});

@@ -37,6 +37,8 @@ function diagnoseLayout(status: JsonObject, regions: readonly JsonObject[]): rea
     warn(`some members have no region: ${names}`, 'set region in their configuration, and restart them');
   if (status['is_switching'] === true)
     warn('a switch of the primary region has not finished', 'lockstep region status');
+  if (regions.length === 1 && primary !== '')
+    warn('the cluster has no standby region', `add one; after a promotion, run lockstep region failback   (${guide})`);
   if (regions.length > 1 && status['cluster_address'] === '')
     warn(
       "the cluster has no stable address, so new JWT issuers default to one node's address, which fails with its region",
@@ -77,15 +79,13 @@ function diagnoseStandby(region: JsonObject): DoctorFinding {
     : createWarningFinding(`${standby} is not ready for a switch: ${formatValue(blocker)}`, command);
 }
 
-function diagnoseSeals({
-  name,
-  seals = [],
-  can_unseal_alone: canUnseal,
-  seal_problems = [],
-}: JsonObject): DoctorFinding {
+function diagnoseSeals(status: JsonObject): DoctorFinding {
+  const { name, seals = [], can_unseal_alone: canUnseal, seal_problems = [] } = status;
   const region = `region ${formatValue(name)}`;
   const problems = [seal_problems].flat().map(formatValue).join('; ');
-  const fix = `give each of its nodes a working seal that is named after it, and run lockstep seal add NAME   (${guide})`;
+  const fix = getObjects(status, 'members').some((member) => member['is_reachable'] !== true)
+    ? 'restore its unreachable nodes, and run lockstep doctor again'
+    : `give each of its nodes a working seal that is named after it, and run lockstep seal add NAME   (${guide})`;
   if (canUnseal !== true) return createProblemFinding(`${region} is not known to unseal alone: ${problems}`, fix);
   if (problems !== '') return createWarningFinding(`some nodes of ${region} can't unseal alone: ${problems}`, fix);
   return createOkFinding(`${region} unseals alone with ${[seals].flat().map(formatValue).join(' or ')}`);

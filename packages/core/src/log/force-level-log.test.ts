@@ -109,7 +109,7 @@ describe('forcing the membership fails', () => {
     const { store } = await open(directory);
     await expect(force(directory)).rejects.toMatchObject({
       code: 'failed-precondition',
-      message: expect.stringMatching(/can't be opened/),
+      message: expect.stringMatching(/can't be opened.*if the node is running, stop it/),
     });
     await store.close();
   });

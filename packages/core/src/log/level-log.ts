@@ -173,7 +173,9 @@ export async function openLogDatabase(
     await database.open();
   } catch (cause) {
     const code = isLevelDbCorruption(cause) ? 'corrupt' : 'failed-precondition';
-    throw new LockstepError(code, `log in ${directory} can't be opened: ${getRootCauseMessage(cause)}`, { cause });
+    const isLocked = cause instanceof Error && Object(cause.cause).code === 'LEVEL_LOCKED';
+    const reason = `${getRootCauseMessage(cause)}${isLocked ? '; if the node is running, stop it' : ''}`;
+    throw new LockstepError(code, `log in ${directory} can't be opened: ${reason}`, { cause });
   }
   return database;
 }

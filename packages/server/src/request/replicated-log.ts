@@ -1,8 +1,9 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
 import type { RequestRefusalReason } from '@lockstep/core/peers/peers';
-import type { Consensus } from '@lockstep/core/port';
+import type { Consensus, NodeStatus } from '@lockstep/core/port';
 import type { Member } from '@lockstep/core/raft/types';
+import { isStandbyMember } from '@lockstep/core/regions/regions';
 import type { PendingWrites, WriteOutcome } from '../apply/pending-writes.ts';
 import type { DeadlineTracker } from '../apply/wait.ts';
 import { createDiskFullError } from '../disk/disk-errors.ts';
@@ -80,10 +81,7 @@ export function createReadTimeoutError(): LockstepError {
 function toConsensusError(reason: RequestRefusalReason, consensus: Pick<Consensus, 'status'>): LockstepError {
   switch (reason) {
     case 'no-leader':
-      return new LockstepError(
-        'no-leader',
-        'the cluster has no leader at the moment; nothing was changed, try again shortly',
-      );
+      return createNoLeaderError(consensus.status());
     case 'sealed':
       return new LockstepError(
         'unavailable',
@@ -101,4 +99,14 @@ function toConsensusError(reason: RequestRefusalReason, consensus: Pick<Consensu
     default:
       return reason satisfies never;
   }
+}
+
+/** A standby cannot tell a lost primary from a broken link. */
+function createNoLeaderError({ id, membership }: NodeStatus): LockstepError {
+  return new LockstepError(
+    'no-leader',
+    isStandbyMember(membership, id)
+      ? 'this node is in a standby region and hears no leader; nothing was changed, try again shortly; if the primary region is lost, see lockstep region promote in docs/operations/regions.md'
+      : 'the cluster has no leader at the moment; nothing was changed, try again shortly',
+  );
 }
