@@ -38,7 +38,7 @@ test('every certificate still verifies after a promotion in each stage of a rota
 
     cluster.network.heal();
     await cluster.run(
-      `ssh ${lost.name} lockstep region failback -f /etc/lockstep/cluster.yaml; lockstep lease resume`,
+      `machine=${lost.name} lockstep region failback -f /etc/lockstep/cluster.yaml; lockstep lease resume`,
       survivor,
     );
     lost.start();

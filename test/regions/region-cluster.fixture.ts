@@ -179,7 +179,7 @@ export class RegionCluster implements AsyncDisposable {
 
   /**
    * Runs a bash script as an administrator, and returns its output. The script can use `lockstep`, `systemctl`, `sudo` and
-   * `ssh NODE COMMAND…`, and the path `/etc/lockstep/cluster.yaml`.
+   * `ssh NODE COMMAND…`, and the path `/etc/lockstep/cluster.yaml`. Like the real ones, `ssh` and `sudo` without `-E` drop the login.
    *
    * @param node - The machine that runs the script, and the node in `LOCKSTEP_ADDR`. Defaults to the last one.
    */
@@ -232,8 +232,9 @@ lockstep() {
   eval "MACHINE_ADDRESS=\${sources[$machine]} node ${lockstepArguments.map((argument) => `'${argument}'`).join(' ')} $line"
 }
 systemctl() { node -e 'fetch(process.argv[1])' "$CONTROL/$1/$machine"; }
-sudo() { while [[ $1 == -* ]]; do [[ $1 == -u ]] && shift; shift; done; "$@"; }
-ssh() ( machine=\${1%%.*}; shift; eval "$*" )`;
+sh() { eval "$(sed "s|/var/lib/lockstep/|$machine/|g")"; }
+sudo() ( [[ $1 == -E* ]] || unset \${!LOCKSTEP_*}; while [[ $1 == -* ]]; do [[ $1 == -u ]] && shift; shift; done; "$@" )
+ssh() ( unset \${!LOCKSTEP_*}; machine=\${1%%.*}; shift; eval "$*" )`;
   }
 }
 
