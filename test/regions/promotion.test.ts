@@ -185,6 +185,8 @@ test('promotions on two machines recover one node, and the others join again by 
   expect(results.map(({ code, err }) => code === 0 || err)).toEqual([true, true]);
   expect((await promote(west(), '-yes-primary-is-stopped')).out).toContain('already the primary');
   latecomer().process.start();
+  // The command starts before the node listens, as it can while a promotion restarts the node.
+  expect(await promote(latecomer(), '-dry-run')).not.toMatchObject({ err: expect.stringContaining('cannot connect') });
   await until(async () => expect(await countMembers()).toBe(3));
   await cluster.waitUntilReady(latecomer());
   expect(getAt(await call(latecomer(), 'GET', 'sys/cluster/members'), 'data.recoveries')).toMatchObject([

@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type Command, Option } from 'commander';
 import { type ApiClient, getObjects } from '../api.ts';
 import { command } from '../command.ts';
-import { CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
+import { CliConnectionError, CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { formatJson, formatMultiColumnTable, formatValue } from '../output.ts';
 import { resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
@@ -19,6 +19,8 @@ interface PromoteOptions extends LocalNodeOptions {
 /** The wait includes the copy of the state to this node, unless it is the survivor. */
 const promotionTimeoutMs = 600_000;
 const pollIntervalMs = 200;
+/** How long to wait for this machine's node if it refuses connections. */
+const restartTimeoutMs = 60_000;
 /** Interval between checks that the promotion is still in progress. Most promotions end before the first. */
 const surveyIntervalMs = 10_000;
 
@@ -53,7 +55,7 @@ async function promote(options: PromoteOptions, terminal: Terminal): Promise<voi
       const fields = { key, by: describeOperator(), dry_run: isDryRun };
       return (await api.call('write', 'sys/regions/promote', fields)).data ?? {};
     });
-  const data = await send(!isConfirmed);
+  const data = await retryDuringRestart(() => send(!isConfirmed), terminal);
   if (!isJson) terminal.print(formatPlan(data));
   const mustWait = isConfirmed && data['state'] === 'promoting';
   if (mustWait) await waitUntilPrimary(api, terminal, () => send(true));
@@ -65,6 +67,21 @@ async function promote(options: PromoteOptions, terminal: Terminal): Promise<voi
       'nothing was changed: it needs --yes-primary-is-stopped',
       'An old primary that still runs keeps serving clients, expiring leases and rotating passwords.',
     );
+}
+
+/** A promotion that was started on another machine restarts this node. */
+async function retryDuringRestart(send: () => Promise<JsonObject>, terminal: Terminal): Promise<JsonObject> {
+  try {
+    return await send();
+  } catch (error) {
+    if (!(error instanceof CliConnectionError)) throw error;
+  }
+  terminal.printError("Waiting for this machine's node. Start it if it is stopped.\n");
+  for (const deadline = performance.now() + restartTimeoutMs; performance.now() < deadline; await sleep(1_000)) {
+    const data = await send().catch(ignoreRequestFailure);
+    if (data !== undefined) return data;
+  }
+  return await send();
 }
 
 function formatPlan(data: JsonObject): string {
