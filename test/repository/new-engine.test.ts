@@ -114,7 +114,7 @@ it('generates code that compiles and passes its tests and the repository rules',
 it('adds the routes to the API reference', { timeout: timeoutMs }, () => {
   run('scripts/generate.ts', 'api-docs');
   const page = readFileSync(join(copy, 'docs/reference/api.md'), 'utf8');
-  for (const path of ['greeting/items/{name}', 'auth/badge/login']) expect(page).toContain(`| \`${path}\` | POST |`);
+  for (const path of ['greeting/items/{name}', 'auth/badge/login']) expect(page).toContain(`| \`${path}\` | [POST](`);
 });
 
 it('adds every kind of fact to a new recording', { timeout: timeoutMs }, () => {
