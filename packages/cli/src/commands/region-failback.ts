@@ -55,6 +55,7 @@ async function failBack(options: FailbackOptions, session: CommandSession): Prom
   const range = await readLostEntries({
     directory,
     recoveries: await readRecoveries(api),
+    clusterId: formatValue((await api.call('read', 'sys/seal-status')).data?.['cluster_id']),
     uid: process.getuid?.(),
     onBatch: async (batch) => {
       const entries = batch.map(({ index, term, data }) => ({

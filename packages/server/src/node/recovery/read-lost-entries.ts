@@ -33,18 +33,25 @@ export interface LostEntryRange {
  * Reads the entries that a stopped node has and the recovered cluster lacks, and passes those with transactions to
  * `onBatch`, still encrypted.
  *
- * @throws {LockstepError} `failed-precondition` if the node is running, or none of `recoveries` excluded it.
+ * @throws {LockstepError} `failed-precondition` if the node is running, is not from the cluster `clusterId`, or none of
+ * `recoveries` excluded it.
  */
 export async function readLostEntries(options: {
   readonly directory: string;
+  readonly clusterId: string;
   readonly recoveries: readonly ReportedRecovery[];
   readonly uid: number | undefined;
   readonly onBatch: (entries: readonly Entry[]) => Promise<void>;
 }): Promise<LostEntryRange> {
-  const { directory, recoveries, onBatch } = options;
+  const { directory, clusterId, recoveries, onBatch } = options;
   const identity = DataDirectory.readIdentity(directory);
   if (identity === undefined)
     throw new LockstepError('not-initialized', `${directory} is not the data directory of a node that ever ran`);
+  if (identity.clusterId !== clusterId)
+    throw new LockstepError(
+      'failed-precondition',
+      `${directory} belongs to cluster ${identity.clusterId}, but the address reaches cluster ${clusterId}: use the new primary's address`,
+    );
   const recovery = recoveries.find(({ removedNodes }) => removedNodes.includes(identity.node));
   if (recovery === undefined)
     throw new LockstepError(
