@@ -25,8 +25,11 @@ export const retainedBackupsMax = 3;
 /** Maximum retries of a write with an unknown outcome. */
 export const clientWriteRetriesMax = 8;
 
-/** Maximum random seeds simulated to detect one mutant (a deliberately injected bug). */
-export const seedsPerMutantMax = 500;
+/**
+ * Maximum random seeds simulated to detect one mutant (a deliberately injected bug). The rarest mutants show in about one
+ * seed of 300.
+ */
+export const seedsPerMutantMax = 2_000;
 
 /**
  * Minimum number of mutants (deliberately injected bugs) that the simulator must detect, out of the 28 that count
