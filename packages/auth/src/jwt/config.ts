@@ -130,10 +130,8 @@ export async function writeConfig(call: Call, fields: FieldValues<typeof configF
 
 /** Returns the provider that `provider_config` selects, or an empty string. */
 function parseProvider({ provider = '', ...options }: { readonly [key: string]: string }): string {
-  if (
-    (provider !== '' && provider !== 'azure' && !groupSeparators.has(provider)) ||
-    !Object.values(options).every(isEmptyValue)
-  )
+  if (provider === '' && Object.keys(options).length === 0) return '';
+  if ((provider !== 'azure' && !groupSeparators.has(provider)) || !Object.values(options).every(isEmptyValue))
     throw fieldError(
       'provider_config',
       'must have only a provider, which is azure, ibmisam or secureauth; omit it to use any provider through standard OIDC',

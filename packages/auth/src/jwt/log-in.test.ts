@@ -248,6 +248,7 @@ describe('input validation', () => {
     [{ ...withKey, oidc_response_mode: 'fragment' }, 'oidc_response_mode must be one of query, form_post'],
     [{ ...withKey, oidc_response_types: 'code,id_token' }, 'oidc_response_types must be ["code"]'],
     [{ ...withKey, provider_config: { provider: 'gsuite' } }, 'provider_config must have only a provider'],
+    [{ ...withKey, provider_config: { fetch_groups: false } }, 'provider_config must have only a provider'],
     [{ jwks_url: 'https://a' }, 'outbound requests are not configured in this harness'],
   ])('rejects the configuration %j', async (raw, message) => {
     const mount = tryEngine(jwt, { random: randomBytes, startMs });
