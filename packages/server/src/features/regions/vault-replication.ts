@@ -2,7 +2,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Consensus, NodeStatus } from '@lockstep/core/port';
 import type { Member } from '@lockstep/core/raft/types';
-import { isStandbyMember, listRegionMembers, listStandbyRegions } from '@lockstep/core/regions/regions';
+import { getMemberRegion, listRegionMembers, listStandbyRegions } from '@lockstep/core/regions/regions';
 import { createNodeRouteFactory, type NodeRoute } from '../../request/node-route.ts';
 
 interface ReplicationContext {
@@ -34,8 +34,11 @@ export const vaultReplicationRoutes: readonly NodeRoute<ReplicationContext>[] = 
 
 /** Returns the node's role in the terms of Vault's disaster recovery replication. */
 export function getDrMode({ id, membership }: NodeStatus): 'disabled' | 'primary' | 'secondary' {
-  if (membership.memberList?.primaryRegion === undefined) return 'disabled';
-  return isStandbyMember(membership, id) ? 'secondary' : 'primary';
+  const primary = membership.memberList?.primaryRegion;
+  if (primary === undefined) return 'disabled';
+  // A node that has just joined has no recorded region yet.
+  const region = getMemberRegion(membership, id);
+  return (region === undefined ? membership.voters.includes(id) : region === primary) ? 'primary' : 'secondary';
 }
 
 function buildCombinedStatus(node: ReplicationContext): JsonObject {
