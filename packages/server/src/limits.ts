@@ -64,10 +64,10 @@ export const unauthenticatedTimeBudgetPerTickMs = 5;
 /** The same limit for the handlers of authenticated requests. It is longer, so that their writes share log entries. */
 export const authenticatedTimeBudgetPerTickMs = 20;
 /**
- * Maximum consecutive event loop turns in which handlers wait for connections to be accepted: the length of Node's
- * listen backlog. The kernel drops connections beyond it, including health checks.
+ * Maximum consecutive event loop turns in which other work waits for connections to be accepted. They take about 100 ms,
+ * so a flood of connections leaves time for requests.
  */
-export const acceptOnlyTurnsMax = 512;
+export const acceptOnlyTurnsMax = 1_024;
 /**
  * Maximum number of steps in an operation on an external system. Each step writes a log entry, and a password rotation
  * needs three.

@@ -2,43 +2,57 @@ import { once } from 'node:events';
 import { Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
+import { acceptOnlyTurnsMax } from '../limits.ts';
 import { overloadIntervalMs, queueDelayTargetMs } from '../request/overload/limits.ts';
 import { HandshakeQueue } from './handshake-queue.ts';
-import { handshakeBatchMax } from './limits.ts';
+import { handshakeBatchMax, overloadedHandshakeIntervalMs, toleratedConnectionsPerNetwork } from './limits.ts';
+
+function createQueue(nowMs: () => number, isOverloaded = false) {
+  const queue = new HandshakeQueue({ nowMs, isOverloaded: () => isOverloaded, onShed: () => undefined });
+  /** Adds connections of one network, and closes them when the test ends. */
+  return (count: number, network: string, startHandshake: () => void = () => undefined): Socket[] =>
+    Array.from({ length: count }, () => {
+      const socket = new Socket();
+      onTestFinished(() => void socket.destroy());
+      queue.add(socket, network, startHandshake);
+      return socket;
+    });
+}
 
 test.each([
   { waitedMs: queueDelayTargetMs + 1, isProbeShed: false },
   { waitedMs: overloadIntervalMs + 1, isProbeShed: true },
-])("sheds a network's only connection later than a flood: %o", async ({ waitedMs, isProbeShed }) => {
+])("sheds a network's few connections later than a flood: %o", async ({ waitedMs, isProbeShed }) => {
   let nowMs = 1_000;
-  const queue = new HandshakeQueue({
-    nowMs: () => nowMs,
-    isOverloaded: () => true,
-    onAccepted: () => undefined,
-    onShed: () => undefined,
-  });
-  const [flood, probe] = [new Socket(), new Socket()];
-  const sockets = [new Socket(), flood, new Socket(), probe];
-  onTestFinished(() => {
-    for (const socket of sockets) socket.destroy();
-  });
-  for (const socket of sockets) queue.add(socket, socket === probe ? 'probe' : 'flood', () => undefined);
+  const connect = createQueue(() => nowMs, true);
+  const flood = connect(2 * toleratedConnectionsPerNetwork, 'flood');
+  const probes = connect(2, 'probe');
   nowMs += waitedMs;
-  await once(flood, 'close');
-  expect(probe.destroyed).toBe(isProbeShed);
+  await Promise.any(flood.map((socket) => once(socket, 'close')));
+  expect(probes.map((probe) => probe.destroyed)).toEqual([isProbeShed, isProbeShed]);
 });
 
-test('starts handshakes in batches, but on average one in each turn', async () => {
-  const queue = new HandshakeQueue({
-    nowMs: () => 0,
-    isOverloaded: () => false,
-    onAccepted: () => undefined,
-    onShed: () => undefined,
-  });
+test.each([
+  { turnMs: 0, turnsPerBatch: handshakeBatchMax },
+  { turnMs: 4 * overloadedHandshakeIntervalMs, turnsPerBatch: handshakeBatchMax / 4 },
+])('starts handshakes in batches, one per turn unless the turns are long: %o', async ({ turnMs, turnsPerBatch }) => {
   let turn = 0;
   const startTurns: number[] = [];
   const count = 2 * handshakeBatchMax + 1;
-  for (let added = 0; added < count; added++) queue.add(new Socket(), 'client', () => startTurns.push(turn));
+  createQueue(() => turn * turnMs)(count, 'client', () => startTurns.push(turn));
   for (; startTurns.length < count; turn++) await setImmediate();
-  expect(startTurns).toEqual(Array.from({ length: count }, (_, at) => at - (at % handshakeBatchMax)));
+  // The first turn is left to further connections.
+  const expected = Array.from({ length: count }, (_, at) => 1 + Math.floor(at / handshakeBatchMax) * turnsPerBatch);
+  expect(startTurns).toEqual(expected);
+});
+
+test('starts no handshake while a connection is accepted in every turn, but not forever', async () => {
+  const connect = createQueue(() => 0);
+  let isStarted = false;
+  let turns = 0;
+  for (; !isStarted; turns++) {
+    connect(1, 'flood', () => (isStarted = true));
+    await setImmediate();
+  }
+  expect(turns).toBe(acceptOnlyTurnsMax + 1);
 });

@@ -1,15 +1,15 @@
 import type { Socket } from 'node:net';
 import { RoundRobinQueue } from '@lockstep/net/round-robin-queue';
+import { AcceptPriority, recordAcceptedConnection } from '../offload/accept-priority.ts';
 import { overloadIntervalMs, queueDelayTargetMs, shedPerTurnMax } from '../request/overload/limits.ts';
 import { OverloadDetector } from '../request/overload/overload-detector.ts';
-import { acceptsPerHandshakeMax, handshakeBatchMax, overloadedHandshakeIntervalMs } from './limits.ts';
+import { handshakeBatchMax, overloadedHandshakeIntervalMs, toleratedConnectionsPerNetwork } from './limits.ts';
 
 export interface HandshakeQueueOptions {
   /** Returns a monotonic time in milliseconds. */
   readonly nowMs: () => number;
   /** Reports whether the thread is shedding requests. */
   readonly isOverloaded: () => boolean;
-  readonly onAccepted: () => void;
   readonly onShed: (connectionCount: number) => void;
 }
 
@@ -35,9 +35,8 @@ export class HandshakeQueue {
   readonly #turns = new RoundRobinQueue<WaitingConnection>();
   /** Oldest first. */
   readonly #waiting = new Set<WaitingConnection>();
+  readonly #accepts = new AcceptPriority();
   #isScheduled = false;
-  #hasAccepted = false;
-  #acceptsSinceHandshake = 0;
   #lastHandshakeMs = 0;
   /** Number of turns to skip, one for each handshake that the latest batch started early. */
   #turnsOwed = 0;
@@ -47,13 +46,11 @@ export class HandshakeQueue {
   }
 
   add(socket: Socket, network: string, startHandshake: () => void): void {
+    recordAcceptedConnection();
     const connection = { socket, network, startHandshake, queuedMs: this.#options.nowMs() };
     this.#turns.add(network, connection);
     this.#waiting.add(connection);
     socket.once('close', () => this.#remove(connection));
-    this.#options.onAccepted();
-    this.#hasAccepted = true;
-    this.#acceptsSinceHandshake += 1;
     if (!this.#isScheduled) setImmediate(this.#advance);
     this.#isScheduled = true;
   }
@@ -61,13 +58,9 @@ export class HandshakeQueue {
   readonly #advance = (): void => {
     const nowMs = this.#options.nowMs();
     const isThrottled = this.#options.isOverloaded();
-    // libuv accepts one connection per turn. Keep the turns short while it does, so that the kernel's backlog, whose delay
-    // cannot be measured, moves into this queue.
-    const isAccepting = this.#hasAccepted && this.#acceptsSinceHandshake < acceptsPerHandshakeMax;
-    this.#hasAccepted = false;
     const waitMs = isThrottled ? this.#lastHandshakeMs + overloadedHandshakeIntervalMs - nowMs : 0;
     if (isThrottled && waitMs <= 0) this.#startNext(nowMs);
-    else if (!isThrottled && !isAccepting) this.#startBatch(nowMs);
+    else if (!isThrottled && !this.#accepts.shouldSkipTurn()) this.#startBatch(nowMs);
     if (isThrottled || this.#detector.isOverloaded(nowMs)) this.#shed(nowMs);
     this.#isScheduled = this.#waiting.size > 0;
     if (!this.#isScheduled) this.#turnsOwed = 0;
@@ -76,8 +69,9 @@ export class HandshakeQueue {
   };
 
   #startBatch(nowMs: number): void {
-    this.#acceptsSinceHandshake = 0;
-    if (this.#turnsOwed > 0) {
+    // However long the turns are, start as many handshakes as a throttled thread does.
+    const isDue = nowMs - this.#lastHandshakeMs >= handshakeBatchMax * overloadedHandshakeIntervalMs;
+    if (this.#turnsOwed > 0 && !isDue) {
       this.#turnsOwed -= 1;
       return;
     }
@@ -90,7 +84,6 @@ export class HandshakeQueue {
     const connection = this.#turns.next();
     if (connection === undefined) return;
     this.#waiting.delete(connection);
-    this.#acceptsSinceHandshake = 0;
     this.#lastHandshakeMs = nowMs;
     const oldestMs = this.#waiting.values().next().value?.queuedMs ?? nowMs;
     this.#detector.observe(nowMs, nowMs - oldestMs, this.#waiting.size);
@@ -102,8 +95,9 @@ export class HandshakeQueue {
     for (const connection of this.#waiting) {
       const waitedMs = nowMs - connection.queuedMs;
       if (waitedMs <= queueDelayTargetMs || count === shedPerTurnMax) break;
-      // A network's only connection, such as a health check, may just have missed its turn during one long loop iteration.
-      if (waitedMs <= overloadIntervalMs && this.#turns.count(connection.network) === 1) continue;
+      // A network's few connections, such as health checks, may just have missed their turn during one long loop iteration.
+      const isTolerated = this.#turns.count(connection.network) <= toleratedConnectionsPerNetwork;
+      if (isTolerated && waitedMs <= overloadIntervalMs) continue;
       this.#remove(connection);
       connection.socket.destroy();
       count += 1;

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import type { Server } from 'node:net';
+import { listenBacklog } from './limits.ts';
 
 export interface PortSharing {
   /** Number of threads that serve the port. The kernel spreads new connections evenly over them. Defaults to 1. */
@@ -19,7 +20,7 @@ export async function bindServer(
   server: Server,
   { host, port, threadCount = 1 }: PortSharing & { readonly host: string; readonly port: number },
 ): Promise<number> {
-  server.listen({ host, port, reusePort: threadCount > 1 });
+  server.listen({ host, port, backlog: listenBacklog, reusePort: threadCount > 1 });
   await once(server, 'listening');
   const address = server.address();
   if (address === null || typeof address === 'string') throw new Error('the listener has no port');

@@ -19,7 +19,6 @@ export interface ApiListenerHooks {
   readonly callers: TokenChecker;
   /** Reports whether requests are being shed. */
   readonly isOverloaded: () => boolean;
-  readonly onConnectionAccepted: () => void;
   readonly onConnectionsShed: (count: number) => void;
   readonly onFault: (error: unknown, requestId: string) => void;
   readonly appliedIndex: () => number;
@@ -45,7 +44,6 @@ export async function startApiListeners(settings: ApiListenerSettings, hooks: Ap
   const handshakes = new HandshakeQueue({
     nowMs: () => performance.now(),
     isOverloaded: hooks.isOverloaded,
-    onAccepted: hooks.onConnectionAccepted,
     onShed: hooks.onConnectionsShed,
   });
   const common = { handle, onRefused, callers, handshakes, onFault, threadCount: settings.threadCount };

@@ -36,7 +36,6 @@ export async function startListeners(
   const hooks: ApiListenerHooks = {
     handle: (request) => shedder.run(request, handle),
     isOverloaded: () => shedder.isOverloaded,
-    onConnectionAccepted: () => node.host.yieldToAccept(),
     onConnectionsShed: (count) => node.metrics.recordShedConnections(count),
     onRefused: createRejectedRequestHandler(node),
     callers: createTokenChecker(node),

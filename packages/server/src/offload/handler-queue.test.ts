@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { acceptOnlyTurnsMax } from '../limits.ts';
+import { recordAcceptedConnection } from './accept-priority.ts';
 import { WorkerPool } from './worker-pool.ts';
 import { HandlerQueue } from './handler-queue.ts';
 
@@ -33,10 +34,10 @@ describe('HandlerQueue', () => {
     const queue = new HandlerQueue(5);
     let isDone = false;
     let turns = 0;
-    queue.yieldToAccept();
+    recordAcceptedConnection();
     const result = queue.run('192.0.2.1', signal, async () => (isDone = true));
     for (; !isDone; turns++) {
-      queue.yieldToAccept();
+      recordAcceptedConnection();
       await setImmediate();
     }
     await result;

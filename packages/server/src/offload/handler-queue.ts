@@ -1,7 +1,7 @@
 import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
 import { LockstepError } from '@lockstep/contract/errors';
 import { RoundRobinQueue } from '@lockstep/net/round-robin-queue';
-import { acceptOnlyTurnsMax } from '../limits.ts';
+import { AcceptPriority } from './accept-priority.ts';
 
 /** An unauthenticated client's address, and a signal that aborts when it disconnects. */
 export interface UnauthenticatedClient {
@@ -15,11 +15,10 @@ export interface UnauthenticatedClient {
  */
 export class HandlerQueue {
   readonly #waiting = new RoundRobinQueue<() => void>();
+  readonly #accepts = new AcceptPriority();
   readonly #sliceMs: number;
   #sliceStartMs = 0;
   #isRunning = false;
-  #hasAccepted = false;
-  #skippedTurns = 0;
 
   constructor(sliceMs: number) {
     this.#sliceMs = sliceMs;
@@ -38,18 +37,8 @@ export class HandlerQueue {
     });
   }
 
-  /**
-   * Skips the next slice, because a connection was just accepted. libuv accepts one connection per turn, so with long
-   * turns the others would wait in the kernel's backlog, where they can be neither ordered nor shed.
-   */
-  yieldToAccept(): void {
-    this.#hasAccepted = true;
-  }
-
   #startSlice = (): void => {
-    this.#skippedTurns = this.#hasAccepted && this.#skippedTurns < acceptOnlyTurnsMax ? this.#skippedTurns + 1 : 0;
-    this.#hasAccepted = false;
-    if (this.#skippedTurns > 0) return void setImmediate(this.#startSlice);
+    if (this.#accepts.shouldSkipTurn()) return void setImmediate(this.#startSlice);
     this.#sliceStartMs = performance.now();
     this.#next();
   };

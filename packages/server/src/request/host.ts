@@ -101,12 +101,6 @@ export class Host implements Authorizer, EngineRunner {
     this.features = options.features(this);
   }
 
-  /** Tells the handlers' queues that the thread has accepted a connection. */
-  yieldToAccept(): void {
-    this.unauthenticatedQueue.yieldToAccept();
-    this.authenticatedQueue.yieldToAccept();
-  }
-
   state(mount: MountId): ReadableState {
     const state = this.#options.state.mountState(mount);
     return this.#tracking.getStore()?.reads?.track(mount, state) ?? state;

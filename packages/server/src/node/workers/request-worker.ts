@@ -113,7 +113,6 @@ export class RequestWorker {
       handle: (request) => this.#handle(request),
       onRefused: (rejected) => this.#reject(rejected),
       isOverloaded: () => this.#shedder.isOverloaded || this.#main.status.isOverloaded,
-      onConnectionAccepted: () => this.#unsealed?.host.yieldToAccept(),
       onConnectionsShed: (count) => channel.notify('reportShedConnections', count),
       callers: {
         isAlive: (token) =>

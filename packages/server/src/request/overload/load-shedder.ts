@@ -1,5 +1,6 @@
 import { createEventLoopMonitor } from '@lockstep/core/peers/handshake-limiter';
 import { getRequestDeadline } from '../../apply/wait.ts';
+import { AcceptPriority } from '../../offload/accept-priority.ts';
 import type {
   ApiRequest,
   ApiResponse,
@@ -22,6 +23,7 @@ export interface LoadShedderOptions {
 export class LoadShedder {
   readonly #options: LoadShedderOptions;
   readonly #queue = new RequestQueue(createEventLoopMonitor());
+  readonly #accepts = new AcceptPriority();
   #isScheduled = false;
   #isPolling = false;
 
@@ -78,6 +80,8 @@ export class LoadShedder {
     this.#isScheduled = true;
     setImmediate(() => {
       this.#isScheduled = false;
+      // Each response lets its client send another request, so shedding would keep the turns long.
+      if (this.#accepts.shouldSkipTurn()) return this.#schedule();
       this.#queue.advance();
       if (this.#queue.waitingCount === 0 || this.#isPolling) return;
       this.#isPolling = true;

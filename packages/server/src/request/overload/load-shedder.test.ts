@@ -1,0 +1,43 @@
+import { setImmediate } from 'node:timers/promises';
+import { expect, test } from 'vitest';
+import { acceptOnlyTurnsMax } from '../../limits.ts';
+import { recordAcceptedConnection } from '../../offload/accept-priority.ts';
+import type { ApiRequest, ApiResponse } from '../api-request.ts';
+import { windowSlotsMin } from './limits.ts';
+import { LoadShedder } from './load-shedder.ts';
+
+const request: ApiRequest = {
+  operation: 'read',
+  path: 'sys/mounts',
+  data: {},
+  token: undefined,
+  remoteAddress: '127.0.0.1',
+  transport: 'http',
+  requestId: 'id',
+  namespace: undefined,
+  idempotencyKey: undefined,
+  wrapTtl: undefined,
+  deadlineMs: undefined,
+  signal: new AbortController().signal,
+};
+
+test('the queue waits while a connection is accepted in every turn, but not forever', async () => {
+  const shedder = new LoadShedder({
+    classify: () => ({ isPriority: false, shareKeys: ['token'] }),
+    onRefused: ({ refusal }) => Promise.resolve(refusal),
+  });
+  const response: ApiResponse = { kind: 'reply', requestId: 'id', reply: {} };
+  let startedCount = 0;
+  const handle = (): Promise<ApiResponse> => {
+    startedCount += 1;
+    return Promise.resolve(response);
+  };
+  const responses = Array.from({ length: windowSlotsMin + 1 }, () => shedder.run(request, handle));
+  let turns = 0;
+  for (; startedCount < responses.length; turns++) {
+    recordAcceptedConnection();
+    await setImmediate();
+  }
+  await Promise.all(responses);
+  expect(turns).toBe(acceptOnlyTurnsMax + 1);
+});
