@@ -6,6 +6,8 @@ export interface OfferedLoad {
   readonly counts: ReadonlyMap<Outcome, number>;
   /** Of served requests, from the time at which each was due. */
   readonly latencies: Histogram;
+  /** The same for shed requests. */
+  readonly shedLatencies: Histogram;
   /** Requests served before the load ended, per second. */
   readonly goodput: number;
 }
@@ -18,11 +20,13 @@ export async function offerLoad(
 ): Promise<OfferedLoad> {
   const counts = new Map<Outcome, number>();
   const latencies = new Histogram();
+  const shedLatencies = new Histogram();
   const startMs = performance.now();
   const pending: Promise<void>[] = [];
   let servedInTime = 0;
   const record = (outcome: Outcome, dueMs: number): void => {
     counts.set(outcome, (counts.get(outcome) ?? 0) + 1);
+    if (outcome === 'shed') shedLatencies.add(performance.now() - dueMs);
     if (outcome !== 'served') return;
     latencies.add(performance.now() - dueMs);
     if (performance.now() - startMs <= seconds * 1_000) servedInTime += 1;
@@ -35,7 +39,7 @@ export async function offerLoad(
     if (pending.length % 64 === 0) await setImmediate();
   }
   await Promise.all(pending);
-  return { counts, latencies, goodput: servedInTime / seconds };
+  return { counts, latencies, shedLatencies, goodput: servedInTime / seconds };
 }
 
 /** Returns the requests served per second when each of `clients` waits for its response (a closed loop). */

@@ -63,6 +63,7 @@ export async function runOverload(
   const ratio = load.goodput / capacity;
   report(`${mode}: capacity ${Math.round(capacity)}/s, goodput ${Math.round(100 * ratio)}%, ${formatLoad(load)}`);
   report(`  CPU of the leader's main thread: ${Math.round((100 * (readCpuSeconds() - cpuBefore)) / seconds)}%`);
+  if (load.counts.has('shed')) report(`  p99 of shed requests: ${Math.round(load.shedLatencies.quantile(0.99))} ms`);
   report(`  undelivered certificates: ${issued - (load.counts.get('served') ?? 0)}`);
   report(`  another token: ${other.summary}`);
   report(`  health checks on new connections: ${health.summary}`);

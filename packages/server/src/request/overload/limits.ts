@@ -12,8 +12,13 @@ export const toleratedQueueLength = 256;
 export const drainingQueueRatio = 0.9;
 /** Maximum waiting requests. A longer queue sheds its oldest ones even while the node is stalled. */
 export const waitingRequestsMax = 8_192;
-/** Maximum requests or connections shed per event loop turn, which takes about 20 ms. */
+/** Maximum requests or connections that leave a queue by shedding in one event loop turn. */
 export const shedPerTurnMax = 256;
+/**
+ * Maximum shed requests that get their response in one event loop turn. A response and the client's next request cost
+ * a fifth as much as a certificate, so without the limit they would take most of an overloaded thread's time.
+ */
+export const refusalsPerTurnMax = 64;
 
 /** The window holds as many requests as the node completes in this time (Little's law). */
 export const windowPeriodMs = 250;

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { acceptOnlyTurnsMax } from '../../limits.ts';
 import { recordAcceptedConnection } from '../../offload/accept-priority.ts';
 import type { ApiRequest, ApiResponse } from '../api-request.ts';
-import { windowSlotsMin } from './limits.ts';
+import { refusalsPerTurnMax, windowSlotsMin } from './limits.ts';
 import { LoadShedder } from './load-shedder.ts';
 
 const request: ApiRequest = {
@@ -40,4 +40,23 @@ test('the queue waits while a connection is accepted in every turn, but not fore
   }
   await Promise.all(responses);
   expect(turns).toBe(acceptOnlyTurnsMax + 1);
+});
+
+test('refuses a limited number of requests in each turn, until none is left', async () => {
+  let refusedCount = 0;
+  const shedder = new LoadShedder({
+    classify: () => ({ isPriority: false, shareKeys: ['token'] }),
+    onRefused: ({ refusal }) => {
+      refusedCount += 1;
+      return Promise.resolve(refusal);
+    },
+  });
+  const handle = (): Promise<ApiResponse> => Promise.resolve({ kind: 'reply', requestId: 'id', reply: {} });
+  const abandoned = { ...request, signal: AbortSignal.abort() };
+  const excessCount = 2 * refusalsPerTurnMax + 1;
+  const responses = Array.from({ length: windowSlotsMin + excessCount }, () => shedder.run(abandoned, handle));
+  const counts: number[] = [];
+  while (refusedCount < excessCount) counts.push(await setImmediate().then(() => refusedCount));
+  await Promise.all(responses);
+  expect(counts).toEqual([refusalsPerTurnMax, 2 * refusalsPerTurnMax, excessCount]);
 });

@@ -9,7 +9,7 @@ import type {
   RequestHandler,
 } from '../api-request.ts';
 import type { RequestClass } from './classify-request.ts';
-import { queuePollIntervalMs, shedRetryAfterSeconds } from './limits.ts';
+import { queuePollIntervalMs, refusalsPerTurnMax, shedRetryAfterSeconds, waitingRequestsMax } from './limits.ts';
 import { RequestQueue, type Slot } from './request-queue.ts';
 
 export interface LoadShedderOptions {
@@ -24,6 +24,8 @@ export class LoadShedder {
   readonly #options: LoadShedderOptions;
   readonly #queue = new RequestQueue(createEventLoopMonitor());
   readonly #accepts = new AcceptPriority();
+  /** Each function refuses one request that has left the queue. Oldest first. */
+  readonly #refusals: (() => void)[] = [];
   #isScheduled = false;
   #isPolling = false;
 
@@ -48,7 +50,11 @@ export class LoadShedder {
         isAbandoned: (waitedMs) => waitedMs >= timeoutMs || (request.signal.aborted && !isPriority),
         start: (slot, waitedMs) =>
           resolve(this.#runInSlot(slot, { ...request, deadlineMs: timeoutMs - waitedMs }, handle)),
-        drop: (reason) => resolve(this.#refuse(request, reason === 'shed' ? overloaded : abandoned)),
+        drop: (reason) => {
+          const refuse = (): void => resolve(this.#refuse(request, reason === 'shed' ? overloaded : abandoned));
+          if (this.#refusals.length < waitingRequestsMax) this.#refusals.push(refuse);
+          else refuse();
+        },
       });
       this.#schedule();
     });
@@ -83,6 +89,8 @@ export class LoadShedder {
       // Each response lets its client send another request, so shedding would keep the turns long.
       if (this.#accepts.shouldSkipTurn()) return this.#schedule();
       this.#queue.advance();
+      for (const refuse of this.#refusals.splice(0, refusalsPerTurnMax)) refuse();
+      if (this.#refusals.length > 0) return this.#schedule();
       if (this.#queue.waitingCount === 0 || this.#isPolling) return;
       this.#isPolling = true;
       setTimeout(() => {
