@@ -63,11 +63,8 @@ export const slowWorkerTaskQueueMax = 64;
 export const unauthenticatedTimeBudgetPerTickMs = 5;
 /** The same limit for the handlers of authenticated requests. It is longer, so that their writes share log entries. */
 export const authenticatedTimeBudgetPerTickMs = 20;
-/**
- * Maximum consecutive event loop turns in which other work waits for connections to be accepted. They take about 100 ms,
- * so a flood of connections leaves time for requests.
- */
-export const acceptOnlyTurnsMax = 1_024;
+/** Longest time for which other work waits while connections are being accepted. It suffices for a full listen backlog. */
+export const acceptOnlyMsMax = 100;
 /**
  * Maximum number of steps in an operation on an external system. Each step writes a log entry, and a password rotation
  * needs three.

@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import { Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { acceptOnlyTurnsMax } from '../limits.ts';
+import { acceptOnlyMsMax } from '../limits.ts';
 import { overloadIntervalMs, queueDelayTargetMs } from '../request/overload/limits.ts';
 import { HandshakeQueue } from './handshake-queue.ts';
-import { handshakeBatchMax, overloadedHandshakeIntervalMs, toleratedConnectionsPerNetwork } from './limits.ts';
+import { handshakeBatchMax, toleratedConnectionsPerNetwork } from './limits.ts';
 
 function createQueue(nowMs: () => number, isOverloaded = false) {
   const queue = new HandshakeQueue({ nowMs, isOverloaded: () => isOverloaded, onShed: () => undefined });
@@ -34,7 +34,7 @@ test.each([
 
 test.each([
   { turnMs: 0, turnsPerBatch: handshakeBatchMax },
-  { turnMs: 4 * overloadedHandshakeIntervalMs, turnsPerBatch: handshakeBatchMax / 4 },
+  { turnMs: acceptOnlyMsMax / 2, turnsPerBatch: 2 },
 ])('starts handshakes in batches, one per turn unless the turns are long: %o', async ({ turnMs, turnsPerBatch }) => {
   let turn = 0;
   const startTurns: number[] = [];
@@ -46,13 +46,13 @@ test.each([
   expect(startTurns).toEqual(expected);
 });
 
-test('starts no handshake while a connection is accepted in every turn, but not forever', async () => {
-  const connect = createQueue(() => 0);
-  let isStarted = false;
-  let turns = 0;
-  for (; !isStarted; turns++) {
-    connect(1, 'flood', () => (isStarted = true));
+test.each([1, 10])('starts a batch in each period of accepts, with turns of %i ms', async (turnMs) => {
+  let nowMs = 0;
+  const connect = createQueue(() => nowMs);
+  const startsMs = new Set<number>();
+  for (; nowMs < 3 * (acceptOnlyMsMax + turnMs); nowMs += turnMs) {
+    connect(1, 'flood', () => startsMs.add(nowMs));
     await setImmediate();
   }
-  expect(turns).toBe(acceptOnlyTurnsMax + 1);
+  expect([...startsMs]).toEqual([1, 2, 3].map((period) => period * (acceptOnlyMsMax + turnMs) - turnMs));
 });

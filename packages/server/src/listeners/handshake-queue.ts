@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { RoundRobinQueue } from '@lockstep/net/round-robin-queue';
+import { acceptOnlyMsMax } from '../limits.ts';
 import { AcceptPriority, recordAcceptedConnection } from '../offload/accept-priority.ts';
 import { overloadIntervalMs, queueDelayTargetMs, shedPerTurnMax } from '../request/overload/limits.ts';
 import { OverloadDetector } from '../request/overload/overload-detector.ts';
@@ -60,7 +61,7 @@ export class HandshakeQueue {
     const isThrottled = this.#options.isOverloaded();
     const waitMs = isThrottled ? this.#lastHandshakeMs + overloadedHandshakeIntervalMs - nowMs : 0;
     if (isThrottled && waitMs <= 0) this.#startNext(nowMs);
-    else if (!isThrottled && !this.#accepts.shouldSkipTurn()) this.#startBatch(nowMs);
+    else if (!isThrottled && !this.#accepts.shouldSkipTurn(nowMs)) this.#startBatch(nowMs);
     if (isThrottled || this.#detector.isOverloaded(nowMs)) this.#shed(nowMs);
     this.#isScheduled = this.#waiting.size > 0;
     if (!this.#isScheduled) this.#turnsOwed = 0;
@@ -69,8 +70,8 @@ export class HandshakeQueue {
   };
 
   #startBatch(nowMs: number): void {
-    // However long the turns are, start as many handshakes as a throttled thread does.
-    const isDue = nowMs - this.#lastHandshakeMs >= handshakeBatchMax * overloadedHandshakeIntervalMs;
+    // Long turns and periods of accepts must not delay the next batch further.
+    const isDue = nowMs - this.#lastHandshakeMs >= acceptOnlyMsMax;
     if (this.#turnsOwed > 0 && !isDue) {
       this.#turnsOwed -= 1;
       return;

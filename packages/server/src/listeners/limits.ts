@@ -83,12 +83,6 @@ export const socketIdleTimeoutMs = 120_000;
  */
 export const uploadResponseTimeoutMs: number = 30 * 60_000;
 export const tlsHandshakeTimeoutMs = 5_000;
-/**
- * Connections that the kernel holds until they are accepted. It drops further ones, and their clients retry after a
- * second or more. Node's default of 511 overflows during one long event loop turn. Linux caps the value at
- * `net.core.somaxconn`, which has the same default.
- */
-export const listenBacklog = 4_096;
 /** Maximum TLS handshakes that start in one event loop turn. They delay Raft and other requests by about 5 ms. */
 export const handshakeBatchMax = 8;
 /** Interval between a thread's TLS handshakes while it sheds requests. They then take less than a tenth of its time. */

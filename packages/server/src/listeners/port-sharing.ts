@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import type { Server } from 'node:net';
-import { listenBacklog } from './limits.ts';
+import { unauthenticatedConnectionsMax } from './limits.ts';
 
 export interface PortSharing {
   /** Number of threads that serve the port. The kernel spreads new connections evenly over them. Defaults to 1. */
@@ -20,7 +20,10 @@ export async function bindServer(
   server: Server,
   { host, port, threadCount = 1 }: PortSharing & { readonly host: string; readonly port: number },
 ): Promise<number> {
-  server.listen({ host, port, backlog: listenBacklog, reusePort: threadCount > 1 });
+  // Node's default backlog of 511 can overflow in one long event loop turn. A backlog above the limit would admit a
+  // burst that the listener then closes, whereas clients repeat a SYN that the kernel has dropped.
+  const backlog = getThreadShare(unauthenticatedConnectionsMax, { threadCount });
+  server.listen({ host, port, backlog, reusePort: threadCount > 1 });
   await once(server, 'listening');
   const address = server.address();
   if (address === null || typeof address === 'string') throw new Error('the listener has no port');

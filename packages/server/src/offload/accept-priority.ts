@@ -1,4 +1,4 @@
-import { acceptOnlyTurnsMax } from '../limits.ts';
+import { acceptOnlyMsMax } from '../limits.ts';
 
 /** Connections that this thread has accepted. The count belongs to the event loop, which all listeners share. */
 let acceptedCount = 0;
@@ -13,13 +13,14 @@ export function recordAcceptedConnection(): void {
  */
 export class AcceptPriority {
   #seenCount = acceptedCount;
-  #skippedTurns = 0;
+  #skippingSinceMs: number | undefined;
 
-  /** Call it once per turn. Returns true at most `acceptOnlyTurnsMax` times in a row. */
-  shouldSkipTurn(): boolean {
-    const isAccepting = this.#seenCount !== acceptedCount;
+  /** Call it once per turn, with a monotonic time. Returns false at least once in every `acceptOnlyMsMax`. */
+  shouldSkipTurn(nowMs: number): boolean {
+    const sinceMs = this.#skippingSinceMs ?? nowMs;
+    const shouldSkip = this.#seenCount !== acceptedCount && nowMs - sinceMs < acceptOnlyMsMax;
     this.#seenCount = acceptedCount;
-    this.#skippedTurns = isAccepting && this.#skippedTurns < acceptOnlyTurnsMax ? this.#skippedTurns + 1 : 0;
-    return this.#skippedTurns > 0;
+    this.#skippingSinceMs = shouldSkip ? sinceMs : undefined;
+    return shouldSkip;
   }
 }

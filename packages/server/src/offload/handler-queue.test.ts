@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
-import { acceptOnlyTurnsMax } from '../limits.ts';
+import { acceptOnlyMsMax } from '../limits.ts';
 import { recordAcceptedConnection } from './accept-priority.ts';
 import { WorkerPool } from './worker-pool.ts';
 import { HandlerQueue } from './handler-queue.ts';
@@ -33,15 +33,15 @@ describe('HandlerQueue', () => {
   test('waits while a connection is accepted in every turn, but not forever', async () => {
     const queue = new HandlerQueue(5);
     let isDone = false;
-    let turns = 0;
+    const startMs = performance.now();
     recordAcceptedConnection();
     const result = queue.run('192.0.2.1', signal, async () => (isDone = true));
-    for (; !isDone; turns++) {
+    while (!isDone) {
       recordAcceptedConnection();
       await setImmediate();
     }
     await result;
-    expect(turns).toBe(acceptOnlyTurnsMax);
+    expect(performance.now() - startMs).toBeGreaterThanOrEqual(acceptOnlyMsMax);
   });
 
   test('skips the work of a disconnected client', async () => {

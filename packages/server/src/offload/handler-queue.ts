@@ -38,9 +38,9 @@ export class HandlerQueue {
   }
 
   #startSlice = (): void => {
-    if (this.#accepts.shouldSkipTurn()) return void setImmediate(this.#startSlice);
     this.#sliceStartMs = performance.now();
-    this.#next();
+    if (this.#accepts.shouldSkipTurn(this.#sliceStartMs)) setImmediate(this.#startSlice);
+    else this.#next();
   };
 
   #next = (): void => {

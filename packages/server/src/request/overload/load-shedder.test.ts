@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { acceptOnlyTurnsMax } from '../../limits.ts';
+import { acceptOnlyMsMax } from '../../limits.ts';
 import { recordAcceptedConnection } from '../../offload/accept-priority.ts';
 import type { ApiRequest, ApiResponse } from '../api-request.ts';
 import { refusalsPerTurnMax, windowSlotsMin } from './limits.ts';
@@ -33,13 +33,13 @@ test('the queue waits while a connection is accepted in every turn, but not fore
     return Promise.resolve(response);
   };
   const responses = Array.from({ length: windowSlotsMin + 1 }, () => shedder.run(request, handle));
-  let turns = 0;
-  for (; startedCount < responses.length; turns++) {
+  const startMs = performance.now();
+  while (startedCount < responses.length) {
     recordAcceptedConnection();
     await setImmediate();
   }
   await Promise.all(responses);
-  expect(turns).toBe(acceptOnlyTurnsMax + 1);
+  expect(performance.now() - startMs).toBeGreaterThanOrEqual(acceptOnlyMsMax);
 });
 
 test('refuses a limited number of requests in each turn, until none is left', async () => {

@@ -52,7 +52,7 @@ export class LoadShedder {
           resolve(this.#runInSlot(slot, { ...request, deadlineMs: timeoutMs - waitedMs }, handle)),
         drop: (reason) => {
           const refuse = (): void => resolve(this.#refuse(request, reason === 'shed' ? overloaded : abandoned));
-          if (this.#refusals.length < waitingRequestsMax) this.#refusals.push(refuse);
+          if (this.#refusals.length + this.#queue.waitingCount < waitingRequestsMax) this.#refusals.push(refuse);
           else refuse();
         },
       });
@@ -87,7 +87,7 @@ export class LoadShedder {
     setImmediate(() => {
       this.#isScheduled = false;
       // Each response lets its client send another request, so shedding would keep the turns long.
-      if (this.#accepts.shouldSkipTurn()) return this.#schedule();
+      if (this.#accepts.shouldSkipTurn(performance.now())) return this.#schedule();
       this.#queue.advance();
       for (const refuse of this.#refusals.splice(0, refusalsPerTurnMax)) refuse();
       if (this.#refusals.length > 0) return this.#schedule();
