@@ -53,6 +53,8 @@ process.exitCode = counts.failed === 0 && counts.passed > 0 ? 0 : 1;
 interface Pair {
   readonly lockstep: ProbedServer;
   readonly openBao: ProbedServer;
+  /** Paths of the public routes that only Lockstep has. The altered path of another route can be one of them. */
+  readonly ownPublicPaths: readonly RegExp[];
 }
 
 function parseOptions(): { all?: boolean; route?: string; sabotage?: string; verbose?: boolean } {
@@ -88,6 +90,8 @@ async function probeAllRoutes(servers: DifferentialTestServers): Promise<void> {
     return route.template === 'sys/monitor' || !theirs.some(({ template }) => pattern.test(template));
   });
   const isShared = (route: Route): boolean => !ownRoutes.includes(route);
+  // OpenBao denies every path that it lacks, including those that Lockstep serves without a token.
+  const ownPublicPaths = ownRoutes.filter(({ isPublic }) => isPublic).map(toPathPattern);
   for (const [fixture, group] of groupByFixture(routes)) {
     if (claimedFixtures.has(fixture)) continue;
     claimedFixtures.add(fixture);
@@ -103,7 +107,7 @@ async function probeAllRoutes(servers: DifferentialTestServers): Promise<void> {
     const segments = [...new Set([...commonSegments, ...(isExhaustive ? literals : [])])];
     for (const route of group.filter(({ template }) => new RegExp(options.route ?? '').test(template))) {
       const probes = generateProbes(route, { fixture, isShared: isShared(route), segments, isExhaustive });
-      await probeRoute({ lockstep, openBao }, route, probes, isShared(route));
+      await probeRoute({ lockstep, openBao, ownPublicPaths }, route, probes, isShared(route));
     }
   }
 }
@@ -126,8 +130,10 @@ function listReads(routes: readonly Route[], fixture: Fixture): readonly string[
 async function probeRoute(pair: Pair, route: Route, probes: readonly Probe[], isShared: boolean): Promise<void> {
   const changedBefore = pair.lockstep.changeCount;
   const failures: string[] = [];
+  const checksDenials = ({ method, path }: Probe): boolean =>
+    isShared || !(route.isPublic || (method === 'GET' && pair.ownPublicPaths.some((pattern) => pattern.test(path))));
   for (const probe of probes)
-    for (const difference of await compare(pair, probe, isShared || !route.isPublic)) {
+    for (const difference of await compare(pair, probe, checksDenials(probe))) {
       const exception = exceptions.find(({ pattern }) => pattern.test(difference));
       if (exception === undefined) failures.push(difference);
       else if (options.verbose === true) console.log(`accepted: ${difference}`);
