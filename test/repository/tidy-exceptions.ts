@@ -64,6 +64,11 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'module-state',
+    path: 'packages/server/src/offload/accept-priority.ts',
+    because: "the count describes the thread's event loop, which all its listeners and queues share",
+  },
+  {
+    rule: 'module-state',
     path: 'packages/dev-cluster/src/free-ports.ts',
     because: 'port allocation is process-wide, so that no port is returned twice',
   },
