@@ -15,8 +15,11 @@ import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 
 // All tests share one three-node cluster. Order matters, because the last test kills the leader.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-running-'));
-/** Maximum resident memory per node. A node that parsed a JSON bomb would exceed it. */
-const residentBytesMax = 600 * 2 ** 20;
+/**
+ * Maximum resident memory per node. A node without request workers that parsed a JSON bomb would exceed it. Each worker
+ * adds the memory that docs/operations/request-workers.md sets aside for it.
+ */
+const residentBytesMax = (600 + 256 * Number(process.env['LOCKSTEP_REQUEST_WORKERS'])) * 2 ** 20;
 let cluster: DevCluster;
 let pids: ReadonlyMap<string, number | undefined>;
 let isLeaderKilled = false;
