@@ -17,10 +17,10 @@ const rotationOverdueMs = 5 * 60_000;
 /** The progress of a mount's CA rotation. */
 export interface RotationSummary {
   readonly stage: string;
-  /** Why the last step failed, or empty. */
-  readonly problem: string;
-  /** When the rotation's timer is due, in milliseconds since the Unix epoch, or 0 if it is not set. */
-  readonly dueMs: number;
+  /** Why the last step failed. */
+  readonly problem?: string | undefined;
+  /** When the rotation's timer is due, in milliseconds since the Unix epoch. */
+  readonly dueMs?: number | undefined;
 }
 
 /**
@@ -39,8 +39,8 @@ export function createRotationGauge(
     label: 'state',
     read: (state, nowMs) => {
       const { stage, problem, dueMs } = summarize(state);
-      const isOverdue = dueMs > 0 && dueMs + rotationOverdueMs < nowMs;
-      const own = isOverdue ? 'overdue' : problem === '' ? stage : 'blocked';
+      const isOverdue = dueMs !== undefined && dueMs + rotationOverdueMs < nowMs;
+      const own = isOverdue ? 'overdue' : problem === undefined ? stage : 'blocked';
       const counts = [...stages, 'blocked', 'overdue'].map((value) => [value, Number(value === own)]);
       return Promise.resolve(Object.fromEntries(counts));
     },

@@ -149,9 +149,9 @@ export const rotationGauge: EngineGauge = createRotationGauge(
   'lockstep_spiffe_rotations',
   ['active', 'prepared'],
   (state) => {
-    if (state.get(issuersKey) === undefined) return { stage: 'unconfigured', problem: '', dueMs: 0 };
+    if (state.get(issuersKey) === undefined) return { stage: 'unconfigured' };
     const { next, problem, dueMs } = requireIssuers(state);
-    return { stage: next === undefined ? 'active' : 'prepared', problem, dueMs };
+    return { stage: next === undefined ? 'active' : 'prepared', problem: problem || undefined, dueMs };
   },
 );
 

@@ -1,7 +1,7 @@
 // Brings a mount's issuers up to date with its rotation schedule. The timer and every rotation command end here.
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { PkiFact, RotationRetirement } from '../facts.generated.ts';
+import type { PkiFact } from '../facts.generated.ts';
 import { getDefaultKeyId } from '../issuers/ca-key.ts';
 import type { IssuerEntry } from '../issuers/issuer-chains.ts';
 import { caKeyStorageKey } from '../keys.ts';
@@ -11,6 +11,7 @@ import { followParent } from './parent-mount.ts';
 import { isCompromised, planNextStep } from './plan.ts';
 import { adoptSignedSuccessor, checkRotation, prepareSuccessor } from './prepare.ts';
 import { hasParentMount } from './records.ts';
+import type { Retirement } from './state.ts';
 import { revokeTaintedIssuers, startGracePeriods } from './taint.ts';
 
 export async function runScheduledRotation(call: Call): Promise<Decision<PkiFact>> {
@@ -47,9 +48,9 @@ export async function advanceRotation(draft: RotationDraft): Promise<readonly Lo
   }
   startGracePeriods(draft);
   await attempt(revokeTaintedIssuers);
-  const problem = errors[0]?.message ?? '';
-  if (problem !== '' && draft.progress.problem === '') draft.publish('blocked', {});
-  draft.change({ problem, dueMs: await computeDueTime(draft, problem !== '') });
+  const problem = errors[0]?.message;
+  if (problem !== undefined && draft.progress.problem === undefined) draft.publish('blocked', {});
+  draft.change({ problem, dueMs: await computeDueTime(draft, problem !== undefined) });
   return errors;
 }
 
@@ -58,9 +59,9 @@ export function discardUnusableSuccessor(draft: RotationDraft): void {
   const { current, next, progress, call, config } = draft;
   if (current !== undefined && current.issuer.record.keyId !== '') draft.scheduleRetirement(current);
   if (progress.next === undefined) return;
-  const { issuerId, keyId, predecessorId } = progress.next;
+  const { stage, keyId, predecessorId } = progress.next;
   const isUsable =
-    issuerId === ''
+    stage === 'awaiting-signature'
       ? config.parent === 'external' && draft.hasKey(keyId)
       : next !== undefined &&
         next.issuer.record.mayIssue &&
@@ -69,7 +70,7 @@ export function discardUnusableSuccessor(draft: RotationDraft): void {
   // Without a default issuer, the successor is the mount's only way to issue.
   if (isUsable && (current === undefined ? next !== undefined : current.id === predecessorId)) return;
   draft.change({ next: undefined });
-  if (issuerId === '') draft.deleteUnusedKey(keyId);
+  if (stage === 'awaiting-signature') draft.deleteUnusedKey(keyId);
 }
 
 async function prepareIfDue(draft: RotationDraft): Promise<void> {
@@ -104,20 +105,22 @@ function retireExpiredIssuers(draft: RotationDraft): void {
     ({ issuerId, notAfterMs }) => notAfterMs <= draft.call.now && issuerId !== draft.current?.id,
   );
   for (const { issuerId } of due) draft.deleteIssuer(issuerId);
-  for (const { issuerId, keyId } of due.filter((retirement) => retirement.keyId !== '')) {
+  for (const { issuerId, keyId } of due) {
+    if (keyId === undefined) continue;
     draft.deleteUnusedKey(keyId);
     draft.publish('retire', { issuer_id: issuerId });
   }
   // The entry of an issuer that an operator has deleted is needed only to delete its key.
-  const isNeeded = ({ issuerId, keyId }: RotationRetirement): boolean =>
-    draft.find(issuerId) !== undefined || (keyId !== '' && draft.call.state.get(caKeyStorageKey(keyId)) !== undefined);
+  const isNeeded = ({ issuerId, keyId }: Retirement): boolean =>
+    draft.find(issuerId) !== undefined ||
+    (keyId !== undefined && draft.call.state.get(caKeyStorageKey(keyId)) !== undefined);
   draft.change({ retirements: retirements.filter((retirement) => !due.includes(retirement) && isNeeded(retirement)) });
 }
 
-async function computeDueTime(draft: RotationDraft, hasFailed: boolean): Promise<number> {
+async function computeDueTime(draft: RotationDraft, hasFailed: boolean): Promise<number | undefined> {
   const { call, config, current, progress } = draft;
   const intervalMs = Math.min(Math.max(config.ttlSeconds * 50, rotationIntervalMsMin), rotationIntervalMsMax);
-  const isAwaitingSignature = progress.next?.issuerId === '';
+  const isAwaitingSignature = progress.next?.stage === 'awaiting-signature';
   const plan = current === undefined || isAwaitingSignature ? undefined : await planNextStep(draft, current);
   const steps = [
     ...(plan === undefined ? [] : [plan.dueMs]),
@@ -126,10 +129,10 @@ async function computeDueTime(draft: RotationDraft, hasFailed: boolean): Promise
   ];
   const times = [
     ...(config.isEnabled ? steps : []),
-    ...progress.taints.map(({ revokeAtMs }) => revokeAtMs).filter((ms) => ms > 0),
+    ...progress.taints.filter((taint) => taint.stage === 'replaced').map(({ revokeAtMs }) => revokeAtMs),
   ];
   if (hasFailed) return Math.min(call.now + intervalMs, ...times.filter((ms) => ms > call.now));
   return times.length === 0
-    ? 0
+    ? undefined
     : Math.min(...times.map((ms) => (ms > call.now ? ms : call.now + rotationIntervalMsMin)));
 }

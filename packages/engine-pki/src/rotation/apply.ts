@@ -3,26 +3,24 @@ import { assert } from '@lockstep/contract/errors';
 import type { MountCondition } from '@lockstep/contract/mount-condition';
 import type { WritableState } from '@lockstep/contract/state';
 import { applyBundleReportFact } from '@lockstep/x509/bundle-reports';
-import {
-  delegationCodec,
-  type RotationProgress,
-  rotationConfigCodec,
-  rotationProgressCodec,
-} from '../facts.generated.ts';
+import { delegationCodec, rotationConfigCodec, rotationProgressCodec } from '../facts.generated.ts';
 import type { RotationFact } from '../facts.ts';
 import { delegationPrefix, rotationConfigKey, rotationStorageKey } from '../keys.ts';
 import { readRotationConfig } from './records.ts';
+import { decodeRotationState, type RotationState } from './state.ts';
 
 export function applyRotationFact(state: WritableState, fact: RotationFact): undefined {
   switch (fact.type) {
     case 'rotationConfigured':
       state.put(rotationConfigKey, rotationConfigCodec.encode(fact));
       return undefined;
-    case 'rotationAdvanced':
+    case 'rotationAdvanced': {
+      const progress = decodeRotationState(fact);
       state.put(rotationStorageKey, rotationProgressCodec.encode(fact));
-      state.wake(rotationStorageKey, fact.dueMs === 0 ? undefined : fact.dueMs);
-      state.setCondition('rotation', findCondition(state, fact));
+      state.wake(rotationStorageKey, progress.dueMs);
+      state.setCondition('rotation', findCondition(state, progress));
       return undefined;
+    }
     case 'delegationWritten':
       assert(fact.delegation !== undefined, 'the delegation must be present');
       state.put(delegationPrefix + fact.name, delegationCodec.encode(fact.delegation));
@@ -38,9 +36,9 @@ export function applyRotationFact(state: WritableState, fact: RotationFact): und
   }
 }
 
-function findCondition(state: WritableState, { problem, next }: RotationProgress): MountCondition | undefined {
-  if (problem !== '') return 'rotation-blocked';
-  return next?.issuerId === '' && readRotationConfig(state).isEnabled ? 'awaiting-signature' : undefined;
+function findCondition(state: WritableState, { problem, next }: RotationState): MountCondition | undefined {
+  if (problem !== undefined) return 'rotation-blocked';
+  return next?.stage === 'awaiting-signature' && readRotationConfig(state).isEnabled ? 'awaiting-signature' : undefined;
 }
 
 /**

@@ -5,7 +5,7 @@ import { mapYielding } from '@lockstep/contract/work-budget';
 import { hasSameSubjectAndKey, type IssuerEntry } from '../issuers/issuer-chains.ts';
 import { delegationPrefix } from '../keys.ts';
 import { readParentRevocation } from './parent-issuers.ts';
-import { readRotationConfig, readRotationProgress } from './records.ts';
+import { readRotationConfig, readRotationState } from './records.ts';
 import { isRoot } from './trust-bundle.ts';
 
 /** Throws `failed-precondition` if rotation still needs one of the issuers that an operator wants to delete. */
@@ -35,7 +35,7 @@ async function findReasonToKeep(
       config.isEnabled && keyId !== '' && (await readParentRevocation(call, config, entry)) === 'possible';
     return isPending ? `is not yet revoked in "${config.parent}"; try again in a minute` : undefined;
   }
-  const { taints, retirements } = readRotationProgress(call.state);
+  const { taints, retirements } = readRotationState(call.state);
   if (taints.some(({ issuerId }) => issuerId === entry.id))
     return `is tainted, and must be revoked before it is deleted; wait, or write issuer/${entry.id}/revoke`;
   const isCrossCertificate =

@@ -4,13 +4,14 @@ import type { EngineEvent } from '@lockstep/contract/engine-event';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { generateUuid } from '@lockstep/contract/uuid';
-import type { Issuer, PkiFact, RotationConfig, RotationProgress } from '../facts.generated.ts';
+import type { Issuer, PkiFact, RotationConfig } from '../facts.generated.ts';
 import { buildIssuerDeletionFacts } from '../issuers/delete-issuers.ts';
 import { type IssuerEntry, loadIssuers } from '../issuers/issuer-chains.ts';
 import { findIssuer, parseIssuerRecord } from '../issuers/load-issuer.ts';
 import { caKeyStorageKey } from '../keys.ts';
 import { issuersPerMountMax } from '../limits.ts';
-import { readRotationConfig, readRotationProgress } from './records.ts';
+import { readRotationConfig, readRotationState } from './records.ts';
+import { encodeRotationState, type RotationState } from './state.ts';
 
 /** Loads a mount's issuers and rotation state. `config` replaces the stored settings. */
 export async function loadRotationDraft(
@@ -27,7 +28,7 @@ export async function loadRotationDraft(
 export class RotationDraft {
   readonly call: Call;
   readonly config: RotationConfig;
-  progress: RotationProgress;
+  progress: RotationState;
   readonly #stored: readonly IssuerEntry[];
   readonly #issuers: Map<string, IssuerEntry>;
   #currentId: string | undefined;
@@ -38,7 +39,7 @@ export class RotationDraft {
   constructor(call: Call, config: RotationConfig, issuers: readonly IssuerEntry[]) {
     this.call = call;
     this.config = config;
-    this.progress = readRotationProgress(call.state);
+    this.progress = readRotationState(call.state);
     this.#stored = issuers;
     this.#issuers = new Map(issuers.map((entry) => [entry.id, entry]));
     this.#currentId = findIssuer(call.state, 'default')?.id;
@@ -50,19 +51,20 @@ export class RotationDraft {
 
   /** The default issuer. */
   get current(): IssuerEntry | undefined {
-    return this.find(this.#currentId ?? '');
+    return this.#currentId === undefined ? undefined : this.find(this.#currentId);
   }
 
   /** The successor, once it is signed. */
   get next(): IssuerEntry | undefined {
-    return this.find(this.progress.next?.issuerId ?? '');
+    const { next } = this.progress;
+    return next?.stage === 'prepared' ? this.find(next.issuerId) : undefined;
   }
 
   find(id: string): IssuerEntry | undefined {
     return this.#issuers.get(id);
   }
 
-  change(progress: Partial<RotationProgress>): void {
+  change(progress: Partial<RotationState>): void {
     this.progress = { ...this.progress, ...progress };
   }
 
@@ -101,7 +103,7 @@ export class RotationDraft {
 
   /** Deletes a stored key, unless an issuer uses it. */
   deleteUnusedKey(keyId: string): void {
-    if (keyId === '' || this.issuers.some(({ issuer }) => issuer.record.keyId === keyId)) return;
+    if (this.issuers.some(({ issuer }) => issuer.record.keyId === keyId)) return;
     if (this.call.state.get(caKeyStorageKey(keyId)) !== undefined) this.#facts.push({ type: 'keyDeleted', keyId });
   }
 
@@ -113,7 +115,7 @@ export class RotationDraft {
   scheduleRetirement({ id, issuer: { record, certificate } }: IssuerEntry): void {
     const others = this.progress.retirements.filter(({ issuerId }) => issuerId !== id);
     this.change({
-      retirements: [...others, { issuerId: id, keyId: record.keyId, notAfterMs: certificate.notAfterMs }],
+      retirements: [...others, { issuerId: id, keyId: record.keyId || undefined, notAfterMs: certificate.notAfterMs }],
     });
   }
 
@@ -140,7 +142,7 @@ export class RotationDraft {
       deleted.length > 0 || this.#facts.some(({ type }) => type === 'issuerAdded' || type === 'issuerUpdated');
     const chains = isChanged ? await buildIssuerDeletionFacts(this.call, [...this.issuers, ...deleted], deleted) : [];
     return {
-      facts: [...this.#facts, ...chains, { type: 'rotationAdvanced', ...this.progress }],
+      facts: [...this.#facts, ...chains, { type: 'rotationAdvanced', ...encodeRotationState(this.progress) }],
       parentFacts: this.#parentFacts,
       events: this.#events,
     };

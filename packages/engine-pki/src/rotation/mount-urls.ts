@@ -3,15 +3,15 @@
 import type { Call } from '@lockstep/contract/engine';
 import type { PkiFact, StoredUrls } from '../facts.generated.ts';
 import { findIssuer, findIssuerById, getMountUrls, type ResolvedIssuer } from '../issuers/load-issuer.ts';
-import { readRotationProgress } from './records.ts';
+import { readRotationState } from './records.ts';
 
 /**
  * Returns the issuer for the DER paths `ca`, `crl` and `crl/delta`. That is the default issuer, unless rotation has replaced an
  * unexpired one whose certificates name these paths.
  */
 export function findSharedUrlIssuer({ state, now }: Call): ResolvedIssuer | undefined {
-  const candidates = readRotationProgress(state).retirements.filter(
-    ({ keyId, notAfterMs }) => keyId !== '' && notAfterMs > now,
+  const candidates = readRotationState(state).retirements.filter(
+    ({ keyId, notAfterMs }) => keyId !== undefined && notAfterMs > now,
   );
   for (const { issuerId: id } of candidates) {
     const issuer = findIssuerById(state, id);

@@ -3,6 +3,7 @@ import { hasLateReporters } from '@lockstep/x509/bundle-reports';
 import { type Lifetime, planRotation, type RotationPlan } from '@lockstep/x509/rotation-schedule';
 import { findParentIssuers, type IssuerEntry } from '../issuers/issuer-chains.ts';
 import type { RotationDraft } from './draft.ts';
+import { findTaint } from './state.ts';
 import { isRoot } from './trust-bundle.ts';
 
 export interface MountPlan extends RotationPlan {
@@ -56,5 +57,5 @@ export async function getLifetime(draft: RotationDraft, entry: IssuerEntry): Pro
 const getLength = ({ startMs, endMs }: Lifetime): number => Math.max(0, endMs - startMs);
 
 export function isCompromised({ progress }: RotationDraft, { id, issuer }: IssuerEntry): boolean {
-  return issuer.record.revokedAtMs !== undefined || progress.taints.some(({ issuerId }) => issuerId === id);
+  return issuer.record.revokedAtMs !== undefined || findTaint(progress, id) !== undefined;
 }

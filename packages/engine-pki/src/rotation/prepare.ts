@@ -55,19 +55,19 @@ export async function prepareSuccessor(draft: RotationDraft): Promise<void> {
   const { call, config, current } = draft;
   draft.requireRoom(2);
   const key = await createCaKey(call, { exported: 'internal', key_name: '', ...selectKeyType(current) });
-  const successor = { keyId: key.id, issuerId: '', predecessorId: current?.id ?? '', csr: new Uint8Array(0) };
+  const successor = { keyId: key.id, predecessorId: current?.id };
   if (config.parent === 'external' && current !== undefined) {
     const { certificate } = current.issuer;
     const csr = buildCsr(key, certificate.subject, copyExtensions(certificate));
     draft.record(...key.facts);
-    draft.change({ next: { ...successor, csr } });
+    draft.change({ next: { ...successor, stage: 'awaiting-signature', csr } });
     return draft.publish('csr', { key_id: key.id });
   }
   const { id } =
     config.parent === 'self' && current !== undefined
       ? await addRoot(draft, current, key)
       : await addIntermediate(draft, key);
-  draft.change({ next: { ...successor, issuerId: id } });
+  draft.change({ next: { ...successor, stage: 'prepared', issuerId: id } });
   draft.publish('prepare', { issuer_id: id });
 }
 
@@ -78,7 +78,7 @@ export function adoptSignedSuccessor(draft: RotationDraft): void {
     progress: { next },
     call,
   } = draft;
-  if (current === undefined || next === undefined || next.issuerId !== '') return;
+  if (current === undefined || next?.stage !== 'awaiting-signature') return;
   const [signed] = draft.issuers
     .filter(
       ({ issuer: { record, certificate } }) =>
@@ -89,7 +89,9 @@ export function adoptSignedSuccessor(draft: RotationDraft): void {
   requireKeptConstraints(current.issuer.certificate, listExtensions(signed.issuer.certificate), `issuer ${signed.id}`);
   draft.updateIssuer(signed.id, inheritSettings(draft));
   draft.scheduleRetirement(signed);
-  draft.change({ next: { ...next, issuerId: signed.id, csr: new Uint8Array(0) } });
+  draft.change({
+    next: { stage: 'prepared', issuerId: signed.id, keyId: next.keyId, predecessorId: next.predecessorId },
+  });
   draft.publish('prepare', { issuer_id: signed.id });
 }
 

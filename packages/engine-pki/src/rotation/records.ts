@@ -1,20 +1,19 @@
-import type { ReadableState } from '@lockstep/contract/state';
-import {
-  type RotationConfig,
-  rotationConfigCodec,
-  type RotationProgress,
-  rotationProgressCodec,
-} from '../facts.generated.ts';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
+import { type RotationConfig, rotationConfigCodec, rotationProgressCodec } from '../facts.generated.ts';
 import { rotationConfigKey, rotationStorageKey } from '../keys.ts';
+import { decodeRotationState, type RotationState } from './state.ts';
 
 export function readRotationConfig(state: Pick<ReadableState, 'get'>): RotationConfig {
   const stored = state.get(rotationConfigKey);
   return stored === undefined ? { ...rotationConfigCodec.initial, parent: 'self' } : rotationConfigCodec.decode(stored);
 }
 
-export function readRotationProgress(state: Pick<ReadableState, 'get'>): RotationProgress {
+const initialState = decodeRotationState(rotationProgressCodec.initial);
+const parseState = memoizeParser((bytes) => decodeRotationState(rotationProgressCodec.decode(bytes)));
+
+export function readRotationState(state: Pick<ReadableState, 'get'>): RotationState {
   const stored = state.get(rotationStorageKey);
-  return stored === undefined ? rotationProgressCodec.initial : rotationProgressCodec.decode(stored);
+  return stored === undefined ? initialState : parseState(stored);
 }
 
 /** Reports whether another mount signs the successors. `parent` is then its path. */

@@ -12,7 +12,7 @@ import { type Issuer, type Role, roleCodec, type StoredUrls } from '../facts.gen
 import { findIssuer } from '../issuers/load-issuer.ts';
 import { rolePrefix } from '../keys.ts';
 import { rolesCheckedForRotationMax, rolesPerMessageMax } from '../limits.ts';
-import { readRotationConfig, readRotationProgress } from './records.ts';
+import { readRotationConfig, readRotationState } from './records.ts';
 
 type RoleContext = Pick<Call, 'state' | 'mount'>;
 
@@ -105,7 +105,7 @@ export const listExtensions = ({ extensions }: ParsedCertificate): readonly Uint
 
 /** Checks an imported certificate, if it is the one that rotation awaits from an external CA. */
 export function checkSuccessorImport(state: ReadableState, imported: Issuer): void {
-  if (!readRotationConfig(state).isEnabled || readRotationProgress(state).next?.keyId !== imported.keyId) return;
+  if (!readRotationConfig(state).isEnabled || readRotationState(state).next?.keyId !== imported.keyId) return;
   const current = findIssuer(state, 'default')?.issuer.certificate;
   const extensions = listExtensions(parseCertificate(imported.certificate, 'certificate'));
   if (current !== undefined) requireKeptConstraints(current, extensions, 'the certificate');

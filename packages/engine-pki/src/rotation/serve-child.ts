@@ -16,7 +16,7 @@ import { inheritPathLength, signIntermediate } from '../issuers/sign-intermediat
 import { certificateStorageKey } from '../keys.ts';
 import { issuersPerMountMax, parentCertificatesMax, pemBundleLengthMax } from '../limits.ts';
 import { findDelegation, toSigningParams } from './delegations.ts';
-import { readRotationConfig, readRotationProgress } from './records.ts';
+import { readRotationConfig, readRotationState } from './records.ts';
 
 /** What the parent would sign. */
 export type DelegationTerms = {
@@ -139,11 +139,11 @@ async function examine(call: Call, issuers: readonly IssuerEntry[], text: string
   const isOther = stored !== undefined && stored.certificate.length > 0 && toBase64(stored.certificate) !== text;
   if (!isOther && stored?.revokedAtMs !== undefined)
     return { certificate, endMs: stored.revokedAtMs, revokerId: undefined };
-  const { taints } = readRotationProgress(call.state);
+  const replaced = readRotationState(call.state).taints.filter((taint) => taint.stage === 'replaced');
   // A taint marks only the issuers with a key, and not their cross certificates.
   const ends = (own.length > 0 ? own : signers).map(
     ({ id, issuer }) =>
-      issuer.record.revokedAtMs ?? (taints.find(({ issuerId }) => issuerId === id)?.revokeAtMs || Infinity),
+      issuer.record.revokedAtMs ?? replaced.find(({ issuerId }) => issuerId === id)?.revokeAtMs ?? Infinity,
   );
   const revoker = own.find(({ id }) => id === stored?.issuerId) ?? own[0];
   return { certificate, endMs: Math.max(...ends), revokerId: isOther ? undefined : revoker?.id };

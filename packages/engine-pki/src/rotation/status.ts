@@ -6,13 +6,14 @@ import { describeReporters } from '@lockstep/x509/bundle-reports';
 import { encodePem } from '@lockstep/x509/pem';
 import { describeDelay } from '@lockstep/x509/rotation-schedule';
 import { allowListHasWildcard, getAcmeConfig } from '../acme/acme-config.ts';
-import type { PkiFact, RotationConfig, RotationProgress } from '../facts.generated.ts';
+import type { PkiFact, RotationConfig } from '../facts.generated.ts';
 import { formatIsoTime } from '../iso-time.ts';
 import { buildReplyWithWarnings } from '../issuers/ca-certificate.ts';
 import { loadRotationDraft, type RotationDraft } from './draft.ts';
 import { getLifetime, getRequiredSequence, planNextStep } from './plan.ts';
-import { readRotationConfig, readRotationProgress } from './records.ts';
+import { readRotationConfig, readRotationState } from './records.ts';
 import { describePinnedRoles, findSharedUrlField, findUnfitRoles } from './rules.ts';
+import type { RotationState, Successor } from './state.ts';
 import { isRoot } from './trust-bundle.ts';
 
 export async function readRotationStatus(call: Call): Promise<Decision<PkiFact>> {
@@ -29,29 +30,27 @@ export async function buildStatusReply(draft: RotationDraft, warnings: readonly 
     issuer_expiration: current === undefined ? '' : formatIsoTime(current.issuer.certificate.notAfterMs),
     next_issuer_id: next?.id ?? '',
     ...(await describeNextStep(draft, stage)),
-    problem: progress.problem,
+    problem: progress.problem ?? '',
     csr:
-      stage === 'awaiting-signature' && progress.next !== undefined
+      config.isEnabled && progress.next?.stage === 'awaiting-signature'
         ? encodePem('CERTIFICATE REQUEST', progress.next.csr)
         : '',
     retiring: progress.retirements
-      .filter(({ issuerId, keyId }) => keyId !== '' && issuerId !== current?.id && issuerId !== next?.id)
+      .filter(({ issuerId, keyId }) => keyId !== undefined && issuerId !== current?.id && issuerId !== next?.id)
       .map(({ issuerId, notAfterMs }) => ({ issuer_id: issuerId, time: formatIsoTime(notAfterMs) })),
-    tainted: progress.taints.map(({ issuerId, revokeAtMs }) => ({
-      issuer_id: issuerId,
-      time: revokeAtMs === 0 ? '' : formatIsoTime(revokeAtMs),
+    tainted: progress.taints.map((taint) => ({
+      issuer_id: taint.issuerId,
+      time: taint.stage === 'replaced' ? formatIsoTime(taint.revokeAtMs) : '',
     })),
     ...(await describeReporters(draft.call.state, getRequiredSequence(draft))),
   };
   return buildReplyWithWarnings(data, [...warnings, ...(await getRotationWarnings(draft))]);
 }
 
-type Stage = 'disabled' | 'active' | 'awaiting-signature' | 'prepared';
+type Stage = 'disabled' | 'active' | Successor['stage'];
 
-function getStage({ isEnabled }: RotationConfig, { next }: RotationProgress): Stage {
-  if (!isEnabled) return 'disabled';
-  if (next === undefined) return 'active';
-  return next.issuerId === '' ? 'awaiting-signature' : 'prepared';
+function getStage({ isEnabled }: RotationConfig, { next }: RotationState): Stage {
+  return isEnabled ? (next?.stage ?? 'active') : 'disabled';
 }
 
 async function describeNextStep(draft: RotationDraft, stage: Stage): Promise<JsonObject> {
@@ -99,7 +98,7 @@ export const rotationGauge: EngineGauge = createRotationGauge(
   'lockstep_pki_rotations',
   ['active', 'awaiting-signature', 'prepared'],
   (state) => {
-    const progress = readRotationProgress(state);
+    const progress = readRotationState(state);
     return { ...progress, stage: getStage(readRotationConfig(state), progress) };
   },
 );

@@ -7,6 +7,7 @@ import { buildCaRevocationFact } from '../issuers/revoke-issuer.ts';
 import type { RotationDraft } from './draft.ts';
 import { encodeCertificate } from './parent-issuers.ts';
 import { hasParentMount } from './records.ts';
+import { findTaint, type Taint } from './state.ts';
 import { isRoot } from './trust-bundle.ts';
 
 /**
@@ -26,12 +27,15 @@ export async function taintIssuer(draft: RotationDraft, compromised: IssuerEntry
   }
   for (const { id, issuer } of found.values()) {
     if (issuer.record.revokedAtMs !== undefined && id !== compromised.id) continue;
-    const before = draft.progress.taints.find(({ issuerId }) => issuerId === id);
-    const taint = {
-      issuerId: id,
-      graceSeconds: Math.min(graceSeconds, before?.graceSeconds ?? Infinity),
-      revokeAtMs: Math.min(now + graceSeconds * 1000, before?.revokeAtMs ?? 0),
-    };
+    const before = findTaint(draft.progress, id);
+    const taint: Taint =
+      before?.stage === 'replaced'
+        ? { ...before, revokeAtMs: Math.min(now + graceSeconds * 1000, before.revokeAtMs) }
+        : {
+            stage: 'awaiting-replacement',
+            issuerId: id,
+            graceSeconds: Math.min(graceSeconds, before?.graceSeconds ?? Infinity),
+          };
     draft.change({ taints: [...draft.progress.taints.filter((other) => other !== before), taint] });
     if (before === undefined) draft.publish('taint', { issuer_id: id });
   }
@@ -44,12 +48,13 @@ const listIssuersOfKey = (draft: RotationDraft, { issuer: { certificate } }: Iss
 export function startGracePeriods(draft: RotationDraft): void {
   const taints = draft.progress.taints
     .filter(({ issuerId }) => draft.find(issuerId) !== undefined)
-    .map((taint) => {
+    .map((taint): Taint => {
       if (taint.issuerId === draft.current?.id) return taint;
       // An update of the issuer that omits `usage` allows it to issue again.
       if (draft.find(taint.issuerId)?.issuer.record.mayIssue === true)
         draft.updateIssuer(taint.issuerId, { mayIssue: false });
-      return taint.revokeAtMs > 0 ? taint : { ...taint, revokeAtMs: draft.call.now + taint.graceSeconds * 1000 };
+      if (taint.stage === 'replaced') return taint;
+      return { stage: 'replaced', issuerId: taint.issuerId, revokeAtMs: draft.call.now + taint.graceSeconds * 1000 };
     });
   draft.change({ taints });
 }
@@ -57,7 +62,7 @@ export function startGracePeriods(draft: RotationDraft): void {
 /** Revokes the tainted issuers whose grace period has ended. They keep signing CRLs and OCSP responses. */
 export async function revokeTaintedIssuers(draft: RotationDraft): Promise<void> {
   const { call, config } = draft;
-  const due = draft.progress.taints.filter(({ revokeAtMs }) => revokeAtMs > 0 && revokeAtMs <= call.now);
+  const due = draft.progress.taints.filter((taint) => taint.stage === 'replaced' && taint.revokeAtMs <= call.now);
   for (const taint of due) {
     const entry = draft.find(taint.issuerId);
     if (entry !== undefined) {

@@ -11,7 +11,7 @@ import { replyIfModified } from '../conditional-read.ts';
 import type { PkiFact } from '../facts.generated.ts';
 import { type IssuerEntry, loadIssuers } from '../issuers/issuer-chains.ts';
 import { crlConfigKey } from '../keys.ts';
-import { readRotationProgress } from './records.ts';
+import { readRotationState } from './records.ts';
 
 export async function readTrustBundle(call: Call): Promise<Decision<PkiFact>> {
   const { certificates, sequence } = await buildTrustBundle(call);
@@ -23,8 +23,8 @@ export async function readTrustBundle(call: Call): Promise<Decision<PkiFact>> {
  * that have a replacement.
  */
 async function listTaintedFingerprints(call: Call): Promise<readonly string[]> {
-  const { taints } = readRotationProgress(call.state);
-  const replaced = new Set(taints.filter(({ revokeAtMs }) => revokeAtMs > 0).map(({ issuerId }) => issuerId));
+  const { taints } = readRotationState(call.state);
+  const replaced = new Set(taints.filter(({ stage }) => stage === 'replaced').map(({ issuerId }) => issuerId));
   return (await loadIssuers(call.state))
     .filter(({ id, issuer }) => replaced.has(id) || issuer.record.revokedAtMs !== undefined)
     .map(({ issuer }) => hash('sha256', issuer.record.certificate));
