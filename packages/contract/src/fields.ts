@@ -36,11 +36,14 @@ export interface FieldSpec<T> extends FieldHints {
   readonly aliasOf?: string;
   /** A string that the handler splits at commas. The ACL checks each element. */
   readonly isCommaSeparated?: boolean;
-  /** Marks this field as a batch of requests with these fields. The ACL checks each item as it would check a request. */
+  /**
+   * Marks this field as a batch of requests with these fields. `parse` must return the items with their members unparsed.
+   * The ACL checks each item of that result as it would check a request. See {@link batchField}.
+   */
   readonly itemFields?: Fields;
   /** True for a list whose elements are objects instead of strings. */
   readonly hasObjectItems?: boolean;
-  /** The members of an object field. A policy's constraint on a member's name applies to the member. */
+  /** The members of the object that `parse` returns. A policy's constraint on a member's name applies to the member. */
   readonly memberFields?: Fields;
   /** If true, the handler receives JSON numbers exactly as the client wrote them. See {@link withExactNumbers}. */
   readonly hasExactNumbers?: boolean;
@@ -292,7 +295,7 @@ export function isObject(raw: unknown): raw is { readonly [key: string]: unknown
  * Merges a list of objects into one, as Vault does, and returns any other value unchanged. Later keys win. An HCL block
  * becomes such a list in JSON, and PHP and Lua encode an empty map as `[]`.
  */
-export function mergeObjectList(raw: unknown): unknown {
+function mergeObjectList(raw: unknown): unknown {
   return Array.isArray(raw) && raw.every(isObject) ? Object.fromEntries(raw.flatMap(Object.entries)) : raw;
 }
 
@@ -326,18 +329,33 @@ export function patchObjectField(options: BaseOptions): FieldSpec<JsonObject | n
 export function objectListField<S extends Fields>(
   options: BaseOptions & { readonly max: number; readonly item: S },
 ): FieldSpec<readonly FieldValues<S>[]> {
-  const parse = (name: string, given: unknown): readonly FieldValues<S>[] => {
-    const raw = isObject(given) ? [given].filter((item) => Object.keys(item).length > 0) : given;
-    if (!Array.isArray(raw) || raw.length > options.max)
-      return throwFieldError(name, `must be a list of at most ${options.max} objects`);
-    return raw.map((item: unknown, index) => {
+  const { itemFields: _itemFields, ...list } = batchField(options);
+  const parse = (name: string, raw: unknown): readonly FieldValues<S>[] =>
+    list.parse(name, raw).map((item, index) => {
       try {
-        return parseFields(options.item, parseObject('item', item)).values;
+        return parseFields(options.item, item).values;
       } catch (error) {
         if (!(error instanceof LockstepError)) throw error;
         return throwFieldError(name, `has an invalid object at index ${index}: ${error.message}`);
       }
     });
+  return { ...list, initial: [], parse };
+}
+
+/**
+ * Declares a batch of at most `max` requests, each with the fields `item`. A single object counts as a list. A policy's
+ * parameter constraints bind each item. The handler parses each item with {@link parseFields}.
+ */
+export function batchField(
+  options: BaseOptions & { readonly max: number; readonly item: Fields },
+): FieldSpec<readonly RawFields[]> {
+  const parse = (name: string, given: unknown): readonly RawFields[] => {
+    const raw = isObject(given) ? [given].filter((item) => Object.keys(item).length > 0) : given;
+    if (!Array.isArray(raw) || raw.length > options.max)
+      return throwFieldError(name, `must be a list of at most ${options.max} objects`);
+    return raw.map((item: unknown, index) =>
+      isObject(item) ? item : throwFieldError(name, `has an invalid object at index ${index}: item must be an object`),
+    );
   };
   const isSecret = Object.values(options.item).some((spec) => spec.isSecret === true);
   return {
@@ -347,6 +365,7 @@ export function objectListField<S extends Fields>(
     initial: [],
     emptyValue: [],
     hasObjectItems: true,
+    itemFields: options.item,
     isSecret,
     parse,
   };

@@ -2,11 +2,12 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import {
+  batchField,
   durationField,
   type FieldValues,
   listField,
   mapField,
-  objectListField,
+  parseFields,
   refuseNull,
   refuseNulls,
   textField,
@@ -57,16 +58,13 @@ const itemFields = refuseNulls({
 export const mintX509Fields = {
   ...commonFields,
   ...itemFields,
-  requests: {
-    ...refuseNull(
-      objectListField({
-        description: 'A batch: objects with csr or public_key, and workload',
-        max: batchSizeMax,
-        item: itemFields,
-      }),
-    ),
-    itemFields,
-  },
+  requests: refuseNull(
+    batchField({
+      description: 'A batch: objects with csr or public_key, and workload',
+      max: batchSizeMax,
+      item: itemFields,
+    }),
+  ),
 };
 
 export const mintJwtFields = {
@@ -132,7 +130,7 @@ function mintBatch(
     throw fieldError('requests', 'cannot be combined with csr, public_key or workload; set them in each request');
   return mapYielding(fields.requests.entries(), ([index, item]) => {
     try {
-      return mintCertificate(call, terms, item);
+      return mintCertificate(call, terms, parseFields(itemFields, item).values);
     } catch (cause) {
       if (!(cause instanceof LockstepError)) throw cause;
       throw fieldError('requests', `has an invalid object at index ${index}: ${cause.message}`, { cause });

@@ -1,5 +1,6 @@
 // Checks a policy's parameter constraints against normalized request values, so that `"1h"` and `3600` count as the
 // same duration. The literal comparison in constraints.ts runs first, so these checks can only deny more requests.
+// Only a field's own parser interprets a request's value. A second interpretation here could differ from the handler's.
 import { LockstepError } from '@lockstep/contract/errors';
 import {
   booleanField,
@@ -7,7 +8,6 @@ import {
   type Fields,
   type FieldSpec,
   isObject,
-  mergeObjectList,
   resolveEmptyValue,
 } from '@lockstep/contract/fields';
 import type { Json } from '@lockstep/contract/json';
@@ -70,21 +70,23 @@ export function findViolationInNormalizedParameters(
   return undefined;
 }
 
-/** Returns the items of a batch, given the raw value and the spec of its field. */
-export function listBatchItems(raw: unknown, spec: Spec | undefined): readonly Parameters[] {
-  return spec?.itemFields !== undefined && Array.isArray(raw) ? raw.filter(isObject) : [];
+/** Returns the items of a batch, or the one value of an object field, as the handler receives them. */
+export function parseNestedObjects(spec: Spec, raw: unknown): readonly Parameters[] {
+  return [parseIfValid(spec, raw)].flat().filter(isObject);
 }
 
 /** Returns the request's own parameters, those of each batch item, and the members of each declared object. */
 function listParameterSets(parameters: Parameters, fields: Fields): readonly ParameterSet[] {
   const nested = Object.entries(fields).flatMap(([name, spec]): readonly ParameterSet[] => {
-    const raw = parameters[name];
-    if (spec.memberFields === undefined)
-      return listBatchItems(raw, spec).map((values) => ({ specs: spec.itemFields ?? {}, values }));
+    const { itemFields, memberFields } = spec;
+    if (itemFields !== undefined)
+      return parseNestedObjects(spec, parameters[name]).map((values) => ({ specs: itemFields, values }));
+    if (memberFields === undefined) return [];
     // Go clients send every member, with a zero value for those that the user did not set.
-    const object = mergeObjectList(raw);
-    const members = Object.entries(isObject(object) ? object : {}).filter(([, value]) => !isEmptyValue(value));
-    return [{ specs: spec.memberFields, values: Object.fromEntries(members) }];
+    const members = parseNestedObjects(spec, parameters[name])
+      .flatMap(Object.entries)
+      .filter(([member, raw]) => !isEmptyValue(parseIfValid(findSpec(memberFields, member), raw)));
+    return [{ specs: memberFields, values: Object.fromEntries(members) }];
   });
   return [...nested, { specs: fields, values: parameters }];
 }
@@ -131,6 +133,7 @@ function isDenied({ spec, values }: SuppliedValues, listed: readonly Json[]): bo
   // An empty list in `denied_parameters` forbids every value in the request body. Values in the URL are exempt, because
   // path rules control them.
   if (listed.length === 0) return values.some(({ isInPath }) => !isInPath);
+  if (spec?.type === 'map' && values.some(({ raw }) => hasListedPair(parseIfValid(spec, raw), listed))) return true;
   return (spec === undefined ? possibleTypes : [spec]).some((type) => {
     const fold = (raw: unknown): readonly unknown[] =>
       toCanonicalElements(type, raw).map((one) => (typeof one === 'string' ? one.trim().toLowerCase() : one));
@@ -143,6 +146,13 @@ function isDenied({ spec, values }: SuppliedValues, listed: readonly Json[]): bo
       return entries.some((patterns) => (patterns.length === 0 ? elements.length === 0 : patterns.every(isPresent)));
     });
   });
+}
+
+/** Reports whether an entry of a map matches a pattern of the form `key=value`, in which clients can also send it. */
+function hasListedPair(map: unknown, listed: readonly Json[]): boolean {
+  return Object.entries(isObject(map) ? map : {}).some(
+    ([key, value]) => isScalar(value) && listed.some((pattern) => matchesParameterValue(`${key}=${value}`, pattern)),
+  );
 }
 
 /** Reports whether every element of a list value is allowed. For example, `web-*` must not allow `web-a,admin`. */

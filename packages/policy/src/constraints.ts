@@ -2,7 +2,7 @@ import type { Capability } from '@lockstep/contract/engine';
 import { isListOperation } from '@lockstep/contract/operation';
 import type { Json } from '@lockstep/contract/json';
 import type { Fields } from '@lockstep/contract/fields';
-import { findViolationInNormalizedParameters, listBatchItems } from './canonical-parameters.ts';
+import { findViolationInNormalizedParameters, parseNestedObjects } from './canonical-parameters.ts';
 import { matchesParameterValue } from './match-value.ts';
 
 /** Maps lower-case parameter names to values. An empty list matches any value, and the name `*` any parameter. */
@@ -49,10 +49,11 @@ export function findConstraintViolation(
   const missing = constraints.required.find((name) => !Object.hasOwn(parameters, name) && !isInItems(name));
   if (missing !== undefined) return `the parameter "${missing}" is required`;
   const own = Object.entries(parameters).filter(([name]) => !isOnlyBatch || name !== batchName);
+  const items = batch === undefined ? [] : parseNestedObjects(batch, parameters[batchName]);
   return (
     findViolationInLiteralParameters(constraints, [
       ...replaceNulls(own, fields),
-      ...replaceNulls(listBatchItems(parameters[batchName], batch).flatMap(Object.entries), batch?.itemFields ?? {}),
+      ...replaceNulls(items.flatMap(Object.entries), batch?.itemFields ?? {}),
     ]) ??
     (given.fields === undefined ? undefined : findViolationInNormalizedParameters(constraints, given, given.fields))
   );

@@ -10,7 +10,7 @@ let token: string;
 beforeAll(async () => {
   node = await openRealNode();
   for (const type of ['userpass', 'ldap', 'cert', 'approle']) await write(`sys/auth/${type}`, { type });
-  for (const type of ['kv', 'pki', 'transit', 'ssh']) await write(`sys/mounts/${type}`, { type });
+  for (const type of ['kv', 'pki', 'transit', 'ssh', 'spiffe']) await write(`sys/mounts/${type}`, { type });
   token = String((await write('auth/token/create', { policies: ['tested'] }))['client_token']);
 });
 afterAll(() => node.close());
@@ -136,9 +136,14 @@ describe('parameter constraints', () => {
     ['pki/issue/r', denied({ ip_sans: ['::1'] }), { ip_sans: '0::0:1' }, { ip_sans: '127.0.0.1' }],
     ['pki/roles/r', denied({ key_usage: ['CertSign'] }), { key_usage: 'KeyUsageCertSign' }, { key_usage: 'KeyAgreement' }],
     ['pki/issue-many/r', denied({ ttl: [] }), { requests: [{ ttl: 1 }] }, { requests: [{}] }],
+    ['spiffe/role/r/mintx509', allowed({ workload: [{ name: 'web' }] }), { requests: { workload: { name: 'db' } } }, { requests: { workload: { name: 'web' } } }],
+    ['spiffe/role/r/mintx509', denied({ workload: ['name=db*'] }), { workload: { name: 'db1' } }, { workload: { name: 'web' } }],
     ['ssh/sign/r', allowed({ valid_principals: ['web-*'] }), { valid_principals: 'web-a,root' }, { valid_principals: 'web-a' }],
     ['transit/sign/k', denied({ hash_algorithm: ['sha1'] }), { urlalgorithm: 'sha1' }, { algorithm: 'sha2-256' }],
     ['transit/decrypt/k', allowed({ context: ['YQ=='] }), { batch_input: [{ context: 'yQ==' }] }, { batch_input: [{ context: 'YQ==' }] }],
+    ['transit/decrypt/k', denied({ context: ['YQ=='] }), { context: 'YR==' }, { context: 'Yg==' }],
+    ['transit/decrypt/k', denied({ associated_data: ['YWJj'] }), { batch_input: [{ associated_data: 'YW\nJj' }] }, { associated_data: 'YWJk' }],
+    ['transit/sign/k', denied({ input: ['YWJj*'] }), { input: 'Y\rWJjZA==' }, { input: 'YWJk' }],
     ['sys/remount', denied({ from: ['prod'] }), { from: 'prod//' }, { from: 'test/' }],
     ['kv/a', denied({ a: ['x'] }), { a: 'x' }, { a: 'X' }],
     ['sys/rotate/config', denied({ enabled: [false] }), { enabled: '0' }, { enabled: '1' }],
