@@ -412,7 +412,7 @@ export interface Route<Fact> {
   /**
    * Returns the name of the role that a login request selects, or an empty string. Rate limit quotas with a `role` can
    * be set only on auth methods that have such a route. It runs before the login is verified. `fields` is empty if the
-   * request is invalid.
+   * request is invalid. After an empty string, a verified login counts for the role that it passed to `noteLogin`.
    */
   readonly findLoginRole: ((state: ReadableState, fields: never) => string) | undefined;
   /** Excludes the route from its engine's {@link EngineSpec.isWorkerSafe}. */

@@ -273,6 +273,21 @@ test.each([
   expect(status).toBe(429);
 });
 
+test("a role's rate limit covers a login that names no role, and the mount's counts it once", async () => {
+  const domain = { trust_domain: 'example.org' };
+  for (const table of ['mounts', 'auth']) await write(`sys/${table}/spiffe`, { type: 'spiffe' });
+  await write('spiffe/config', domain);
+  await write('spiffe/role/web', { template: '/web' });
+  await write('auth/spiffe/config', { ...domain, profile: 'local', mount: 'spiffe', audience: ['lockstep'] });
+  await write('auth/spiffe/role/web', { workload_id_patterns: ['web'] });
+  const { token: jwt } = await write('spiffe/role/web/mintjwt', { audience: 'lockstep' });
+  const logIn = (): Promise<number> => send('POST auth/spiffe/login', { jwt });
+  await write('sys/quotas/rate-limit/mount', { path: 'auth/spiffe/', rate: 4, interval: '1h' });
+  expect([await logIn(), await logIn()]).toEqual([200, 200]);
+  await write('sys/quotas/rate-limit/role', { path: 'auth/spiffe/', role: 'web', rate: 1, interval: '1h' });
+  expect([await logIn(), await logIn()]).toEqual([200, 429]);
+});
+
 test('a revocation finds a token that was read from a file with its final newline', async () => {
   const created = String((await write('auth/token/create', { policies: ['default'] }))['client_token']);
   await write('auth/token/revoke', { token: `${created}\n` });

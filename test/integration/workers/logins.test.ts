@@ -79,6 +79,15 @@ async function expectLoginsInWorkers(mount: string, body: Body, options: SendOpt
   await expectInWorkers(connections + 2);
 }
 
+/** Checks that a quota on the role `web` counts each login once, whether or not its body names the role. */
+async function expectQuotaOnSelectedRole(mount: string, named: Body, options: SendOptions): Promise<void> {
+  await write(`sys/quotas/rate-limit/${mount}`, { path: `auth/${mount}/`, role: 'web', rate: 3, interval: '1h' });
+  expect(await send(`auth/${mount}/login`, named, options)).toMatchObject({ status: 200 });
+  const unnamed = await sendMany(`auth/${mount}/login`, {}, options);
+  await expectInWorkers(connections + 1);
+  expect(getStatuses(unnamed)).toEqual([...repeat(200, 2), ...repeat(429, connections - 2)]);
+}
+
 async function createAppRole(mount: string, role: Body = {}): Promise<Body> {
   await write(`sys/auth/${mount}`, { type: 'approle' });
   await write(`auth/${mount}/role/app`, role);
@@ -247,6 +256,7 @@ test('runs certificate logins in workers, with one OCSP cache', async () => {
   const key = client.signer.key.export({ type: 'pkcs8', format: 'pem' }).toString();
   await expectLoginsInWorkers('cert', {}, { cert: client.pem, key });
   expect(queries).toBe(1);
+  await expectQuotaOnSelectedRole('cert', { name: 'web' }, { cert: client.pem, key });
 });
 
 test('mints SVIDs in workers, and accepts them there', async () => {
@@ -269,6 +279,7 @@ test('mints SVIDs in workers, and accepts them there', async () => {
   await expectLoginsInWorkers('spiffe', { jwt });
   const key = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
   await expectLoginsInWorkers('spiffe', {}, { cert, key });
+  await expectQuotaOnSelectedRole('spiffe', { role: 'web' }, { cert, key });
 });
 
 test('relays a password login and the renewal of its token', async () => {

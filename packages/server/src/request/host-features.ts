@@ -40,6 +40,8 @@ export interface HostFeatures {
      * the request cannot run in a worker.
      */
     readonly accept: (request: ScopedRequest, resolution: Resolution, now: TimeMs) => Promise<ApiResponse | undefined>;
+    /** Runs `charge`, and counts its rate limit charges on the main thread. */
+    readonly chargeQuotas: (charge: () => void) => Promise<void>;
     /** Throws if the request's route cannot run in a worker, because its mount was replaced during the request. */
     readonly requireSupported: (admitted: RequestContext['admitted']) => void;
     /** Returns the `relayTask` of a call. */

@@ -71,6 +71,10 @@ export function createWorkerHost({ main, replica, keys, clusterId, environment }
 }
 
 function createWorkerFeatures(host: Host, main: MainThreadClient): HostFeatures {
+  const chargeQuotas = async (charge: () => void): Promise<void> => {
+    const charges = host.rateLimits.collect(charge);
+    if (charges.length > 0) await main.channel.call('chargeQuotas', charges);
+  };
   return {
     mounts: [
       { path: 'auth/token/', id: clusterMounts.token, engine: host.tokenEngine, isNamespaced: true },
@@ -81,10 +85,10 @@ function createWorkerFeatures(host: Host, main: MainThreadClient): HostFeatures 
       accept: async (request, resolution, now) => {
         // Check again, because the state may have been out of date before the read was confirmed.
         if (!canRunInWorker(host, request, resolution, now)) return needsMainThread;
-        const charges = host.rateLimits.collect(() => chargeRateLimitQuota(host, request, now, resolution));
-        if (charges.length > 0) await main.channel.call('chargeQuotas', charges);
+        await chargeQuotas(() => chargeRateLimitQuota(host, request, now, resolution));
         return undefined;
       },
+      chargeQuotas,
       requireSupported: ({ engine, route }) => {
         if (!isWorkerRoute(engine, route)) throw createMountChangedError();
       },

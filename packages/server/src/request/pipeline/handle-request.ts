@@ -26,7 +26,7 @@ import { createClientDisconnectedError } from '../../offload/handler-queue.ts';
 import type { WriteOutcome } from '../../apply/pending-writes.ts';
 import { buildEventFacts } from '../../apply/event-facts.ts';
 import { chargeIssuanceLimit } from './4-commit/charge-issuance.ts';
-import { chargeRateLimitQuota } from './2-limit/charge-quota.ts';
+import { chargeRateLimitQuota, createRoleQuotaCharger } from './2-limit/charge-quota.ts';
 import { expectWithinQuotas } from '../namespace-quotas.ts';
 import { isUnauthenticated } from '../wrapping/public-wrapping.ts';
 import { requireWrappable } from '../wrapping/wrapping-token.ts';
@@ -71,7 +71,7 @@ export async function handleRequest(host: Host, received: ApiRequest, trace?: Re
       const now = await host.confirmRead(deadline);
       trace?.endStep('confirm-read');
       begun ??= beginRequest(host, received, now);
-      const { request, audited } = begun;
+      const { request, audited, chargeRoleQuota } = begun;
       const resolution = attempt === 1 ? begun.resolution : resolveRoute(host, request);
       progress = { now, deadline, isPublic: resolution.kind === 'route' && resolution.route.isPublic };
       const early =
@@ -84,7 +84,8 @@ export async function handleRequest(host: Host, received: ApiRequest, trace?: Re
       if (attempt === 1) await audited.request();
       trace?.endStep('audit');
       requireWrappable(host, request, admitted);
-      const outcome = await decideAndRecord(host, { request, admitted, deadline, number: attempt, trace, noteLogin });
+      const hooks = { trace, noteLogin, chargeLogin: () => chargeRoleQuota(subject.role ?? '') };
+      const outcome = await decideAndRecord(host, { request, admitted, deadline, number: attempt, ...hooks });
       if (outcome.kind === 'retry') continue;
       const result = { reply: withWarnings(outcome.reply, admitted, request), leased: outcome.leased };
       const reply = await finalizeResponse(host, { request, admitted, deadline, audited, startMs, subject }, result);
@@ -118,11 +119,13 @@ interface BegunRequest {
   readonly request: ScopedRequest;
   readonly resolution: Resolution;
   readonly audited: RequestAuditWriter;
+  readonly chargeRoleQuota: (role: string) => Promise<void>;
 }
 
 function beginRequest(host: Host, received: ApiRequest, now: TimeMs): BegunRequest {
   const { request, resolution } = resolveRequest(host, received, now);
-  return { request, resolution, audited: host.audit.begin(request, resolution) };
+  const chargeRoleQuota = createRoleQuotaCharger(host, request, resolution);
+  return { request, resolution, audited: host.audit.begin(request, resolution), chargeRoleQuota };
 }
 
 /** Charges the request's rate limit quotas. Returns a response if the request is not to be handled here. */
@@ -150,6 +153,8 @@ interface Attempt {
   readonly number: number;
   readonly trace: RequestTrace | undefined;
   readonly noteLogin: (subject: LoginRoleAndUser) => void;
+  /** Counts a verified login against the quota of the role that the handler noted. */
+  readonly chargeLogin: () => Promise<void>;
 }
 
 async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
@@ -163,6 +168,7 @@ async function decideAndRecord(host: Host, attempt: Attempt): Promise<Outcome> {
   if (previous !== undefined) await requireLiveRetry(attempt);
   const replaceable = requireTokensReplaceableOnRetry(host, previous?.results ?? [], call.now);
   const decision = await runHandler(host, attempt, previous?.results);
+  if (decision.login !== undefined) await attempt.chargeLogin();
   trace?.endStep('handle');
   if (idempotency !== undefined) requireRevocable(decision);
   // A write proposed after the deadline would have an unknown outcome, and no client would be waiting for it.

@@ -8,7 +8,7 @@ import { canonicalizeNodeRequestTarget } from '../1-resolve/canonicalize.ts';
 import type { Host } from '../../host.ts';
 import type { StateReader, TokenVerifier } from '../../host-interfaces.ts';
 import type { Resolution, ResolvedRoute } from '../1-resolve/resolve-request.ts';
-import { rootScope, type MaybeScopedRequest } from '../../scope.ts';
+import { rootScope, type MaybeScopedRequest, type ScopedRequest } from '../../scope.ts';
 
 /**
  * Counts a request against its rate limit quota. Throws `rate-limited` if the quota is exceeded.
@@ -40,6 +40,31 @@ export function chargeRateLimitQuota(
     role,
   });
   chargeNamespaceRates(host, request, scope, { nowMs, isRevocation: resolved?.route.lockExemption === 'revocation' });
+}
+
+/**
+ * Returns a function that counts a verified login against the quota of the role that its auth method selected, for example
+ * by the client's certificate. It counts once, however often the handler runs. It does nothing if the request itself
+ * selects a role, because {@link chargeRateLimitQuota} has then counted it.
+ */
+export function createRoleQuotaCharger(
+  host: Host,
+  { scope, path, remoteAddress }: ScopedRequest,
+  resolution: Resolution,
+): (role: string) => Promise<void> {
+  let isCharged = false;
+  return async (role) => {
+    if (isCharged || resolution.kind !== 'route' || resolution.route.findLoginRole === undefined) return;
+    isCharged = true;
+    const charge = (): void =>
+      host.rateLimits.take(
+        host.state(clusterMounts.system),
+        { path: scope.path + path, namespacePath: scope.path, remoteAddress, role: () => role },
+        (quota) => quota.role !== '' && getLoginRole(host, resolution) === '',
+      );
+    if (host.features.worker === undefined) charge();
+    else await host.features.worker.chargeQuotas(charge);
+  };
 }
 
 /**

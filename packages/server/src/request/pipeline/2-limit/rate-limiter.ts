@@ -35,9 +35,13 @@ export class RateLimiter {
   }
 
   /** Counts a request against the matching configured quotas. Throws `rate-limited` if one is exceeded. */
-  take(system: Pick<ReadableState, 'get'>, request: Pick<ApiRequest, 'remoteAddress'> & QuotaRequest): void {
+  take(
+    system: Pick<ReadableState, 'get'>,
+    request: Pick<ApiRequest, 'remoteAddress'> & QuotaRequest,
+    isSelected: (quota: Quota) => boolean = () => true,
+  ): void {
     const { path, remoteAddress } = request;
-    const quotas = findQuotasForRequest(system, { ...request, kind: 'rate-limit' });
+    const quotas = findQuotasForRequest(system, { ...request, kind: 'rate-limit' }).filter(isSelected);
     if (quotas.length === 0 || readRateLimitExemptPaths(system).some((exempt) => path.startsWith(exempt))) return;
     for (const quota of quotas) this.count(quota, { path, remoteAddress });
   }
