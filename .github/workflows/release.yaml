@@ -16,6 +16,12 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - name: Check that every action is pinned to a commit
+        run: |
+          if grep -E '^[ -]*uses:' .github/workflows/release.yaml | grep -vE '@[0-9a-f]{40}( |$)'; then
+            echo 'Pin these actions first; see docs/operations/releases.md.' >&2
+            exit 1
+          fi
       - uses: actions/setup-node@v5
         with:
           node-version: 24
