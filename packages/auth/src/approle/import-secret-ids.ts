@@ -3,6 +3,7 @@ import type { Call, Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, integerField, listField, objectListField, textField } from '@lockstep/contract/fields';
 import { createImportRoute, type ImportDecision } from '@lockstep/contract/import-route';
+import { Secret } from '@lockstep/contract/secret';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { roleNameField } from '../roles/role-name.ts';
 import type { AppRole, AppRoleFact, IssuedSecretId } from './facts.generated.ts';
@@ -70,7 +71,7 @@ function importSecretIds(call: Call, request: FieldValues<typeof fields>): Impor
     .map((accessor) => findSecretIdByAccessor(call, role, accessor)?.hash ?? '')
     .filter((hash) => hash.startsWith(importedHashPrefix));
   const facts: AppRoleFact[] = [];
-  if (added.length > 0 && role.importedHmacKey !== request.hmac_secret)
+  if (added.length > 0 && !Secret.fromText(role.importedHmacKey).equals(Secret.fromText(request.hmac_secret)))
     facts.push({ type: 'roleWritten', ...role, importedHmacKey: request.hmac_secret });
   if (hashes.length > 0) facts.push({ type: 'secretIdsDeleted', uid: role.uid, hashes, hasMore: false });
   for (const secretId of added) facts.push({ type: 'secretIdImported', secretId });
