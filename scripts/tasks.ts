@@ -123,7 +123,7 @@ export const generatorTasks: Tasks = {
   'api-docs': {
     file: vitest,
     args: ['run', 'test/docs/api-page.test.ts', '--update'],
-    summary: 'Update the API reference in docs/reference from the routes',
+    summary: 'Update the API reference, and the public routes in SECURITY.md',
   },
   'cli-docs': {
     file: vitest,

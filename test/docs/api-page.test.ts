@@ -1,18 +1,24 @@
 import { isObject } from '@lockstep/contract/fields';
+import type { HostFeatures } from '@lockstep/server/request/host-features';
+import { observeHost } from '../integration/namespaces/tenants.fixture.ts';
 import { listMountTypes } from '../support/mount-types.fixture.ts';
 import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { listOperations, renderApiPages, renderSudoPaths } from './api-pages.ts';
+import { renderPublicRoutes } from './public-routes.ts';
 
-// Checks the files that derive from a node's OpenAPI document. `npm run generate -- api-docs` regenerates them.
+// Checks the files that derive from a node's routes. `npm run generate -- api-docs` regenerates them.
 const timeoutMs = 120_000;
 let node: RealNode;
+let features: HostFeatures;
 
 beforeAll(async () => {
+  const observed = observeHost();
   node = await openRealNode();
+  ({ features } = observed.host());
   const enable = async (path: string, type: string): Promise<void> =>
     expect((await node.call('POST', path, { body: { type } })).status, path).toBe(204);
   for (const kind of listMountTypes('secret')) await enable(`sys/mounts/${kind}`, kind);
@@ -39,4 +45,11 @@ it('the API reference lists every path and field, and the CLI knows which paths 
     files.filter((file) => !pages.has(`api/${file}`)),
     'pages of removed engines',
   ).toEqual([]);
+});
+
+it('SECURITY.md lists every route that needs no token', async () => {
+  const file = join(repositoryRoot, 'SECURITY.md');
+  const parts = readFileSync(file, 'utf8').split(/^\| mount \| routes \|(?:\n\|.*)*/m);
+  expect(parts).toHaveLength(2);
+  await expect(parts.join(renderPublicRoutes(features))).toMatchFileSnapshot(file);
 });
