@@ -98,6 +98,24 @@ export const voterClockReadingTtlMs = 60_000;
 /** Maximum offset of the leader's clock from the voters' median before it transfers leadership. */
 export const leaderClockSkewMsMax = 60_000;
 
+/** A wall clock that moves further than this against the monotonic clock has stepped. Certificates are backdated by more. */
+export const clockStepMsMin = 10_000;
+
+/** Rate at which a wall clock may gain on the monotonic clock. It is 20 times the frequency tolerance of NTP (RFC 5905). */
+export const clockDriftRateMax = 0.01;
+
+/** Shortest time for which a node delays a step. It covers several polls of an NTP client, which would correct it. */
+export const clockStepDelayMsMin: number = 5 * 60_000;
+
+/** A forward step is delayed for this part of its size: a day for 14 minutes, and a year for almost four days. */
+export const clockStepDelayRatio = 0.01;
+
+/** Longest time for which the log time stands still to wait for the clocks. */
+export const logTimePauseMsMax = 1_000;
+
+/** Speed of the log time while it is ahead of the clocks. A lead of one minute ends after ten minutes. */
+export const logTimeSlewRate = 0.9;
+
 /**
  * Interval between checks of free disk space. Short enough to detect low space before the disk fills, even at 100 MB/s.
  */

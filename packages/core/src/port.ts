@@ -36,7 +36,7 @@ export interface Consensus {
   readonly proposeControl: (data: Uint8Array, done: (outcome: ProposeOutcome) => void) => void;
   /**
    * Asks a quorum for the current commit index (Raft ReadIndex); concurrent calls are batched. Once `index` is applied
-   * locally, the state includes every write acknowledged before this call. `timeMs` is the cluster time on the leader.
+   * locally, the state includes every write acknowledged before this call. `timeMs` is the log time on the leader.
    */
   readonly readIndex: (done: (outcome: ReadOutcome) => void) => void;
   /**
@@ -215,6 +215,8 @@ export interface StateMachine {
   readonly isBootstrapEntry: (control: Uint8Array) => boolean;
   /** Returns the timestamp of the last applied entry, so that a new leader never issues an earlier one. */
   readonly lastTimeMs: () => number;
+  /** Returns how far log timestamps are meant to be ahead of the wall clocks, in milliseconds. Defaults to 0. */
+  readonly timeOffsetMs?: () => number;
   /**
    * Applies committed, locally durable entries, in order and once per process. Returns false while sealed; the driver
    * then retries after `resumeApply`.

@@ -47,8 +47,8 @@ export const linearizableReadMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'packages/core/src/clocks/log-time.ts',
-        from: '    this.#lastMs = Math.max(this.#lastMs, Math.floor(this.#wallMs()), this.#appliedMs());',
-        to: '    this.#lastMs = Math.floor(this.#wallMs());',
+        from: '    this.#lastMs = Math.max(this.#lastMs, targetMs, this.#machine.lastTimeMs());',
+        to: '    this.#lastMs = targetMs;',
       },
     ],
   },

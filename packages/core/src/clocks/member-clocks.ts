@@ -11,6 +11,7 @@ import { isVoter, tallyVotes, type Voters } from '../raft/quorum.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Membership } from '../raft/types.ts';
 import type { Clock } from './timings.ts';
+import { WallClockFilter, type WallClockFilterOptions } from './wall-clock-filter.ts';
 
 /** A voter's wall clock, stored as an offset from this node's monotonic clock. */
 interface Reading {
@@ -22,6 +23,7 @@ export interface MemberClockTrackerOptions {
   readonly id: NodeId;
   readonly core: Raft;
   readonly clock: Clock;
+  readonly machine: WallClockFilterOptions['machine'];
   readonly membership: () => Membership;
   readonly send: (to: NodeId, message: PeerMessage) => void;
   readonly transferLeader: (to: NodeId) => void;
@@ -35,6 +37,7 @@ export interface MemberClockTrackerOptions {
  */
 export class MemberClockTracker {
   readonly #options: MemberClockTrackerOptions;
+  readonly #wallClock: WallClockFilter;
   readonly #readings = new Map<NodeId, Reading>();
   /** Send time of each recent request for the voters' clocks, by request ID. */
   readonly #pollSentMs = new Map<number, number>();
@@ -47,6 +50,12 @@ export class MemberClockTracker {
 
   constructor(options: MemberClockTrackerOptions) {
     this.#options = options;
+    this.#wallClock = new WallClockFilter(options);
+  }
+
+  /** Looks for a step of the local wall clock. Call once per tick, in every role. */
+  tick(): void {
+    this.#wallClock.read();
   }
 
   /** Polls the voters' clocks after an election and every `clockPollIntervalMs`. Call once per loop iteration. */
@@ -146,7 +155,7 @@ export class MemberClockTracker {
   }
 
   #wallMs(): number {
-    return Math.floor(this.#options.clock.wallMs());
+    return Math.floor(this.#wallClock.read());
   }
 
   #voters(): Voters {

@@ -4,6 +4,8 @@ export interface Clock {
   readonly nowMs: () => number;
   /** Returns the local wall clock, in milliseconds since the Unix epoch. It may be inaccurate. */
   readonly wallMs: () => number;
+  /** Returns the time for which the machine was suspended, which `nowMs` omits. Only differences are meaningful. */
+  readonly suspendedMs?: () => number;
   /** Calls `run` once after at least `ms`. Returns a function that cancels the timer. */
   readonly setTimer: (ms: number, run: () => void) => () => void;
 }

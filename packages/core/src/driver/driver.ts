@@ -234,11 +234,12 @@ export class Driver {
   }
 
   #newClocks(): MemberClockTracker {
-    const { id, clock, log } = this.#options;
+    const { id, clock, machine, log } = this.#options;
     return new MemberClockTracker({
       id,
       core: this.core,
       clock,
+      machine,
       membership: () => this.membership.current,
       send: (to, message) => this.#messenger.outbox.add(to, message),
       transferLeader: (to) => this.transferLeader(to),
@@ -252,10 +253,7 @@ export class Driver {
   }
 
   #newTimestampSource(): RaftLogTimestampSource {
-    return new RaftLogTimestampSource(
-      () => this.#clocks.nowMs(),
-      () => this.#options.machine.lastTimeMs(),
-    );
+    return new RaftLogTimestampSource(() => this.#clocks.nowMs(), this.#options.machine, this.#options.clock);
   }
 
   #newDiskMonitor(): DiskHealthMonitor {
@@ -297,6 +295,7 @@ export class Driver {
   }
 
   #tick(): void {
+    this.#clocks.tick();
     this.#disk.tick();
     if (!this.#isFenced) this.core.tick(this.loop.tickPeriods);
     this.leaderRequests.expire();
