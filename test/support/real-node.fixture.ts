@@ -61,6 +61,8 @@ export class RealNode {
   readonly #init: { readonly [name: string]: unknown };
   readonly #readToken: (encrypted: string) => string;
   #clockOffsetMs = 0;
+  /** How far the wall clock is ahead of the true time. */
+  clockErrorMs = 0;
   #node: RunningNode | undefined;
 
   constructor(cluster: ClusterFiles, { change = (config) => config, init = {}, readToken = String }: RealNodeOptions) {
@@ -116,13 +118,14 @@ export class RealNode {
 
   /** Opens the node without waiting until it is ready. */
   async open(): Promise<void> {
-    const wallMs = (): number => Date.now() + this.#clockOffsetMs;
+    const wallMs = (): number => Date.now() + this.#clockOffsetMs + this.clockErrorMs;
     const log = createLogger({ node: this.files.name, wallMs, write: (line) => this.#lines.push(line) });
     const onFatal = (error: unknown): never => {
       throw error;
     };
     this.#node = await openNode(this.config, log, onFatal, {
       wallMs,
+      suspendedMs: () => this.#clockOffsetMs,
       freeBytes: () => Promise.resolve(this.freeBytes),
     });
   }
@@ -142,7 +145,7 @@ export class RealNode {
     });
   }
 
-  /** Advances the node's wall clock. */
+  /** Advances the node's wall clock, as a suspend of the machine does. */
   advance(ms: number): void {
     this.#clockOffsetMs += ms;
   }

@@ -47,7 +47,10 @@ export async function openRestoreTestNode(
     pull: () => ({ cancel: () => undefined }),
     setTimer: clock.setTimer,
     leaderAddress: () => undefined,
-    logTimeMs: () => host.confirmRead(performance.now() + scenarioStepTimeoutMs),
+    readTime: async () => ({
+      nowMs: await host.confirmRead(performance.now() + scenarioStepTimeoutMs),
+      ...node.host.time,
+    }),
   });
   return {
     node,

@@ -79,6 +79,11 @@ export const commandGroups: readonly CommandGroup[] = [
     load: async ({ terminal }) => (await import('./commands/break-glass.ts')).buildBreakGlassCommand(terminal),
   },
   {
+    names: ['time'],
+    section: 'operate',
+    load: async ({ terminal }) => (await import('./commands/time.ts')).buildTimeCommand(terminal),
+  },
+  {
     names: ['rotate', 'key-status', 'step-down'],
     section: 'operate',
     load: async ({ connectToCluster }) =>

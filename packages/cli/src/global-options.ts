@@ -45,7 +45,7 @@ const singleRequestCommands = matchCommands(
 /** The commands that connect to no node, or to the nodes in their own configuration. */
 const commandsWithoutContext = matchCommands(
   'dev|server|break-glass|csi-driver|completion|version|policy (test|fmt)|cluster (bootstrap|recover)|region promote',
-  '(agent|config|context|plugin)( .+)?',
+  '(agent|config|context|plugin|time)( .+)?',
   '(operator raft )?snapshot (list|inspect|test)',
 );
 

@@ -1,3 +1,4 @@
+import type { ClusterTime } from './cluster-time.ts';
 import type { StateRollback } from './rollback.ts';
 
 /** Read-only cluster information that is available to an engine. */
@@ -9,6 +10,7 @@ export interface ClusterView {
    * has.
    */
   readonly rollback: () => StateRollback;
+  readonly time: () => ClusterTime;
   /**
    * Looks up an auth mount by accessor. The lookup adds no precondition, so a concurrent change to the mount does not
    * make the handler run again.

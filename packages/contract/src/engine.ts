@@ -539,7 +539,7 @@ export function allowInNamespaces<Fact>(routes: readonly Route<Fact>[]): readonl
 /** The index and timestamp of the Raft log entry that is being applied. */
 export interface FactApplyContext {
   readonly index: LogIndex;
-  /** The log entry's timestamp. It never decreases. */
+  /** The cluster time of the log entry. It decreases only if an operator sets the time back. */
   readonly timeMs: TimeMs;
   /** Version of the fact format that was active when this fact was written. */
   readonly factVersion: number;
@@ -645,6 +645,11 @@ export interface EngineSpec<Fact> extends SecretDeclarations {
    */
   readonly due?: (call: Call, key: string) => Promise<Decision<Fact>>;
   /**
+   * Selects the timers that stand for a date, such as a CA's expiry. They fire as soon as the cluster time is set back, and
+   * `due` must then set them again. Every other timer keeps its remaining duration.
+   */
+  readonly isCalendarTimer?: ((key: string) => boolean) | undefined;
+  /**
    * Handles a request from the mount with the accessor `child` (see `Call.delegation`). No policy applies, so the handler
    * must refuse a child that an operator has not authorized. Only the decision's facts, events and data are used.
    */
@@ -690,6 +695,7 @@ export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { rea
     gauges: spec.gauges ?? [],
     plainAuditFields: spec.plainAuditFields ?? [],
     findTrustBundle: spec.findTrustBundle,
+    isCalendarTimer: spec.isCalendarTimer,
     secretFields: [
       ...new Set([...(spec.secretFields ?? []), ...spec.routes.flatMap(({ fields }) => listSecretFieldNames(fields))]),
     ],

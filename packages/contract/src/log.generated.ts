@@ -71,12 +71,18 @@ export interface Transaction {
    * transaction, the transaction is rejected, because the data that the request read has been replaced.
    */
   readonly restoredIndex: number;
+  /**
+   * Cluster time at which the transaction was decided, or 0 if its facts do not depend on it. The transaction is rejected
+   * if the time has been set back since.
+   */
+  readonly decidedMs: number;
 }
 export const transactionCodec: wire.MessageCodec<Transaction> = wire.message({
   expects: wire.repeatedEmbed(1, expectCodec),
   facts: wire.repeatedEmbed(2, factRecordCodec),
   idempotency: wire.embed(3, idempotencyRequestCodec),
   restoredIndex: wire.uint(4),
+  decidedMs: wire.uint(5),
 });
 
 /** A restore from a saved snapshot. A node that lacks the file fetches it from a peer before applying later entries. */
@@ -90,11 +96,14 @@ export interface Restore {
    * from those in the snapshot.
    */
   readonly versionOffset: number;
+  /** Log time minus cluster time after the restore. Requires fact version 6. */
+  readonly timeOffsetMs: number;
 }
 export const restoreCodec: wire.MessageCodec<Restore> = wire.message({
   savedId: wire.text(1),
   timeMs: wire.uint(2),
   versionOffset: wire.uint(3),
+  timeOffsetMs: wire.uint(4),
 });
 
 /** A forced recovery that an operator ran on a stopped node after permanent loss of quorum. */
@@ -285,7 +294,7 @@ export interface SavedSnapshot {
   readonly index: number;
   readonly term: number;
   /**
-   * Timestamp of the last log entry in the snapshot, in Unix milliseconds. In contrast, `saved_ms` is the wall-clock
+   * Cluster time of the last log entry in the snapshot, in Unix milliseconds. In contrast, `saved_ms` is the wall-clock
    * time at which the snapshot was saved.
    */
   readonly logTimeMs: number;
@@ -305,6 +314,8 @@ export interface SavedSnapshot {
   readonly seal: Uint8Array;
   /** Offset for value versions: a value's version is the log index of its last write plus this offset. */
   readonly versionOffset: number;
+  /** Offset that turns `log_time_ms` into the timestamp in the log, if the cluster time was ever set back. */
+  readonly timeOffsetMs: number;
 }
 export const savedSnapshotCodec: wire.MessageCodec<SavedSnapshot> = wire.message({
   clusterId: wire.text(1),
@@ -320,6 +331,7 @@ export const savedSnapshotCodec: wire.MessageCodec<SavedSnapshot> = wire.message
   node: wire.text(11),
   seal: wire.bytes(12),
   versionOffset: wire.uint(13),
+  timeOffsetMs: wire.uint(14),
 });
 
 export interface StateIdentity {
@@ -388,12 +400,14 @@ export interface Restored {
   readonly savedId: string;
   readonly timeMs: number;
   readonly versionOffset: number;
+  readonly timeOffsetMs: number;
 }
 export const restoredCodec: wire.MessageCodec<Restored> = wire.message({
   index: wire.uint(1),
   savedId: wire.text(2),
   timeMs: wire.uint(3),
   versionOffset: wire.uint(4),
+  timeOffsetMs: wire.uint(5),
 });
 
 /** A keyed checksum of the whole state (every storage key, version and value) at the given log index. */
@@ -489,4 +503,53 @@ export const lastRecoveryCodec: wire.MessageCodec<LastRecovery> = wire.message({
   restoredMs: wire.uint(4),
   isPromotion: wire.bool(5),
   epochs: wire.repeatedEmbed(6, epochCodec),
+});
+
+/** One correction that set the cluster time back. */
+export interface TimeRewind {
+  /** A value with this version or a lower one was written before the rewind. */
+  readonly version: number;
+  /** Cluster time before and after the rewind, in Unix milliseconds. */
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+export const timeRewindCodec: wire.MessageCodec<TimeRewind> = wire.message({
+  version: wire.uint(1),
+  fromMs: wire.uint(2),
+  toMs: wire.uint(3),
+});
+
+/** State record of the corrections of the cluster time. Requires fact version 6. */
+export interface TimeRewinds {
+  /** Log time minus cluster time. */
+  readonly offsetMs: number;
+  /** Oldest first. */
+  readonly rewinds: readonly TimeRewind[];
+}
+export const timeRewindsCodec: wire.MessageCodec<TimeRewinds> = wire.message({
+  offsetMs: wire.uint(1),
+  rewinds: wire.repeatedEmbed(2, timeRewindCodec),
+});
+
+/** A period without checkpoints: a shutdown, a suspend, the age of a restored snapshot, or a clock step. */
+export interface TimeGap {
+  readonly lengthMs: number;
+  /** How much longer the cluster must run until the gap counts as elapsed time. */
+  readonly waitMs: number;
+}
+export const timeGapCodec: wire.MessageCodec<TimeGap> = wire.message({
+  lengthMs: wire.uint(1),
+  waitMs: wire.uint(2),
+});
+
+/** State record of the recent periods that the cluster did not see pass. Requires fact version 6. */
+export interface TimeCheckpoint {
+  /** Cluster time of the leader's last checkpoint, in Unix milliseconds. */
+  readonly atMs: number;
+  /** Oldest first. */
+  readonly gaps: readonly TimeGap[];
+}
+export const timeCheckpointCodec: wire.MessageCodec<TimeCheckpoint> = wire.message({
+  atMs: wire.uint(1),
+  gaps: wire.repeatedEmbed(2, timeGapCodec),
 });

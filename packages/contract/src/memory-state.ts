@@ -63,6 +63,11 @@ export class MemoryState {
     return due.sort(([a, aMs], [b, bMs]) => aMs - bMs || (a < b ? -1 : 1)).map(([key]) => key);
   }
 
+  /** Moves each timer to the time that `move` returns. */
+  moveTimers(move: (key: string, atMs: number) => number): void {
+    for (const [key, atMs] of this.#schedule) this.#schedule.set(key, move(key, atMs));
+  }
+
   /** Returns the time for which `key` is scheduled, or undefined if it is not scheduled. */
   wakesAt(key: string): number | undefined {
     return this.#schedule.get(key);

@@ -11,6 +11,7 @@ export interface StateRollback {
   readonly index: number;
   /**
    * Time of the rollback, in milliseconds since the Unix epoch. Every later request has this timestamp or a later one.
+   * A rewind of the cluster time moves it back by the same amount.
    */
   readonly timeMs: number;
   /**

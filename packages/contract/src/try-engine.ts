@@ -31,6 +31,7 @@ import type { Secret } from './secret.ts';
 import type { ReadableState } from './state.ts';
 import { calculateTtl } from './ttl.ts';
 import { type NamespaceView, rootNamespaceView } from './namespace-view.ts';
+import { type ClusterTime, shiftTimeBack } from './cluster-time.ts';
 
 export interface TryEngineOptions {
   readonly mountPath?: string;
@@ -98,6 +99,11 @@ export interface EngineHarness {
   /** Runs the engine's `due` handler once for each expired timer, and returns the keys of those timers. */
   readonly runDue: () => Promise<readonly string[]>;
   readonly advance: (ms: number) => void;
+  /** Advances the clock like a shutdown or a wrong clock: `ClusterTime.stableMs` stays behind until `stabilize`. */
+  readonly jump: (ms: number) => void;
+  readonly stabilize: () => void;
+  /** Sets the clock back, like `lockstep time rewind`. */
+  readonly rewind: (ms: number) => void;
   /** Advances the clock by 1 ms, and behaves as if the current state had just been restored or recovered. */
   readonly markRollback: () => void;
   readonly nowMs: () => number;
@@ -119,7 +125,7 @@ export const harnessCaller: Caller = {
   hasAccessUnder: () => true,
 };
 
-const harnessCluster: Omit<Call['cluster'], 'rollback'> = {
+const harnessCluster: Omit<Call['cluster'], 'rollback' | 'time'> = {
   address: () => 'https://lockstep.example.com',
   loginMount: (accessor) => ({ path: `auth/${accessor}/`, kind: 'userpass' }),
   findTrustBundle: () => undefined,
@@ -192,6 +198,9 @@ export function tryEngine(engine: Engine, options: TryEngineOptions): EngineHarn
     revoke: async (lease) => await runner.revoke(lease),
     runDue: async () => await runner.runDue(),
     advance: (ms) => runner.advance(ms),
+    jump: (ms) => runner.jump(ms),
+    stabilize: () => void (runner.gapMs = 0),
+    rewind: (ms) => runner.rewind(ms),
     markRollback: () => runner.markRollback(),
     nowMs: () => runner.nowMs,
     close: async () => await runner.close(),
@@ -207,6 +216,8 @@ class EngineRunner {
   readonly #resources = new Map<string, { readonly close?: () => void | Promise<void> }>();
   #index = 0;
   #rollback = neverRolledBack;
+  #time: Omit<ClusterTime, 'stableMs'> = { offsetMs: 0, rewinds: [] };
+  gapMs = 0;
   nowMs: number;
 
   constructor(engine: Engine, options: TryEngineOptions) {
@@ -218,6 +229,20 @@ class EngineRunner {
 
   advance(ms: number): void {
     this.nowMs += ms;
+  }
+
+  jump(ms: number): void {
+    this.advance(ms);
+    this.gapMs += ms;
+  }
+
+  rewind(ms: number): void {
+    const rewind = { version: this.#index, fromMs: this.nowMs, toMs: this.nowMs - ms };
+    this.nowMs -= ms;
+    this.gapMs = Math.max(0, this.gapMs - ms);
+    this.#time = { offsetMs: this.#time.offsetMs + ms, rewinds: [...this.#time.rewinds, rewind] };
+    this.#rollback = { ...this.#rollback, timeMs: shiftTimeBack(this.#rollback.timeMs, ms) };
+    this.state.moveTimers((key, atMs) => (this.#engine.isCalendarTimer?.(key) === true ? this.nowMs : atMs - ms));
   }
 
   markRollback(): void {
@@ -338,13 +363,14 @@ class EngineRunner {
 
   call(lease: Call['lease']): Call {
     const { random, caller, presentedToken, from, fetch, passwordPolicy, environment } = this.#options;
+    const time = (): ClusterTime => ({ ...this.#time, stableMs: this.nowMs - this.gapMs });
     return {
       state: this.state.readable,
       now: TimeMs(this.nowMs),
       random,
       mount: buildMountView(this.#options),
       namespace: this.#options.namespace ?? rootNamespaceView,
-      cluster: { ...harnessCluster, rollback: () => this.#rollback, ...this.#options.cluster },
+      cluster: { ...harnessCluster, rollback: () => this.#rollback, time, ...this.#options.cluster },
       delegation: {
         findAccessor: (path) => this.#options.mounts?.get(path.replace(/\/$/, ''))?.call().mount.accessor,
         send: (path, request) => sendToParent(this.#options, path.replace(/\/$/, ''), request),

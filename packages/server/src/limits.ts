@@ -371,3 +371,18 @@ export const electionTimeoutMsMax = 10_000;
 export const heartbeatsPerElectionTimeoutMin = 5;
 /** Least time allowed for cancelling the lease of a credential that was never created, even after the request's deadline. */
 export const leaseCancellationTimeoutMs = 1_000;
+
+/** Interval between the leader's checkpoints of the cluster time. It is a third of `ignoredTimeGapMsMax`. */
+export const timeCheckpointIntervalMs: number = 10 * 60_000;
+
+/** How long the cluster must run before a gap in its time counts as elapsed. An alert on Friday is read on Monday. */
+export const timeStabilizationMs: number = 72 * 3_600_000;
+
+/** Maximum number of gaps in the checkpoint. The newest two are then merged, which only delays deletions. */
+export const timeGapsMax = 64;
+
+/** Smallest error for which the cluster time is set back. A smaller one ends by itself within two minutes. */
+export const timeRewindMsMin = 10_000;
+
+/** Number of timers that one cleanup round examines after a rewind. */
+export const timersExaminedPerRoundMax = 500;

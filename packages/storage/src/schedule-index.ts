@@ -1,5 +1,6 @@
 import { MountId } from '@lockstep/contract/ids';
 import { emptyValue, type ReadableState, type WritableState } from '@lockstep/contract/state';
+import { readTotalRewoundMs } from '@lockstep/contract/cluster-time';
 
 /** Identifies a scheduled job by its mount and key. */
 export interface ScheduledJobId {
@@ -31,6 +32,11 @@ export function jobRetryStorageKey({ mount, key }: ScheduledJobId): string {
 
 /** Returns the job's scheduled run time in epoch milliseconds, or undefined if it is not scheduled. */
 export function getJobRunTime(host: Pick<ReadableState, 'get'>, job: ScheduledJobId): number | undefined {
+  const storedMs = readStoredRunTime(host, job);
+  return storedMs === undefined ? undefined : Math.max(0, storedMs - readTotalRewoundMs(host));
+}
+
+function readStoredRunTime(host: Pick<ReadableState, 'get'>, job: ScheduledJobId): number | undefined {
   const stored = host.get(dueTimeKey(job));
   return stored === undefined ? undefined : Number(Buffer.from(stored).toString());
 }
@@ -40,11 +46,12 @@ export function getJobRunTime(host: Pick<ReadableState, 'get'>, job: ScheduledJo
  * entry.
  */
 export function setJobRunTime(host: WritableState, job: ScheduledJobId, atMs: number | undefined): void {
-  const before = getJobRunTime(host, job);
+  const before = readStoredRunTime(host, job);
   if (before !== undefined) host.delete(scheduleKey(before, job));
   if (atMs !== undefined) {
-    host.put(dueTimeKey(job), Buffer.from(String(atMs)));
-    host.put(scheduleKey(atMs, job), emptyValue);
+    const storedMs = atMs + readTotalRewoundMs(host);
+    host.put(dueTimeKey(job), Buffer.from(String(storedMs)));
+    host.put(scheduleKey(storedMs, job), emptyValue);
   } else if (before !== undefined) host.delete(dueTimeKey(job));
 }
 
@@ -57,19 +64,20 @@ export interface DueJob extends ScheduledJobId {
 
 /** Returns up to `limit` jobs that are due at `nowMs`, oldest first. */
 export async function listDueJobs(
-  host: Pick<ReadableState, 'keys'>,
+  host: Pick<ReadableState, 'get' | 'keys'>,
   { nowMs, from, limit }: { readonly nowMs: number; readonly from: string; readonly limit: number },
 ): Promise<readonly DueJob[]> {
+  const rewoundMs = readTotalRewoundMs(host);
   const keys = await host.keys({ prefix: jobScheduleStoragePrefix, limit, ...(from === '' ? {} : { from }) });
-  return keys.map(parseScheduleKey).filter(({ atMs }) => atMs <= nowMs);
+  return keys.map((key) => parseScheduleKey(key, rewoundMs)).filter(({ atMs }) => atMs <= nowMs);
 }
 
-/** Parses a key of the schedule index. */
-export function parseScheduleKey(indexKey: string): DueJob {
+/** Parses a key of the schedule index. `rewoundMs` is the result of `readTotalRewoundMs`. */
+export function parseScheduleKey(indexKey: string, rewoundMs: number): DueJob {
   const mountAt = jobScheduleStoragePrefix.length + timeDigits + 1;
   const keyAt = indexKey.indexOf('/', mountAt) + 1;
   return {
-    atMs: Number(indexKey.slice(jobScheduleStoragePrefix.length, mountAt - 1)),
+    atMs: Math.max(0, Number(indexKey.slice(jobScheduleStoragePrefix.length, mountAt - 1)) - rewoundMs),
     mount: MountId(indexKey.slice(mountAt, keyAt - 1)),
     key: indexKey.slice(keyAt),
     indexKey,

@@ -33,6 +33,8 @@ export interface LastRestoreRecord {
   readonly timeMs: number;
   /** Offset for value versions: a value's version is the log index of its last write plus this offset. */
   readonly versionOffset: number;
+  /** Log time minus cluster time after the restore. */
+  readonly timeOffsetMs: number;
 }
 
 interface RecordCodec<T> {

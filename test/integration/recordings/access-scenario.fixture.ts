@@ -198,7 +198,14 @@ async function recordLeases({ send, record, mountId }: ScenarioContext): Promise
   const [retained = '', ending = '', ended = ''] = ids;
   const leases: readonly LeaseFact[] = [
     ...ids.map((id) => ({ type: 'leaseCreated', id, ...lease }) as const),
-    { type: 'leaseRenewed', id: retained, expiresMs: farFutureMs + 1, renewedMs: 2, payload: Buffer.from('who else') },
+    {
+      type: 'leaseRenewed',
+      rewoundMs: 0,
+      id: retained,
+      expiresMs: farFutureMs + 1,
+      renewedMs: 2,
+      payload: Buffer.from('who else'),
+    },
     { type: 'leaseRevocationsStarted', ids: [ending, ended] },
     { type: 'leasesDeleted', ids: [ended] },
   ];

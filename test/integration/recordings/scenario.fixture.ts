@@ -304,7 +304,7 @@ export class BackwardCompatibilityScenario {
     this.#savedFile = await saveSnapshotToBuffer(this.#node);
     const { id: savedId } = await folder.write(once(this.#savedFile));
     await this.#write('secret/data/undone', { data: { by: 'the restore' } });
-    const restore = { savedId, timeMs: machine.lastTimeMs(), versionOffset: 0 };
+    const restore = { savedId, timeMs: machine.lastTimeMs(), timeOffsetMs: 0, versionOffset: 0 };
     const data = encodeControlEntry({ seal: undefined, bootstrap: new Uint8Array(0), restore });
     consensus.proposeControl(data, () => undefined);
     await waitForCondition(

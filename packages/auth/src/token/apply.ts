@@ -18,7 +18,14 @@ import {
   dependentNamespacesPrefix,
   tokensWithDependentsPrefix,
 } from './keys.ts';
-import { decodeTokenRecord, encodeTokenRecord, buildTokenTombstone, type TokenRecord } from './token-record.ts';
+import {
+  decodeTokenRecord,
+  encodeTokenRecord,
+  buildTokenTombstone,
+  shiftTokenBack,
+  type TokenRecord,
+} from './token-record.ts';
+import { readTotalRewoundMs } from '@lockstep/contract/cluster-time';
 
 /**
  * Applies a token fact. Returns the ID and accessor of a newly issued token. If the client retries the request, they
@@ -31,7 +38,7 @@ export function applyTokenFact(state: WritableState, fact: TokenFact): JsonObjec
       if (state.get(saltStorageKey) === undefined) state.put(saltStorageKey, fact.salt);
       return undefined;
     case 'tokenIssued':
-      return issue(state, { ...fact, renewedMs: 0, isReleased: false });
+      return issue(state, shiftTokenBack({ ...fact, renewedMs: 0, isReleased: false }, -readTotalRewoundMs(state)));
     case 'tokenRenewed':
       return renew(state, fact);
     case 'tokenRevoked':
@@ -110,11 +117,9 @@ function renew(
   const record = readUnrevokedRecord(state, renewed.id);
   if (record === undefined) return;
   if (record.expiresMs > 0) state.delete(expiryIndexKey(record.expiresMs, record.id));
-  state.put(expiryIndexKey(renewed.expiresMs, record.id), emptyValue);
-  state.put(
-    tokenStorageKey(record.id),
-    encodeTokenRecord({ ...record, expiresMs: renewed.expiresMs, renewedMs: renewed.renewedMs }),
-  );
+  const { expiresMs, renewedMs } = shiftTokenBack({ ...record, ...renewed }, -readTotalRewoundMs(state));
+  state.put(expiryIndexKey(expiresMs, record.id), emptyValue);
+  state.put(tokenStorageKey(record.id), encodeTokenRecord({ ...record, expiresMs, renewedMs }));
 }
 
 function revoke(state: WritableState, revoked: { readonly id: string; readonly orphansChildren: boolean }): undefined {

@@ -4,6 +4,7 @@ import { type IssuedToken, issuedTokenCodec } from './facts.generated.ts';
 import { batchTokenLengthMax } from './limits.ts';
 import { lookupToken, type Token } from './lookup.ts';
 import type { TokenEngineHost } from './token-host.ts';
+import { shiftTokenBack } from './token-record.ts';
 
 /** Batch token prefix that Vault clients and secret scanners recognize. */
 const batchTokenPrefix = 'hvb.';
@@ -22,8 +23,9 @@ export function generateBatchTokenId(random: (size: number) => Buffer): string {
   return `${batchIdPrefix}${random(12).toString('hex')}`;
 }
 
-export function sealBatchToken(host: Pick<TokenEngineHost, 'sealToken'>, issued: IssuedToken): Secret {
-  const text = batchTokenPrefix + Buffer.from(host.sealToken(issuedTokenCodec.encode(issued))).toString('base64url');
+export function sealBatchToken(host: Pick<TokenEngineHost, 'sealToken' | 'timeOffsetMs'>, issued: IssuedToken): Secret {
+  const record = shiftTokenBack(toToken(issued), -host.timeOffsetMs());
+  const text = batchTokenPrefix + Buffer.from(host.sealToken(issuedTokenCodec.encode(record))).toString('base64url');
   if (text.length > batchTokenLengthMax)
     throw new LockstepError(
       'invalid-input',
@@ -37,7 +39,7 @@ export function sealBatchToken(host: Pick<TokenEngineHost, 'sealToken'>, issued:
  * parent.
  */
 export function openBatchToken(
-  host: Pick<TokenEngineHost, 'openToken'>,
+  host: Pick<TokenEngineHost, 'openToken' | 'timeOffsetMs'>,
   state: Parameters<typeof lookupToken>[0],
   { presented, nowMs }: { readonly presented: Secret; readonly nowMs: number },
 ): Token | undefined {
@@ -49,11 +51,13 @@ export function openBatchToken(
     return undefined;
   const opened = host.openToken(Buffer.from(text.subarray(batchTokenPrefix.length).toString('latin1'), 'base64url'));
   if (opened === undefined) return undefined;
-  const issued = issuedTokenCodec.decode(opened);
+  const issued = shiftTokenBack(toToken(issuedTokenCodec.decode(opened)), host.timeOffsetMs());
   if (nowMs >= issued.expiresMs) return undefined;
   const isOrphaned = issued.parentId !== '' && !isParentAlive(state, issued, nowMs);
-  return isOrphaned ? undefined : { ...issued, renewedMs: 0, isReleased: false };
+  return isOrphaned ? undefined : issued;
 }
+
+const toToken = (issued: IssuedToken): Token => ({ ...issued, renewedMs: 0, isReleased: false });
 
 function isParentAlive(state: Parameters<typeof lookupToken>[0], issued: IssuedToken, nowMs: number): boolean {
   const parent = lookupToken(state, issued.parentId, nowMs);

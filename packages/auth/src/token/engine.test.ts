@@ -27,6 +27,7 @@ import { deriveTokenId } from './token-id.ts';
 
 /** A token engine without auth methods, so login tokens cannot be renewed. */
 const tokenEngine = createTokenEngine({
+  timeOffsetMs: () => 0,
   identityPolicies: () => [],
   unknownPolicies: (_namespace, names) => names.filter((name) => name === 'misspelled'),
   resolveAliasEntity: (_call, name) => ({ entityId: `entity of ${name}`, facts: [] }),

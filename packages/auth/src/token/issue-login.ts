@@ -32,7 +32,7 @@ export interface LoginToken {
  */
 export function issueLoginToken(options: {
   readonly tokens: Pick<ReadableState, 'get'>;
-  readonly host: Pick<TokenEngineHost, 'sealToken'>;
+  readonly host: Pick<TokenEngineHost, 'sealToken' | 'timeOffsetMs'>;
   readonly mount: MountView;
   /** Login path, such as `auth/approle/login`. */
   readonly path: string;

@@ -7,7 +7,8 @@ import { tokenFacts } from './facts.generated.ts';
 import { accessorIndexKey, saltStorageKey, tokenStorageKey, tokenUseCountStorageKey } from './keys.ts';
 import { tokenAncestorsMax, tokenLengthMax } from './limits.ts';
 import { deriveTokenId } from './token-id.ts';
-import { decodeTokenRecord, type TokenRecord } from './token-record.ts';
+import { decodeTokenRecord, shiftTokenBack, type TokenRecord } from './token-record.ts';
+import { readTotalRewoundMs } from '@lockstep/contract/cluster-time';
 
 /** A validated token. `id` is its keyed hash; the token value is not stored. */
 export type Token = TokenRecord;
@@ -127,7 +128,7 @@ const decodeRecord = memoizeParser(decodeTokenRecord);
 
 function readRecord(state: TokenState, id: string): TokenRecord | undefined {
   const bytes = state.get(tokenStorageKey(id));
-  return bytes === undefined ? undefined : decodeRecord(bytes);
+  return bytes === undefined ? undefined : shiftTokenBack(decodeRecord(bytes), readTotalRewoundMs(state));
 }
 
 /** Reads a token's record without checking its validity. Returns undefined if it is unknown or revoked. */

@@ -15,7 +15,7 @@ import { isSessionCredential } from './session-credential.ts';
 import type { TokenEngineHost } from './token-host.ts';
 
 /** Returns the caller's token. Throws `denied` if it is invalid. */
-export function requireCallerToken(call: Call, host: Pick<TokenEngineHost, 'openToken'>): Token {
+export function requireCallerToken(call: Call, host: Pick<TokenEngineHost, 'openToken' | 'timeOffsetMs'>): Token {
   const state = ignoreConflicts(call.state, '`token-alive` checks the token and its ancestors');
   const batch = call.presentedToken && openBatchToken(host, state, { presented: call.presentedToken, nowMs: call.now });
   if (batch !== undefined) return batch;
@@ -28,7 +28,7 @@ export function requireCallerToken(call: Call, host: Pick<TokenEngineHost, 'open
 export function findTokenByValue(
   call: Call,
   value: string,
-  host: Pick<TokenEngineHost, 'openToken'>,
+  host: Pick<TokenEngineHost, 'openToken' | 'timeOffsetMs'>,
 ): Token | undefined {
   const token = findAnyTokenByValue(call, value, host);
   return token !== undefined && isBatchToken(token) ? token : keepIfAlive(call.state, token, call.now);
@@ -38,7 +38,7 @@ export function findTokenByValue(
 export function findAnyTokenByValue(
   call: Call,
   value: string,
-  host: Pick<TokenEngineHost, 'openToken'>,
+  host: Pick<TokenEngineHost, 'openToken' | 'timeOffsetMs'>,
 ): Token | undefined {
   if (value === '') throw new LockstepError('invalid-input', 'missing token ID');
   const presented = Secret.fromText(value);

@@ -3,6 +3,7 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { tokenFacts } from './facts.generated.ts';
 import { expiryIndexPrefix, parseExpiryFromIndexKey, tokenStorageKey, tokenPrefix } from './keys.ts';
 import { lookupToken, mayTokenUseCountBeRolledBack, readTokenRecord } from './lookup.ts';
+import { readTotalRewoundMs } from '@lockstep/contract/cluster-time';
 
 /** Facts that delete one batch of invalid tokens, and the cursor for the next batch. */
 export interface TokenSweepBatch {
@@ -31,12 +32,13 @@ export async function findExpiredTokens(
   state: ReadableState,
   { nowMs, from, limit, createdFromMs }: SweepRange,
 ): Promise<TokenSweepBatch & { readonly ids: readonly string[]; readonly lagMs: number; readonly isFull: boolean }> {
+  const indexTimeMs = nowMs + readTotalRewoundMs(state);
   const keys = await state.keys({ prefix: expiryIndexPrefix, limit, ...(from === '' ? {} : { from }) });
-  const due = keys.filter((key) => parseExpiryFromIndexKey(key) <= nowMs);
+  const due = keys.filter((key) => parseExpiryFromIndexKey(key) <= indexTimeMs);
   const parseId = (key: string): string => key.slice(key.lastIndexOf('/') + 1);
   const removable = due.filter((key) => isCreatedFrom(state, parseId(key), createdFromMs));
   const ids = removable.map(parseId);
-  const lagMs = removable[0] === undefined ? 0 : nowMs - parseExpiryFromIndexKey(removable[0]);
+  const lagMs = removable[0] === undefined ? 0 : indexTimeMs - parseExpiryFromIndexKey(removable[0]);
   return { ...buildRevocations(state, ids), next: due.at(-1) ?? from, ids, lagMs, isFull: due.length === limit };
 }
 

@@ -18,22 +18,27 @@ export interface LocalNodeOptions extends GlobalOptions {
 
 /** Builds `lockstep break-glass`, which restores access to a cluster that has no key shares. */
 export function buildBreakGlassCommand(terminal: Terminal): Command {
-  return command('break-glass', "generate a one-hour root token on a node's machine, if there are no key shares", [
-    'lockstep break-glass -f /etc/lockstep/cluster.yaml',
-    'lockstep break-glass --config /etc/lockstep/node.json',
-  ])
+  return localNodeCommand(
+    'break-glass',
+    "generate a one-hour root token on a node's machine, if there are no key shares",
+    ['lockstep break-glass -f /etc/lockstep/cluster.yaml', 'lockstep break-glass --config /etc/lockstep/node.json'],
+  ).action(async (_options: object, self: Command) => {
+    const options: LocalNodeOptions = self.optsWithGlobals();
+    const format = resolveOutputFormat(options, terminal);
+    const token = await requestToken(options, terminal).catch((error: unknown) => {
+      throw error instanceof LockstepError ? createLocalError(error.message) : error;
+    });
+    terminal.print(format === 'json' ? formatJson({ token }) : `${token}\n`);
+    terminal.printError('This root token expires in one hour. Revoke it sooner with: lockstep token revoke -self\n');
+  });
+}
+
+/** Like `command`, with the {@link LocalNodeOptions}. */
+export function localNodeCommand(...definition: Parameters<typeof command>): Command {
+  return command(...definition)
     .addOption(new Option('--config <file>', "the running node's configuration").conflicts(['file', 'node']))
     .option('-f, --file <file>', 'the cluster file of the running node')
-    .option('--node <name>', "this node's name in the cluster file (default: chosen by hostname)")
-    .action(async (_options: object, self: Command) => {
-      const options: LocalNodeOptions = self.optsWithGlobals();
-      const format = resolveOutputFormat(options, terminal);
-      const token = await requestToken(options, terminal).catch((error: unknown) => {
-        throw error instanceof LockstepError ? createLocalError(error.message) : error;
-      });
-      terminal.print(format === 'json' ? formatJson({ token }) : `${token}\n`);
-      terminal.printError('This root token expires in one hour. Revoke it sooner with: lockstep token revoke -self\n');
-    });
+    .option('--node <name>', "this node's name in the cluster file (default: chosen by hostname)");
 }
 
 async function requestToken(options: LocalNodeOptions, terminal: Terminal): Promise<string> {

@@ -1,14 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { JsonObject } from '@lockstep/client/client';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type Command, Option } from 'commander';
+import type { Command } from 'commander';
 import { type ApiClient, getObjects } from '../api.ts';
-import { command } from '../command.ts';
 import { CliConnectionError, CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { formatJson, formatMultiColumnTable, formatValue } from '../output.ts';
 import { resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
-import { connectToLocalNode, type LocalNodeOptions } from './break-glass.ts';
+import { connectToLocalNode, localNodeCommand, type LocalNodeOptions } from './break-glass.ts';
 import { describeOperator } from './cluster-recover.ts';
 
 interface PromoteOptions extends LocalNodeOptions {
@@ -26,13 +25,14 @@ const surveyIntervalMs = 10_000;
 
 /** Builds `lockstep region promote`, which needs no token, because none can be checked without a quorum. */
 export function buildPromoteCommand(terminal: Terminal): Command {
-  return command('promote', "make this machine's standby region the primary by force, after the primary is lost", [
-    'lockstep region promote -f /etc/lockstep/cluster.yaml -dry-run',
-    'lockstep region promote -f /etc/lockstep/cluster.yaml -yes-primary-is-stopped',
-  ])
-    .addOption(new Option('--config <file>', "the running node's configuration").conflicts(['file', 'node']))
-    .option('-f, --file <file>', 'the cluster file of the running node')
-    .option('--node <name>', "this node's name in the cluster file (default: chosen by hostname)")
+  return localNodeCommand(
+    'promote',
+    "make this machine's standby region the primary by force, after the primary is lost",
+    [
+      'lockstep region promote -f /etc/lockstep/cluster.yaml -dry-run',
+      'lockstep region promote -f /etc/lockstep/cluster.yaml -yes-primary-is-stopped',
+    ],
+  )
     .option('--dry-run', 'only show the window of loss and the node that would be recovered')
     .option(
       '--yes-primary-is-stopped',

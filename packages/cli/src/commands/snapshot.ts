@@ -2,7 +2,7 @@ import { stat } from 'node:fs/promises';
 import type { JsonObject } from '@lockstep/client/client';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { InspectedSnapshot } from '@lockstep/storage/snapshot-archive/inspect-snapshot';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { command, connectToRootNamespace, type SessionFactory, type CommandSession } from '../command.ts';
 import { remoteErrorExitCode, createLocalError } from '../failure.ts';
 import { collectRepeatedOption, parseWholeNumber } from '../option-values.ts';
@@ -179,6 +179,7 @@ function inspect(terminal: Terminal): Command {
 interface RestoreOptions extends S3BucketOptions {
   readonly force?: boolean;
   readonly verify?: boolean;
+  readonly rewindTime?: boolean;
   readonly path?: readonly string[];
   readonly config?: string;
   readonly dryRun?: boolean;
@@ -200,6 +201,7 @@ function restore(connect: SessionFactory): Command {
       '--verify',
       'with --force: first decrypt the snapshot locally with its key shares, to detect a modified file',
     )
+    .addOption(new Option('--rewind-time', "also set the cluster time back to the voters' clocks").conflicts('path'))
     .option(
       '--path <path>',
       'restore only this secret, policy or role; a trailing slash includes everything below it',
@@ -231,9 +233,12 @@ function restore(connect: SessionFactory): Command {
 async function restoreFull(
   { api, format, terminal }: CommandSession,
   { file, bytes }: { readonly file: string; readonly bytes: number },
-  { force = false, verify = false }: RestoreOptions,
+  { force = false, verify = false, rewindTime = false }: RestoreOptions,
 ): Promise<void> {
-  const headers = verify ? { 'X-Lockstep-Verified-Snapshot': await verifyFile(terminal, file) } : {};
+  const headers = {
+    ...(verify && { 'X-Lockstep-Verified-Snapshot': await verifyFile(terminal, file) }),
+    ...(rewindTime && { 'X-Lockstep-Rewind-Time': 'true' }),
+  };
   const nextStep = 'waiting for the cluster to verify, copy and install the snapshot';
   const response = await sendToLeader(api, async (node) => {
     using progress = startProgress(terminal, 'uploading', { totalBytes: bytes, nextStep });
@@ -243,6 +248,7 @@ async function restoreFull(
       headers,
     });
   });
+  for (const warning of response.warnings) terminal.printError(`Warning: ${warning}\n`);
   const restored = response.data ?? {};
   if (format === 'json') terminal.print(formatJson(restored));
   else

@@ -3,6 +3,7 @@ import { getObjectField, isObject } from '../api.ts';
 import { formatValue } from '../output.ts';
 import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 import { diagnoseDisks, diagnoseNode } from './node.ts';
+import { diagnoseClusterTime } from './time.ts';
 
 /** Load shedding is reported for this long after it has ended. */
 const sheddingNoticeSeconds = 15 * 60;
@@ -20,6 +21,7 @@ export function diagnoseMembers(diagnostics: JsonObject, now: Date): readonly Do
   return [
     ...nodes.flatMap((node) => diagnoseMember(node, now)),
     ...failed.flatMap((node) => [diagnoseFailedMember(node), ...diagnoseDisks(formatValue(node['name']), node)]),
+    ...diagnoseClusterTime(getObjectField(diagnostics, 'time')),
     ...listObjects(diagnostics, 'backpressure').map(({ kind, mount }) =>
       createWarningFinding(
         `backpressure limits new ${formatValue(kind)} of ${formatValue(mount)}, because the removal of expired ones is behind`,

@@ -2,8 +2,9 @@ import { encodeCounter, readCounter } from '@lockstep/contract/counter';
 import type { FactApplyContext } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
-import { type Lease, leaseCodec, type LeaseFact } from './facts.generated.ts';
+import { type Lease, leaseCodec, type LeaseFact, type LeaseRenewed } from './facts.generated.ts';
 import { leaseCountKey, tokenLeasesPrefix, leaseKey, totalLeaseCountKey } from './keys.ts';
+import { shiftLeaseBack } from './read-leases.ts';
 
 /**
  * Applies a lease change to the state. If it creates a lease, returns the lease ID, which lets a retry of the request
@@ -34,11 +35,11 @@ function createLease(state: WritableState, record: Lease): JsonObject {
   return { leaseId: record.id };
 }
 
-function renew(state: WritableState, renewed: Pick<Lease, 'id' | 'expiresMs' | 'renewedMs' | 'payload'>): undefined {
+function renew(state: WritableState, renewed: LeaseRenewed): undefined {
   const existing = read(state, renewed.id);
   if (existing === undefined || existing.isRevoking) return;
   const { expiresMs, renewedMs, payload } = renewed;
-  store(state, { ...existing, expiresMs, renewedMs, payload });
+  store(state, { ...shiftLeaseBack(existing, renewed.rewoundMs), expiresMs, renewedMs, payload });
   state.wake(leaseKey(existing.id), expiresMs);
 }
 

@@ -9,12 +9,13 @@ import { applyIssuanceCount, applyIssuanceLimit } from './issuance-limits.ts';
 import { deleteIdempotencyRecord } from './idempotency.ts';
 import { internalMountId, getSiblingMounts } from '@lockstep/storage/mounts';
 import type { LogEntryWriteBuffer } from '@lockstep/storage/state-db';
+import { applyTimeFact, type EntryTime } from './cluster-time.ts';
 
 /**
  * Applies a fact recorded by the server itself instead of an engine. Such a fact may modify any mount, for example to
  * delete a disabled mount's storage keys.
  */
-export function applyHostFact(writer: LogEntryWriteBuffer, fact: HostFact): undefined {
+export function applyHostFact(writer: LogEntryWriteBuffer, fact: HostFact, at: EntryTime): undefined {
   switch (fact.type) {
     case 'idempotencyRecordsExpired':
       for (const dueKey of fact.dueKeys) deleteIdempotencyRecord(writer, dueKey);
@@ -49,6 +50,10 @@ export function applyHostFact(writer: LogEntryWriteBuffer, fact: HostFact): unde
       return applyIssuanceLimit(writer.mount(internalMountId), fact);
     case 'issuanceCounted':
       return applyIssuanceCount(writer.mount(internalMountId), fact.group);
+    case 'timeCheckpointed':
+    case 'timeRewound':
+    case 'calendarTimersWoken':
+      return applyTimeFact(writer, fact, at);
     case 'eventsPublished':
       // Nothing to do here: `NodeStateMachine` stores all events of a log entry together.
       return undefined;

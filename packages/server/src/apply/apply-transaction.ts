@@ -16,6 +16,7 @@ import { rejectOutdatedFact } from './outdated-data.ts';
 import type { LogEntryWriteBuffer } from '@lockstep/storage/state-db';
 import type { TransactionExpectation, Transaction } from './transaction.ts';
 import { markNamespaceIfCleanupDue } from './namespace-mounts.ts';
+import { timeRewindMsMin } from '../limits.ts';
 
 export type FactApplyResult = JsonObject | undefined;
 
@@ -41,6 +42,8 @@ export type EngineResolver = (writer: LogEntryWriteBuffer, mount: MountId) => Pi
 export interface TransactionApplyContext extends Omit<FactApplyContext, 'factVersion'> {
   /** Log index of the last snapshot restore, or 0 if there was none. */
   readonly restoredIndex: number;
+  /** Log time minus `timeMs`. */
+  readonly timeOffsetMs: number;
 }
 
 /**
@@ -57,8 +60,10 @@ export function applyTransaction(
   resolveEngine: EngineResolver,
 ): TransactionResult {
   const { restoredIndex, index, timeMs } = context;
-  // The transaction was built from state that a snapshot restore has since replaced, so it must not be applied.
-  if (transaction.restoredIndex !== restoredIndex) return { kind: 'conflict', expect: { kind: 'restored' } };
+  const isBeforeRewind = context.timeOffsetMs > 0 && (transaction.decidedMs ?? 0) > timeMs + timeRewindMsMin / 2;
+  // A restore has replaced the state from which the transaction was built, or a rewind has replaced its time.
+  if (transaction.restoredIndex !== restoredIndex || isBeforeRewind)
+    return { kind: 'conflict', expect: { kind: 'restored' } };
   const reader: MountStorageReader = {
     get: (mount, key) => writer.mount(mount).get(key),
     version: (mount, key) => writer.version(mount, key),
@@ -73,7 +78,7 @@ export function applyTransaction(
     rejectOutdatedFact(record);
     const engine =
       record.mount === internalMountId
-        ? createHostEngine(writer, { results, events })
+        ? createHostEngine(writer, context, { results, events })
         : resolveEngine(writer, record.mount);
     if (engine === undefined) {
       writer.rollback();
@@ -132,6 +137,7 @@ export function requireSupportedFactVersion(factVersion: number, mount: MountId)
  */
 function createHostEngine(
   writer: LogEntryWriteBuffer,
+  context: TransactionApplyContext,
   output: { readonly results: readonly FactApplyResult[]; readonly events: EventRecord[] },
 ): Pick<Engine, 'apply'> {
   return {
@@ -139,7 +145,7 @@ function createHostEngine(
       const fact = hostFacts.decode(bytes);
       if (fact.type === 'eventsPublished')
         output.events.push(...fact.events.map((item) => fillEventMetadataFromWriteResult(item, output.results.at(-1))));
-      return applyHostFact(writer, fact);
+      return applyHostFact(writer, fact, context);
     },
   };
 }

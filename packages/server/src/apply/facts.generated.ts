@@ -143,6 +143,40 @@ export const issuanceCountedCodec: wire.MessageCodec<IssuanceCounted> = wire.mes
   group: wire.text(1),
 });
 
+/** Records that the cluster was running at the time of this entry. Requires fact version 6. */
+export interface TimeCheckpointed {
+}
+export const timeCheckpointedCodec: wire.MessageCodec<TimeCheckpointed> = wire.message({
+});
+
+/** Sets the cluster time back. Requires fact version 6. */
+export interface TimeRewound {
+  readonly byMs: number;
+}
+export const timeRewoundCodec: wire.MessageCodec<TimeRewound> = wire.message({
+  byMs: wire.uint(1),
+});
+
+export interface JobId {
+  readonly mount: string;
+  readonly key: string;
+}
+export const jobIdCodec: wire.MessageCodec<JobId> = wire.message({
+  mount: wire.text(1),
+  key: wire.text(2),
+});
+
+/** Makes one batch of the engines' calendar timers due after a rewind. Requires fact version 6. */
+export interface CalendarTimersWoken {
+  readonly jobs: readonly JobId[];
+  /** Storage key at which the search for timers continues, or empty if it is complete. */
+  readonly next: string;
+}
+export const calendarTimersWokenCodec: wire.MessageCodec<CalendarTimersWoken> = wire.message({
+  jobs: wire.repeatedEmbed(1, jobIdCodec),
+  next: wire.text(2),
+});
+
 export type HostFact =
   | ({ readonly type: 'idempotencyRecordsExpired' } & IdempotencyRecordsExpired)
   | ({ readonly type: 'keysDropped' } & KeysDropped)
@@ -152,7 +186,10 @@ export type HostFact =
   | ({ readonly type: 'externalCallsAllowed' } & ExternalCallsAllowed)
   | ({ readonly type: 'eventsPublished' } & EventsPublished)
   | ({ readonly type: 'issuanceLimitSet' } & IssuanceLimitSet)
-  | ({ readonly type: 'issuanceCounted' } & IssuanceCounted);
+  | ({ readonly type: 'issuanceCounted' } & IssuanceCounted)
+  | ({ readonly type: 'timeCheckpointed' } & TimeCheckpointed)
+  | ({ readonly type: 'timeRewound' } & TimeRewound)
+  | ({ readonly type: 'calendarTimersWoken' } & CalendarTimersWoken);
 export const hostFacts: wire.Codec<HostFact> = wire.createFactCodec({
   idempotencyRecordsExpired: [1, idempotencyRecordsExpiredCodec],
   keysDropped: [2, keysDroppedCodec],
@@ -163,6 +200,9 @@ export const hostFacts: wire.Codec<HostFact> = wire.createFactCodec({
   eventsPublished: [7, eventsPublishedCodec],
   issuanceLimitSet: [12, issuanceLimitSetCodec],
   issuanceCounted: [13, issuanceCountedCodec],
+  timeCheckpointed: [20, timeCheckpointedCodec],
+  timeRewound: [21, timeRewoundCodec],
+  calendarTimersWoken: [22, calendarTimersWokenCodec],
 });
 
 /** The events of one log entry, as stored for subscribers. */

@@ -7,6 +7,7 @@ import { idempotencyKeyLengthMax, idempotencyTtlMs } from '../limits.ts';
 import { internalMountId } from '@lockstep/storage/mounts';
 import type { LogEntryWriteBuffer } from '@lockstep/storage/state-db';
 import { type IdempotencyRequest, idempotencyRecordCodec } from '@lockstep/contract/log.generated';
+import { readTotalRewoundMs } from '@lockstep/contract/cluster-time';
 
 /** The stored outcome of an earlier request with the same idempotency key, token, path and body. */
 export interface IdempotentOutcome {
@@ -55,7 +56,7 @@ export function readIdempotencyRecord(
   if (bytes === undefined) return { version: 0, outcome: undefined };
   const stored = idempotencyRecordCodec.decode(bytes);
   const version = state.version(key);
-  if (stored.atMs + idempotencyTtlMs <= now) return { version, outcome: undefined };
+  if (stored.atMs + idempotencyTtlMs <= now + readTotalRewoundMs(state)) return { version, outcome: undefined };
   const results: FactApplyResult[] = JSON.parse(stored.results).map(
     (result: FactApplyResult | null) => result ?? undefined,
   );
@@ -70,15 +71,16 @@ export function writeIdempotencyRecord(
   timeMs: TimeMs,
 ): boolean {
   if (writer.version(internalMountId, record.key) !== record.supersedesVersion) return false;
+  const host = writer.mount(internalMountId);
+  const atMs = timeMs + readTotalRewoundMs(host);
   const value = idempotencyRecordCodec.encode({
-    atMs: timeMs,
+    atMs,
     results: JSON.stringify(results.map((result) => result ?? null)),
     reply: record.reply,
     isFromResult: record.isFromResult,
   });
-  const host = writer.mount(internalMountId);
   host.put(record.key, value);
-  host.put(idempotencyExpiryStorageKey(timeMs + idempotencyTtlMs, record.key), new Uint8Array(0));
+  host.put(idempotencyExpiryStorageKey(atMs + idempotencyTtlMs, record.key), new Uint8Array(0));
   return true;
 }
 
@@ -96,8 +98,9 @@ export async function listExpiredIdempotencyKeys(
   nowMs: number,
   limit: number,
 ): Promise<readonly string[]> {
+  const indexTimeMs = nowMs + readTotalRewoundMs(state);
   const keys = await state.keys({ prefix: expiryPrefix, limit });
-  return keys.filter((key) => parseExpiryTime(key) <= nowMs);
+  return keys.filter((key) => parseExpiryTime(key) <= indexTimeMs);
 }
 
 /**

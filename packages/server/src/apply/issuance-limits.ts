@@ -5,6 +5,7 @@ import type { Engine } from '@lockstep/contract/engine';
 import { type MountId, type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import type { ReadableState, WritableState } from '@lockstep/contract/state';
 import { type IssuanceLimitSet, issuanceLimitSetCodec } from './facts.generated.ts';
+import { readTotalRewoundMs } from '@lockstep/contract/cluster-time';
 
 const rootTokenGroup = 'tokens';
 
@@ -34,8 +35,10 @@ export const issuanceCountStorageKey = (group: string): string => `issuance-coun
 /** Returns the group's limit, or undefined if it has none or the limit has lapsed. */
 export function readIssuanceLimit(host: ReadableState, group: string, nowMs: number): IssuanceLimitSet | undefined {
   const stored = host.get(limitStorageKey(group));
-  const limit = stored === undefined ? undefined : issuanceLimitSetCodec.decode(stored);
-  return limit !== undefined && nowMs < limit.untilMs ? limit : undefined;
+  if (stored === undefined) return undefined;
+  const limit = issuanceLimitSetCodec.decode(stored);
+  const untilMs = limit.untilMs - readTotalRewoundMs(host);
+  return nowMs < untilMs ? { ...limit, untilMs } : undefined;
 }
 
 /** Lists the limits that are in force, among the first `limit` stored ones. */
@@ -52,7 +55,11 @@ export async function listIssuanceLimits(
 export function applyIssuanceLimit(host: WritableState, limit: IssuanceLimitSet): undefined {
   host.delete(issuanceCountStorageKey(limit.group));
   if (limit.untilMs === 0) host.delete(limitStorageKey(limit.group));
-  else host.put(limitStorageKey(limit.group), issuanceLimitSetCodec.encode(limit));
+  else
+    host.put(
+      limitStorageKey(limit.group),
+      issuanceLimitSetCodec.encode({ ...limit, untilMs: limit.untilMs + readTotalRewoundMs(host) }),
+    );
 }
 
 /** Counts one credential against a group's limit, unless the limit was removed meanwhile. */

@@ -48,7 +48,7 @@ function apply(writer: LogEntryWriteBuffer, facts: readonly FactRecord[]): Trans
   return applyTransaction(
     writer,
     { expects: [], facts, idempotency: undefined, restoredIndex: 0 },
-    { index: LogIndex(7), timeMs: TimeMs(1), restoredIndex: 0 },
+    { index: LogIndex(7), timeMs: TimeMs(1), timeOffsetMs: 0, restoredIndex: 0 },
     (at, mount) => findEngineForMountId(mount, at.mount(rootNamespaceMounts.system)),
   );
 }

@@ -25,6 +25,7 @@ import type { LogEntryWriteBuffer, StateDb } from '@lockstep/storage/state-db';
 import { decodeTransaction } from './transaction.ts';
 import { findEngineForMountId } from './mount-engines.ts';
 import { isInWritableNamespace } from './namespace-mounts.ts';
+import { readTimeRewinds } from './cluster-time.ts';
 
 /**
  * Installs snapshot restores once they are committed. Later log entries are not applied until the restore completes.
@@ -51,6 +52,7 @@ export class NodeStateMachine implements StateMachine {
   /** Committed seal configuration changes that must wait for an earlier snapshot restore to complete. */
   #deferredControl: CommittedEntry[] = [];
   #lastTimeMs = 0;
+  #timeOffsetMs = 0;
   /** Set if this build does not support the state's fact version. No entry is applied afterwards. */
   #isStateRefused = false;
 
@@ -100,6 +102,11 @@ export class NodeStateMachine implements StateMachine {
   };
 
   readonly lastTimeMs = (): number => this.#lastTimeMs;
+
+  readonly timeOffsetMs = (): number => this.#timeOffsetMs;
+
+  /** Returns the cluster time of the last applied entry. */
+  readonly lastClusterTimeMs = (): TimeMs => TimeMs(this.#lastTimeMs - this.#timeOffsetMs);
 
   readonly appliedIndex = (): LogIndex => this.#state.appliedIndex;
 
@@ -205,7 +212,8 @@ export class NodeStateMachine implements StateMachine {
   restoreTime(): void {
     // The state cannot be read if it is corrupt, or if a pending restore has already replaced the encryption keys.
     if (this.#restores.pending?.seal !== undefined || this.isCorrupt()) return;
-    const stored = this.#readStoredTime();
+    const stored = this.#readInternal(timeKey);
+    this.#timeOffsetMs = readTimeRewinds({ get: (key) => this.#readInternal(key) }, this.#state.restored).offsetMs;
     const storedMs = stored === undefined ? 0 : Number(Buffer.from(stored).toString());
     this.#lastTimeMs = Math.max(storedMs, this.#state.restored?.timeMs ?? 0);
     this.#requireKnownFacts();
@@ -236,9 +244,9 @@ export class NodeStateMachine implements StateMachine {
     }
   }
 
-  #readStoredTime(): Uint8Array | undefined {
+  #readInternal(key: string): Uint8Array | undefined {
     try {
-      return this.#state.mountState(internalMountId).get(timeKey);
+      return this.#state.mountState(internalMountId).get(key);
     } catch (error) {
       // Ignore the error if the state is corrupt. The node reads the timestamp again after fetching a snapshot from a
       // peer.
@@ -255,7 +263,7 @@ export class NodeStateMachine implements StateMachine {
     this.#state.applyEntry(entry.index, (writer) => {
       if (entry.type === 'control') this.#applyRecovery(writer, entry);
       if (body === undefined) return;
-      const timeMs = this.#advanceTime(writer, body.timeMs);
+      this.#advanceTime(writer, body.timeMs);
       for (const transaction of body.transactions) {
         results.push(
           // Applying must be deterministic, so it must not inherit the CPU budget of the request that triggered it.
@@ -263,18 +271,19 @@ export class NodeStateMachine implements StateMachine {
             applyTransaction(
               writer,
               decodeTransaction(transaction),
-              { index: entry.index, timeMs, restoredIndex },
+              { index: entry.index, timeMs: this.lastClusterTimeMs(), timeOffsetMs: this.#timeOffsetMs, restoredIndex },
               resolveEngine,
             ),
           ),
         );
+        this.#timeOffsetMs = readTimeRewinds(writer.mount(internalMountId), this.#state.restored).offsetMs;
       }
       // The only control entry with transactions is the bootstrap entry, which sets the first fact version.
       if (entry.type === 'control') rejectOutdatedState(writer.mount(rootNamespaceMounts.system));
       events = results.flatMap((result) => (result.kind === 'applied' ? (result.events ?? []) : []));
       appendEvents(
         writer.mount(rootNamespaceMounts.event),
-        { index: entry.index, timeMs, events },
+        { index: entry.index, timeMs: this.lastClusterTimeMs(), events },
         { restoredIndex, restoredMs },
       );
     });
@@ -290,7 +299,7 @@ export class NodeStateMachine implements StateMachine {
     if (recovery === undefined || !this.#isBootstrapped()) return;
     // Give the recovery a later timestamp than every earlier log entry, even if the recovering machine's clock is
     // behind.
-    const timeMs = this.#advanceTime(writer, Math.max(recovery.atMs, this.#lastTimeMs + 1));
+    const timeMs = this.#advanceTime(writer, Math.max(recovery.atMs + this.#timeOffsetMs, this.#lastTimeMs + 1));
     writeLastRecovery(writer.mount(internalMountId), { ...recovery, index, timeMs }, this.#state.restored);
   }
 

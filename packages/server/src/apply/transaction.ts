@@ -31,6 +31,8 @@ export interface Transaction {
    * transaction.
    */
   readonly restoredIndex: number;
+  /** The cluster time on which the facts depend, if any. Setting the time back invalidates the transaction. */
+  readonly decidedMs?: number;
 }
 
 const kinds = ['unchanged', 'absent', 'below', 'token-alive', 'before', 'within-quotas'] as const;
@@ -85,6 +87,7 @@ export function encodeTransaction(transaction: Transaction): Buffer {
     facts: transaction.facts,
     idempotency: transaction.idempotency,
     restoredIndex: transaction.restoredIndex,
+    decidedMs: transaction.decidedMs ?? 0,
   });
 }
 
@@ -95,5 +98,6 @@ export function decodeTransaction(input: Uint8Array): Transaction {
     facts: wire.facts.map((fact) => ({ mount: fact.mount as MountId, factVersion: fact.factVersion, fact: fact.fact })),
     idempotency: wire.idempotency,
     restoredIndex: wire.restoredIndex,
+    decidedMs: wire.decidedMs,
   };
 }

@@ -6,6 +6,7 @@ import { formatFailedNode } from '../features/cluster/member-queries.ts';
 import { createNodeRouteFactory, type NodeCall, type NodeRoute } from '../request/node-route.ts';
 import { rootScope } from '../request/scope.ts';
 import { type NodeContext, requireNodeCanServeReads } from './node-context.ts';
+import { formatClockSurvey } from '../features/time/survey-clocks.ts';
 
 const route = createNodeRouteFactory<NodeContext>();
 
@@ -27,7 +28,10 @@ async function readDiagnostics(node: NodeContext, { request, authorizedAt }: Nod
   requireNodeCanServeReads(node);
   const backpressure = await listLimitedGroups(node.host, authorizedAt);
   const { members, reports } = node.consensus.status();
-  const outcomes = await node.diagnostics.status(members, () => ({}), request.signal);
+  const [outcomes, survey] = await Promise.all([
+    node.diagnostics.status(members, () => ({}), request.signal),
+    node.surveyClocks(request.signal),
+  ]);
   const nodes = outcomes
     .filter((outcome) => outcome.kind === 'status')
     .map(({ node: { node: id, name, apiAddress }, status, receivedAtMs }) => ({
@@ -46,7 +50,7 @@ async function readDiagnostics(node: NodeContext, { request, authorizedAt }: Nod
       // Even a sealed or outdated node reports its disk to its peers.
       disk: reports.get(outcome.node.node)?.disk ?? null,
     }));
-  return { data: { nodes, failed_nodes: failed, backpressure } };
+  return { data: { nodes, failed_nodes: failed, backpressure, time: formatClockSurvey(survey) } };
 }
 
 async function readBundle(node: NodeContext, wanted: string, { request }: NodeCall): Promise<Reply> {

@@ -12,8 +12,9 @@ import type { SealMethod } from '@lockstep/seal/root-key';
 import { type SealConfiguration, shamirSealType } from '@lockstep/seal/seal-configuration';
 import { encodeControlEntry, bootstrapLogPosition } from '../apply/control-entry.ts';
 import { buildVersionHistoryFacts } from '../apply/leader-version.ts';
-import { rootNamespaceMounts } from '@lockstep/storage/mounts';
+import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { encodeTransaction } from '../apply/transaction.ts';
+import { hostFacts } from '../apply/facts.generated.ts';
 
 export interface ClusterInitialization {
   /** The encoded log entry that initializes the cluster when it commits. */
@@ -53,6 +54,7 @@ export async function prepareClusterInitialization(options: {
         fact: encodeFactVersionUpgrade(newestFactVersion),
       },
       ...buildVersionHistoryFacts({ get: () => undefined }, newestFactVersion),
+      { mount: internalMountId, factVersion: newestFactVersion, fact: hostFacts.encode({ type: 'timeCheckpointed' }) },
       ...facts.map((fact) => ({ mount: rootNamespaceMounts.token, factVersion: newestFactVersion, fact })),
     ],
     idempotency: undefined,

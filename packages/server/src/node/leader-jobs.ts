@@ -5,6 +5,7 @@ import { createFencingWait } from '../features/regions/promotion/fencing-wait.ts
 import { ScheduledJobWorker } from '../features/scheduler/scheduled-job-worker.ts';
 import { toErrorLogFields } from '../telemetry/log.ts';
 import type { NodeContext } from './node-context.ts';
+import { maintainClusterTime } from '../features/time/maintain-time.ts';
 
 /** Starts the leader's background work: removing expired records and running scheduled jobs. */
 export function startLeaderJobs(
@@ -27,9 +28,10 @@ export function startLeaderJobs(
   const sweeper = new ExpirySweeper({
     shouldRun: isDue,
     sweep: async (deadline) => {
+      const timers = await maintainClusterTime(host, deadline);
       const swept = await sweepExpiredRecords(host, deadline, cursor, onRemoved);
       if (swept.keys > 0) log.named('storage').debug('expired-records-deleted', { keys: swept.keys });
-      return swept;
+      return timers === 0 ? swept : { keys: swept.keys + timers, isMore: true };
     },
     onFault: (error) => log.error('sweep-failed', toErrorLogFields(error)),
   });

@@ -23,6 +23,7 @@ import type { SealController } from '../apply/seal-controller.ts';
 import type { AutoUnsealer } from '../features/seals/auto-unsealer.ts';
 import type { TraceExporter } from '../telemetry/tracing/traces.ts';
 import type { LogMonitor } from '../telemetry/log-monitor.ts';
+import type { ClockSurveyor } from '../features/time/survey-clocks.ts';
 
 /** The components of a running node. */
 export interface NodeContext {
@@ -51,6 +52,7 @@ export interface NodeContext {
   /** The certificates of the listeners that have started. */
   readonly certificates: Set<Pick<CertificateReloader, 'status'>>;
   readonly diagnostics: DiagnosticQueries;
+  readonly surveyClocks: ClockSurveyor;
   readonly promoter: RegionPromoter;
 }
 

@@ -23,6 +23,7 @@ import { logRoutes } from './log-routes.ts';
 import { monitorRoute } from './monitor-route.ts';
 import { getClusterName, getHealthCondition, type NodeContext } from './node-context.ts';
 import { sealRoutes } from './seal-routes.ts';
+import { rewindRoute } from '../features/time/rewind-route.ts';
 
 const route = createNodeRouteFactory<NodeContext>();
 
@@ -42,6 +43,7 @@ export const nodeRoutes: RouteTable<NodeRoute<NodeContext>> = new RouteTable([
   route({ operation: 'read', path: 'metrics', summary: "Read this node's metrics in JSON or Prometheus format", access: 'metrics', isPriority: true, fields: { format: formatField }, handle: (node, { format }) => handleMetrics(node, format) }),
   breakGlassRoute,
   promoteRoute,
+  rewindRoute,
   ...failbackRoutes,
   ...keyCeremonyRoutes,
   ...keyRotationRoutes,

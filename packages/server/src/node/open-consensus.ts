@@ -28,6 +28,7 @@ interface ConsensusDependencies extends PeerRequestHandlers {
   readonly log: Logger;
   readonly onFatal: (error: unknown) => void;
   readonly wallMs: () => number;
+  readonly suspendedMs: () => number;
   readonly metrics: Metrics;
   readonly machine: NodeStateMachine;
   readonly restores: RestoreInstaller;
@@ -105,7 +106,7 @@ export async function openConsensus(dependencies: ConsensusDependencies): Promis
   driverResources.defer(() => peers.close());
   const consensus = startNode({
     id: config.node.id,
-    clock: { nowMs: () => performance.now(), wallMs, setTimer },
+    clock: { nowMs: () => performance.now(), wallMs, suspendedMs: dependencies.suspendedMs, setTimer },
     timings,
     random: (below) => randomInt(below),
     store,

@@ -1,3 +1,4 @@
+import { uptime } from 'node:os';
 import { randomBytes, randomUUID } from 'node:crypto';
 import type { Secret } from '@lockstep/contract/secret';
 import type { ConsensusNode } from '@lockstep/core/node';
@@ -52,6 +53,7 @@ import { createPeerRequestHandlers, type PeerRequestHandlers } from './peer-hand
 import { registerFeatures } from './register-features.ts';
 import { LoginFailureLog } from '../request/login/login-failures.ts';
 import { createReplicatedLog } from '../request/replicated-log.ts';
+import { defineClockSurvey } from '../features/time/survey-clocks.ts';
 
 export interface RunningNode {
   readonly httpPort: number;
@@ -85,10 +87,22 @@ export async function openNode(
 ): Promise<RunningNode> {
   const opened = new AsyncDisposableStack();
   const { wallMs = () => Date.now(), freeBytes = getFreeDiskBytes } = system;
+  const { suspendedMs = () => uptime() * 1000 - performance.now() } = system;
   const { restart = () => log.warn('restart-needed') } = system;
   const [metrics, diskBudget] = [new Metrics(), new DiskBudget(config.disk.stopFreeBytes)];
   try {
-    return await openComponents({ config, log, onFatal, wallMs, freeBytes, restart, metrics, diskBudget, opened });
+    return await openComponents({
+      config,
+      log,
+      onFatal,
+      wallMs,
+      suspendedMs,
+      freeBytes,
+      restart,
+      metrics,
+      diskBudget,
+      opened,
+    });
   } catch (error) {
     await opened.disposeAsync();
     throw error;
@@ -98,6 +112,8 @@ export async function openNode(
 export interface ClockAndDiskOverrides {
   /** Returns the wall-clock time in milliseconds. */
   readonly wallMs: () => number;
+  /** See `Clock.suspendedMs`. */
+  readonly suspendedMs: () => number;
   /** Returns the disk space available to this process in a directory. */
   readonly freeBytes: (directory: string) => Promise<number>;
 }
@@ -354,13 +370,14 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
   startHeadPublisher(host);
   const { sweeper, due } = startLeaderJobs({ sealController, consensus, host, log, opened });
   metrics.watch(createMetricsSource({ ...dependencies, audit, auditFiles, offload, sweeper, due }));
-  registerStateGauges(host, dependencies);
+  const readiness = new ReadinessMonitor(host, sealController);
+  registerStateGauges(host, { ...dependencies, readiness });
   const node: NodeContext = {
     config,
     sealController,
     consensus,
     host,
-    readiness: new ReadinessMonitor(host, sealController),
+    readiness,
     pendingWrites,
     metrics,
     traces: openTraces(dependencies),
@@ -375,6 +392,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     promoter: dependencies.promoter,
     monitors: new Set(),
     certificates: new Set(),
+    surveyClocks: defineClockSurvey(dependencies, host),
     diagnostics: defineDiagnosticQueries(dependencies, () => node),
   };
   return await startServing(node, dependencies, offload);

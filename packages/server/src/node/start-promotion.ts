@@ -14,7 +14,7 @@ import { requestRejoinToken } from './bootstrap/auto-join.ts';
 import type { NodeContext } from './node-context.ts';
 
 interface PromotionDependencies extends Pick<NodeContext, 'config' | 'consensus' | 'log' | 'wallMs'> {
-  readonly machine: Pick<NodeStateMachine, 'lastTimeMs' | 'memberSealer'>;
+  readonly machine: Pick<NodeStateMachine, 'lastClusterTimeMs' | 'memberSealer'>;
   readonly memberQueries: MemberQueries;
   readonly restart: () => void;
   readonly opened: AsyncDisposableStack;
@@ -31,7 +31,7 @@ export function startPromotion(dependencies: PromotionDependencies): RegionPromo
     ...dependencies,
     files: openPromotionFiles(config.dataDirectory),
     silenceMs: (config.raftTimings ?? defaultRaftTimings).leaderWaitMs,
-    lastEntryMs: machine.lastTimeMs,
+    lastEntryMs: machine.lastClusterTimeMs,
     log,
   });
   consensus.stopReplicationWhile(() => promoter.election.candidate !== undefined);

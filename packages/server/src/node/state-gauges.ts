@@ -8,8 +8,10 @@ import { registerCircuitBreakerGauge, registerMountGauges } from '../features/us
 import { registerUsageGauges } from '../features/usage/usage-gauges.ts';
 import type { Host } from '../request/host.ts';
 import type { NodeContext } from './node-context.ts';
+import { registerTimeGauges } from '../features/time/time-gauges.ts';
 
-interface GaugeDependencies extends Pick<NodeContext, 'config' | 'metrics' | 'sealController' | 'wallMs'> {
+interface GaugeDependencies
+  extends Pick<NodeContext, 'config' | 'metrics' | 'sealController' | 'wallMs' | 'readiness'> {
   readonly consensus: Pick<Consensus, 'autopilot' | 'members' | 'measureLag' | 'status'>;
   readonly state: StateDb;
 }
@@ -17,7 +19,7 @@ interface GaugeDependencies extends Pick<NodeContext, 'config' | 'metrics' | 'se
 /** Registers the gauges that are computed from the replicated state. Only the leader reports usage and overdue work. */
 export function registerStateGauges(
   host: Host,
-  { config, metrics, sealController, wallMs, consensus, state }: GaugeDependencies,
+  { config, metrics, sealController, wallMs, consensus, state, readiness }: GaugeDependencies,
 ): void {
   const isReporting = (): boolean =>
     consensus.status().raft.role === 'leader' && state.integrity.corruption === undefined;
@@ -30,6 +32,7 @@ export function registerStateGauges(
     host,
     () => !sealController.isSealed && state.integrity.corruption === undefined,
   );
+  registerTimeGauges(metrics.registry, () => readiness.clusterTimeMs, wallMs);
   registerMemberGauges(metrics.registry, consensus);
   registerRegionGauges(metrics.registry, consensus, config.raftTimings);
   registerOverdueWorkGauges(metrics.registry, { sealController, host, wallMs }, isReporting);

@@ -4,7 +4,7 @@ import { readClusterAddress } from '@lockstep/engine-system/standby-settings';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { tokenMountRecord } from '@lockstep/engine-system/built-in-mounts';
 import { findMountByPath, getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
-import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
+import { clusterMounts, getNamespaceMounts, internalMountId } from '@lockstep/storage/mounts';
 import { findChildIgnoringCase } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { readEntity, readGroup } from '@lockstep/auth/identity/read-identity';
 import { findEngine } from '../apply/mount-engines.ts';
@@ -12,10 +12,11 @@ import type { StateReader } from './host-interfaces.ts';
 import type { ReplicatedLog } from './replicated-log.ts';
 import type { Scope } from './scope.ts';
 import { requireStandby, type StandbyWaiter } from './standby/await-standby.ts';
+import { listTimeGaps, sumTimeGaps } from '../apply/cluster-time.ts';
 
 /** Returns the read-only cluster information that engines may access. */
 export function createClusterView(
-  host: StandbyWaiter & Pick<StateReader, 'rollback'>,
+  host: StandbyWaiter & Pick<StateReader, 'rollback' | 'time'>,
   scope: Scope,
   log: Pick<ReplicatedLog, 'listMembers'>,
   now: TimeMs,
@@ -30,6 +31,10 @@ export function createClusterView(
       return first?.apiAddress ?? '';
     },
     rollback: () => host.rollback,
+    time: () => {
+      const state = ignoreConflicts(host.state(internalMountId), 'a checkpoint does not lower the stable time');
+      return { ...host.time, stableMs: now - sumTimeGaps(listTimeGaps(state, now)) };
+    },
     requireStandby: () => requireStandby(host, now),
     loginMount: (accessor) => {
       const { mounts } = readMountTable(host.state(scope.mounts.system));

@@ -7,11 +7,12 @@ import type { StateRollback } from '@lockstep/contract/rollback';
 import type { ReadableState } from '@lockstep/contract/state';
 import type { FactApplyResult } from '../apply/apply-transaction.ts';
 import type { WriteOutcome } from '../apply/pending-writes.ts';
-import type { FactRecord, TransactionExpectation } from '../apply/transaction.ts';
+import type { Transaction, TransactionExpectation } from '../apply/transaction.ts';
 import type { RequestAuditor } from './audit/request-auditor.ts';
 import type { AclCache } from './caller-acl.ts';
 import type { ClientHeldValueEncryptor } from './client-held-value-encryptor.ts';
 import type { HostFeatures } from './host-features.ts';
+import type { TimeRewinds } from '@lockstep/contract/log.generated';
 
 /** Reads this node's copy of the replicated state. */
 export interface StateReader {
@@ -30,6 +31,8 @@ export interface StateReader {
   readonly factVersion: number;
   /** The most recent event that may have discarded writes: a snapshot restore or a forced recovery. */
   readonly rollback: StateRollback;
+  /** The corrections of the cluster time. See `ClusterTime`. */
+  readonly time: TimeRewinds;
   /** Log index of the last snapshot restore, or 0 if there was none. */
   readonly restoredIndex: number;
   /** Timestamp of the log entry that recorded the last snapshot restore, or 0 if there was none. */
@@ -58,7 +61,7 @@ export interface LogWriter extends StateReader {
    * @throws {LockstepError} `contended` on a conflict, or `outcome-unknown` if the result is uncertain.
    */
   readonly recordFacts: (
-    changes: { readonly facts: readonly FactRecord[]; readonly expects: readonly TransactionExpectation[] },
+    changes: Pick<Transaction, 'facts' | 'expects' | 'decidedMs'>,
     deadline: number,
   ) => Promise<readonly FactApplyResult[]>;
   /**

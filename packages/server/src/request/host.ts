@@ -5,7 +5,7 @@ import { type Token, buildTokenUsedFact } from '@lockstep/auth/token/lookup';
 import type { Call, Caller, RequestNetworkOrigin, Engine, MountView } from '@lockstep/contract/engine';
 import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 import type { NodeEnvironment } from '@lockstep/contract/node-environment';
-import { type MountId, type TimeMs, rootNamespace } from '@lockstep/contract/ids';
+import { type MountId, TimeMs, rootNamespace } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import type { ReadSet } from '@lockstep/contract/read-set';
 import type { ReadableState } from '@lockstep/contract/state';
@@ -33,13 +33,21 @@ import { OutboundAccess } from './outbound/outbound-access.ts';
 import type { WriteOutcome } from '../apply/pending-writes.ts';
 import { HandlerQueue } from '../offload/handler-queue.ts';
 import type { StateDb } from '@lockstep/storage/state-db';
-import { encodeTransaction, type FactRecord, type TransactionExpectation } from '../apply/transaction.ts';
+import {
+  encodeTransaction,
+  type FactRecord,
+  type Transaction,
+  type TransactionExpectation,
+} from '../apply/transaction.ts';
 import { createClusterView } from './cluster-view.ts';
 import { createDelegationClient } from './delegation-client.ts';
 import type { Authorizer, EngineRunner } from './host-interfaces.ts';
 import type { HostFeatures } from './host-features.ts';
 import type { LoginFailureLog } from './login/login-failures.ts';
 import { getTenantId, readScope } from './scope.ts';
+import { readTimeRewinds } from '../apply/cluster-time.ts';
+import type { TimeRewinds } from '@lockstep/contract/log.generated';
+import { shiftTimeBack } from '@lockstep/contract/cluster-time';
 
 export interface HostOptions {
   readonly state: Pick<StateDb, 'mountState' | 'restored'>;
@@ -127,7 +135,16 @@ export class Host implements Authorizer, EngineRunner {
   get rollback(): StateRollback {
     // Not tracked: a restore invalidates transactions through `restoredIndex`, and a recovery restarts the node.
     const { state } = this.#options;
-    return readLastRestoreOrRecovery(state.mountState(internalMountId), state.restored);
+    const rollback = readLastRestoreOrRecovery(state.mountState(internalMountId), state.restored);
+    return rollback.index === 0
+      ? rollback
+      : { ...rollback, timeMs: shiftTimeBack(rollback.timeMs, this.time.offsetMs) };
+  }
+
+  get time(): TimeRewinds {
+    // Not tracked: a rewind invalidates transactions through `decidedMs`.
+    const { state } = this.#options;
+    return readTimeRewinds(state.mountState(internalMountId), state.restored);
   }
 
   get restoredMs(): number {
@@ -138,8 +155,9 @@ export class Host implements Authorizer, EngineRunner {
     return this.#options.state.restored?.index ?? 0;
   }
 
-  confirmRead(deadline: number): Promise<TimeMs> {
-    return this.#withoutTracking(() => this.#options.replicatedLog.confirmRead(deadline));
+  async confirmRead(deadline: number): Promise<TimeMs> {
+    const logTimeMs = await this.#withoutTracking(() => this.#options.replicatedLog.confirmRead(deadline));
+    return TimeMs(logTimeMs - this.time.offsetMs);
   }
 
   record(
@@ -155,7 +173,7 @@ export class Host implements Authorizer, EngineRunner {
   }
 
   async recordFacts(
-    changes: { readonly facts: readonly FactRecord[]; readonly expects: readonly TransactionExpectation[] },
+    changes: Pick<Transaction, 'facts' | 'expects' | 'decidedMs'>,
     deadline: number,
   ): Promise<readonly FactApplyResult[]> {
     if (changes.facts.length === 0) return [];

@@ -18,11 +18,15 @@ export function isConsoleLogout(request: Pick<ApiRequest, 'path' | 'operation' |
   return request.consoleMode !== undefined && request.path === sessionPath && request.operation === 'delete';
 }
 
-type Encryptor = Pick<TokenVerifier, 'sessionEncryptor'>;
+type Encryptor = Pick<TokenVerifier, 'sessionEncryptor' | 'time'>;
 
 /** Returns the value of a cookie that stands for `token` during the next {@link sessionIdleSeconds}. */
-export function sealSessionCookie({ sessionEncryptor }: Encryptor, { id, accessor }: Token, nowMs: number): string {
-  const content = [nowMs + sessionIdleSeconds * 1000, id, accessor].join(' ');
+export function sealSessionCookie(
+  { sessionEncryptor, time }: Encryptor,
+  { id, accessor }: Token,
+  nowMs: number,
+): string {
+  const content = [nowMs + time.offsetMs + sessionIdleSeconds * 1000, id, accessor].join(' ');
   return sessionEncryptor.seal(Buffer.from(content)).toString('base64url');
 }
 
@@ -34,7 +38,7 @@ export function openSessionCookie(
   nowMs: number,
 ): Token | undefined {
   const [expiresMs, id, accessor] = decrypt(host, presented).split(' ');
-  if (id === undefined || nowMs >= Number(expiresMs)) return undefined;
+  if (id === undefined || nowMs + host.time.offsetMs >= Number(expiresMs)) return undefined;
   const token = readTokenRecord(tokens, id);
   // The accessor distinguishes the token from a later one with the same custom ID.
   return token?.accessor === accessor ? keepIfAlive(tokens, token, nowMs) : undefined;

@@ -28,6 +28,7 @@ export function createTokenEngineHost(host: EngineRunner, sealController: Keyrin
       return { entityId: entity.entityId, facts: entity.facts.map((fact) => identityFacts.encode(fact)) };
     },
     renewLogin: (call, token, seconds) => renewLoginToken(host, { call, token, seconds }),
+    timeOffsetMs: () => host.time.offsetMs,
     sealToken: (record) => sealer.seal(record),
     openToken: (sealed) => {
       try {

@@ -12,6 +12,8 @@ const levelsByEvent: ReadonlyMap<string, LogLevel> = new Map([
   ['snapshot-refused', 'error'],
   ['state-differs', 'error'],
   ['clock-skewed', 'warn'],
+  ['clock-step-accepted', 'warn'],
+  ['clock-stepped', 'warn'],
   ['disk-space-unknown', 'warn'],
   ['disk-stalled', 'warn'],
   ['peer-dropping', 'warn'],

@@ -19,6 +19,7 @@ const saved = (bytes: number): SavedSnapshot => ({
   program: '0.1.0',
   node: 'n1',
   seal: Buffer.from('seal'),
+  timeOffsetMs: 0,
   versionOffset: 0,
 });
 

@@ -102,7 +102,7 @@ export async function sweepExpiredRecords(
   // Advance the token scan even if its cleanup batch fails below. The next full scan finds any tokens that were missed.
   cursor.allTokens = dead.next;
   const record = (list: readonly ConditionalBatch[]): Promise<number> =>
-    recordBatches(host, list, { restoredIndex, deadline });
+    recordBatches(host, list, { restoredIndex, decidedMs: now, deadline });
   const rootKeys = await record(batches);
   const namespaceKeys = await sweepNamespaces(host, { cursor, now, record });
   // Request another round if this one cleaned up a mount or a namespace, because its next step may now be possible.
@@ -127,12 +127,12 @@ function groupByIssuanceGroup(host: StateReader, tokenIds: readonly string[]): R
 async function recordBatches(
   host: LogWriter,
   batches: readonly ConditionalBatch[],
-  { restoredIndex, deadline }: { readonly restoredIndex: number; readonly deadline: number },
+  { deadline, ...decided }: { readonly restoredIndex: number; readonly decidedMs: number; readonly deadline: number },
 ): Promise<number> {
   let keys = 0;
   for (const { facts, expects, keys: swept, passed } of batches) {
     if (facts.length > 0) {
-      const transaction = encodeTransaction({ facts, expects, idempotency: undefined, restoredIndex });
+      const transaction = encodeTransaction({ facts, expects, idempotency: undefined, ...decided });
       const recorded = await host.record(transaction, deadline, { allowedWhenDiskFull: true });
       // After a conflict or a lost leader, the next round retries the batch.
       if (recorded.kind !== 'applied') continue;

@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type TimeMs, MountId } from '@lockstep/contract/ids';
 import { ReadSet } from '@lockstep/contract/read-set';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
-import { readLease } from '@lockstep/engine-system/leases/read-leases';
+import { readCurrentLease } from '@lockstep/engine-system/leases/read-leases';
 import { revokeCredential } from '../leases/revoke-credential.ts';
 import {
   jobErrorLengthMax,
@@ -160,7 +160,9 @@ export class ScheduledJobWorker {
     const { key } = due;
     const isLease = isLeaseMount(due.mount);
     if (isLease && this.#leaseBatcher.has(key)) return true;
-    const lease = isLease ? readLease(host.state(due.mount), key.slice(leasePrefix.length)) : undefined;
+    const lease = isLease
+      ? readCurrentLease(host.state(due.mount), key.slice(leasePrefix.length), host.time)
+      : undefined;
     // The lease ended while the index was being read. Deleting a lease also cancels its job.
     if (isLease && lease === undefined && getJobRunTime(host.state(internalMountId), due) === undefined) return true;
     // A paused lease must not take the place of another in its queue.
@@ -231,7 +233,7 @@ export class ScheduledJobWorker {
     now: TimeMs,
   ): { readonly lease: Lease | undefined; readonly leaseUnchanged: TransactionExpectation } {
     const state = this.#host.state(mount);
-    const lease = readLease(state, key.slice(leasePrefix.length));
+    const lease = readCurrentLease(state, key.slice(leasePrefix.length), this.#host.time);
     return {
       lease: lease !== undefined && (lease.isRevoking || lease.expiresMs <= now) ? lease : undefined,
       leaseUnchanged: { kind: 'unchanged', mount, key, version: state.version(key) },
@@ -318,7 +320,7 @@ export class ScheduledJobWorker {
     const expects = reads.takeForDecision(id, decision, true);
     const eventRecords = buildEventFacts(mount.view, decision.events, factVersion);
     const records = [this.#buildDoneFact(due), ...facts, ...eventRecords, ...(decision.parentFacts ?? [])];
-    await host.recordFacts({ facts: records, expects }, context.deadline);
+    await host.recordFacts({ facts: records, expects, decidedMs: context.now }, context.deadline);
     await runEffectSteps(host, { call, reads, decision, deadline: context.deadline });
     // Run the next step of a long job, such as a PKI tidy, without waiting for the periodic scan.
     const nextMs = getJobRunTime(host.state(internalMountId), due);
@@ -350,7 +352,7 @@ export class ScheduledJobWorker {
     const isLease = isLeaseMount(mount);
     const stuck = isLease ? buildStuckLeaseEventFacts(this.#host, mount, key.slice(leasePrefix.length), attempts) : [];
     await this.#host.recordFacts(
-      { facts: [this.#toFactRecord(fact), ...stuck], expects: [] },
+      { facts: [this.#toFactRecord(fact), ...stuck], expects: [], decidedMs: now },
       performance.now() + jobDeadlineMs,
     );
   }

@@ -129,7 +129,8 @@ export function createSnapshotServices(
   const saver = new SnapshotSaver({
     ...deps,
     factVersion: () => host.factVersion,
-    logTimeMs: machine.lastTimeMs,
+    logTimeMs: machine.lastClusterTimeMs,
+    timeOffsetMs: machine.timeOffsetMs,
     nodeName: config.node.name,
     clusterId: config.clusterId,
   });
@@ -148,7 +149,7 @@ export function createSnapshotServices(
     carryover,
     clusterId: config.clusterId,
     leaderAddress: () => findLeaderAddress(consensus.status()),
-    logTimeMs: () => host.confirmRead(performance.now() + requestDeadlineMs),
+    readTime: async () => ({ nowMs: await host.confirmRead(performance.now() + requestDeadlineMs), ...host.time }),
   });
   return { saver, restorer };
 }

@@ -22,6 +22,7 @@ export interface SnapshotSaverDependencies {
   readonly consensus: ConsensusNode;
   readonly factVersion: () => number;
   readonly logTimeMs: () => number;
+  readonly timeOffsetMs: () => number;
   readonly wallMs: () => number;
   readonly nodeName: string;
   readonly clusterId: string;
@@ -90,6 +91,7 @@ function buildHeader(deps: SnapshotSaverDependencies, { header }: StateView): Sa
     // A restore does not use the term, so a compaction while the view opened must not fail the save.
     term: consensus.termAt(header.applied) ?? consensus.status().raft.term,
     logTimeMs: deps.logTimeMs(),
+    timeOffsetMs: deps.timeOffsetMs(),
     savedMs: deps.wallMs(),
     factVersion: deps.factVersion(),
     program: version,

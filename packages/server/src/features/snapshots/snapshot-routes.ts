@@ -3,15 +3,16 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { ApiRequest } from '../../request/api-request.ts';
 import { createSnapshotArchive, extractSnapshotArchive } from '@lockstep/storage/snapshot-archive/archive';
 import { createNodeRouteFactory, type NodeRoute, type NodeReply } from '../../request/node-route.ts';
-import { type Logger, toErrorLogFields } from '../../telemetry/log.ts';
+import { toErrorLogFields } from '../../telemetry/log.ts';
 import { recordSnapshotSave } from './last-save.ts';
 import type { SnapshotRestorer } from './restore/restore-snapshot.ts';
 import type { SnapshotSaver } from './save-snapshot.ts';
+import { timeRewindMsMin } from '../../limits.ts';
+import { planRewindMs, rewindClusterTime, type RewindContext } from '../time/rewind-route.ts';
 
-interface SnapshotContext {
+interface SnapshotContext extends RewindContext {
   readonly saver: SnapshotSaver;
   readonly restorer: SnapshotRestorer;
-  readonly log: Logger;
   readonly config: { readonly dataDirectory: string };
   readonly wallMs: () => number;
 }
@@ -66,15 +67,45 @@ async function restore(node: SnapshotContext, request: ApiRequest, force: boolea
   // `bao` would follow the redirect with the rest of its file, ignore the leader's error and exit with 0.
   if (leader !== undefined && length !== undefined) return redirect(request, leader);
   const verifiedId = request.headerValues?.('x-lockstep-verified-snapshot')[0];
+  const rewindsTime = parseRewindHeader(request);
   const { index, saved, isSealed } = await node.restorer.restore({
     data: extractSnapshotArchive(body),
     expectedBytes: Number(length ?? 0),
     force,
     verifiedId,
+    measureRewindMs: rewindsTime ? async () => planRewindMs(node.host, await node.surveyClocks(signal)) : undefined,
     signal,
   });
   node.log.named('storage').info('restore-committed', { index, snapshot: saved.index, force });
-  return { data: { index, snapshot_index: saved.index, cluster_id: saved.clusterId, sealed: isSealed } };
+  const data = {
+    index,
+    snapshot_index: saved.index,
+    cluster_id: saved.clusterId,
+    sealed: isSealed,
+    ...(rewindsTime && { rewind_time: true }),
+  };
+  // A snapshot that was saved under the wrong time has brought that time with it.
+  if (saved.logTimeMs < node.wallMs() + timeRewindMsMin) return { data };
+  if (rewindsTime && !isSealed && (await tryRewind(node, signal))) return { data };
+  const warning = `the snapshot has moved the cluster time to ${new Date(saved.logTimeMs).toISOString()}, ahead of this node's clock; run lockstep time rewind`;
+  return { data, warnings: [warning] };
+}
+
+function parseRewindHeader({ headerValues }: ApiRequest): boolean {
+  const [value = 'false'] = headerValues?.('x-lockstep-rewind-time') ?? [];
+  if (value === 'true' || value === 'false') return value === 'true';
+  throw new LockstepError('invalid-input', 'the header X-Lockstep-Rewind-Time must be true or false');
+}
+
+/** Returns false instead of throwing, because an error would say that the restore has failed. */
+async function tryRewind(node: RewindContext, signal: AbortSignal): Promise<boolean> {
+  try {
+    await rewindClusterTime(node, await node.surveyClocks(signal));
+    return true;
+  } catch (error) {
+    if (error instanceof LockstepError) return false;
+    throw error;
+  }
 }
 
 /** Redirects to the leader like a Vault standby. */

@@ -7,6 +7,7 @@ import { listIssuanceLimits } from '../../apply/issuance-limits.ts';
 import { overdueKeysCountedPerScrapeMax } from '../../limits.ts';
 import type { StateReader } from '../../request/host-interfaces.ts';
 import type { GaugeDependencies } from './mount-gauges.ts';
+import { readTotalRewoundMs } from '@lockstep/contract/cluster-time';
 
 /** An index of background work. */
 interface WorkIndex {
@@ -78,9 +79,20 @@ export function registerPauseGauge(
 
 function listWorkIndexes(host: GaugeDependencies['host']): readonly WorkIndex[] {
   const [jobs, tokens] = [host.state(internalMountId), host.state(clusterMounts.token)];
+  const rewoundMs = readTotalRewoundMs(jobs);
   return [
-    { kind: 'jobs', state: jobs, prefix: jobScheduleStoragePrefix, parseDueMs: (key) => parseScheduleKey(key).atMs },
-    { kind: 'tokens', state: tokens, prefix: expiryIndexPrefix, parseDueMs: parseExpiryFromIndexKey },
+    {
+      kind: 'jobs',
+      state: jobs,
+      prefix: jobScheduleStoragePrefix,
+      parseDueMs: (key) => parseScheduleKey(key, rewoundMs).atMs,
+    },
+    {
+      kind: 'tokens',
+      state: tokens,
+      prefix: expiryIndexPrefix,
+      parseDueMs: (key) => parseExpiryFromIndexKey(key) - rewoundMs,
+    },
     { kind: 'token_dependents', state: tokens, prefix: revokedTokenCleanupPrefix },
   ];
 }

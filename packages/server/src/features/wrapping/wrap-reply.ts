@@ -22,7 +22,7 @@ export async function wrapReplyIfRequested(
   for (let attempt = 1; ; attempt++) {
     const { wrapped, ...changes } = buildWrappingToken(host, admitted, reply, terms);
     try {
-      await host.recordFacts(changes, deadline);
+      await host.recordFacts({ ...changes, decidedMs: admitted.call.now }, deadline);
       return { wrapped };
     } catch (error) {
       // Another request may have taken the slot of a public wrapping token.

@@ -20,6 +20,7 @@ import {
 import { encodeOutcome } from './relay-codec.ts';
 import { toBuffer } from './thread-channel.ts';
 import { createMountChangedError } from './worker-routes.ts';
+import { TimeMs } from '@lockstep/contract/ids';
 
 /** The parts of a node that exist once, and that request workers reach through the main thread. */
 export interface MainThreadComponents {
@@ -43,7 +44,8 @@ export function createMainThreadMethods(
       // The worker enforces the deadline of each request.
       const now = await host.confirmRead(performance.now() + requestDeadlineMsMax);
       requireNodeCanServeReads(node);
-      return now;
+      // The worker's host converts the log time with its own state.
+      return TimeMs(now + host.time.offsetMs);
     },
     record: async ({ transaction, deadline, allowedWhenDiskFull }) => {
       if (performance.now() > deadline)

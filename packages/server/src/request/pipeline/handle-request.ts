@@ -275,7 +275,7 @@ async function refuseGrant(
     ...spent.map((fact) => ({ mount: call.mount.id, factVersion: call.factVersion, fact })),
     ...bookkeeping,
   ];
-  const transaction = encodeTransaction({ expects, facts, idempotency: undefined, restoredIndex });
+  const transaction = encodeTransaction({ expects, facts, idempotency: undefined, restoredIndex, decidedMs: call.now });
   const recorded = await host.record(transaction, deadline, { allowedWhenDiskFull: route.allowedWhenDiskFull });
   if (toOutcome(recorded, decision).kind === 'retry') return { kind: 'retry' };
   throw error;
@@ -425,6 +425,7 @@ function buildTransaction({ admitted, decision, idempotency, hostChanges }: Tran
   return encodeTransaction({
     expects,
     restoredIndex: admitted.restoredIndex,
+    decidedMs: admitted.call.now,
     facts: [...facts, ...eventRecords, ...(decision.parentFacts ?? []), ...hostChanges.facts],
     // Skip the idempotency record in two cases:
     // - The request changes nothing. It is safe to repeat, and its reply may contain a token.

@@ -219,7 +219,7 @@ export class RestoreInstaller {
   async #install(pending: PendingRestore): Promise<void> {
     const { folder, state, sealer, onRestored } = this.#options;
     const { index, restore } = pending;
-    const { savedId, timeMs, versionOffset } = restore;
+    const { savedId } = restore;
     if (this.#pending !== pending) return;
     const bytes = folder.storedBytes(savedId);
     await this.reserve({ id: savedId, bytes, storedBytes: bytes });
@@ -227,7 +227,7 @@ export class RestoreInstaller {
       .restore({
         chunks: this.space.recordInstalled(decryptSnapshotFile(folder.savedPath(savedId), sealer)),
         control: { index, data: this.#controlRecord(pending) },
-        restored: { index, savedId, timeMs, versionOffset },
+        restored: { ...restore, index },
       })
       .finally(() => this.space.release());
     if (this.#pending === pending) this.#pending = undefined;

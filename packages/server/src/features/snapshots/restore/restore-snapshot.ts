@@ -41,7 +41,7 @@ export interface SnapshotRestorerDependencies {
   /** Returns the leader's API address, or undefined if there is no leader. */
   readonly leaderAddress: () => string | undefined;
   /** Returns the current cluster time from the leader, after a quorum has confirmed its leadership. */
-  readonly logTimeMs: () => Promise<number>;
+  readonly readTime: () => Promise<{ readonly nowMs: number; readonly offsetMs: number }>;
 }
 
 export interface RestoreRequest {
@@ -55,6 +55,8 @@ export interface RestoreRequest {
   readonly force: boolean;
   /** SHA-256 of a snapshot that the caller has authenticated with its key shares, in hexadecimal. */
   readonly verifiedId?: string | undefined;
+  /** Returns by how many milliseconds the restore sets the cluster time back. It never goes back beyond the snapshot. */
+  readonly measureRewindMs?: (() => Promise<number>) | undefined;
   /** Aborted when the client disconnects. Cancels the restore if it has not been proposed yet. */
   readonly signal: AbortSignal;
 }
@@ -107,7 +109,7 @@ export class SnapshotRestorer {
       await releaseMemberSpace(this.#getMembers(), id);
       throw error;
     });
-    const index = await carryover.preserveAcross(() => this.#commit({ id, saved, seal, needsShares }), {
+    const index = await carryover.preserveAcross(() => this.#commit({ id, saved, seal, needsShares, request }), {
       isForced: force,
     });
     return { index, saved, isSealed: needsShares };
@@ -290,17 +292,29 @@ export class SnapshotRestorer {
       );
   }
 
+  /** Chooses the log time and its offset, so that neither this cluster's log time nor the snapshot's goes back. */
+  async #chooseTime(
+    saved: SavedSnapshot,
+    request: RestoreRequest,
+  ): Promise<{ readonly timeMs: number; readonly timeOffsetMs: number }> {
+    const { nowMs, offsetMs } = await this.#deps.readTime();
+    const clusterTimeMs = Math.max(saved.logTimeMs, nowMs - ((await request.measureRewindMs?.()) ?? 0));
+    const timeOffsetMs = Math.max(saved.timeOffsetMs, nowMs + offsetMs - clusterTimeMs);
+    return { timeMs: clusterTimeMs + timeOffsetMs, timeOffsetMs };
+  }
+
   async #commit(options: {
     readonly id: string;
     readonly saved: SavedSnapshot;
     readonly seal: SealConfiguration | undefined;
     readonly needsShares: boolean;
+    readonly request: RestoreRequest;
   }): Promise<LogIndex> {
-    const { consensus, pendingWrites, logTimeMs } = this.#deps;
+    const { consensus, pendingWrites } = this.#deps;
     const { id, saved, seal, needsShares } = options;
-    const timeMs = await logTimeMs();
+    const time = await this.#chooseTime(saved, options.request);
     this.#requireReady();
-    const restore = { savedId: id, timeMs, versionOffset: this.#versionOffset(saved) };
+    const restore = { savedId: id, ...time, versionOffset: this.#versionOffset(saved) };
     const data = encodeControlEntry({ seal, bootstrap: new Uint8Array(0), restore });
     const unknown = new LockstepError(
       'outcome-unknown',

@@ -1,0 +1,33 @@
+import type { JsonObject } from '@lockstep/client/client';
+import { formatGoDuration } from '@lockstep/contract/duration';
+import { formatValue } from '../output.ts';
+import { createOkFinding, createProblemFinding, type DoctorFinding } from './finding.ts';
+
+/** The smallest difference that `lockstep time rewind` corrects, and that a node treats as a clock step. */
+const leadSecondsMin = 10;
+
+/** Derives findings from the field `time` of `sys/diagnostics`. Without a majority of the clocks, there are none. */
+export function diagnoseClusterTime(time: JsonObject = {}): readonly DoctorFinding[] {
+  const { lead_seconds: leadSeconds, cluster_time: clusterTime, stable_time: stableTime } = time;
+  if (typeof leadSeconds !== 'number') return [];
+  const subject = `the cluster time (${formatValue(clusterTime)}) is ${formatGoDuration(Math.abs(leadSeconds))}`;
+  if (leadSeconds > leadSecondsMin)
+    return [
+      createProblemFinding(
+        `${subject} ahead of the voters' clocks; if they are right, new certificates are not valid yet`,
+        "check the clocks; if they are right, run lockstep time rewind on a node's machine   (docs/operations/clock.md)",
+      ),
+    ];
+  if (leadSeconds < -leadSecondsMin)
+    return [
+      createProblemFinding(
+        `${subject} behind the voters' clocks, which have stepped forward; the cluster follows them if the step lasts`,
+        'correct the clocks before any node restarts; if they are right, restart the nodes one by one   (docs/operations/clock.md)',
+      ),
+    ];
+  const gap =
+    stableTime === clusterTime
+      ? ''
+      : `; after a gap, keys and certificates that expired since ${formatValue(stableTime)} are not deleted yet`;
+  return [createOkFinding(`the cluster time agrees with the voters' clocks${gap}`)];
+}

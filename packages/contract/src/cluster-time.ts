@@ -1,0 +1,62 @@
+// How engines deal with a cluster time that was wrong. docs/design/time.md gives the reasoning.
+import type { TimeRewind } from './log.generated.ts';
+import type { ReadableState } from './state.ts';
+import { readCounter } from './counter.ts';
+
+/** What the cluster knows about the reliability of `call.now`. Times are in milliseconds since the Unix epoch. */
+export interface ClusterTime {
+  /**
+   * `call.now` without the recent gaps that a wrong clock could explain. Compare an expiry with this time before deleting
+   * what cannot be recreated, such as a key or a revocation. Gaps up to {@link ignoredTimeGapMsMax} are not subtracted.
+   */
+  readonly stableMs: number;
+  /**
+   * `call.now + offsetMs` is the log time, which never goes back, even in a restore. Use it for sequence numbers, and for
+   * the expiry of values that only clients store.
+   */
+  readonly offsetMs: number;
+  /** The occasions on which an operator set the time of this state back, oldest first. */
+  readonly rewinds: readonly TimeRewind[];
+}
+
+/** The longest time between two of the leader's checkpoints that counts as elapsed at once. */
+export const ignoredTimeGapMsMax: number = 30 * 60_000;
+
+/**
+ * Returns how far the time has been set back since the value at `key` was written, in milliseconds. Subtract it from the
+ * value's timestamps before comparing them with `call.now` or storing them again. The value then keeps the remaining
+ * lifetime that it had before the rewind, as timers and `StateRollback.timeMs` do.
+ */
+export function getRewoundMs(
+  call: { readonly state: Pick<ReadableState, 'version'>; readonly cluster: { readonly time: () => ClusterTime } },
+  key: string,
+): number {
+  return sumRewindsSinceWrite(call.cluster.time(), call.state, key);
+}
+
+/** Like {@link getRewoundMs}, for a value in any mount. */
+export function sumRewindsSinceWrite(
+  { rewinds }: Pick<ClusterTime, 'rewinds'>,
+  state: Pick<ReadableState, 'version'>,
+  key: string,
+): number {
+  const written = rewinds.length === 0 ? 0 : state.version(key);
+  if (written === 0) return 0;
+  return rewinds.reduce((sum, { version, fromMs, toMs }) => (written <= version ? sum + fromMs - toMs : sum), 0);
+}
+
+/** Moves a stored timestamp back by `byMs`. The value 0, which means "never", is neither changed nor produced. */
+export function shiftTimeBack(timeMs: number, byMs: number): number {
+  return timeMs === 0 ? 0 : Math.max(1, timeMs - byMs);
+}
+
+/** Key of the counter that {@link readTotalRewoundMs} reads. Only the token store and the server's own mount have it. */
+export const totalRewoundStorageKey = 'rewound';
+
+/**
+ * Returns the sum of all rewinds of a state, in milliseconds. An index that is ordered by time stores each time plus this
+ * sum, so that a rewind moves all of its entries with one write.
+ */
+export function readTotalRewoundMs(state: Pick<ReadableState, 'get'>): number {
+  return readCounter(state.get(totalRewoundStorageKey));
+}

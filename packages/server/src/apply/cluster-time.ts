@@ -1,0 +1,107 @@
+// The replicated records of the cluster time: its gaps and its rewinds. See docs/design/time.md.
+import { ignoredTimeGapMsMax, readTotalRewoundMs, totalRewoundStorageKey } from '@lockstep/contract/cluster-time';
+import { encodeCounter } from '@lockstep/contract/counter';
+import {
+  type TimeCheckpoint,
+  timeCheckpointCodec,
+  type TimeGap,
+  type TimeRewinds,
+  timeRewindsCodec,
+} from '@lockstep/contract/log.generated';
+import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
+import { clusterMounts, internalMountId } from '@lockstep/storage/mounts';
+import { getJobRunTime, jobRunTimeStoragePrefix, setJobRunTime } from '@lockstep/storage/schedule-index';
+import type { LogEntryWriteBuffer } from '@lockstep/storage/state-db';
+import { timeGapsMax, timeStabilizationMs } from '../limits.ts';
+import type { HostFact } from './facts.generated.ts';
+
+type State = Pick<ReadableState, 'get'>;
+
+/** The cluster time of a log entry, and the log time's lead over it. */
+export interface EntryTime {
+  readonly timeMs: number;
+  readonly timeOffsetMs: number;
+}
+
+const checkpointStorageKey = 'time-checkpoint';
+export const rewindsStorageKey = 'time-rewinds';
+/** Holds the position of the search for calendar timers, from a rewind until the search is complete. */
+export const timerSearchStorageKey = 'time-timer-search';
+
+const parseRewinds = memoizeParser((bytes) => timeRewindsCodec.decode(bytes));
+const parseCheckpoint = memoizeParser((bytes) => timeCheckpointCodec.decode(bytes));
+
+/** Returns the state's rewinds and the current offset. A restore sets an offset that is at least the snapshot's. */
+export function readTimeRewinds(host: State, restored: { readonly timeOffsetMs: number } | undefined): TimeRewinds {
+  const stored = host.get(rewindsStorageKey);
+  const record = stored === undefined ? timeRewindsCodec.initial : parseRewinds(stored);
+  const offsetMs = restored?.timeOffsetMs ?? 0;
+  return offsetMs > record.offsetMs ? { ...record, offsetMs } : record;
+}
+
+export function readTimeCheckpoint(host: State): TimeCheckpoint | undefined {
+  const stored = host.get(checkpointStorageKey);
+  return stored === undefined ? undefined : parseCheckpoint(stored);
+}
+
+/** Returns the gaps that do not count as elapsed at `nowMs`, including one that the leader has not recorded yet. */
+export function listTimeGaps(host: State, nowMs: number): readonly TimeGap[] {
+  const { atMs = nowMs, gaps = [] } = readTimeCheckpoint(host) ?? {};
+  const elapsedMs = Math.max(0, nowMs - atMs);
+  if (elapsedMs <= ignoredTimeGapMsMax)
+    return gaps.map((gap) => ({ ...gap, waitMs: gap.waitMs - elapsedMs })).filter(({ waitMs }) => waitMs > 0);
+  const lengthMs = elapsedMs + sumTimeGaps(gaps.slice(timeGapsMax - 1));
+  return [...gaps.slice(0, timeGapsMax - 1), { lengthMs, waitMs: timeStabilizationMs }];
+}
+
+export function sumTimeGaps(gaps: readonly TimeGap[]): number {
+  return gaps.reduce((sum, { lengthMs }) => sum + lengthMs, 0);
+}
+
+export function applyTimeFact(
+  writer: LogEntryWriteBuffer,
+  fact: Extract<HostFact, { readonly type: 'timeCheckpointed' | 'timeRewound' | 'calendarTimersWoken' }>,
+  at: EntryTime,
+): undefined {
+  const host = writer.mount(internalMountId);
+  switch (fact.type) {
+    case 'timeCheckpointed':
+      host.put(
+        checkpointStorageKey,
+        timeCheckpointCodec.encode({ atMs: at.timeMs, gaps: listTimeGaps(host, at.timeMs) }),
+      );
+      return undefined;
+    case 'timeRewound':
+      return rewind(writer, fact.byMs, at);
+    case 'calendarTimersWoken':
+      for (const job of fact.jobs) if (getJobRunTime(host, job) !== undefined) setJobRunTime(host, job, at.timeMs);
+      if (fact.next === '') host.delete(timerSearchStorageKey);
+      else host.put(timerSearchStorageKey, Buffer.from(fact.next));
+      return undefined;
+    default:
+      return fact satisfies never;
+  }
+}
+
+function rewind(writer: LogEntryWriteBuffer, byMs: number, { timeMs: fromMs, timeOffsetMs }: EntryTime): undefined {
+  const host = writer.mount(internalMountId);
+  const toMs = fromMs - byMs;
+  const total = encodeCounter(readTotalRewoundMs(host) + byMs);
+  for (const mount of [internalMountId, clusterMounts.token]) writer.mount(mount).put(totalRewoundStorageKey, total);
+  const version = writer.version(internalMountId, totalRewoundStorageKey);
+  const rewinds = [...readTimeRewinds(host, undefined).rewinds, { version, fromMs, toMs }];
+  host.put(rewindsStorageKey, timeRewindsCodec.encode({ offsetMs: timeOffsetMs + byMs, rewinds }));
+  const gaps = shortenGaps(listTimeGaps(host, fromMs), byMs);
+  host.put(checkpointStorageKey, timeCheckpointCodec.encode({ atMs: toMs, gaps }));
+  host.put(timerSearchStorageKey, Buffer.from(jobRunTimeStoragePrefix));
+}
+
+/** Removes `byMs` from the oldest gaps. It is unknown which gap was the error, and the newest ones wait longest. */
+function shortenGaps(gaps: readonly TimeGap[], byMs: number): readonly TimeGap[] {
+  let leftMs = byMs;
+  return gaps.flatMap((gap) => {
+    const lengthMs = gap.lengthMs - leftMs;
+    leftMs = Math.max(0, -lengthMs);
+    return lengthMs > 0 ? [{ ...gap, lengthMs }] : [];
+  });
+}

@@ -1,0 +1,43 @@
+import { internalMountId } from '@lockstep/storage/mounts';
+import { jobRunTimeStoragePrefix, type ScheduledJobId } from '@lockstep/storage/schedule-index';
+import { readTimeCheckpoint, timerSearchStorageKey } from '../../apply/cluster-time.ts';
+import { timeCheckpointIntervalMs, timersExaminedPerRoundMax } from '../../limits.ts';
+import type { EngineRunner } from '../../request/host-interfaces.ts';
+import { findEngineForScheduledJob } from '../../request/resolve-mount.ts';
+import { toHostFactRecord } from '../cleanup/sweep-mounts.ts';
+
+/**
+ * Records a checkpoint of the cluster time if one is due, and wakes one batch of calendar timers after a rewind. The leader
+ * calls it before each cleanup round.
+ *
+ * @returns The number of timers that it examined. Call it again at once unless that is 0.
+ */
+export async function maintainClusterTime(host: EngineRunner, deadline: number): Promise<number> {
+  const now = await host.confirmRead(deadline);
+  if (host.factVersion < 6) return 0;
+  if (now >= (readTimeCheckpoint(host.state(internalMountId))?.atMs ?? 0) + timeCheckpointIntervalMs)
+    await host.recordFacts({ facts: [toHostFactRecord(host, { type: 'timeCheckpointed' })], expects: [] }, deadline);
+  return await wakeCalendarTimers(host, deadline);
+}
+
+async function wakeCalendarTimers(host: EngineRunner, deadline: number): Promise<number> {
+  const [mount, key, prefix] = [internalMountId, timerSearchStorageKey, jobRunTimeStoragePrefix];
+  const state = host.state(mount);
+  const from = state.get(key);
+  if (from === undefined) return 0;
+  const expects = [{ kind: 'unchanged', mount, key, version: state.version(key) }] as const;
+  const keys = await state.keys({ prefix, from: Buffer.from(from).toString(), limit: timersExaminedPerRoundMax });
+  const jobs: ScheduledJobId[] = [];
+  let next = '';
+  for (const stored of keys) {
+    const slash = stored.indexOf('/', prefix.length);
+    const job = { mount: stored.slice(prefix.length, slash), key: stored.slice(slash + 1) };
+    const isCalendarTimer = findEngineForScheduledJob(host, job.mount)?.engine.isCalendarTimer;
+    if (isCalendarTimer?.(job.key) === true) jobs.push(job);
+    // "0" follows "/", so the search skips the rest of a mount without calendar timers, such as all leases.
+    next = isCalendarTimer === undefined ? `${prefix}${job.mount}0` : `${stored}\0`;
+  }
+  const facts = [toHostFactRecord(host, { type: 'calendarTimersWoken', jobs, next })];
+  await host.recordFacts({ facts, expects }, deadline);
+  return keys.length;
+}
