@@ -72,6 +72,15 @@ test('a policy that denies signing or revoking a CA also denies a delegation and
   expect(await Promise.all(statuses)).toEqual([403, 403, 200]);
 });
 
+test.each(['root/*', 'intermediate/*'])('a deny on %s binds the routes that replace a CA', async (denied) => {
+  const policy = `path "ca/*" { capabilities = ["update"] }\npath "ca/${denied}" { capabilities = ["deny"] }`;
+  await send('POST', 'shop/sys/policies/acl/limited', { policy });
+  const { auth } = (await node.call('POST', 'shop/auth/token/create', { body: { policies: ['limited'] } })).body;
+  const request = { token: String((auth as Fields)['client_token']), body: { issuer_ref: 'default' } };
+  for (const path of ['config/rotation', 'rotation/start', 'rotation/activate', 'rotation/taint'])
+    expect([path, (await node.call('POST', `shop/ca/${path}`, request)).status]).toEqual([path, 403]);
+});
+
 test('a mount reaches no parent in another namespace, and no client reaches the actions of a child', async () => {
   await send('POST', 'sys/mounts/child', { type: 'pki' });
   for (const parent of ['ca', 'shop/ca']) {

@@ -10,14 +10,23 @@ import { readTrustBundle, readTrustBundlePem, reportTrustBundle } from './trust-
 
 const route = createRouteFactory<PkiFact>();
 
+/** The routes that replace a CA by hand. Each command also takes the other steps that are due, so all of these bind it. */
+const manualSteps = [
+  'root/generate/internal',
+  'root/rotate/internal',
+  'root/replace',
+  'intermediate/generate/internal',
+  'config/issuers',
+];
+
 // biome-ignore format: a table, one row for each route
 export const rotationRoutes: readonly Route<PkiFact>[] = [
   route({ operation: 'read', path: 'config/rotation', summary: 'Read the automatic CA rotation configuration', fields: {}, handle: readRotationSettings }),
-  route({ operation: 'write', path: 'config/rotation', summary: 'Configure automatic CA rotation', fields: rotationConfigFields, handle: writeRotationSettings }),
+  route({ operation: 'write', path: 'config/rotation', restrictedBy: manualSteps, summary: 'Configure automatic CA rotation', fields: rotationConfigFields, handle: writeRotationSettings }),
   route({ operation: 'read', path: 'rotation', summary: 'Read the stage of the CA rotation and its next step', fields: {}, handle: readRotationStatus }),
-  route({ operation: 'write', path: 'rotation/start', summary: 'Prepare the next CA now', fields: {}, handle: startRotation }),
-  route({ operation: 'write', path: 'rotation/activate', summary: 'Make the prepared CA the default issuer now', fields: activationFields, handle: activateRotation }),
-  route({ operation: 'write', path: 'rotation/taint', restrictedBy: ['issuer/:issuer_ref/revoke'], summary: 'Replace and revoke a CA whose key is compromised', fields: taintFields, isPriority: true, handle: taintRotation }),
+  route({ operation: 'write', path: 'rotation/start', restrictedBy: manualSteps, summary: 'Prepare the next CA now', fields: {}, handle: startRotation }),
+  route({ operation: 'write', path: 'rotation/activate', restrictedBy: manualSteps, summary: 'Make the prepared CA the default issuer now', fields: activationFields, handle: activateRotation }),
+  route({ operation: 'write', path: 'rotation/taint', restrictedBy: [...manualSteps, 'issuer/:issuer_ref/revoke'], summary: 'Replace and revoke a CA whose key is compromised', fields: taintFields, isPriority: true, handle: taintRotation }),
   route({ operation: 'read', path: 'trust-bundle', summary: 'Read the trusted roots and their sequence number', fields: {}, isPublic: true, handle: readTrustBundle }),
   route({ operation: 'read', path: 'trust-bundle/pem', summary: 'Read the trusted roots in PEM', fields: {}, isPublic: true, handle: readTrustBundlePem }),
   route({ operation: 'write', path: 'trust-bundle/report', summary: 'Report the trust bundle that the caller holds', fields: bundleReportFields, handle: reportTrustBundle }),
