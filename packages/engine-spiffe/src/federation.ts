@@ -5,7 +5,6 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, ignoreEmpty, refuseNulls, textField } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
 import { mapYielding } from '@lockstep/contract/work-budget';
-import { formatBundle } from '@lockstep/spiffe/bundle';
 import {
   bundleProfiles,
   bundleSourceFields,
@@ -19,7 +18,7 @@ import { findSource, listDomains } from './federation-records.ts';
 import { federationAddedKey, federationPrefix } from './keys.ts';
 import { federationsMax } from './limits.ts';
 import { findConfig, requireConfig } from './records.ts';
-import { formatOwnBundle, loadOwnBundle } from './trust-bundle.ts';
+import { formatLoginBundle, formatOwnBundle } from './trust-bundle.ts';
 
 const defaultProfile = 'https_web_bundle';
 
@@ -86,7 +85,7 @@ export async function readBundleMap(call: Call): Promise<Decision<SpiffeFact>> {
 }
 
 /** Returns the mount's own bundle or a federated one as JSON, for the SPIFFE auth method. */
-export function findTrustBundle(state: ReadableState, trustDomain: string): string | undefined {
-  if (trustDomain === findConfig(state)?.trustDomain) return JSON.stringify(formatBundle(loadOwnBundle(state)));
+export function findTrustBundle(state: ReadableState, trustDomain: string, nowMs: number): string | undefined {
+  if (trustDomain === findConfig(state)?.trustDomain) return JSON.stringify(formatLoginBundle(state, nowMs));
   return findSource(state, trustDomain)?.bundle || undefined;
 }

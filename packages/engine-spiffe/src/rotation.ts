@@ -117,7 +117,7 @@ export async function taintIssuers(call: Call): Promise<Decision<SpiffeFact>> {
   const before = requireIssuers(call.state);
   const { issuer, parentRoots, parentFacts } = await createIssuer(call, config);
   const warnings = [
-    `The old CAs are revoked in "${config.parent}", but SPIFFE verifiers ignore CRLs. To end their trust in the old CAs, taint the parent's root too.`,
+    `The old CAs are revoked in "${config.parent}", and logins with the profile local refuse them, but other SPIFFE verifiers ignore CRLs. To end their trust in the old CAs, taint the parent's root too.`,
   ];
   return {
     facts: [buildIssuersFact(call, config, { active: issuer, next: undefined, retired: [], parentRoots }, before)],

@@ -9,7 +9,7 @@ import { type bundleReportFields, writeBundleReport } from '@lockstep/x509/bundl
 import { encodePem } from '@lockstep/x509/pem';
 import { loadStoredPublicKey } from '@lockstep/x509/stored-key';
 import { getIssuerUrl } from './config.ts';
-import type { SpiffeFact } from './facts.generated.ts';
+import type { Issuer, SpiffeFact } from './facts.generated.ts';
 import { findConfig, type Issuers, listIssuers, listRoots, requireConfig, requireIssuers } from './records.ts';
 
 const loadRoot = memoizeParser((der) => parseRoot(der, 'issuer'));
@@ -37,21 +37,33 @@ export function withBundleEvent<Input>(
 
 /** Returns the bundle of the mount's own trust domain, in the SPIFFE format. */
 export function formatOwnBundle(call: Pick<Call, 'state' | 'cluster'>): JsonObject {
-  return formatBundle({ ...loadOwnBundle(call.state), sequence: getSequence(call, requireIssuers(call.state)) });
+  const issuers = requireIssuers(call.state);
+  return formatBundle({
+    roots: listRoots(issuers).map(loadRoot),
+    jwtKeys: listIssuers(issuers).map(loadJwtKey),
+    sequence: getSequence(call, issuers),
+    refreshHintSeconds: requireConfig(call.state).refreshHintSeconds,
+  });
 }
 
-export function loadOwnBundle(state: ReadableState): TrustBundle {
-  const issuers = requireIssuers(state);
-  return {
-    roots: listRoots(issuers).map(loadRoot),
-    jwtKeys: listIssuers(issuers).map(({ jwtKeyId, jwtPublicKey }) => ({
-      id: jwtKeyId,
-      key: loadJwtPublicKey(jwtPublicKey),
-    })),
-    sequence: issuers.sequence,
-    refreshHintSeconds: requireConfig(state).refreshHintSeconds,
-  };
+/**
+ * Returns the bundle for logins to this cluster. Its anchors are the mount's own CAs, also below a parent: the parent's roots
+ * would still vouch for a tainted CA, and for whatever else their keys have signed.
+ */
+export function formatLoginBundle(state: ReadableState, nowMs: number): JsonObject {
+  const issuers = listIssuers(requireIssuers(state)).filter(({ endMs }) => endMs > nowMs);
+  return formatBundle({
+    roots: issuers.map(({ certificate }) => loadRoot(certificate)),
+    jwtKeys: issuers.map(loadJwtKey),
+    sequence: undefined,
+    refreshHintSeconds: undefined,
+  });
 }
+
+const loadJwtKey = ({ jwtKeyId, jwtPublicKey }: Issuer): TrustBundle['jwtKeys'][number] => ({
+  id: jwtKeyId,
+  key: loadJwtPublicKey(jwtPublicKey),
+});
 
 export const formatRootsPem = (issuers: Issuers): string =>
   listRoots(issuers)

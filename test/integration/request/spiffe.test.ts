@@ -166,3 +166,26 @@ test('neither a TLS session nor an open connection outlasts the bundle that acce
     expect(await logIn(agent)).toMatchObject({ status: 400, isResumed: false });
   connected.destroy();
 });
+
+test("below a parent, only the mount's own CAs log in, and a taint ends that at once", async () => {
+  await write('sys/namespaces/fleet');
+  for (const type of ['pki', 'spiffe']) await write(`fleet/sys/mounts/${type}`, { type });
+  await write('fleet/pki/root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '144h' });
+  await write('fleet/pki/delegations/a', { mount: 'spiffe', common_name: 'Workloads', max_ttl: '48h' });
+  await write('fleet/spiffe/config', { trust_domain: 'example.org', parent: 'pki', jwt_signing_algorithm: 'ES256' });
+  await write('fleet/spiffe/role/web', { template: '/web' });
+  await enableLogin('fleet/', 'spiffe', 'example.org');
+  const mint = () => write('fleet/spiffe/role/web/mintx509', { public_key: publicKey });
+  const logInWith = (svid: { readonly [name: string]: string }) =>
+    logIn(createAgent(svid['certificate'], svid['private_key']), 'fleet/auth/spiffe');
+  const stolen = await mint();
+  const { token } = await logInWith(stolen);
+  expect((await node.call('POST', 'fleet/auth/token/renew-self', { token })).status).toBe(200);
+  await write('fleet/spiffe/rotation/taint');
+  expect(await logInWith(stolen)).toMatchObject({ status: 400 });
+  expect((await node.call('POST', 'fleet/auth/token/renew-self', { token })).status).toBe(400);
+  expect(await logInWith(await mint())).toMatchObject({ status: 200 });
+  await write('fleet/pki/roles/any', { key_type: 'ec', require_cn: false, allowed_uri_sans: '*', ttl: '1h' });
+  const signedByParent = await write('fleet/pki/issue/any', { uri_sans: 'spiffe://example.org/web' });
+  expect(await logInWith(signedByParent)).toMatchObject({ status: 400 });
+});

@@ -47,7 +47,7 @@ export function createClusterView(
       const path = mountPath.replace(/\/$/, '');
       const mount = findMountByPath(host.state(scope.mounts.system), path);
       if (mount?.view.path !== `${path}/`) return undefined;
-      return findEngine(mount)?.findTrustBundle?.(host.state(mount.view.id), trustDomain);
+      return findEngine(mount)?.findTrustBundle?.(host.state(mount.view.id), trustDomain, now);
     },
     hasChildNamespace: (name) =>
       findChildIgnoringCase(host.state(clusterMounts.namespace), scope.id, name) !== undefined,
