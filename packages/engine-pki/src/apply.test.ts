@@ -27,6 +27,7 @@ const issuer: fc.Arbitrary<Issuer> = fc.record({
   formerIssuerIds: fc.constant([]),
   rotationStartMs: fc.constantFrom(0, 1),
   hasSharedUrls: fc.boolean(),
+  trust: fc.constantFrom(undefined, 'none'),
   manualChain: fc.array(id, { maxLength: 2 }),
   revocationSignatureAlgorithm: fc.constant(''),
   revokedAtMs: fc.option(seconds, { nil: undefined }),

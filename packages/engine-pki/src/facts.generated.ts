@@ -224,6 +224,12 @@ export interface Issuer {
   readonly rotationStartMs: number;
   /** Whether it signed while `config/urls` named the mount's `ca` or `crl` path. Since fact version 6. */
   readonly hasSharedUrls: boolean;
+  /**
+   * Why a root is a trust anchor: `generated` in this mount, received from the `parent`, imported by an `operator` with
+   * sudo, or `inherited` from Vault or an older build. `none` if it only completes chains. Absent for an intermediate
+   * CA, and for a root from Vault or an older build until the mount's next import. Since fact version 6.
+   */
+  readonly trust: string | undefined;
 }
 export const issuerCodec: wire.MessageCodec<Issuer> = wire.message({
   name: wire.text(1),
@@ -241,6 +247,7 @@ export const issuerCodec: wire.MessageCodec<Issuer> = wire.message({
   formerIssuerIds: wire.repeatedText(13),
   rotationStartMs: wire.uint(14),
   hasSharedUrls: wire.bool(15),
+  trust: wire.optionalText(16),
 });
 
 export interface IssuerUpdated {

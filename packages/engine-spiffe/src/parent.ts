@@ -15,7 +15,6 @@ import { memoizeParser } from '@lockstep/contract/state';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { spiffeScheme } from '@lockstep/spiffe/spiffe-id';
 import * as oids from '@lockstep/x509/oids';
-import { isSignedBy } from '@lockstep/x509/parse-certificate';
 import { type Chain, ChainBuilder } from '@lockstep/x509/path/chain-builder';
 import { satisfiesNameConstraints } from '@lockstep/x509/path/name-constraints';
 import {
@@ -132,7 +131,7 @@ export async function followParent(
   return {
     active: shorten(slots.active),
     next: slots.next !== undefined && shorten(slots.next) === slots.next ? slots.next : undefined,
-    retired: slots.retired,
+    retired: slots.retired.map(shorten),
     problem,
     parentRoots: cas.roots.map(({ der }) => der),
   };
@@ -183,17 +182,14 @@ async function readParentCas(
   issuers: readonly Issuer[],
 ): Promise<ParentCas & { readonly problem: string }> {
   const data = { certificates: issuers.map(({ certificate }) => toBase64(certificate)) };
-  const { trusted, revoked, trustEndsMs } = await read(call, config, { path: 'delegation/issuers', data });
-  const cas = await mapYielding(trusted, (text) => {
-    const ca = parse(Buffer.from(text, 'base64'));
-    return { ca, isRoot: ca.isSelfIssued && isSignedBy(ca, ca) };
-  });
-  const roots = cas.flatMap(({ ca, isRoot }) => (isRoot ? [ca] : []));
+  const { revoked, trustEndsMs, ...cas } = await read(call, config, { path: 'delegation/issuers', data });
+  const decode = (text: string): PathValidationCertificate => parse(Buffer.from(text, 'base64'));
+  const roots = await mapYielding(cas.roots, decode);
   const problem =
     roots.length === 0 || roots.length > parentRootsMax
-      ? `"${config.parent}" must have from 1 to ${parentRootsMax} valid root certificates; import the root of its CA, or delete unused ones`
+      ? `"${config.parent}" must have from 1 to ${parentRootsMax} valid root certificates; import the root of its CA with the sudo capability, or delete unused ones`
       : '';
-  return { roots, intermediates: cas.flatMap(({ ca, isRoot }) => (isRoot ? [] : [ca])), revoked, trustEndsMs, problem };
+  return { roots, intermediates: await mapYielding(cas.intermediates, decode), revoked, trustEndsMs, problem };
 }
 
 /** Returns the shortest valid path, which avoids cross certificates because the bundle has every root. */
@@ -214,8 +210,9 @@ function buildChain(
 const responseFields = {
   maxTtlSeconds: integerField({ description: "The delegation's max_ttl", default: 0 }),
   notAfterMs: integerField({ description: "Expiry of the parent's default issuer", default: 0 }),
-  trusted: listField({
-    description: "The parent's valid CA certificates",
+  roots: listField({ description: "The parent's trust anchors", default: [], elementMax: parentCertificateLengthMax }),
+  intermediates: listField({
+    description: "The parent's valid intermediate CA certificates",
     default: [],
     elementMax: parentCertificateLengthMax,
   }),

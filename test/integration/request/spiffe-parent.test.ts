@@ -181,3 +181,27 @@ test("reports a parent whose root expires before the parent's own CA, and prepar
   expect(await readProblem(child)).toContain('rotate the parent');
   expect((await child.request('list', 'issuers')).data?.['keys']).toHaveLength(1);
 });
+
+test('does not publish a root that the parent holds without trusting it', async () => {
+  const { parent, child, pass } = await openMounts();
+  await configure(child);
+  const before = await mint(child);
+  const { data = {} } = await (await openMounts()).parent.request('read', 'cert/ca');
+  await parent.request('write', 'intermediate/set-signed', {
+    certificate: data['certificate'] as string,
+    trust_roots: false,
+  });
+  await pass(1);
+  expect((await mint(child)).roots).toBe(before.roots);
+});
+
+test('drops a retired issuer that the parent revokes', async () => {
+  const { parent, child, pass } = await openMounts();
+  await configure(child);
+  const serial = (await child.request('read', 'rotation')).data?.['active_issuer'] as string;
+  for (const hours of [24, 9]) await pass(hours * 60);
+  expect((await child.request('list', 'issuers')).data?.['key_info']).toMatchObject({ [serial]: { stage: 'retired' } });
+  await parent.request('write', 'revoke', { serial_number: serial });
+  await pass(1);
+  expect((await child.request('list', 'issuers')).data?.['keys']).not.toContain(serial);
+});

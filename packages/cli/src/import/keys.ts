@@ -55,8 +55,10 @@ export async function importIssuers(migration: MigrationContext, mount: string):
     const target = await to.request('GET', `${mount}issuer/${id}`);
     hasKeyHere.set(getCertificatePem(target), getStringField(target, 'key_id') !== '');
   }
-  for (const id of await listNames(from, at)) {
-    const source = await from.request('GET', `${mount}issuer/${id}`);
+  const sources = new Map<string, JsonObject | undefined>();
+  for (const id of await listNames(from, at)) sources.set(id, await from.request('GET', `${mount}issuer/${id}`));
+  const ownChains = new Set([...sources.values()].flatMap(listOwnChain));
+  for (const [id, source] of sources) {
     const pem = getCertificatePem(source);
     const name = getStringField(source, 'issuer_name');
     const path = `${mount}issuer/${name === '' ? id : name}`;
@@ -75,7 +77,9 @@ export async function importIssuers(migration: MigrationContext, mount: string):
     if (key === '' && hasKeyHere.has(pem)) continue;
     if (!migration.isDryRun) {
       const bundle = key === '' ? pem : `${pem}\n${key}`;
-      const created = await to.request('POST', `${mount}issuers/import/bundle`, { pem_bundle: bundle });
+      // Vault has no trust bundle, so the presence of an unrelated root there does not show that anyone trusts it.
+      const trust = ownChains.has(pem) ? {} : { trust_roots: false };
+      const created = await to.request('POST', `${mount}issuers/import/bundle`, { pem_bundle: bundle, ...trust });
       const [imported] = Array.isArray(created?.['imported_issuers']) ? created['imported_issuers'] : [];
       if (typeof imported === 'string' && name !== '')
         await to.request('POST', `${mount}issuer/${imported}`, { issuer_name: name });
@@ -84,6 +88,13 @@ export async function importIssuers(migration: MigrationContext, mount: string):
   }
   if (!migration.isDryRun && (!hadDefault || migration.overwrites)) await syncDefaultIssuer(migration, mount);
   await importRevocations(migration, mount);
+}
+
+/** Returns an issuer's certificate and chain in PEM if the source has its key, and otherwise nothing. */
+function listOwnChain(issuer: JsonObject | undefined): readonly string[] {
+  const chain = issuer?.['ca_chain'];
+  if (getStringField(issuer, 'key_id') === '' || !Array.isArray(chain)) return [];
+  return [getCertificatePem(issuer), ...chain.map((pem) => String(pem).trim())];
 }
 
 /** Sets the target's default issuer to the source's. Issuers are matched by certificate, because their ids differ. */

@@ -5,6 +5,7 @@ import { type OpenBaoDevServer, startOpenBaoDevServer } from '@lockstep/test/sup
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { importIdentity } from './identity.ts';
+import { importIssuers } from './keys.ts';
 import { importMounts } from './mounts.ts';
 import type { MigrationContext } from './migration.ts';
 import { importPolicies } from './policies.ts';
@@ -143,6 +144,22 @@ test('a key that is rotated during the switch decrypts here', async () => {
     [],
     { plaintext: 'YQ==' },
   ]);
+});
+
+test("trusts the roots of the source's own CAs, and no other root that the source holds", async () => {
+  const roots: string[] = [];
+  for (const mount of ['own-root', 'unrelated-root']) {
+    await source.request('POST', `sys/mounts/${mount}`, { type: 'pki' });
+    const root = await source.request('POST', `${mount}/root/generate/internal`, {
+      common_name: mount,
+      key_type: 'ec',
+    });
+    roots.push(root?.['certificate'] as string);
+  }
+  await source.request('POST', 'own-root/issuers/import/cert', { pem_bundle: roots.join('\n') });
+  await target.request('POST', 'sys/mounts/own-root', { type: 'pki' });
+  await importIssuers(createMigration(), 'own-root/');
+  expect(await target.request('GET', 'own-root/trust-bundle')).toMatchObject({ certificates: roots.slice(0, 1) });
 });
 
 test('an issuer that was imported without its key stops the switch until the key is given', async () => {

@@ -3,7 +3,13 @@ import { mapYielding } from '@lockstep/contract/work-budget';
 import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import type { PkiFact } from '../facts.generated.ts';
 import { requireDeletableIssuers } from '../rotation/deletion.ts';
-import { loadIssuersAndKeys, buildIssuerChangeFacts, hasSameSubjectAndKey, type IssuerEntry } from './issuer-chains.ts';
+import {
+  loadIssuersAndKeys,
+  buildIssuerChangeFacts,
+  hasSameSubjectAndKey,
+  type IssuerEntry,
+  withRecordChanges,
+} from './issuer-chains.ts';
 import { findIssuer } from './load-issuer.ts';
 
 /**
@@ -41,8 +47,7 @@ export async function buildIssuerDeletionFacts(
       const former = call.factVersion >= 6 ? deleted.filter((other) => hasSameSubjectAndKey(entry, other)) : [];
       if (former.length === 0) return entry;
       const ids = [entry, ...former].flatMap(({ id, issuer }) => [id, ...issuer.record.formerIssuerIds]);
-      const record = { ...entry.issuer.record, formerIssuerIds: [...new Set(ids)].slice(1) };
-      return { ...entry, issuer: { ...entry.issuer, record } };
+      return withRecordChanges(entry, { formerIssuerIds: [...new Set(ids)].slice(1) });
     },
   );
   return [

@@ -28,6 +28,7 @@ import { checkSignatureBits, type GenerateRootParams, getUriConstraintWarnings }
 import { type ResolvedCaKey, resolveCaKey, formatPrivateKey } from './ca-key.ts';
 import { resolveKeyIdentifier } from './key-identifier.ts';
 import { getMountUrls, resolveUrls } from './load-issuer.ts';
+import { encodeTrust } from './trust-anchors.ts';
 
 /**
  * Generates a self-signed root CA. A mount's first root becomes its default issuer. The private key is stored
@@ -54,7 +55,12 @@ export async function generateRoot(call: Call, values: GenerateRootParams): Prom
   const urls = buildRootUrls(call, serial);
   const certificate = signRootCertificate(values, { caNames, key, keyId, serialBytes, ...urls, ...validity });
   const issuerId = generateUuid(call.random);
-  const record: Issuer = createIssuerRecord({ name: values.issuer_name, keyId: key.id, certificate });
+  const record: Issuer = createIssuerRecord({
+    name: values.issuer_name,
+    keyId: key.id,
+    certificate,
+    ...encodeTrust(call, 'generated'),
+  });
   const notAfterSeconds = validity.notAfterMs / 1000;
   const names = commonName === undefined ? [] : [commonName];
   return {
@@ -96,7 +102,9 @@ export function buildSetDefaultIssuerFacts(call: Pick<Call, 'state'>, issuerId: 
   return keepsDefault ? [] : [{ type: 'defaultIssuerSet', issuerId }];
 }
 
-export function createIssuerRecord(parts: Pick<Issuer, 'name' | 'keyId' | 'certificate'>): Issuer {
+export function createIssuerRecord(
+  parts: Pick<Issuer, 'name' | 'keyId' | 'certificate'> & Partial<Pick<Issuer, 'trust'>>,
+): Issuer {
   return { ...issuerCodec.initial, leafNotAfterBehavior: 'err', mayIssue: true, ...parts };
 }
 

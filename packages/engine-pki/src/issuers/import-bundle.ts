@@ -1,6 +1,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { textField, type FieldValues } from '@lockstep/contract/fields';
+import { booleanField, refuseNull, textField, type FieldValues } from '@lockstep/contract/fields';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { readKeyUsage } from '@lockstep/x509/extensions';
 import { importPrivateKey, isPrivateKey } from '@lockstep/x509/import-key';
@@ -17,13 +17,17 @@ import type { CaKey, Issuer, PkiFact } from '../facts.generated.ts';
 import { checkSuccessorImport } from '../rotation/rules.ts';
 import {
   loadIssuersAndKeys,
+  type IssuerEntry,
   type IssuersAndKeys,
+  withRecordChanges,
   buildIssuerChangeFacts,
   checkIssuerAndKeyLimit,
 } from './issuer-chains.ts';
 import { getAiaWarnings, buildReplyWithWarnings } from './ca-certificate.ts';
 import { checkKeyName } from './ca-key.ts';
 import { buildSetDefaultIssuerFacts, createIssuerRecord } from './generate-root.ts';
+import { checkImportBeforeUpgrade, selectImportTrust } from './import-trust.ts';
+import { encodeTrust, isRoot, pinTrust } from './trust-anchors.ts';
 
 export type PemBundleParams = FieldValues<typeof pemBundleFields>;
 export const pemBundleFields = {
@@ -44,6 +48,9 @@ export const pemBundleFields = {
       description: 'alias of pem_bundle, used by set-signed',
     }),
   ),
+  trust_roots: refuseNull(
+    booleanField({ description: 'add the imported roots to the trust bundle; needs sudo, and is the default with it' }),
+  ),
 };
 
 /** Imports certificates and rejects private keys. Handles `set-signed` and `issuers/import/cert`. */
@@ -54,11 +61,11 @@ export async function importCertificates(call: Call, values: PemBundleParams): P
       'invalid-input',
       'private keys found in the PEM bundle but not allowed by the path; use /issuers/import/bundle',
     );
-  return await importBlocks(call, blocks);
+  return await importBlocks(call, blocks, values.trust_roots);
 }
 
 export async function importBundle(call: Call, values: PemBundleParams): Promise<Decision<PkiFact>> {
-  return await importBlocks(call, parseBundle(values));
+  return await importBlocks(call, parseBundle(values), values.trust_roots);
 }
 
 function parseBundle({ pem_bundle, certificate }: PemBundleParams): readonly PemBlock[] {
@@ -90,7 +97,12 @@ interface ImportedIssuer {
 }
 
 /** Imports new keys and certificates. Links them by public key, regardless of which was imported first. */
-async function importBlocks(call: Call, blocks: readonly PemBlock[]): Promise<Decision<PkiFact>> {
+async function importBlocks(
+  call: Call,
+  blocks: readonly PemBlock[],
+  trustsRoots: boolean | undefined,
+): Promise<Decision<PkiFact>> {
+  const { trust } = encodeTrust(call, selectImportTrust(call, trustsRoots));
   const before = await loadIssuersAndKeys(call.state);
   checkIssuerAndKeyLimit(issuersPerMountMax - blocks.length, before);
   const keys: ImportedKey[] = [];
@@ -101,18 +113,15 @@ async function importBlocks(call: Call, blocks: readonly PemBlock[]): Promise<De
   const held = [...before.keys, ...keys];
   const certificates = await parseCaCertificates(blocks);
   const issuers = await mapYielding(certificates, (certificate) =>
-    resolveImportedIssuer(call, certificate, { before, availableKeys: held }),
+    resolveImportedIssuer(call, certificate, { before, availableKeys: held, trust }),
   );
   const added = issuers.flatMap(({ id, added: record }) => (record === undefined ? [] : [{ id, record }]));
   for (const { record } of added) checkSuccessorImport(call.state, record);
   const signer = issuers.find((issuer) => issuer.keyId !== '' && issuer.added !== undefined);
-  // Link the imported keys to existing issuers that had no key.
-  const existing = before.issuers.map((entry) => {
-    const { record, certificate } = entry.issuer;
-    const key = keys.find(({ publicKey }) => record.keyId === '' && isSameKey(publicKey, certificate.publicKey));
-    return key === undefined ? entry : { ...entry, issuer: { ...entry.issuer, record: { ...record, keyId: key.id } } };
-  });
-  const linked = existing.filter((entry) => !before.issuers.includes(entry));
+  const trustedIds = trust === 'operator' ? issuers.map(({ id }) => id) : [];
+  const existing = await updateExistingIssuers(call, before.issuers, keys, trustedIds);
+  const changed = existing.filter((entry) => !before.issuers.includes(entry));
+  const isUntrusted = trustsRoots === undefined && added.some(({ record }) => record.trust === 'none');
   const firstKey = keys.find((key) => key.added !== undefined);
   const facts: readonly PkiFact[] = [
     ...keys.flatMap(({ id, added: key }): readonly PkiFact[] =>
@@ -121,10 +130,11 @@ async function importBlocks(call: Call, blocks: readonly PemBlock[]): Promise<De
     ...(firstKey !== undefined && call.state.get(defaultKeyIdStorageKey) === undefined
       ? [{ type: 'defaultKeySet', keyId: firstKey.id } as const]
       : []),
-    ...linked.map(({ id, issuer }): PkiFact => ({ type: 'issuerUpdated', issuerId: id, issuer: issuer.record })),
+    ...changed.map(buildUpdateFact),
     ...(await buildIssuerChangeFacts(existing, added)),
     ...(signer === undefined ? [] : buildSetDefaultIssuerFacts(call, signer.id)),
   ];
+  await checkImportBeforeUpgrade(call, before.issuers, facts);
   return {
     facts,
     reply: buildReplyWithWarnings(
@@ -135,10 +145,40 @@ async function importBlocks(call: Call, blocks: readonly PemBlock[]): Promise<De
         existing_keys: listOrNull(keys.filter((key) => key.added === undefined).map(({ id }) => id)),
         mapping: Object.fromEntries(issuers.map(({ id, keyId }) => [id, keyId])),
       },
-      [...certificates.flatMap(getKeyUsageWarnings), ...getAiaWarnings(call)],
+      [
+        ...(isUntrusted ? [untrustedRootWarning] : []),
+        ...certificates.flatMap(getKeyUsageWarnings),
+        ...getAiaWarnings(call),
+      ],
     ),
   };
 }
+
+const untrustedRootWarning =
+  'the root is not in the trust bundle; to add it, repeat the request with the sudo capability';
+
+/** Links imported keys to the issuers that had none, and trusts the roots in `trustedIds`. Other entries keep their identity. */
+async function updateExistingIssuers(
+  call: Call,
+  issuers: readonly IssuerEntry[],
+  keys: readonly ImportedKey[],
+  trustedIds: readonly string[],
+): Promise<readonly IssuerEntry[]> {
+  return (await pinTrust(call, issuers)).map((entry) => {
+    const { record, certificate } = entry.issuer;
+    const key = keys.find(({ publicKey }) => record.keyId === '' && isSameKey(publicKey, certificate.publicKey));
+    const linked = key === undefined ? entry : withRecordChanges(entry, { keyId: key.id });
+    return record.trust === 'none' && trustedIds.includes(entry.id)
+      ? withRecordChanges(linked, encodeTrust(call, 'operator'))
+      : linked;
+  });
+}
+
+const buildUpdateFact = ({ id, issuer }: IssuerEntry): PkiFact => ({
+  type: 'issuerUpdated',
+  issuerId: id,
+  issuer: issuer.record,
+});
 
 /** Warns if verifiers will reject the certificates or CRLs that a CA signs (RFC 5280 §4.2.1.3). */
 function getKeyUsageWarnings({ extensions, serial }: ParsedCertificate): readonly string[] {
@@ -187,6 +227,7 @@ export async function parseCaCertificates(blocks: readonly PemBlock[]): Promise<
 }
 
 interface ImportContext {
+  readonly trust: Issuer['trust'];
   readonly before: IssuersAndKeys;
   readonly availableKeys: readonly { readonly id: string; readonly publicKey: PublicKey }[];
 }
@@ -194,7 +235,7 @@ interface ImportContext {
 function resolveImportedIssuer(
   call: Call,
   certificate: ParsedCertificate,
-  { before, availableKeys: held }: ImportContext,
+  { before, availableKeys: held, trust }: ImportContext,
 ): ImportedIssuer {
   const existing = before.issuers.find(
     ({ issuer }) => Buffer.compare(issuer.record.certificate, certificate.der) === 0,
@@ -204,7 +245,12 @@ function resolveImportedIssuer(
     return {
       id: generateUuid(call.random),
       keyId,
-      added: createIssuerRecord({ name: '', keyId, certificate: certificate.der }),
+      added: createIssuerRecord({
+        name: '',
+        keyId,
+        certificate: certificate.der,
+        trust: isRoot({ issuer: { certificate } }) ? trust : undefined,
+      }),
     };
   return { id: existing.id, keyId, added: undefined };
 }
@@ -233,15 +279,13 @@ export async function importKey(call: Call, values: KeyImportParams, newId?: str
     return { reply: { data: { ...data, key_name: name } } };
   }
   await checkKeyName(call.state, values.key_name);
-  // Link the imported key to existing issuers that have the same public key.
-  const waiting = before.issuers.filter(({ issuer }) => isSameKey(issuer.certificate.publicKey, publicKey));
-  return {
-    facts: [
-      { type: 'keyAdded', keyId: id, key: { ...added, name: values.key_name } },
-      ...waiting.map(({ id: issuerId, issuer }): PkiFact => {
-        return { type: 'issuerUpdated', issuerId, issuer: { ...issuer.record, keyId: id } };
-      }),
-    ],
-    reply: { data },
-  };
+  const existing = await updateExistingIssuers(call, before.issuers, [{ id, publicKey, added }], []);
+  // Without a linked issuer the key cannot affect trust. An import from Vault sends the key first, and its issuer afterwards.
+  const isLinked = existing.some(({ issuer }) => issuer.record.keyId === id);
+  const facts: readonly PkiFact[] = [
+    { type: 'keyAdded', keyId: id, key: { ...added, name: values.key_name } },
+    ...existing.filter((entry) => isLinked && !before.issuers.includes(entry)).map(buildUpdateFact),
+  ];
+  await checkImportBeforeUpgrade(call, before.issuers, facts);
+  return { facts, reply: { data } };
 }

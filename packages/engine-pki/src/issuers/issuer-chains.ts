@@ -15,6 +15,12 @@ export interface IssuerEntry {
   readonly issuer: ParsedIssuer;
 }
 
+/** Returns an entry with changed fields in its record. The values that were parsed from the record stay as they are. */
+export const withRecordChanges = ({ id, issuer }: IssuerEntry, changes: Partial<Issuer>): IssuerEntry => ({
+  id,
+  issuer: { ...issuer, record: { ...issuer.record, ...changes } },
+});
+
 export interface CaKeyEntry {
   readonly id: string;
   readonly record: CaKey;

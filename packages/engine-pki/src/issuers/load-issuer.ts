@@ -25,6 +25,7 @@ import {
   storedUrlsCodec,
 } from '../facts.generated.ts';
 import { getCrlShard } from '../revocation/revoked-shards.ts';
+import { readRotationState } from '../rotation/records.ts';
 import { expandUrlTemplates } from '../settings/urls.ts';
 
 export interface CaChainCertificate {
@@ -130,11 +131,22 @@ export function requireSigningIssuer(state: ReadableState, ref: string): Resolve
       ref === 'default' ? {} : { subcode: 'unknown-pki-reference' },
     );
   }
-  const { record } = found.issuer;
-  const reason = record.keyId === '' ? 'this mount has no key for it' : 'its usage lacks issuing-certificates';
-  if (record.keyId === '' || !record.mayIssue)
+  const reason = findReasonNotToIssue(state, found);
+  if (reason !== undefined)
     throw new LockstepError('failed-precondition', `issuer ${found.id} may not issue certificates: ${reason}`);
   return found;
+}
+
+function findReasonNotToIssue(state: ReadableState, { id, issuer: { record } }: ResolvedIssuer): string | undefined {
+  if (record.keyId === '') return 'this mount has no key for it';
+  if (!record.mayIssue) return 'its usage lacks issuing-certificates';
+  if (record.revokedAtMs !== undefined) return 'it is revoked';
+  const { taints } = readRotationState(ignoreConflicts(state, 'replacing a tainted issuer also changes its record'));
+  // A tainted default issuer signs until it has a successor.
+  const isAwaiting = taints.some(({ issuerId, stage }) => issuerId === id && stage === 'awaiting-replacement');
+  if (isAwaiting && findIssuer(state, 'default')?.id === id) return undefined;
+  const isTainted = taints.some(({ issuerId }) => findIssuerById(state, issuerId)?.record.keyId === record.keyId);
+  return isTainted ? 'its key is tainted' : undefined;
 }
 
 export function findIssuerById(state: ReadableState, id: string): ParsedIssuer | undefined {

@@ -34,21 +34,9 @@ export const issuerUpdateFields = {
 
 const usages: readonly string[] = ['read-only', 'issuing-certificates', 'crl-signing', 'ocsp-signing'];
 
-type Settings = Omit<
-  Issuer,
-  'keyId' | 'certificate' | 'chain' | 'revokedAtMs' | 'formerIssuerIds' | 'rotationStartMs' | 'hasSharedUrls'
->;
-const {
-  keyId: _,
-  certificate: __,
-  chain: ___,
-  revokedAtMs: ____,
-  formerIssuerIds: _____,
-  rotationStartMs: ______,
-  hasSharedUrls: _______,
-  ...initialSettings
-} = issuerCodec.initial;
-const defaults: Settings = { ...initialSettings, leafNotAfterBehavior: 'err', mayIssue: true };
+type Settings = Usage &
+  Pick<Issuer, 'name' | 'leafNotAfterBehavior' | 'urls' | 'manualChain' | 'revocationSignatureAlgorithm'>;
+const defaults: Settings = { ...issuerCodec.initial, leafNotAfterBehavior: 'err', mayIssue: true };
 
 /** Replaces an issuer's settings. Omitted fields are reset to their defaults, as in Vault. */
 export async function updateIssuer(

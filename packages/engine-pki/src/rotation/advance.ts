@@ -12,7 +12,7 @@ import { isCompromised, planNextStep } from './plan.ts';
 import { adoptSignedSuccessor, checkRotation, prepareSuccessor } from './prepare.ts';
 import { hasParentMount } from './records.ts';
 import type { Retirement } from './state.ts';
-import { revokeTaintedIssuers, startGracePeriods } from './taint.ts';
+import { revokeTaintedIssuers, startGracePeriods, taintAddedIssuers } from './taint.ts';
 
 export async function runScheduledRotation(call: Call): Promise<Decision<PkiFact>> {
   const draft = await loadRotationDraft(call);
@@ -36,6 +36,7 @@ export async function advanceRotation(draft: RotationDraft): Promise<readonly Lo
       errors.push(error);
     }
   };
+  taintAddedIssuers(draft);
   if (isEnabled && hasParentMount(draft.config)) await attempt(followParent);
   if (isEnabled) {
     discardUnusableSuccessor(draft);

@@ -34,7 +34,7 @@ export const activationFields = refuseNulls({
 /** Makes the prepared successor the default issuer. */
 export async function activateRotation(call: Call, { force }: ActivationParams): Promise<Decision<PkiFact>> {
   const draft = await beginCommand(call);
-  adoptSignedSuccessor(draft);
+  await adoptSignedSuccessor(draft);
   const { current, next } = draft;
   if (next === undefined) {
     const remedy =

@@ -1,7 +1,7 @@
 // The settings of automatic CA rotation.
 import { formatGoDuration } from '@lockstep/contract/duration';
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { fieldError } from '@lockstep/contract/errors';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { booleanField, durationField, type FieldValues, refuseNulls, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -52,6 +52,12 @@ export async function writeRotationSettings(call: Call, values: RotationConfigPa
   };
   if (config.isEnabled) await checkConfig(call, config);
   const draft = await loadRotationDraft(call, config);
+  const hasNewParent = hasParentMount(config) && config.parent !== before.parent;
+  if (hasNewParent && draft.issuers.length > 0 && call.caller?.hasSudo !== true)
+    throw new LockstepError(
+      'denied',
+      'changing parent requires the sudo capability, because the mount then trusts its roots',
+    );
   draft.record({ type: 'rotationConfigured', ...config });
   const errors = await advanceRotation(draft);
   const refusal = errors.find(({ code }) => code === 'invalid-input');

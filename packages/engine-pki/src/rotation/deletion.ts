@@ -3,10 +3,10 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { hasSameSubjectAndKey, type IssuerEntry } from '../issuers/issuer-chains.ts';
+import { isRoot } from '../issuers/trust-anchors.ts';
 import { delegationPrefix } from '../keys.ts';
 import { readParentRevocation } from './parent-issuers.ts';
 import { readRotationConfig, readRotationState } from './records.ts';
-import { isRoot } from './trust-bundle.ts';
 
 /** Throws `failed-precondition` if rotation still needs one of the issuers that an operator wants to delete. */
 export async function requireDeletableIssuers(
@@ -26,7 +26,9 @@ async function findReasonToKeep(
   entry: IssuerEntry,
   kept: readonly IssuerEntry[],
 ): Promise<string | undefined> {
-  const { keyId, revokedAtMs } = entry.issuer.record;
+  const { keyId, revokedAtMs, trust } = entry.issuer.record;
+  // Children never receive a root that is not trusted.
+  if (trust === 'none' && keyId === '' && revokedAtMs === undefined) return undefined;
   if ((await call.state.keys({ prefix: delegationPrefix, limit: 1 })).length > 0)
     return 'has not expired, and child mounts would keep trusting it if it were deleted; taint or revoke it instead, or delete the delegations first';
   if (revokedAtMs !== undefined) {

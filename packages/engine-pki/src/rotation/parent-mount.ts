@@ -6,6 +6,7 @@ import { isIssuedBy, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { isSameKey } from '@lockstep/x509/public-key';
 import { formatIsoTime } from '../iso-time.ts';
 import { createIssuerRecord } from '../issuers/generate-root.ts';
+import { encodeTrust } from '../issuers/trust-anchors.ts';
 import type { RotationDraft } from './draft.ts';
 import { encodeCertificate, readParentIssuers } from './parent-issuers.ts';
 import { getLifetime, isCompromised } from './plan.ts';
@@ -23,10 +24,10 @@ export async function followParent(draft: RotationDraft): Promise<void> {
     ({ issuer }) => issuer.record.keyId !== '' && issuer.certificate.notAfterMs > call.now,
   );
   const parent = await readParentIssuers(call, draft.config, own);
+  const trusted = [...parent.roots, ...parent.intermediates];
   const revoked = parent.revoked.map((text) => parseCertificate(Buffer.from(text, 'base64'), 'issuer'));
   const distrusted = await filterYielding(draft.issuers, ({ issuer: { record, certificate } }) => {
-    if (record.keyId !== '' || parent.trusted.includes(Buffer.from(record.certificate).toString('base64')))
-      return false;
+    if (record.keyId !== '' || trusted.includes(Buffer.from(record.certificate).toString('base64'))) return false;
     return revoked.some((ca) => isSameKey(ca.publicKey, certificate.publicKey) || isIssuedBy(certificate, ca));
   });
   for (const { id, issuer } of distrusted) {
@@ -43,11 +44,15 @@ export async function followParent(draft: RotationDraft): Promise<void> {
     if (endMs !== undefined && !isCompromised(draft, entry))
       await taintIssuer(draft, entry, Math.max(0, Math.floor((endMs - call.now) / 1000)));
   }
-  for (const text of parent.trusted) {
+  for (const text of trusted) {
     const certificate = Buffer.from(text, 'base64');
-    if (draft.issuers.some(({ issuer }) => certificate.equals(issuer.record.certificate))) continue;
-    draft.requireRoom(1);
-    draft.addIssuer(createIssuerRecord({ name: '', keyId: '', certificate }));
+    const trust = parent.roots.includes(text) ? encodeTrust(call, 'parent') : undefined;
+    const held = draft.issuers.find(({ issuer }) => certificate.equals(issuer.record.certificate));
+    if (held === undefined) {
+      draft.requireRoom(1);
+      draft.addIssuer(createIssuerRecord({ name: '', keyId: '', certificate, ...trust }));
+    } else if (trust !== undefined && (held.issuer.record.trust ?? 'none') === 'none')
+      draft.updateIssuer(held.id, trust);
   }
 }
 

@@ -2,9 +2,9 @@
 import { hasLateReporters } from '@lockstep/x509/bundle-reports';
 import { type Lifetime, planRotation, type RotationPlan } from '@lockstep/x509/rotation-schedule';
 import { findParentIssuers, type IssuerEntry } from '../issuers/issuer-chains.ts';
+import { isRoot } from '../issuers/trust-anchors.ts';
 import type { RotationDraft } from './draft.ts';
 import { findTaint } from './state.ts';
-import { isRoot } from './trust-bundle.ts';
 
 export interface MountPlan extends RotationPlan {
   /** The time by which verifiers should have fetched a successor root, or 0 if there is none. */

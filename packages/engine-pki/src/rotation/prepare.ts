@@ -24,12 +24,12 @@ import { createCaKey, type ResolvedCaKey } from '../issuers/ca-key.ts';
 import { createIssuerRecord } from '../issuers/generate-root.ts';
 import type { IssuerEntry } from '../issuers/issuer-chains.ts';
 import { getIssuerSigningKey, getIssuerUrlExtensions } from '../issuers/load-issuer.ts';
+import { encodeTrust, findAnchoredIds, isRoot, listTrustAnchors } from '../issuers/trust-anchors.ts';
 import { notBeforeBackdateSecondsDefault } from '../limits.ts';
 import type { RotationDraft } from './draft.ts';
 import { checkParent, requestCertificate } from './parent-mount.ts';
 import { hasParentMount } from './records.ts';
 import { findSharedUrlField, listExtensions, requireKeptConstraints } from './rules.ts';
-import { isRoot } from './trust-bundle.ts';
 
 /** Throws unless the settings and the parent allow a successor for the default issuer. Only a parent mount can sign a first CA. */
 export async function checkRotation(draft: RotationDraft): Promise<void> {
@@ -47,6 +47,12 @@ export async function checkRotation(draft: RotationDraft): Promise<void> {
       : 'a mount or "external", because the default issuer is an intermediate CA';
     throw new LockstepError('invalid-input', `parent must be ${rule}`, { field: 'parent' });
   }
+  // The successor would be a trust anchor with the constraints of a root that nobody has trusted.
+  if (config.parent === 'self' && !(await listTrustAnchors(draft.issuers)).some(({ id }) => id === current?.id))
+    throw new LockstepError(
+      'failed-precondition',
+      'the default issuer is not in the trust bundle; import its certificate again with the sudo capability',
+    );
   if (hasParentMount(config)) await checkParent(draft);
 }
 
@@ -72,20 +78,28 @@ export async function prepareSuccessor(draft: RotationDraft): Promise<void> {
 }
 
 /** Continues a rotation whose certificate an operator has imported from the external CA. */
-export function adoptSignedSuccessor(draft: RotationDraft): void {
+export async function adoptSignedSuccessor(draft: RotationDraft): Promise<void> {
   const {
     current,
     progress: { next },
     call,
   } = draft;
   if (current === undefined || next?.stage !== 'awaiting-signature') return;
-  const [signed] = draft.issuers
+  const candidates = draft.issuers
     .filter(
       ({ issuer: { record, certificate } }) =>
         record.keyId === next.keyId && record.revokedAtMs === undefined && certificate.notAfterMs > call.now,
     )
     .toSorted((a, b) => b.issuer.certificate.notAfterMs - a.issuer.certificate.notAfterMs);
-  if (signed === undefined) return;
+  if (candidates.length === 0) return;
+  const anchors = await listTrustAnchors(draft.issuers);
+  const anchored = await findAnchoredIds(anchors, draft.issuers);
+  const signed = candidates.find(({ id }) => anchored.has(id) || !anchored.has(current.id));
+  if (signed === undefined)
+    throw new LockstepError(
+      'failed-precondition',
+      'the signed certificate has no chain to a root of the trust bundle; import its chain with the sudo capability',
+    );
   requireKeptConstraints(current.issuer.certificate, listExtensions(signed.issuer.certificate), `issuer ${signed.id}`);
   draft.updateIssuer(signed.id, inheritSettings(draft));
   draft.scheduleRetirement(signed);
@@ -120,6 +134,7 @@ function addSuccessor(draft: RotationDraft, key: ResolvedCaKey, certificate: Uin
   return draft.addIssuer({
     ...createIssuerRecord({ name: '', keyId: key.id, certificate }),
     ...inheritSettings(draft),
+    ...(draft.config.parent === 'self' ? encodeTrust(draft.call, 'generated') : {}),
   });
 }
 

@@ -1,6 +1,8 @@
 // Test fixtures: PKI mounts of one namespace that share a clock.
 import { randomBytes, X509Certificate } from 'node:crypto';
-import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
+import type { Caller } from '@lockstep/contract/engine';
+import { newestFactVersion } from '@lockstep/contract/fact-version';
+import { type EngineHarness, harnessCaller, tryEngine } from '@lockstep/contract/try-engine';
 import { pki } from '../engine.ts';
 import { openssl } from '../openssl.fixture.ts';
 import { getReplyData, getStringField, type RawFields } from '../pki-mount.fixture.ts';
@@ -17,12 +19,15 @@ export interface IssuedLeaf {
 export class TestNamespace {
   readonly mounts: Map<string, EngineHarness> = new Map();
   nowMs: number = Date.UTC(2030, 0, 1);
+  caller: Caller = harnessCaller;
+  factVersion: number = newestFactVersion;
 
   mount(path: string): EngineHarness {
     const { mounts, nowMs: startMs } = this;
     const accessor = `pki_${randomBytes(4).toString('hex')}`;
     const options = { random: randomBytes, mountPath: `${path}/`, maxLeaseTtlSeconds: 87_600 * 3600 };
-    const mount = tryEngine(pki, { ...options, accessor, mounts, startMs });
+    const current = { caller: { get: () => this.caller }, factVersion: { get: () => this.factVersion } };
+    const mount = tryEngine(pki, Object.defineProperties({ ...options, accessor, mounts, startMs }, current));
     mounts.set(path, mount);
     return mount;
   }

@@ -3,16 +3,17 @@ import type { DelegatedRequest } from '@lockstep/contract/delegation';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { durationField, listField, parseFields, textField } from '@lockstep/contract/fields';
-import { mapYielding } from '@lockstep/contract/work-budget';
+import { filterYielding, mapYielding } from '@lockstep/contract/work-budget';
 import { encode } from '@lockstep/x509/der';
 import { type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { certificateCodec, type Delegation, type PkiFact } from '../facts.generated.ts';
 import { formatIsoTime } from '../iso-time.ts';
 import { buildCaExtensions, buildCaSubjectAndSans } from '../issuers/ca-certificate.ts';
 import { findParentIssuers, type IssuerEntry, loadIssuers } from '../issuers/issuer-chains.ts';
-import { requireSigningIssuer } from '../issuers/load-issuer.ts';
+import { findIssuer, requireSigningIssuer } from '../issuers/load-issuer.ts';
 import { buildCaRevocationFact } from '../issuers/revoke-issuer.ts';
 import { inheritPathLength, signIntermediate } from '../issuers/sign-intermediate.ts';
+import { findAnchoredIds, isRoot, listTrustAnchors } from '../issuers/trust-anchors.ts';
 import { certificateStorageKey } from '../keys.ts';
 import { issuersPerMountMax, parentCertificatesMax, pemBundleLengthMax } from '../limits.ts';
 import { findDelegation, toSigningParams } from './delegations.ts';
@@ -29,7 +30,9 @@ export type DelegationTerms = {
 
 /** The parent's unexpired issuers. */
 export type ParentIssuers = {
-  readonly trusted: readonly string[];
+  /** The trust anchors. */
+  readonly roots: readonly string[];
+  readonly intermediates: readonly string[];
   readonly revoked: readonly string[];
   /** For the child's certificates, the time at which each or its signer is revoked. */
   readonly trustEndsMs: { readonly [certificate: string]: number };
@@ -99,19 +102,29 @@ function requireParentIssuer(call: Call): IssuerEntry {
 
 async function describeIssuers(call: Call, certificates: readonly string[]): Promise<ParentIssuers> {
   const all = await loadIssuers(call.state);
-  const issuers = all
-    .map(({ issuer }) => issuer)
-    .filter(({ certificate }) => certificate.notAfterMs > call.now)
-    .toSorted((a, b) => b.certificate.notBeforeMs - a.certificate.notBeforeMs);
-  const select = (isRevoked: boolean): readonly string[] =>
-    issuers
-      .filter(({ record }) => (record.revokedAtMs !== undefined) === isRevoked)
+  const anchors = await listTrustAnchors(all);
+  const anchored = await findAnchoredIds(anchors, all);
+  // A mount that lacks the root of its own CA cannot tell which certificates are unrelated.
+  const hasOwnRoot = anchored.has(findIssuer(call.state, 'default')?.id ?? '');
+  const related = hasOwnRoot ? all.filter(({ id }) => anchored.has(id)) : all;
+  const select = (entries: readonly IssuerEntry[], isRevoked: boolean): readonly string[] =>
+    entries
+      .map(({ issuer }) => issuer)
+      .filter(
+        ({ record, certificate }) =>
+          certificate.notAfterMs > call.now && (record.revokedAtMs !== undefined) === isRevoked,
+      )
+      .toSorted((a, b) => b.certificate.notBeforeMs - a.certificate.notBeforeMs)
       .slice(0, parentCertificatesMax)
       .map(({ record }) => toBase64(record.certificate));
-  const examined = await mapYielding(certificates, async (text) => ({ text, ...(await examine(call, all, text)) }));
+  const examined = await mapYielding(certificates, async (text) => ({
+    text,
+    ...(await examine(call, all, text, anchored)),
+  }));
   return {
-    trusted: select(false),
-    revoked: select(true),
+    roots: select(anchors, false),
+    intermediates: select(await filterYielding(related, (entry) => !isRoot(entry)), false),
+    revoked: select(all, true),
     trustEndsMs: Object.fromEntries(
       examined.filter(({ endMs }) => endMs < Infinity).map((one) => [one.text, one.endMs]),
     ),
@@ -128,7 +141,12 @@ interface ChildCertificate {
 }
 
 /** Finds a certificate's signer by the signature, because the mount may not have stored the certificate. */
-async function examine(call: Call, issuers: readonly IssuerEntry[], text: string): Promise<ChildCertificate> {
+async function examine(
+  call: Call,
+  issuers: readonly IssuerEntry[],
+  text: string,
+  anchoredIds?: ReadonlySet<string>,
+): Promise<ChildCertificate> {
   const certificate = parseCertificate(Buffer.from(text, 'base64'), 'certificate');
   const signers = await findParentIssuers({ id: '', issuer: { certificate } }, issuers);
   if (signers.length === 0) return { certificate, endMs: Infinity, revokerId: undefined };
@@ -141,7 +159,10 @@ async function examine(call: Call, issuers: readonly IssuerEntry[], text: string
     return { certificate, endMs: stored.revokedAtMs, revokerId: undefined };
   const replaced = readRotationState(call.state).taints.filter((taint) => taint.stage === 'replaced');
   // A taint marks only the issuers with a key, and not their cross certificates.
-  const ends = (own.length > 0 ? own : signers).map(
+  const marked = own.length > 0 ? own : signers;
+  // Anyone can certify a revoked CA's key under another root, which must not hide the revocation.
+  const anchored = marked.filter(({ id }) => anchoredIds?.has(id));
+  const ends = (anchored.length > 0 ? anchored : marked).map(
     ({ id, issuer }) =>
       issuer.record.revokedAtMs ?? replaced.find(({ issuerId }) => issuerId === id)?.revokeAtMs ?? Infinity,
   );

@@ -9,12 +9,12 @@ import { allowListHasWildcard, getAcmeConfig } from '../acme/acme-config.ts';
 import type { PkiFact, RotationConfig } from '../facts.generated.ts';
 import { formatIsoTime } from '../iso-time.ts';
 import { buildReplyWithWarnings } from '../issuers/ca-certificate.ts';
+import { isRoot } from '../issuers/trust-anchors.ts';
 import { loadRotationDraft, type RotationDraft } from './draft.ts';
 import { getLifetime, getRequiredSequence, planNextStep } from './plan.ts';
 import { readRotationConfig, readRotationState } from './records.ts';
 import { describePinnedRoles, findSharedUrlField, findUnfitRoles } from './rules.ts';
 import type { RotationState, Successor } from './state.ts';
-import { isRoot } from './trust-bundle.ts';
 
 export async function readRotationStatus(call: Call): Promise<Decision<PkiFact>> {
   return { reply: await buildStatusReply(await loadRotationDraft(call)) };

@@ -9,6 +9,7 @@ import {
   getSerial,
   issueLeaf,
   listIds,
+  read,
   readIssuerId,
   readRoots,
   TestNamespace,
@@ -61,10 +62,24 @@ test('an update of a tainted issuer does not let it issue again', async () => {
   const id = await readIssuerId(root);
   await taint(root);
   await root.request('write', `issuer/${id}`, { issuer_name: 'stolen' });
-  await space.pass(0);
   await expect(root.request('write', 'issuer/stolen/issue/web', { common_name: 'a.example.com' })).rejects.toThrow(
     'may not issue',
   );
+});
+
+test('another certificate for a tainted key neither issues nor hides the taint from a child', async () => {
+  const { space, root, child } = await mountTwoLevels();
+  const [childId, { key_id }] = [await readIssuerId(child), await read(root, 'issuer/default')];
+  await taint(root);
+  const twin = { common_name: 'Root', key_ref: String(key_id), issuer_name: 'twin' };
+  await root.request('write', 'root/generate/existing', twin);
+  await expect(root.request('write', 'issuer/twin/issue/web', { common_name: 'a.example.com' })).rejects.toThrow(
+    'its key is tainted',
+  );
+  await space.pass(60_000);
+  expect(await readIssuerId(child)).not.toBe(childId);
+  await space.pass(540_000);
+  expect(await readRoots(root)).toHaveLength(1);
 });
 
 test("a CA that an operator revokes in the child is replaced, and appears in the parent's CRL", async () => {

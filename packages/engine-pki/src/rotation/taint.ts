@@ -4,11 +4,11 @@ import { isIssuedBy } from '@lockstep/x509/parse-certificate';
 import { isSameKey } from '@lockstep/x509/public-key';
 import { findParentIssuers, type IssuerEntry } from '../issuers/issuer-chains.ts';
 import { buildCaRevocationFact } from '../issuers/revoke-issuer.ts';
+import { isRoot } from '../issuers/trust-anchors.ts';
 import type { RotationDraft } from './draft.ts';
 import { encodeCertificate } from './parent-issuers.ts';
 import { hasParentMount } from './records.ts';
 import { findTaint, type Taint } from './state.ts';
-import { isRoot } from './trust-bundle.ts';
 
 /**
  * Marks the issuers with the key of `compromised`. If it is a root, also marks the roots that have cross-signed it: a
@@ -44,13 +44,25 @@ export async function taintIssuer(draft: RotationDraft, compromised: IssuerEntry
 const listIssuersOfKey = (draft: RotationDraft, { issuer: { certificate } }: IssuerEntry): readonly IssuerEntry[] =>
   draft.issuers.filter(({ issuer }) => isSameKey(issuer.certificate.publicKey, certificate.publicKey));
 
+/** Taints the issuers that were added for a key after its taint. */
+export function taintAddedIssuers(draft: RotationDraft): void {
+  for (const taint of draft.progress.taints) {
+    const keyId = draft.find(taint.issuerId)?.issuer.record.keyId;
+    const added = draft.issuers.filter(
+      ({ id, issuer: { record } }) =>
+        record.keyId === keyId && record.revokedAtMs === undefined && findTaint(draft.progress, id) === undefined,
+    );
+    draft.change({ taints: [...draft.progress.taints, ...added.map(({ id }) => ({ ...taint, issuerId: id }))] });
+  }
+}
+
 /** Starts the grace period of each tainted issuer that has been replaced. The default issuer signs until it has a successor. */
 export function startGracePeriods(draft: RotationDraft): void {
   const taints = draft.progress.taints
     .filter(({ issuerId }) => draft.find(issuerId) !== undefined)
     .map((taint): Taint => {
       if (taint.issuerId === draft.current?.id) return taint;
-      // An update of the issuer that omits `usage` allows it to issue again.
+      // This shows the taint in the issuer's `usage`, and conflicts with the requests that are signing with it.
       if (draft.find(taint.issuerId)?.issuer.record.mayIssue === true)
         draft.updateIssuer(taint.issuerId, { mayIssue: false });
       if (taint.stage === 'replaced') return taint;

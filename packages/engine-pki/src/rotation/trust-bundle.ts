@@ -3,19 +3,18 @@ import { hash } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import type { FieldValues } from '@lockstep/contract/fields';
 import { type bundleReportFields, writeBundleReport } from '@lockstep/x509/bundle-reports';
-import * as oids from '@lockstep/x509/oids';
-import { isSelfIssued, isSignedBy } from '@lockstep/x509/parse-certificate';
 import { decodeCrlConfig } from '../apply.ts';
 import { buildPemReply, emptyCertificateReply } from '../certificates/read-certificates.ts';
 import { replyIfModified } from '../conditional-read.ts';
 import type { PkiFact } from '../facts.generated.ts';
-import { type IssuerEntry, loadIssuers } from '../issuers/issuer-chains.ts';
+import { loadIssuers } from '../issuers/issuer-chains.ts';
+import { listTrustAnchors, type TrustOrigin } from '../issuers/trust-anchors.ts';
 import { crlConfigKey } from '../keys.ts';
 import { readRotationState } from './records.ts';
 
 export async function readTrustBundle(call: Call): Promise<Decision<PkiFact>> {
-  const { certificates, sequence } = await buildTrustBundle(call);
-  return { reply: { data: { certificates, sequence, tainted_fingerprints: await listTaintedFingerprints(call) } } };
+  const bundle = await buildTrustBundle(call);
+  return { reply: { data: { ...bundle, tainted_fingerprints: await listTaintedFingerprints(call) } } };
 }
 
 /**
@@ -44,30 +43,27 @@ export async function reportTrustBundle(
 }
 
 /**
- * Returns the mount's roots that are neither expired nor revoked, oldest first. The sequence number is the time of the
+ * Returns the mount's anchors that are neither expired nor revoked, oldest first. The sequence number is the time of the
  * last possible change in milliseconds, so it also increases if a restore brings back an older bundle.
  */
 async function buildTrustBundle(
   call: Call,
-): Promise<{ readonly certificates: readonly string[]; readonly sequence: number }> {
-  const roots = (await loadIssuers(call.state))
-    .filter((entry) => isRoot(entry) && entry.issuer.record.revokedAtMs === undefined)
-    .map(({ issuer }) => issuer)
+): Promise<{
+  readonly certificates: readonly string[];
+  readonly origins: { readonly [issuerId: string]: TrustOrigin };
+  readonly sequence: number;
+}> {
+  const roots = (await listTrustAnchors(await loadIssuers(call.state)))
+    .filter(({ issuer }) => issuer.record.revokedAtMs === undefined)
+    .map(({ id, origin, issuer }) => ({ id, origin, ...issuer }))
     .toSorted((a, b) => a.certificate.notBeforeMs - b.certificate.notBeforeMs);
+  const valid = roots.filter(({ certificate }) => certificate.notAfterMs > call.now);
   // Every change of the issuers rotates the CRLs.
   const { changedAtMs } = decodeCrlConfig(call.state.get(crlConfigKey));
   const expiries = roots.map(({ certificate }) => certificate.notAfterMs).filter((ms) => ms <= call.now);
   return {
-    certificates: roots.filter(({ certificate }) => certificate.notAfterMs > call.now).map(({ pem }) => pem),
+    certificates: valid.map(({ pem }) => pem),
+    origins: Object.fromEntries(valid.map(({ id, origin }) => [id, origin])),
     sequence: Math.max(changedAtMs, call.cluster.rollback().timeMs, ...expiries),
   };
-}
-
-/** Reports whether an issuer is self-signed. Key identifiers decide most cases, also for unsupported signatures such as SHA-1. */
-export function isRoot({ issuer: { certificate } }: IssuerEntry): boolean {
-  if (!isSelfIssued(certificate)) return false;
-  const authority = certificate.extensions.find(({ id }) => oids.authorityKeyIdentifier.equals(id));
-  if (authority === undefined || Buffer.from(authority.der).includes(Buffer.from(certificate.subjectKeyId)))
-    return true;
-  return isSignedBy(certificate, certificate);
 }
