@@ -291,6 +291,9 @@ importers:
       '@lockstep/x509':
         specifier: workspace:*
         version: link:../x509
+      '@lockstep/yaml':
+        specifier: workspace:*
+        version: link:../yaml
       jose:
         specifier: 'catalog:'
         version: 6.3.1
@@ -394,6 +397,12 @@ importers:
       '@lockstep/storage':
         specifier: workspace:*
         version: link:../storage
+      '@lockstep/x509':
+        specifier: workspace:*
+        version: link:../x509
+      '@lockstep/yaml':
+        specifier: workspace:*
+        version: link:../yaml
       commander:
         specifier: 'catalog:'
         version: 15.1.0
@@ -757,6 +766,9 @@ importers:
       '@lockstep/x509':
         specifier: workspace:*
         version: link:../x509
+      '@lockstep/yaml':
+        specifier: workspace:*
+        version: link:../yaml
       pino:
         specifier: 'catalog:'
         version: 10.4.0
@@ -766,9 +778,6 @@ importers:
       ws:
         specifier: 'catalog:'
         version: 8.23.4
-      yaml:
-        specifier: 'catalog:'
-        version: 2.9.1
       zod:
         specifier: 'catalog:'
         version: 4.6.7
@@ -835,6 +844,12 @@ importers:
       node-forge:
         specifier: 'catalog:'
         version: 1.4.3
+
+  packages/yaml:
+    dependencies:
+      yaml:
+        specifier: 'catalog:'
+        version: 2.9.1
 
   protos: {}
 

@@ -51,7 +51,7 @@ export const systemTests: Tasks = {
     args: ['--low-space'],
     summary: 'Run the same operations with too little disk space (needs Linux and mount namespaces)',
   },
-  fuzz: { file: 'test/faults/fuzz/main.ts', summary: 'Send malformed and expensive requests to every port' },
+  fuzz: { file: 'test/faults/fuzz/main.ts', summary: 'Send malformed and expensive input to every port and the agent' },
   flood: { file: 'test/faults/flood/main.ts', summary: 'Flood a cluster with unauthenticated clients' },
   overload: { file: 'test/faults/overload/main.ts', summary: 'Offer a node three times its capacity (needs Linux)' },
   revocation: {

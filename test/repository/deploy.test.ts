@@ -1,9 +1,12 @@
-import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { execFile, spawnSync } from 'node:child_process';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { startCsiDriver } from '@lockstep/agent/csi/csi-driver';
 import { describe, expect, it, type TestContext } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { listFilesByExtension, repositoryRoot } from '../../scripts/source-tree.ts';
+import { createTemporaryFolder } from '../support/temporary-folder.ts';
 
 // Validates each file in deploy/ with its native tool. `npm run test:system -- install` also runs the containers.
 const read = (path: string): string => readFileSync(join(repositoryRoot, path), 'utf8');
@@ -250,6 +253,22 @@ describe('the chart', () => {
       { podSelector: { matchLabels: metadata.labels } },
     ]);
     expect(metadata.labels).not.toMatchObject(render(context, values, 'Service').selector);
+  });
+
+  it('has a liveness probe that fails only while the CSI driver is blocked', { timeout: 60_000 }, async (context) => {
+    const kubeletDirectory = createTemporaryFolder('lockstep-probe-').path;
+    mkdirSync(join(kubeletDirectory, 'plugins_registry'));
+    const { spec } = render(context, { csiDriver: { enabled: true, kubeletDirectory } }, 'DaemonSet').template;
+    const [program, ...args] = spec.containers[0].livenessProbe.exec.command;
+    const names = { name: 'csi.lockstep', nodeName: 'a', version: '1', authPath: 'a', audience: 'a' };
+    const driver = await startCsiDriver(
+      { connection: { addresses: ['https://127.0.0.1:1'] }, now: Date.now, log: () => undefined },
+      { ...names, kubeletDirectory, spiffe: undefined, metricsPort: undefined },
+    );
+    context.onTestFinished(driver.close);
+    // The driver runs in this process, so a synchronous call blocks it.
+    expect(spawnSync(program, args).status).toBe(1);
+    await promisify(execFile)(program, args);
   });
 
   it('installs only the CSI driver if the server is disabled, and then needs an address', (context) => {

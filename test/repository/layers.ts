@@ -24,6 +24,9 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   // One-time passwords.
   otp: [],
 
+  // YAML with bounded work.
+  yaml: [],
+
   // SPIFFE IDs and trust bundles.
   spiffe: ['contract', 'net', 'x509'],
 
@@ -61,6 +64,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'audit',
     ...engines,
     'x509',
+    'yaml',
     'protos',
   ],
 
@@ -76,11 +80,14 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/wire',
     'x509/der',
     'x509/general-names',
+    'x509/hostile-keys.fixture',
     'x509/oids',
     'x509/pem',
     'x509/pkcs12',
     'x509/sign-der',
+    'x509/untrusted-key',
     'x509/write-csr',
+    'yaml',
   ],
   cli: [
     'agent',
@@ -107,6 +114,8 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'storage',
     'dev-cluster',
     'test',
+    'x509/untrusted-key',
+    'yaml',
   ],
 
   // Tests and benchmarks may use a node's internals.

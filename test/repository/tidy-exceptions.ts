@@ -33,6 +33,11 @@ export const tidyExceptions: readonly TidyException[] = [
     because: 'named after the renewalInfo resource of RFC 9773',
   },
   {
+    rule: 'yaml-parsing',
+    path: 'packages/auth/src/kubernetes/namespace-selector.ts',
+    because: 'limits the tokens and the depth first, and allows no aliases',
+  },
+  {
     rule: 'engine-isolation',
     path: 'packages/auth/src/aws/iam-lookup.ts',
     because: "the SDK sends through call.fetch, and uses the node's credentials only with the node's environment",

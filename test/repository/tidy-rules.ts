@@ -43,8 +43,12 @@ const keyParsers = [
   /^packages\/x509\/src\/(untrusted|stored)-key\.ts$/,
   // This file validates each PGP key with `checkPgpKey` before parsing it.
   /^packages\/seal\/src\/pgp-keys\.ts$/,
-  // These packages do not run in a node.
-  /^packages\/(agent|cli|client|dev-cluster)\//,
+  // The client is published without dependencies, and parses only its own TLS files and its cluster's certificates.
+  /^packages\/client\/src\/(grpc-channel|rotation\/(managed-svid|trust-bundle))\.ts$/,
+  // This file receives only the keys of a SPIFFE mount, which has validated those of federated domains.
+  /^packages\/agent\/src\/socket\/jwt-svids\.ts$/,
+  // This package parses only what it has generated.
+  /^packages\/dev-cluster\//,
   // This file receives only PEM that was validated when it was configured.
   /^packages\/net\/src\/tls-options\.ts$/,
   // These files parse only the node's own keys, or certificates already parsed during a TLS handshake.
@@ -97,6 +101,13 @@ export const tidyRules: readonly TidyRule[] = [
       /\b(create(Private|Public)Key|createSecureContext|new (\w+\.)?X509Certificate|subtle\.importKey|import(JWK|SPKI|PKCS8|X509)|create(Local|Remote)JWKSet|EmbeddedJWK)\b.*|(from |import\()'openpgp'.*/g,
     where: (path) =>
       path.startsWith('packages/') && !isTestFile(path) && !keyParsers.some((parser) => parser.test(path)),
+  }),
+  createSearchRule({
+    name: 'yaml-parsing',
+    because: 'a short YAML text can block the event loop: use yaml/bounded-yaml',
+    in: 'code',
+    pattern: /import (\{[^}]*\b(parse\w*|Composer)\b[^}]*\}|[\w* ]+) from 'yaml'|import\('yaml'\)/g,
+    where: (path) => /^packages\/(?!yaml\/)/.test(path) && !isTestFile(path),
   }),
   createSearchRule({
     name: 'export-star',

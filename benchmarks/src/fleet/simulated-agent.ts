@@ -78,6 +78,7 @@ function startWorkload(context: AgentContext, options: WorkloadOptions): Workloa
   };
   let chain = '';
   const credentials: WorkloadCredentials = new WorkloadCredentials(context, options, undefined, {
+    runStep: context.steps.createRunner(),
     getHealth: () =>
       new ItemHealth((error) => {
         record.failureCount += Number(error !== undefined);

@@ -58,7 +58,7 @@ export function formatValue(value: Json | undefined): string {
 /** Like `formatValue`, for text from clients or external systems, which may have line breaks or escape sequences. */
 export function formatPrintable(value: Json | undefined): string {
   return formatValue(value)
-    .replaceAll(/\s*\n\s*/g, ' ')
+    .replaceAll(/\s+/g, (space) => (space.includes('\n') ? ' ' : space))
     .replaceAll(/[\p{Cc}\p{Cf}]/gu, '?');
 }
 

@@ -1,6 +1,7 @@
 // OpenSSL parses a key without checking that its components are consistent. Without these checks, a bad key would fail
 // only on use.
-import { createECDH, type KeyObject } from 'node:crypto';
+import { createECDH, ECDH, type KeyObject } from 'node:crypto';
+import { DerReader } from './der-reader.ts';
 import { extractPublicKey } from './stored-key.ts';
 
 /**
@@ -30,9 +31,16 @@ function isConsistentRsaKey(key: KeyObject): boolean {
   return invertsE(jwk.dp, p) && invertsE(jwk.dq, q) && invertsE(jwk.d, p) && invertsE(jwk.d, q);
 }
 
+/** Reads the numbers from DER, because the agent also runs on Node.js 20, which cannot export raw keys. */
 function isConsistentEcKey(key: KeyObject): boolean {
   key.export({ format: 'der', type: 'pkcs8' });
-  const pair = createECDH(key.asymmetricKeyDetails?.namedCurve ?? '');
-  pair.setPrivateKey(key.export({ format: 'raw-private' }));
-  return pair.getPublicKey().equals(extractPublicKey(key).export({ format: 'raw-public' }));
+  const sec1 = new DerReader(key.export({ format: 'der', type: 'sec1' }), 'key').enter(0x30);
+  const spki = new DerReader(extractPublicKey(key).export({ format: 'der', type: 'spki' }), 'key').enter(0x30);
+  // Skip the version and the algorithm.
+  sec1.next(0x02);
+  spki.next(0x30);
+  const curve = key.asymmetricKeyDetails?.namedCurve ?? '';
+  const pair = createECDH(curve);
+  pair.setPrivateKey(sec1.next(0x04).content);
+  return pair.getPublicKey('hex') === ECDH.convertKey(spki.bitString(), curve, undefined, 'hex');
 }

@@ -9,7 +9,7 @@ import { readInternalErrors, type FuzzOptions, type FuzzOutcome } from './run-fu
 import { type JsonBody, type ScenarioClient, expensiveRequestScenarios } from './scenarios.ts';
 
 /** The most CPU time that one request may use on the main thread without yielding. */
-const stallCpuMsMax = 250;
+export const stallCpuMsMax = 250;
 
 /**
  * Sends valid but expensive requests to one node: every scenario, then generated requests for `seconds`. Requests are

@@ -2,19 +2,15 @@
 // wall time, this measure does not grow while the node waits for a busy processor.
 import { writeSync } from 'node:fs';
 import { isMainThread } from 'node:worker_threads';
+import { readOwnThreadCpuMs } from '../../support/cpu-time.ts';
 
 const sampleEveryMs = 2;
 const loggedCpuMsMin = 20;
 
-function threadCpuMs(): number {
-  const { user, system } = process.threadCpuUsage();
-  return (user + system) / 1000;
-}
-
 if (isMainThread) {
-  let previousMs = threadCpuMs();
+  let previousMs = readOwnThreadCpuMs();
   setInterval(() => {
-    const nowMs = threadCpuMs();
+    const nowMs = readOwnThreadCpuMs();
     const cpuMs = Math.round(nowMs - previousMs);
     previousMs = nowMs;
     if (cpuMs >= loggedCpuMsMin) writeSync(2, `${JSON.stringify({ event: 'stall', cpuMs })}\n`);

@@ -299,7 +299,7 @@ describe('the agent', () => {
       expect(failing.map(([name, item]) => machine.findItem(name, item)?.error)).toEqual([
         expect.stringMatching(/"read" capability on "secret\/data\/other".*lockstep policy explain/),
         expect.stringMatching(/^the secret has no field "kye"; it has \[.*"private_key"/),
-        'a key store needs certificates and an unencrypted key in PEM',
+        'certificate must be certificates in PEM',
         expect.stringContaining('role requires keys of type rsa; key_type is ec-256'),
         'cannot reload the workload: sh exited with status 3',
         expect.stringContaining('there is no program "systemctl reload billing"'),

@@ -79,6 +79,12 @@ spec:
             {{- $defaults := dict "LOCKSTEP_ADDR" $address }}
             {{- if $ca }}{{ $_ := set $defaults "LOCKSTEP_CACERT" "/run/lockstep-ca/ca.crt" }}{{ end }}
             {{- include "lockstep.env" (list $driver $defaults) | trim | nindent 12 }}
+          {{- $check := "process.exitCode = 1; setTimeout(process.exit, 10000); require('http2').connect('http://localhost', { createConnection: () => require('net').connect(process.argv[1]) }).on('remoteSettings', () => process.exit(0))" }}
+          {{- $probe := list "node" "-e" $check (printf "%s/plugins_registry/%s.sock" $kubelet $driver.name) | toJson }}
+          # The probes need only a response from the driver, so an outage of Lockstep causes no restart. They use its socket,
+          # because any pod could occupy the connections of a port.
+          startupProbe: { exec: { command: {{ $probe }} }, periodSeconds: 5, timeoutSeconds: 15, failureThreshold: 120 }
+          livenessProbe: { exec: { command: {{ $probe }} }, periodSeconds: 30, timeoutSeconds: 15, failureThreshold: 3 }
           # Kubernetes allows bidirectional mount propagation only in a privileged container.
           securityContext: { privileged: true, runAsUser: 0, runAsGroup: 0, readOnlyRootFilesystem: true }
           resources: {{- toYaml $driver.resources | nindent 12 }}

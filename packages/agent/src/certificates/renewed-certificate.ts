@@ -1,11 +1,17 @@
-import { X509Certificate } from 'node:crypto';
 import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
-import { splitCertificates } from '@lockstep/client/rotation/trust-bundle';
 import { Secret } from '@lockstep/contract/secret';
+import { parseUntrustedCertificates } from '@lockstep/x509/untrusted-key';
 import type { WatchChanges } from '../sources/source.ts';
 import type { ItemHealth } from '../workload/item-health.ts';
+import type { RunStep } from '../workload/step-queue.ts';
 import type { RenewalSchedule } from './renewal-schedule.ts';
-import type { BundleLocation, PolledBundle, TrustBundle, TrustBundles } from './trust-bundles.ts';
+import {
+  type BundleLocation,
+  type PolledBundle,
+  parseRoots,
+  type TrustBundle,
+  type TrustBundles,
+} from './trust-bundles.ts';
 
 export interface IssuedCertificate {
   /** The certificate in PEM, followed by its intermediate CAs. */
@@ -44,6 +50,7 @@ export interface RenewedCertificateOptions {
   readonly changes: WatchChanges;
   readonly saved: SavedCertificate | undefined;
   readonly health: ItemHealth;
+  readonly runStep: RunStep;
   readonly now: () => number;
   readonly onChange: () => void;
 }
@@ -67,12 +74,13 @@ export class RenewedCertificate {
   #next: HeldCertificate | undefined;
   #bundle: TrustBundle | undefined;
   #isCurrentTrusted = true;
+  #isBundleStepQueued = false;
 
   constructor(options: RenewedCertificateOptions) {
     this.#options = options;
     const { saved, bundles, location, health, action } = options;
     if (saved !== undefined) {
-      this.#setBundle({ ...saved.bundle, roots: saved.bundle.roots.map((pem) => new X509Certificate(pem)) });
+      this.#setBundle({ ...saved.bundle, roots: parseRoots(saved.bundle.roots) });
       this.#current = { ...saved.certificate, key: Secret.fromText(saved.certificate.key) };
     }
     const subscription = bundles.subscribe(location, () => this.#followBundle());
@@ -105,10 +113,17 @@ export class RenewedCertificate {
     await Promise.all([this.#loop.stop(), this.#unsubscribe()]);
   }
 
+  /** Takes the bundle in a step of its own, because thousands of certificates can share one. */
   #followBundle(): void {
-    this.#setBundle(this.#polled.current ?? this.#bundle);
-    this.#options.onChange();
-    if (this.#current !== undefined) this.#loop.wake();
+    if (this.#isBundleStepQueued) return;
+    this.#isBundleStepQueued = true;
+    const { runStep, onChange, health } = this.#options;
+    runStep(() => {
+      this.#isBundleStepQueued = false;
+      this.#setBundle(this.#polled.current ?? this.#bundle);
+      onChange();
+      if (this.#current !== undefined) this.#loop.wake();
+    }).catch(health.fail);
   }
 
   #setBundle(bundle: TrustBundle | undefined): void {
@@ -152,8 +167,9 @@ export class RenewedCertificate {
     const nowMs = this.#options.now();
     if (issued.expiresMs <= nowMs)
       throw new Error("the new certificate has already expired; check this machine's clock");
+    const [leaf] = parseUntrustedCertificates(issued.chain, 'certificate');
     // A clock that is behind would make the lifetime appear longer than it is.
-    const lifetimeMs = issued.expiresMs - Math.max(nowMs, Date.parse(new X509Certificate(issued.chain).validFrom));
+    const lifetimeMs = issued.expiresMs - Math.max(nowMs, Date.parse(leaf?.validFrom ?? ''));
     return {
       ...issued,
       jwtKeyIds,
@@ -164,11 +180,13 @@ export class RenewedCertificate {
 
   /** Returns how long `next` must wait for peers to fetch its root. It waits for at most half of the current one's remaining time. */
   async #getWaitForPeersMs(next: HeldCertificate): Promise<number> {
-    let sinceMs = this.#findTrustedSinceMs(next);
+    // A workload's steps run in order, so this one follows that of `#followBundle`.
+    const findSinceMs = (): Promise<number> => this.#options.runStep(() => this.#findTrustedSinceMs(next));
+    let sinceMs = await findSinceMs();
     // The first read may have started before the root was added.
     for (let reads = 0; sinceMs === Infinity && reads < 2; reads++) {
       await this.#polled.read();
-      sinceMs = this.#findTrustedSinceMs(next);
+      sinceMs = await findSinceMs();
     }
     if (sinceMs === Infinity) {
       this.#next = undefined;
@@ -183,7 +201,7 @@ export class RenewedCertificate {
 
   /** Returns since when the bundle has had a root of the chain, or Infinity. A cross certificate gives a chain two roots. */
   #findTrustedSinceMs({ chain }: IssuedCertificate): number {
-    const certificates = splitCertificates(chain).map((pem) => new X509Certificate(pem));
+    const certificates = parseUntrustedCertificates(chain, 'certificate');
     const roots = (this.#bundle?.roots ?? []).filter((root) => certificates.some((one) => one.checkIssued(root)));
     return Math.min(...roots.map(({ fingerprint256 }) => this.#rootsSeenMs.get(fingerprint256) ?? 0));
   }

@@ -1,10 +1,13 @@
 // Keeps the trust bundle of each mount current. All workloads of an agent share one poll of a mount.
-import { X509Certificate } from 'node:crypto';
+import type { X509Certificate } from 'node:crypto';
 import type { JsonObject } from '@lockstep/client/client';
 import { pickRenewalDelayMs, type RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { getStringListField } from '@lockstep/client/rotation/responses';
+import { encodePem } from '@lockstep/x509/pem';
+import { parseUntrustedCertificates } from '@lockstep/x509/untrusted-key';
 import { listJwtKeys, listRoots, type SpiffeBundle } from '../socket/identity.ts';
 import { ItemHealth } from '../workload/item-health.ts';
+import { bundleRootsLengthMax } from '../workload/limits.ts';
 import type { Requester } from '../workload/options.ts';
 import { sendRequest } from '../workload/send-request.ts';
 
@@ -120,7 +123,7 @@ interface BundleResponse {
 
 async function readPkiBundle(read: ReadPath): Promise<BundleResponse> {
   const data = await read('trust-bundle');
-  const roots = getStringListField(data, 'certificates').map((pem) => new X509Certificate(pem));
+  const roots = parseRoots(getStringListField(data, 'certificates'));
   const taintedFingerprints = getStringListField(data, 'tainted_fingerprints');
   return { bundle: { sequence: Number(data['sequence']), roots, taintedFingerprints, jwtKeyIds: [] } };
 }
@@ -132,12 +135,20 @@ async function readSpiffeBundle(read: ReadPath, kind: 'spiffe' | 'federated'): P
   const domains = Object.fromEntries(Object.entries(map ?? {}).map(([name, one]) => [name, decodeSpiffeBundle(one)]));
   const bundle = {
     sequence: Number(data['spiffe_sequence']),
-    roots: listRoots(own).map((der) => new X509Certificate(der)),
+    roots: parseRoots(listRoots(own).map((der) => encodePem('CERTIFICATE', der))),
     taintedFingerprints: [],
     jwtKeyIds: listJwtKeys(own).map(({ kid = '' }) => kid),
     spiffe: { own, domains },
   };
   return { bundle, hintMs: Number(data['spiffe_refresh_hint']) * 1_000 || Infinity };
+}
+
+/** @throws If the certificates, in PEM, are too large or have an unsupported key. */
+export function parseRoots(roots: readonly string[]): readonly X509Certificate[] {
+  const pem = roots.map((root) => root.trim()).join('\n');
+  if (pem.length > bundleRootsLengthMax)
+    throw new Error(`the trust bundle must have at most ${bundleRootsLengthMax} bytes of roots`);
+  return pem === '' ? [] : parseUntrustedCertificates(pem, 'the trust bundle');
 }
 
 function decodeSpiffeBundle({ keys }: JsonObject): SpiffeBundle {

@@ -1,6 +1,7 @@
 // Reads YAML settings, and reports an invalid one with its line. No message quotes a value, which may be a secret.
 import { tryParseDuration } from '@lockstep/contract/duration';
-import { type Document, isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from 'yaml';
+import { parseBoundedYaml } from '@lockstep/yaml/bounded-yaml';
+import { type Document, isMap, isNode, isScalar, isSeq, type LineCounter } from 'yaml';
 
 /** An invalid configuration. The message has the form `FILE:LINE: KEY RULE`. */
 export class ConfigError extends Error {}
@@ -17,23 +18,20 @@ interface Origin {
  * Parses a YAML or JSON document. Every scalar is text, so a value such as `0123` or `no` stays as it is written.
  *
  * @param name - Names the document in errors.
- * @param aliasesMax - Maximum uses of an anchor. By default, a thousand workloads can share one.
+ * @param aliasedLengthMax - Maximum number of characters that aliases add.
  * @throws {ConfigError} If the syntax is invalid.
  */
-export function parseSettings(text: string, name: string, aliasesMax = 10_000): Setting {
-  const lines = new LineCounter();
-  const document = parseDocument(text, { schema: 'failsafe', merge: true, lineCounter: lines, prettyErrors: false });
-  const [error] = [...document.errors, ...document.warnings];
-  if (error !== undefined) {
-    const problem = error.code.toLowerCase().replaceAll('_', ' ');
-    throw new ConfigError(`${name}:${lines.linePos(error.pos[0]).line}: invalid YAML (${problem})`);
-  }
-  const origin = { name, document, lines };
+export function parseSettings(text: string, name: string, aliasedLengthMax?: number): Setting {
+  const { document, lines } = parseBoundedYaml(text, {
+    schema: 'failsafe',
+    aliasedLengthMax,
+    createError: (problem, { line }) => new ConfigError(`${name}:${line}: invalid YAML (${problem})`),
+  });
   try {
-    return new Setting(origin, [], document.toJS({ mapAsMap: true, maxAliasCount: aliasesMax }) ?? new Map());
+    return new Setting({ name, document, lines }, [], document.toJS({ mapAsMap: true }) ?? new Map());
   } catch {
-    const line = lines.linePos(Math.max(0, text.search(/(^|[\s[{])\*\S/) + 1)).line;
-    throw new ConfigError(`${name}:${line}: invalid YAML (an alias here or below has no anchor, or expands too far)`);
+    const { line } = lines.linePos(Math.max(0, text.indexOf('<<')));
+    throw new ConfigError(`${name}:${line}: invalid YAML (a merge key here or below does not refer to a mapping)`);
   }
 }
 
@@ -129,7 +127,6 @@ export class Setting {
     let node: unknown = document.contents;
     let offset = 0;
     for (const key of this.#path) {
-      if (isAlias(node)) node = node.resolve(document);
       const pair = isMap(node) ? node.items.find((item) => isScalar(item.key) && item.key.value === key) : undefined;
       node = isSeq(node) ? node.items[Number(key)] : pair?.value;
       const start = pair?.key ?? node;

@@ -4,10 +4,12 @@ export const volumeBytesMax: number = 32 * 1024 * 1024;
 export const volumesPerPodMax = 8;
 /** Maximum size of the attribute `files`. */
 export const filesAttributeBytesMax: number = 16 * 1024;
-/** Maximum uses of a YAML anchor in that attribute: one in each file. */
-export const filesAliasesMax = 100;
-/** Maximum length of that attribute as JSON, with its aliases expanded. */
-export const expandedFilesLengthMax: number = 128 * 1024;
+/** Maximum number of characters that YAML aliases add to that attribute. */
+export const filesAliasedLengthMax: number = 128 * 1024;
+/** Maximum size of any other attribute. Each is a name, a path or a Boolean. */
+export const attributeBytesMax = 1_024;
+/** Maximum PKI certificates of a volume. Each has a key to generate, and a trust bundle in the state. */
+export const certificatesPerVolumeMax = 16;
 
 /** Time for a volume's first files. The kubelet waits for two minutes, and then cannot tell whether the volume is mounted. */
 export const firstDeliveryTimeoutMs = 60_000;

@@ -90,7 +90,7 @@ export class NodeVolumes {
     if (request === undefined) return void this.#retired.add(volume);
     this.#volumes.set(request.targetPath, volume);
     try {
-      volume.start(request);
+      volume.start(request, parseVolumeAttributes(request.attributes, this.#settings));
     } catch (error) {
       this.#context.log('warn', `cannot continue with a volume: ${toStatus(error).details}`, {
         workload: request.name,
@@ -100,7 +100,8 @@ export class NodeVolumes {
 
   async #create(request: VolumeRequest): Promise<void> {
     const { targetPath, name: workload } = request;
-    parseVolumeAttributes(request.attributes, this.#settings);
+    const runStep = this.#context.steps.createRunner();
+    const spec = await runStep(() => parseVolumeAttributes(request.attributes, this.#settings));
     this.#retire(targetPath);
     const { podUid } = parseTargetPath(targetPath, this.#settings);
     if ([...this.#volumes.keys()].filter((path) => path.includes(`/pods/${podUid}/`)).length >= volumesPerPodMax)
@@ -113,7 +114,7 @@ export class NodeVolumes {
     const volume = new PodVolume(this.#context, this.#settings, join(this.#directory, randomUUID()));
     this.#volumes.set(targetPath, volume);
     try {
-      await volume.publish(request);
+      await volume.publish(request, spec);
       this.#context.log('info', 'mounted the volume', { workload });
     } catch (error) {
       // The kubelet takes this code as final, and will not call NodeUnpublishVolume.

@@ -17,7 +17,7 @@ import { revokeWorkload } from '../workload/workload-state.ts';
 import { firstDeliveryPollMs, firstDeliveryTimeoutMs, volumeBytesMax } from './limits.ts';
 import { bindDirectory, findMountedDevice, mountTmpfs, removeMount } from './mounts.ts';
 import type { DriverSettings, VolumeRequest } from './volume-request.ts';
-import { parseVolumeAttributes } from './volume-attributes.ts';
+import type { VolumeSpec } from './volume-attributes.ts';
 
 type SavedRequest = Omit<VolumeRequest, 'token'> & { readonly token: string };
 
@@ -47,15 +47,14 @@ export class PodVolume {
   }
 
   /** Fills the volume, and then mounts it at its target. After a failure, the caller must revoke it. */
-  async publish(request: VolumeRequest): Promise<void> {
+  async publish(request: VolumeRequest, spec: VolumeSpec): Promise<void> {
     await mountTmpfs(this.#root, volumeBytesMax);
     await this.#save(request);
-    await waitForFiles(this.start(request));
+    await waitForFiles(this.start(request, spec));
     await bindDirectory(join(this.#root, 'files'), request.targetPath);
   }
 
-  start({ name, attributes, token }: VolumeRequest): Workload {
-    const { role, ...spec } = parseVolumeAttributes(attributes, this.#settings);
+  start({ name, token }: VolumeRequest, { role, ...spec }: VolumeSpec): Workload {
     const jwt = (): string => (this.#request?.token ?? token).revealText();
     this.#workload = startWorkload(this.#context, {
       ...spec,

@@ -4,8 +4,14 @@ import { status } from '@grpc/grpc-js';
 import { parseFiles } from '../config/parse-files.ts';
 import { ConfigError, parseSettings } from '../config/setting.ts';
 import { StatusError } from '../grpc-methods.ts';
+import { getSourceKey } from '../workload/credentials.ts';
 import type { SpiffeSpec, WorkloadSpec } from '../workload/options.ts';
-import { expandedFilesLengthMax, filesAliasesMax, filesAttributeBytesMax } from './limits.ts';
+import {
+  attributeBytesMax,
+  certificatesPerVolumeMax,
+  filesAliasedLengthMax,
+  filesAttributeBytesMax,
+} from './limits.ts';
 import type { DriverSettings, VolumeRequest } from './volume-request.ts';
 
 export interface VolumeSpec extends Pick<WorkloadSpec, 'spiffe' | 'files' | 'hasTokenFile'> {
@@ -34,15 +40,18 @@ export function parseVolumeAttributes(
       token = 'true',
     } = attributes;
     if (role === '') throw new ConfigError('role is required');
-    if (files.length > filesAttributeBytesMax)
-      throw new ConfigError(`files must have at most ${filesAttributeBytesMax} bytes`);
+    for (const [name, value] of Object.entries(attributes)) {
+      const bytesMax = name === 'files' ? filesAttributeBytesMax : attributeBytesMax;
+      if (Buffer.byteLength(value) > bytesMax) throw new ConfigError(`${name} must have at most ${bytesMax} bytes`);
+    }
     const [isFederated, hasTokenFile] = [parseBoolean('federation', federation), parseBoolean('token', token)];
     if (isFederated && path === '') throw new ConfigError('federation needs spiffe');
     const spiffe = path === '' ? undefined : { ...parseSpiffeRole(path), workload: {}, isFederated };
-    const document = parseSettings(files, 'files', filesAliasesMax);
+    const document = parseSettings(files, 'files', filesAliasedLengthMax);
     const specs = parseFiles(document, { hasSpiffe: spiffe !== undefined, hasTokenFile });
-    if (JSON.stringify(specs).length > expandedFilesLengthMax)
-      throw new ConfigError('the aliases in files expand too far');
+    const certificates = specs.flatMap(({ source }) => (source.kind === 'certificate' ? getSourceKey(source) : []));
+    if (new Set(certificates).size > certificatesPerVolumeMax)
+      throw new ConfigError(`files must request at most ${certificatesPerVolumeMax} different certificates`);
     if (spiffe === undefined && specs.length === 0 && !hasTokenFile) throw new ConfigError('the volume would be empty');
     return { role, spiffe, files: specs, hasTokenFile };
   } catch (error) {

@@ -116,6 +116,10 @@ describe('volume attributes', () => {
 
   const repeatName = (count: number): string =>
     `a: { from: pki/issue/a, format: pem, alt_names: [&a ${'a'.repeat(6_000)}${',*a'.repeat(count)}] }`;
+  const certificates = Array.from(
+    { length: 17 },
+    (_, at) => `${at}: { from: a/issue/a, common_name: ${at}, format: pem }`,
+  );
   const merges = Array.from({ length: 40 }, (_, at) => `a${at + 1}: &a${at + 1} { <<: [*a${at}, *a${at}] }`);
   it.each([
     [{ role: '' }, 'role is required'],
@@ -127,7 +131,10 @@ describe('volume attributes', () => {
     [{ files: 'a: { from: apps/a, format: json }\nb: { from: apps/a, address: b }' }, 'files:2: b.address is unknown'],
     [{ files: 'null' }, 'must be a mapping'],
     [{ files: '#'.repeat(20_000) }, 'at most'],
-    [{ files: repeatName(3_000) }, 'expands too far'],
+    [{ files: repeatName(3_000) }, 'expand too far'],
+    [{ files: `a: &a []\nb: &b [${'*a,'.repeat(200)}]\nc: [${'*b,'.repeat(200)}]` }, 'files:3: invalid YAML'],
+    [{ files: certificates.join('\n') }, 'at most 16 different certificates'],
+    [{ role: 'a'.repeat(2_000) }, 'role must have at most'],
     [{ files: repeatName(90) }, 'expand too far'],
     [{ files: '['.repeat(16_000) }, 'invalid YAML'],
     [{ files: ['a0: &a0 { from: a }', ...merges].join('\n') }, 'invalid YAML'],

@@ -1,8 +1,7 @@
 // Converts the fields of a secret or a certificate to the content of a file. No error quotes a value.
-import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { JsonObject } from '@lockstep/client/client';
-import { splitCertificates } from '@lockstep/client/rotation/trust-bundle';
 import { encodePkcs12KeyStore } from '@lockstep/x509/pkcs12';
+import { parseUntrustedCertificates, parseUntrustedPrivateKey } from '@lockstep/x509/untrusted-key';
 import { formatEnvFile } from '../format/env-file.ts';
 import { toVariables } from '../format/variables.ts';
 import { fieldListLengthMax, filesBytesMax } from '../workload/limits.ts';
@@ -29,7 +28,7 @@ function renderText(format: Exclude<FileFormat, { readonly kind: 'pkcs12' }>, fi
     case 'json':
       return `${JSON.stringify(fields, undefined, 2)}\n`;
     case 'pem':
-      return `${getField(fields, 'private_key').trim()}\n${getChain(fields).trim()}\n`;
+      return `${getField(fields, 'private_key').trim()}\n${getField(fields, getChainName(fields)).trim()}\n`;
     case 'field':
       return getField(fields, format.field);
     case 'template':
@@ -40,9 +39,11 @@ function renderText(format: Exclude<FileFormat, { readonly kind: 'pkcs12' }>, fi
 }
 
 function renderTemplate(text: string, fields: JsonObject): string {
+  const values = new Map<string, string>();
   let length = 0;
   return text.replace(/\{\{\s*([^{}\s]+)\s*\}\}/g, (_, name: string) => {
-    const value = getField(fields, name);
+    const value = values.get(name) ?? getField(fields, name);
+    values.set(name, value);
     length += value.length;
     if (length > filesBytesMax) throw new Error(`the template yields more than ${filesBytesMax} bytes`);
     return value;
@@ -53,22 +54,21 @@ function renderKeyStore(
   { password, isTrustStore }: FileFormat & { readonly kind: 'pkcs12' },
   fields: JsonObject,
 ): RenderedFile {
-  const chain = isTrustStore ? getField(fields, 'trust_bundle') : getChain(fields);
+  const chainName = isTrustStore ? 'trust_bundle' : getChainName(fields);
+  const chain = getField(fields, chainName);
   const key = isTrustStore ? undefined : getField(fields, 'private_key');
   const encode = (): Uint8Array => {
-    try {
-      const certificates = splitCertificates(chain).map((pem) => new X509Certificate(pem).raw);
-      const pkcs8 = key === undefined ? undefined : createPrivateKey(key).export({ type: 'pkcs8', format: 'der' });
-      if (certificates.length > 0) return encodePkcs12KeyStore({ pkcs8, certificates, password, mac: 'hmac' });
-    } catch {
-      // The error below says more than that of OpenSSL.
-    }
-    throw new Error('a key store needs certificates and an unencrypted key in PEM');
+    const certificates = parseUntrustedCertificates(chain, chainName).map(({ raw }) => raw);
+    const pkcs8 =
+      key === undefined
+        ? undefined
+        : parseUntrustedPrivateKey(key, 'private_key').export({ type: 'pkcs8', format: 'der' });
+    return encodePkcs12KeyStore({ pkcs8, certificates, password, mac: 'hmac' });
   };
   return { text: JSON.stringify([password, chain, key]), encode };
 }
 
-const getChain = (fields: JsonObject): string => getField(fields, 'chain' in fields ? 'chain' : 'certificate');
+const getChainName = (fields: JsonObject): string => ('chain' in fields ? 'chain' : 'certificate');
 
 function getField(fields: JsonObject, name: string): string {
   const value = Object.hasOwn(fields, name) ? fields[name] : undefined;

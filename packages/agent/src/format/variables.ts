@@ -1,4 +1,5 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
+import { variablePrefixLengthMax } from './limits.ts';
 
 /** A portable name of an environment variable (POSIX.1-2017, section 8.1). */
 export const variableNamePattern: RegExp = /^[A-Za-z_]\w*$/;
@@ -18,9 +19,11 @@ export interface Variable {
  *
  * @param prefix - With `DB`, the field `api-key` becomes `DB_API_KEY`, and with the empty string, `API_KEY`. Without a
  * prefix, the case is kept: `api_key`.
- * @throws {FormatError} If two fields get the same name, or a value contains a NUL character.
+ * @throws {FormatError} If the prefix is too long, two fields get the same name, or a value contains a NUL character.
  */
 export function toVariables(fields: JsonObject, prefix?: string): readonly Variable[] {
+  if (prefix !== undefined && prefix.length > variablePrefixLengthMax)
+    throw new FormatError(`the prefix must have at most ${variablePrefixLengthMax} characters`);
   const variables = new Map<string, Variable>();
   for (const [field, json] of Object.entries(fields)) {
     if (json === null || json === undefined) continue;

@@ -6,3 +6,5 @@ export const warningIntervalMs = 60_000;
 export const variableBytesMax: number = 128 * 1_024 - 1;
 /** Interval between checks of whether the processes of a stopped command have exited. */
 export const exitPollIntervalMs = 25;
+/** Maximum mappings in a file, which may come from an untrusted repository. Each can cause a request. */
+export const mappingsPerFileMax = 1_000;

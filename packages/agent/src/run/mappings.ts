@@ -1,5 +1,6 @@
 import { isReservedVariable } from '../format/reserved-variables.ts';
 import { variableNamePattern } from '../format/variables.ts';
+import { mappingsPerFileMax } from './limits.ts';
 
 /** A mapping is malformed, or does not fit its secret. The message contains no value. */
 export class MappingError extends Error {}
@@ -41,9 +42,12 @@ export function parseMappings(
 }
 
 function parseFile(file: string, text: string): readonly Mapping[] {
+  let count = 0;
   return text.split('\n').flatMap((line, index) => {
     const content = line.replace(/(^|\s)#.*/s, '').trim();
     if (content === '') return [];
+    if (++count > mappingsPerFileMax)
+      throw new MappingError(`${file}: a file can have at most ${mappingsPerFileMax} mappings`);
     const mapping = parseMapping(content, `${file}:${index + 1}`);
     if (mapping.kind === 'field' && isReservedVariable(mapping.name))
       throw new MappingError(

@@ -2,17 +2,21 @@ import { createHash } from 'node:crypto';
 import { type ServerDuplexStream, type ServerWritableStream, status } from '@grpc/grpc-js';
 import { StatusError, toStatus } from '../grpc-methods.ts';
 import type { IdentitySource, SpiffeIdentity } from './identity.ts';
+import type { InputPacer } from './input-pacer.ts';
+import { responseChargePerByte } from './limits.ts';
 
 type ResponseStream<Response> = ServerWritableStream<unknown, Response> | ServerDuplexStream<unknown, Response>;
 
 /** Sends a workload's identity to its open streams. */
 export class IdentityFeed {
   readonly #source: IdentitySource;
+  readonly #pacer: InputPacer;
   readonly now: () => number;
   readonly #updates = new Set<() => void>();
 
-  constructor(source: IdentitySource, now: () => number) {
+  constructor(source: IdentitySource, pacer: InputPacer, now: () => number) {
     this.#source = source;
+    this.#pacer = pacer;
     this.now = now;
   }
 
@@ -38,7 +42,8 @@ export class IdentityFeed {
 
   /**
    * Sends the result of `build` after each notification, unless it is undefined or equals the previous response. A stream
-   * has at most one response in flight, so a client that does not read uses no more memory.
+   * has at most one response in flight, so a client that does not read uses no more memory. Each response is built in a
+   * turn of its own, because a workload can open hundreds of streams for a large bundle.
    *
    * @returns A function that updates this stream. The caller uses it for the first response.
    */
@@ -49,12 +54,21 @@ export class IdentityFeed {
   ): () => void {
     let isWriting = false;
     let sentDigest = '';
+    let isQueued = false;
     const update = (): void => {
+      if (isQueued) return;
+      isQueued = true;
+      void this.#pacer.waitForTurn(0).then(send);
+    };
+    const send = (): void => {
+      isQueued = false;
       if (isWriting || !this.#updates.has(update)) return;
       try {
         const response = build();
         if (response === undefined) return;
-        const digest = createHash('sha256').update(encode(response)).digest('base64');
+        const encoded = encode(response);
+        this.#pacer.charge(encoded.length * responseChargePerByte);
+        const digest = createHash('sha256').update(encoded).digest('base64');
         if (digest === sentDigest) return;
         sentDigest = digest;
         isWriting = true;

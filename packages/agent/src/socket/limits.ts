@@ -17,6 +17,8 @@ export const inputBurstBytes: number = 1024 * 1024;
 export const inputSliceBytes = 1024;
 /** Charge for a call, and for each of its messages: fewer than 1,000 calls each second. */
 export const messageChargeBytes = 512;
+/** Charge for each byte of a stream's response, whether or not it is sent: at most 16 MiB each second. */
+export const responseChargePerByte: number = 1 / 16;
 /** Charge for a connection: at most 128 each second. */
 export const connectionChargeBytes: number = 8 * 1024;
 /** Charge for a request to Lockstep: at most 16 each second. */

@@ -133,6 +133,18 @@ describe('the Workload API', () => {
     expect((await svids.next()).federatedBundles).toEqual([]);
   });
 
+  it('does not update all streams in one turn of the event loop', async () => {
+    const { stream, state, socket } = await open();
+    const streams = Array.from({ length: 20 }, () => stream(workloadApi.fetchX509Svid, {}));
+    await Promise.all(streams.map(({ next }) => next()));
+    let buildCount = 0;
+    Object.defineProperty(state, 'identity', { get: () => (buildCount++, { ...identity, chainPem: pem('new') }) });
+    socket.notify();
+    await new Promise((resolve) => setImmediate(resolve));
+    expect(buildCount).toBeLessThan(3);
+    for (const { next } of streams) expect(String((await next()).svids[0]?.chain)).toBe('new');
+  });
+
   it('serves no SVID before the first one or after its expiry, but still serves bundles', async () => {
     const { stream, state } = await open();
     state.nowMs = identity.expiresMs;

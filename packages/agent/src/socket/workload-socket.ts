@@ -36,8 +36,8 @@ export interface WorkloadSocket {
 
 /** Serves the SPIFFE Workload API and Envoy's secret discovery service on the file `socket` in a workload's directory. */
 export async function openWorkloadSocket(options: WorkloadSocketOptions): Promise<WorkloadSocket> {
-  const feed = new IdentityFeed(options, options.now);
   const pacer = new InputPacer();
+  const feed = new IdentityFeed(options, pacer, options.now);
   const sockets = new Set<Socket>();
   // Many workloads use only their files, so the gRPC server is created at the first connection.
   let serve: ((connection: Duplex) => void) | undefined;

@@ -82,7 +82,11 @@ export async function readSecret(
   }
   if (!apiPath.includes('/static-creds/')) return { fields: data, lease, rotationDelayMs: undefined };
   const fields = Object.fromEntries(Object.entries(data).filter(([name]) => !rotationField.test(name)));
-  return { fields, lease, rotationDelayMs: typeof data['ttl'] === 'number' ? data['ttl'] * 1_000 : undefined };
+  return {
+    fields,
+    lease,
+    rotationDelayMs: typeof data['ttl'] === 'number' ? Math.max(0, data['ttl']) * 1_000 : undefined,
+  };
 }
 
 function explainRefusal({ code, message }: RefusedOutcome, { path, apiPath, engine }: SecretLocation): string {

@@ -9,6 +9,7 @@ import { FairQueue } from './fair-queue.ts';
 import type { Log } from './item-health.ts';
 import { limitRequests } from './limit-requests.ts';
 import { connectBackoffMsMax, refreshIntervalMsDefault, rsaGenerationsMax } from './limits.ts';
+import { StepQueue } from './step-queue.ts';
 
 export interface AgentContextOptions {
   /** The cluster's addresses, its CA and the namespace. It must have no token. */
@@ -31,6 +32,7 @@ export interface AgentContext extends AgentContextOptions {
   readonly minter: SvidMinter;
   /** Admits the generation of RSA keys. */
   readonly keyQueue: FairQueue;
+  readonly steps: StepQueue;
   readonly hostName: string;
   readonly changes: ChangeFeeds;
   readonly reports: BundleReports;
@@ -46,6 +48,7 @@ export function openAgentContext(options: AgentContextOptions): AgentContext {
     bundles: new TrustBundles(refreshIntervalMs),
     minter: new SvidMinter(),
     keyQueue: new FairQueue(rsaGenerationsMax),
+    steps: new StepQueue(),
     hostName: options.hostName ?? hostname(),
     changes: new ChangeFeeds(connection, options.log),
     reports: new BundleReports(options.log),

@@ -17,6 +17,7 @@ import { RetiredCredentials } from './retired-credentials.ts';
 import { SavedSecret } from './saved-secret.ts';
 import { SavedSession } from './saved-session.ts';
 import { computeDigest } from './state-file.ts';
+import type { RunStep } from './step-queue.ts';
 import { listCredentials, type RetiredCredential, type WorkloadState } from './workload-state.ts';
 
 /** The current content of a source. */
@@ -35,6 +36,7 @@ export const getSourceKey = (source: ValueSource): string =>
 export interface CredentialsHooks {
   /** Returns the health of an item, by its name or its source's key. */
   readonly getHealth: (key: string) => ItemHealth;
+  readonly runStep: RunStep;
   readonly onChange: () => void;
 }
 
@@ -209,7 +211,7 @@ export class WorkloadCredentials {
     source: Pick<RenewedCertificateOptions, 'action' | 'issue' | 'schedule' | 'location'>,
   ): void {
     const { bundles, now } = this.#context;
-    const { getHealth, onChange } = this.#hooks;
+    const { getHealth, runStep, onChange } = this.#hooks;
     const saved = this.#saved?.certificates[key];
     this.#certificates.set(
       key,
@@ -220,6 +222,7 @@ export class WorkloadCredentials {
         now,
         saved,
         health: getHealth(key),
+        runStep,
         onChange,
       }),
     );

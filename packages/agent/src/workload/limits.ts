@@ -28,6 +28,12 @@ export const filesBytesMax: number = 4 * 1024 * 1024;
 export const renderedBytesMax: number = 2 * filesBytesMax;
 /** Maximum size of all secrets of a workload, as JSON. */
 export const secretsBytesMax: number = 4 * 1024 * 1024;
+/** Maximum size of a mount's roots in PEM, which fits Mozilla's root store. A pod's author chooses the mount. */
+export const bundleRootsLengthMax: number = 256 * 1024;
+/** A step that is shorter than this is followed by no pause. Ordinary files take less. */
+export const stepPauseMsMin = 10;
+/** Maximum pause after a step. A step takes longer only if the process was not running. */
+export const stepPauseMsMax = 250;
 /** Maximum RSA keys that are generated at once. Each occupies for seconds one of the four threads that also write files. */
 export const rsaGenerationsMax = 1;
 /** Maximum delay between attempts to connect to a node. A thousand agents then offer it about 170 TLS handshakes a second. */

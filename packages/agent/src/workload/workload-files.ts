@@ -5,6 +5,7 @@ import type { ItemHealth } from './item-health.ts';
 import { filesBytesMax, renderedBytesMax } from './limits.ts';
 import type { WorkloadOptions } from './options.ts';
 import { computeDigest } from './state-file.ts';
+import type { RunStep } from './step-queue.ts';
 
 export interface WorkloadFile {
   readonly name: string;
@@ -66,6 +67,8 @@ export class FileRenderer {
   readonly #files: readonly WorkloadFile[];
   readonly #getHealth: (file: WorkloadFile) => ItemHealth;
   readonly #rendered = new Map<string, SavedFile>();
+  /** The result of the last complete pass. During a pass, `#rendered` can have a new certificate with an old key. */
+  #saved: readonly SavedFile[];
   #renderedBytes = 0;
 
   constructor(
@@ -76,12 +79,23 @@ export class FileRenderer {
     this.#files = files;
     this.#getHealth = getHealth;
     for (const file of saved) this.#rendered.set(file.name, file);
+    this.#saved = this.#listRendered();
   }
 
-  render(getValue: (source: ValueSource) => SourceValue | undefined): FileSet {
+  /** Renders the values that the sources have at the time of the call, one file in each step. Calls must not overlap. */
+  async render(
+    getValue: (source: ValueSource) => SourceValue | undefined,
+    runStep: RunStep,
+    signal: AbortSignal,
+  ): Promise<FileSet> {
     this.#renderedBytes = 0;
-    const isComplete = this.#files.map((file) => this.#renderFile(file, getValue(file.source))).every(Boolean);
-    const files = this.save();
+    let isComplete = true;
+    for (const [file, value] of this.#files.map((one) => [one, getValue(one.source)] as const)) {
+      signal.throwIfAborted();
+      if (value === undefined || !(await runStep(() => this.#renderFile(file, value)))) isComplete = false;
+    }
+    const files = this.#listRendered();
+    this.#saved = files;
     return {
       files,
       digest: computeDigest(JSON.stringify(files.map(({ name, digest }) => [name, digest]))),
@@ -90,18 +104,21 @@ export class FileRenderer {
   }
 
   save(): readonly SavedFile[] {
+    return this.#saved;
+  }
+
+  #listRendered(): readonly SavedFile[] {
     return this.#files.flatMap(({ name }) => this.#rendered.get(name) ?? []);
   }
 
-  #renderFile(file: WorkloadFile, value: SourceValue | undefined): boolean {
-    if (value === undefined) return false;
+  #renderFile(file: WorkloadFile, value: SourceValue): boolean {
     const { name, format } = file;
     try {
       if (this.#renderedBytes > renderedBytesMax) throw new Error('an earlier file of the workload is too large');
       const { text, encode } = renderFile(format, value.fields);
       const bytes = Buffer.byteLength(text);
       this.#renderedBytes += bytes;
-      const others = this.save().filter((other) => other.name !== name);
+      const others = this.#listRendered().filter((other) => other.name !== name);
       if (others.reduce((sum, { base64 }) => sum + Buffer.byteLength(base64, 'base64'), bytes) > filesBytesMax)
         throw new Error(`the workload's files would have more than ${filesBytesMax} bytes`);
       const digest = computeDigest(text);

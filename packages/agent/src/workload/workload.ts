@@ -13,6 +13,7 @@ import { deliveryDelayMs, firstDeliveryWaitMsMax } from './limits.ts';
 import type { ItemStatus, SpiffeSpec, Workload, WorkloadOptions, WorkloadStatus } from './options.ts';
 import { runReloadCommand } from './reload-command.ts';
 import { StateFile } from './state-file.ts';
+import type { RunStep } from './step-queue.ts';
 import { FileRenderer, type FileSet, listWorkloadFiles, type WorkloadFile } from './workload-files.ts';
 import { listCredentials, type RetiredCredential, revokeCredentials, type WorkloadState } from './workload-state.ts';
 
@@ -43,6 +44,7 @@ class RunningWorkload implements Workload {
   readonly #stateFile: StateFile<WorkloadState>;
   readonly #credentials: WorkloadCredentials;
   readonly #renderer: FileRenderer;
+  readonly #runStep: RunStep;
   readonly #health = new Map<string, ItemHealth>();
   readonly #loops: { readonly [name in 'directory' | 'reload' | 'socket']: RefreshLoop | undefined };
   readonly #startedMs = performance.now();
@@ -54,6 +56,7 @@ class RunningWorkload implements Workload {
   constructor(context: AgentContext, options: WorkloadOptions) {
     this.#context = context;
     this.#options = options;
+    this.#runStep = context.steps.createRunner();
     this.#files = listWorkloadFiles(options);
     this.ready = new Promise((resolve) => (this.#setReady = resolve));
     this.#stateFile = new StateFile(options.stateDirectory);
@@ -63,6 +66,7 @@ class RunningWorkload implements Workload {
     this.#renderer = new FileRenderer(this.#files, savedFiles, ({ name }) => this.#getHealth(`file ${name}`));
     this.#credentials = new WorkloadCredentials(context, options, saved, {
       getHealth: (key) => this.#getHealth(key),
+      runStep: this.#runStep,
       onChange: () => {
         this.#socket?.notify();
         this.#loops.directory?.wake(deliveryDelayMs);
@@ -70,7 +74,7 @@ class RunningWorkload implements Workload {
     });
     const { spiffe } = options;
     this.#loops = {
-      directory: this.#getHealth('directory').startLoop('write the files', () => this.#deliver()),
+      directory: this.#getHealth('directory').startLoop('write the files', (signal) => this.#deliver(signal)),
       reload: this.#getHealth('reload').startLoop('reload the workload', (signal) => this.#reload(signal)),
       socket: spiffe && this.#getHealth('socket').startLoop('open the socket', () => this.#keepSocket(spiffe)),
     };
@@ -113,13 +117,14 @@ class RunningWorkload implements Workload {
   };
 
   /** Saves the state and writes the files. The state comes first, so that no crash loses a lease that is in use. */
-  async #deliver(): Promise<number> {
+  async #deliver(signal: AbortSignal): Promise<number> {
     const { directory, access } = this.#options;
-    const rendered = this.#renderer.render((source) => this.#credentials.getValue(source));
+    // The credentials can change while the files are rendered, so everything about this delivery is read first.
     const replaced = this.#credentials.retired.entries;
     const sequences = this.#credentials.getBundleSequences();
     this.#credentials.bundleHolder.register(sequences.keys());
     const waitMs = this.#getFirstDeliveryWaitMs();
+    const rendered = await this.#renderer.render((source) => this.#credentials.getValue(source), this.#runStep, signal);
     // The files are written even if the state cannot be, because it may be on another, full disk.
     const [saving] = await Promise.allSettled([this.#saveState()]);
     if (waitMs > 0) return waitMs;
@@ -192,8 +197,10 @@ class RunningWorkload implements Workload {
     };
   }
 
-  #saveState(): Promise<void> {
-    return this.#stateFile.write(this.#buildState());
+  async #saveState(): Promise<void> {
+    // The step serializes the state. It must not wait for the disk.
+    const { writing } = await this.#runStep(() => ({ writing: this.#stateFile.write(this.#buildState()) }));
+    await writing;
   }
 
   #describeSource(name: string, source: ValueSource): ItemStatus {

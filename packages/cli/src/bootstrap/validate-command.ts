@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs';
 import type { Command } from 'commander';
-import { isSeq, parseDocument } from 'yaml';
+import { isSeq } from 'yaml';
 import { command } from '../command.ts';
 import {
   type ClusterFileOptions,
@@ -9,6 +9,7 @@ import {
   listClusterFiles,
 } from '../declarative/file-options.ts';
 import { clusterFileSections, readClusterFileForPlan, readTextFile } from '../declarative/read-file.ts';
+import { parseYamlFile } from '../declarative/strict-yaml.ts';
 import { createLocalError } from '../failure.ts';
 import { formatJson } from '../output.ts';
 import { resolveOutputFormat } from '../settings.ts';
@@ -68,7 +69,12 @@ async function validateClusterFiles(options: ValidateOptions, { environment }: T
 /** Tells a cluster file from a node configuration by its sections. Both can have `audit`, but a node's is a list. */
 function isClusterFile(path: string): boolean {
   if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true) return true;
-  const document = parseDocument(readTextFile(path));
-  const hasSection = (name: string): boolean => document.has(name) && !isSeq(document.get(name));
-  return !document.has('data_dir') && ['cluster', ...Object.keys(clusterFileSections)].some(hasSection);
+  try {
+    const { document } = parseYamlFile(path, readTextFile(path));
+    const hasSection = (name: string): boolean => document.has(name) && !isSeq(document.get(name));
+    return !document.has('data_dir') && ['cluster', ...Object.keys(clusterFileSections)].some(hasSection);
+  } catch {
+    // The reader of node configurations reports the problem, and also recognizes HCL.
+    return false;
+  }
 }

@@ -1,9 +1,9 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { listConfigProblems } from '@lockstep/server/node/config-problems';
-import { isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from 'yaml';
+import { isMap, isNode, isScalar, isSeq } from 'yaml';
 import { getObjectField } from '../api.ts';
 import { readTextFile } from '../declarative/read-file.ts';
-import { parseStrictYaml } from '../declarative/strict-yaml.ts';
+import { parseStrictYaml, parseYamlFile } from '../declarative/strict-yaml.ts';
 import type { Terminal } from '../terminal.ts';
 import { readNodeConfigFile } from './node-config-file.ts';
 import { listClusterFileNodes, readNodeConfigFromClusterFile } from './node-from-file.ts';
@@ -71,10 +71,10 @@ export function validateClusterSection(
 
 /** Returns a function that finds the line of a setting, or of its closest ancestor in the file. */
 function createLocator(file: string): (path: KeyPath) => { readonly place: string; readonly missingKeys: number } {
-  const lineCounter = new LineCounter();
-  const { contents } = parseDocument(readTextFile(file), { lineCounter });
+  let parsed: ReturnType<typeof parseYamlFile> | undefined;
   return (path) => {
-    let [node, offset, depth]: [unknown, number, number] = [contents, 0, 0];
+    const { document, lines } = (parsed ??= parseYamlFile(file, readTextFile(file)));
+    let [node, offset, depth]: [unknown, number, number] = [document.contents, 0, 0];
     for (const key of path) {
       const pair = isMap(node)
         ? node.items.find((item) => isScalar(item.key) && String(item.key.value) === key)
@@ -84,6 +84,6 @@ function createLocator(file: string): (path: KeyPath) => { readonly place: strin
       if (!isNode(start)) break;
       [node, offset, depth] = [pair?.value ?? element, start.range?.[0] ?? offset, depth + 1];
     }
-    return { place: `${file}:${lineCounter.linePos(offset).line}`, missingKeys: path.length - depth };
+    return { place: `${file}:${lines.linePos(offset).line}`, missingKeys: path.length - depth };
   };
 }

@@ -157,7 +157,7 @@ test.each([
   ['an unknown tag', 'secrets:\n  apps/a: { b: !canary x }', /cluster\.yaml:2: .*tag/],
   ['an unknown alias', 'secrets:\n  apps/a: { b: *canary }', /cluster\.yaml:2: .*alias/],
   ['a circular alias', 'secrets:\n  apps/a: &a { b: [*a] }', /cluster\.yaml:2: .*alias/],
-  ['an alias bomb', `secrets:\n  apps/a:\n    a0: &a0 x\n${bomb}`, /cluster\.yaml: .*aliases/],
+  ['an alias bomb', `secrets:\n  apps/a:\n    a0: &a0 x\n${bomb}`, /cluster\.yaml:10: .*aliases/],
   ['a number that loses its zero', 'secrets:\n  apps/a: { pin: 0123 }', /cluster\.yaml:2: .*quote/],
   ['a number that is rounded', 'secrets:\n  apps/a: { id: 12345678901234567891 }', /cluster\.yaml:2: .*quote/],
   ['a list as a key', 'policies:\n  [a]: ""', /cluster\.yaml:2: .*key/],

@@ -1,6 +1,7 @@
-import { X509Certificate } from 'node:crypto';
+import type { X509Certificate } from 'node:crypto';
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { defaultPolicyName, defaultPolicyText } from '@lockstep/policy/built-in';
+import { parseUntrustedCertificates } from '@lockstep/x509/untrusted-key';
 import { stringify } from 'yaml';
 import { type ApiClient, getObjectField, isObject } from '../api.ts';
 import { CliError } from '../failure.ts';
@@ -168,8 +169,9 @@ async function readCas(api: ApiClient, mounts: readonly string[]): Promise<CaCer
   const certificates = new Map<string, X509Certificate>();
   for (const mount of mounts) {
     const issuer = await readIfExists(api, `${mount}/issuer/default`);
-    if (typeof issuer?.['certificate'] === 'string')
-      certificates.set(mount, new X509Certificate(issuer['certificate']));
+    const pem = issuer?.['certificate'];
+    const [certificate] = typeof pem === 'string' ? parseUntrustedCertificates(pem, `the issuer of ${mount}`) : [];
+    if (certificate !== undefined) certificates.set(mount, certificate);
   }
   return certificates;
 }

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
-import { isAlias, isMap, isNode, isScalar } from 'yaml';
+import { isMap, isNode, isScalar } from 'yaml';
 import { isObject } from '../api.ts';
 import { type CliError, createLocalError } from '../failure.ts';
 import { defaultQuotasPath, namespaceAccessFields, namespaceQuotaFields, unlimitedQuotas } from '../namespaces.ts';
@@ -162,9 +162,8 @@ function getValue({ file, value }: Entry): unknown {
   return isNode(value) ? value.toJS(file.document) : undefined;
 }
 
-/** Returns the entries of a YAML map or of an alias of one, or undefined for any other value. */
-function listEntries(file: ClusterFile, map: unknown): readonly Entry[] | undefined {
-  const node = isAlias(map) ? map.resolve(file.document) : map;
+/** Returns the entries of a YAML map, or undefined for any other value. */
+function listEntries(file: ClusterFile, node: unknown): readonly Entry[] | undefined {
   if (!isMap(node)) return undefined;
   return node.items.map(({ key, value }) => {
     const place = file.placeOf(key);
@@ -292,7 +291,7 @@ function sortTopologically(
 }
 
 function getParentMount({ parent }: JsonObject): string | undefined {
-  return typeof parent === 'string' && parent !== 'self' ? parent.replace(/\/+$/, '') : undefined;
+  return typeof parent === 'string' && parent !== 'self' ? parent.replace(/(?<!\/)\/+$/, '') : undefined;
 }
 
 function listMemberGroupPaths({ member_groups: names = [] }: JsonObject): readonly string[] {

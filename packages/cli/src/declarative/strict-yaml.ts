@@ -1,4 +1,5 @@
-import { type Document, isNode, isScalar, LineCounter, parseDocument, type Scalar, visit } from 'yaml';
+import { parseBoundedYaml } from '@lockstep/yaml/bounded-yaml';
+import { type Document, isNode, type Scalar, visit } from 'yaml';
 import { createLocalError } from '../failure.ts';
 
 export interface ParsedYamlFile {
@@ -12,27 +13,9 @@ export interface ParsedYamlFile {
  * never quote the file, which may contain secrets.
  */
 export function parseStrictYaml(file: string, text: string): ParsedYamlFile {
-  const lines = new LineCounter();
-  const document = parseDocument(text, { lineCounter: lines, merge: true });
-  const [firstError] = [...document.errors, ...document.warnings];
-  if (firstError !== undefined) {
-    const { line, col } = lines.linePos(firstError.pos[0]);
-    throw createLocalError(
-      `${file}:${line}: invalid YAML at column ${col}: ${firstError.code.toLowerCase().replaceAll('_', ' ')}`,
-    );
-  }
+  const { document, lines } = parseYamlFile(file, text);
   const placeOf = (node: unknown): string => `${file}:${lines.linePos((isNode(node) && node.range?.[0]) || 0).line}`;
   visit(document, {
-    Pair: (_, { key }) => {
-      if (!isScalar(key)) throw createLocalError(`${placeOf(key)}: a key must be text`);
-    },
-    Alias: (_, alias, parents) => {
-      const target = alias.resolve(document);
-      if (target === undefined || parents.includes(target))
-        throw createLocalError(
-          `${placeOf(alias)}: an alias needs an earlier anchor outside itself; quote text that starts with *`,
-        );
-    },
     Scalar: (_, scalar) => {
       if (isLossyNumber(scalar))
         throw createLocalError(`${placeOf(scalar)}: YAML would not keep this number as it is written: quote it`);
@@ -41,9 +24,18 @@ export function parseStrictYaml(file: string, text: string): ParsedYamlFile {
   try {
     document.toJS();
   } catch {
-    throw createLocalError(`${file}: aliases expand too far, or a merge key refers to a value that is not a map`);
+    throw createLocalError(`${file}: a merge key refers to a value that is not a map`);
   }
   return { document, placeOf };
+}
+
+/** Like `parseStrictYaml`, but checks only the syntax and the limits. */
+export function parseYamlFile(file: string, text: string): ReturnType<typeof parseBoundedYaml> {
+  return parseBoundedYaml(text, {
+    schema: 'core',
+    createError: (problem, { line, col }) =>
+      createLocalError(`${file}:${line}: invalid YAML at column ${col}: ${problem}`),
+  });
 }
 
 /** Returns whether parsing changes a number's text, as for `0123`, `1e3`, `.inf`, `1.10` or too many digits. */

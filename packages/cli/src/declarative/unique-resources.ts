@@ -18,5 +18,5 @@ const caseInsensitivePath = /^(?:sys\/policies\/acl|identity\/(?:entity|group)\/
 /** Returns the same path for every spelling of a resource. */
 export function normalizePath(given: string): string {
   const path = given.replace(/^sys\/policy\//, 'sys/policies/acl/');
-  return caseInsensitivePath.test(path) ? path.replace(/[^/]+$/, (name) => name.toLowerCase()) : path;
+  return caseInsensitivePath.test(path) ? path.replace(/(?<=^|\/)[^/]+$/, (name) => name.toLowerCase()) : path;
 }

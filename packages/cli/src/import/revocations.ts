@@ -1,4 +1,4 @@
-import { X509Certificate } from 'node:crypto';
+import { parseUntrustedCertificates } from '@lockstep/x509/untrusted-key';
 import { forEachConcurrently, type MigrationContext, listNames } from './migration.ts';
 import { type MigrationClient, getStringField } from './migration-client.ts';
 
@@ -57,7 +57,7 @@ async function listSerials(server: MigrationClient, path: string): Promise<reado
 
 function isExpired(pem: string): boolean {
   try {
-    return Date.parse(new X509Certificate(pem).validTo) < Date.now();
+    return parseUntrustedCertificates(pem, 'certificate').every(({ validTo }) => Date.parse(validTo) < Date.now());
   } catch {
     // Treat a malformed certificate as unexpired. The target server will reject it, and the error will appear in the
     // import report.

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
-import { parseDocument } from 'yaml';
+import { parseBoundedYaml } from '@lockstep/yaml/bounded-yaml';
 
 /**
  * Reads a node configuration in JSON or YAML, without validating its settings.
@@ -82,15 +82,14 @@ function readText(file: string): string {
 function parseYaml(file: string, text: string): unknown {
   const createError = (reason: string): LockstepError =>
     new LockstepError('invalid-input', `${file} can't be read as YAML: ${reason}`);
-  const document = parseDocument(text, { merge: true, stringKeys: true });
-  const [error] = [...document.errors, ...document.warnings];
-  if (error !== undefined)
-    throw createError(`${error.code.toLowerCase().replaceAll('_', ' ')} in line ${error.linePos?.[0].line}`);
+  const { document } = parseBoundedYaml(text, {
+    schema: 'core',
+    createError: (problem, { line }) => createError(`${problem} in line ${line}`),
+  });
   try {
-    // Convert to JSON and back, which throws if the YAML has circular aliases.
-    return JSON.parse(JSON.stringify(document.toJS()));
+    return document.toJS();
   } catch {
-    throw createError('an alias is undefined, circular or too large; quote text that starts with *');
+    throw createError('a merge key refers to a value that is not a map');
   }
 }
 

@@ -33,5 +33,5 @@ export const namespaceAccessHandler: ResourceHandler = {
 
 /** Replaces the child's name at the end of an API path with its full path. */
 function toRootPath({ namespace }: ApiClient, path: string): string {
-  return path.replace(/[^/]+$/, (name) => `${namespace}${name}`);
+  return path.replace(/(?<=^|\/)[^/]+$/, (name) => `${namespace}${name}`);
 }

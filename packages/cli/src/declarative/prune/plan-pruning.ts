@@ -123,5 +123,5 @@ function listNamedMembers(declared: readonly DeclaredResource[]): ReadonlyMap<st
 /** Returns nothing for a member above the namespace in which the file is applied. */
 function resolveMember(namespace: string, name: string): readonly { namespace: string; name: string }[] {
   if (!name.startsWith('../')) return [{ namespace, name }];
-  return namespace === '' ? [] : resolveMember(namespace.replace(/[^/]+\/$/, ''), name.slice('../'.length));
+  return namespace === '' ? [] : resolveMember(namespace.replace(/(?<=^|\/)[^/]+\/$/, ''), name.slice('../'.length));
 }

@@ -101,7 +101,9 @@ export function createDeclarationTest(
   // The server stores the names of policies, users and some roles in lower case, and ignores the case of identities.
   const paths = new Set(
     declared.flatMap(({ path }) =>
-      listed.has(path) ? path : [path, normalizePath(path), path.replace(/[^/]+$/, (name) => name.toLowerCase())],
+      listed.has(path)
+        ? path
+        : [path, normalizePath(path), path.replace(/(?<=^|\/)[^/]+$/, (name) => name.toLowerCase())],
     ),
   );
   return (path) => paths.has(path) || (/^identity\/(entity|group)\//.test(path) && paths.has(path.toLowerCase()));

@@ -1,4 +1,4 @@
-import { X509Certificate } from 'node:crypto';
+import { parseUntrustedCertificate, parseUntrustedCertificates } from '@lockstep/x509/untrusted-key';
 import { rawImportBatchSize } from '../limits.ts';
 import { listNames } from '../migration.ts';
 import { getStringField } from '../migration-client.ts';
@@ -74,7 +74,9 @@ async function readRevoked(mount: RawMount, serial: string): Promise<readonly St
 
 function toPem(key: string, certificate: string | Buffer): string {
   try {
-    return new X509Certificate(certificate).toString();
+    return typeof certificate === 'string'
+      ? parseUntrustedCertificates(certificate, key).join('')
+      : parseUntrustedCertificate(certificate, key).toString();
   } catch {
     throw new StorageFormatError(key, 'has no valid certificate');
   }

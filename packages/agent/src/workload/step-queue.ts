@@ -1,0 +1,41 @@
+import { setImmediate, setTimeout } from 'node:timers/promises';
+import { FairQueue } from './fair-queue.ts';
+import { stepPauseMsMax, stepPauseMsMin } from './limits.ts';
+
+/** Runs synchronous work in its owner's turn, and returns its result. */
+export type RunStep = <Result>(step: () => Result) => Promise<Result>;
+
+/**
+ * Runs the CPU-bound work of all workloads, one step in each turn of the event loop. Size limits bound a step, but not the product
+ * of workloads, files and sizes. Owners take turns, and a long step is followed by an equal pause for requests and sockets.
+ */
+export class StepQueue {
+  readonly #queue = new FairQueue(1);
+  #resumeAtMs = 0;
+
+  /** Returns the function that runs the steps of a new owner. */
+  createRunner(): RunStep {
+    const owner = Symbol();
+    return (step) =>
+      new Promise((resolve, reject) => {
+        this.#queue
+          .run(
+            owner,
+            () => new AbortController().signal,
+            () => this.#run(step).then(resolve),
+          )
+          .catch(reject);
+      });
+  }
+
+  async #run<Result>(step: () => Result): Promise<Result> {
+    const pauseMs = this.#resumeAtMs - performance.now();
+    await (pauseMs < stepPauseMsMin ? setImmediate() : setTimeout(pauseMs));
+    const startedMs = performance.now();
+    try {
+      return step();
+    } finally {
+      this.#resumeAtMs = performance.now() + Math.min(performance.now() - startedMs, stepPauseMsMax);
+    }
+  }
+}

@@ -1,0 +1,42 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { parse, stringify } from 'yaml';
+import { parseBoundedYaml } from './bounded-yaml.ts';
+
+const read = (text: string): unknown =>
+  parseBoundedYaml(text, {
+    schema: 'core',
+    createError: (problem, { line }) => new Error(`${line}: ${problem}`),
+  }).document.toJS();
+
+const buildChain = (length: number, first: string, link: string): string =>
+  Array.from({ length }, (_, at) => `a${at}: &a${at} ${at === 0 ? first : link.replaceAll('*', `*a${at - 1}`)}`).join(
+    '\n',
+  );
+
+it.each([
+  ['aliases of an empty list', buildChain(40, '[]', '[*, *]'), 'the aliases expand too far'],
+  ['merges of an empty mapping', buildChain(40, '{}', '{ <<: [*, *] }'), 'the aliases expand too far'],
+  ['nesting by aliases', buildChain(200, '[]', '[*]'), '129: more than 128 levels'],
+  ['nesting by indicators', '- '.repeat(8_000), '1: more than 128 levels'],
+  ['a cycle', 'a: &a b\nc: &a [*a]', '2: an alias is undefined or circular'],
+  ['a duplicate key', 'a: 1\n"a": 2', '2: duplicate key'],
+  ['a key that an alias repeats', '&a a: 1\n*a : 2', 'duplicate key'],
+  ['a collection as a key', '[a]: 1', '1: a key must be text'],
+  ['a second document', 'a\n---\nb', '2: multiple docs'],
+  ['an ordered map', '%YAML 1.1\n--- !!omap [a: 1]', '2: tag resolve failed'],
+])('rejects %s', (_, text, message) => {
+  expect(() => read(text)).toThrow(message);
+});
+
+it.each(['', '# a', '[&a [&a 1, *a], *a, b: *a, b: 2]', 'a: &a { b: 1, c: 1 }\nd: &d [*a]\ne: { c: 2, <<: *d }'])(
+  'reads %j as the library does',
+  (text) => {
+    expect(read(text)).toEqual(parse(text, { merge: true }));
+  },
+);
+
+it('reads any repeated value as the library does', () => {
+  const texts = fc.jsonValue({ maxDepth: 4 }).map((value) => stringify([value, { value }]));
+  for (const text of fc.sample(texts, { seed: 1 })) expect(read(text)).toEqual(parse(text));
+});
