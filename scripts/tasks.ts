@@ -19,6 +19,7 @@ export const systemTests: Tasks = {
   cluster: suiteTask(['cluster'], 'Test membership, failover, recovery and restore with node processes'),
   external: suiteTask(['external'], 'Test against OpenBao, moto, slapd, MariaDB, Redis and other installed programs'),
   docs: suiteTask(['docs'], 'Run the commands in the documentation'),
+  clock: suiteTask(['clock'], 'Run nodes under random clock steps, restarts and restores'),
   console: suiteTask(['console'], 'Test the web console (needs Chromium)'),
   harnesses: suiteTask(['harnesses'], 'Test the simulator, the fault injectors and the benchmarks'),
   kubernetes: {

@@ -52,6 +52,21 @@ tests:
         eval_time: 16m
         exp_samples:
           - { labels: '{alertname="LockstepLeasesPaused", job="vault"}', value: 1 }
+  - name: a wrong cluster time pages, and so do most clocks, but not one
+    interval: 1m
+    input_series:
+      - { series: 'lockstep_cluster_time_seconds{job="ahead", instance="a"}', values: 32400+60x3 }
+      - { series: 'lockstep_cluster_time_seconds{job="stepped", instance="b"}', values: 0+60x3 }
+      - { series: 'lockstep_cluster_time_lead_seconds{job="stepped", instance="b"}', values: -32400+0x3 }
+      - { series: 'lockstep_cluster_time_lead_seconds{job="one", instance="c"}', values: -32400+0x3 }
+      - { series: 'lockstep_cluster_time_lead_seconds{job="one", instance="d"}', values: 0+0x3 }
+      - { series: 'lockstep_cluster_time_lead_seconds{job="one", instance="e"}', values: 0+0x3 }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - { labels: '{alertname="LockstepClusterTimeWrong", job="ahead"}', value: 1 }
+          - { labels: '{alertname="LockstepClocksDisagreeWithCluster", job="stepped"}', value: 1 }
   - name: sustained shedding raises an alert; a burst does not
     interval: 30s
     input_series:

@@ -178,12 +178,26 @@ groups:
           summary: '{{ $labels.job }} cannot fetch the SPIFFE bundle of another trust domain'
           description: 'SVIDs of that domain stop verifying when it rotates its keys. `lockstep doctor` names the mount.'
       - alert: LockstepClockSkew
-        expr: abs(lockstep_raft_clock_offset_seconds) > 10
+        expr: abs(lockstep_raft_clock_offset_seconds) > 10 or abs(lockstep_cluster_time_lead_seconds) > 10
         for: 10m
         labels: { severity: ticket }
         annotations:
           summary: 'the clock of {{ $labels.instance }} differs from the others'
           description: 'A leader with one minute of clock skew transfers leadership. Check time synchronization.'
+      - alert: LockstepClusterTimeWrong
+        expr: max by (job) (abs(lockstep_cluster_time_seconds - timestamp(lockstep_cluster_time_seconds))) > 30
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: 'the time of {{ $labels.job }} differs from the clock of Prometheus'
+          description: 'New certificates may be invalid. Run `lockstep doctor`, and see docs/operations/clock.md.'
+      - alert: LockstepClocksDisagreeWithCluster
+        expr: quantile by (job) (0.5, abs(lockstep_cluster_time_lead_seconds)) > 30
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: 'most clocks of {{ $labels.job }} differ from the cluster time'
+          description: 'Check time synchronization before any node restarts. See docs/operations/clock.md.'
       - alert: LockstepPeerForgery
         expr: increase(lockstep_peer_forgeries_total[10m]) > 0
         labels: { severity: page }

@@ -9,6 +9,8 @@ import type { NetworkLinks } from './network-links.ts';
 
 /** Maximum wall clock jump in either direction. */
 const clockJumpMsMax = 120_000;
+/** Size of a step that all nodes take together, as with a wrong time source. */
+const sharedClockStepMs = 365 * 86_400_000;
 
 export interface FaultInjectorOptions {
   readonly scheduler: EventScheduler;
@@ -86,7 +88,7 @@ export class FaultInjector {
         node.disk.stall();
         return this.#scheduleRecovery(random, swarm.stallMs, () => node.disk.resume());
       case 'clockJump':
-        return node.jumpClock(random.between(-clockJumpMsMax, clockJumpMsMax));
+        return this.#jumpClocks(node, random);
       case 'compact':
         node.consensus?.compactNow();
         return;
@@ -106,6 +108,15 @@ export class FaultInjector {
       default:
         kind satisfies never;
     }
+  }
+
+  #jumpClocks(target: SimulatedNode, random: SeededRandom): void {
+    if (random.chance(0.5)) return target.jumpClock(random.between(-clockJumpMsMax, clockJumpMsMax));
+    const [nodes, stepMs] = [[...this.#options.nodes()], random.pick([-sharedClockStepMs, sharedClockStepMs])];
+    for (const node of nodes) node.jumpClock(stepMs);
+    this.#scheduleRecovery(random, 5_000, () => {
+      for (const node of nodes) node.jumpClock(-stepMs);
+    });
   }
 
   /** Picks a node, preferring a leader half of the time, because most bugs appear when leadership changes. */

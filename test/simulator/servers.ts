@@ -4,6 +4,7 @@ import type { AppliedTransaction, WriteOutcome, VersionedValue } from './key-val
 import { encodeBackupRestoreEntry, encodeTransaction, type Transaction } from './machine-entry.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import { assertInvariant } from './violation.ts';
+import { wallStartMs } from './start-driver.ts';
 
 export type WriteResult =
   | { readonly kind: 'applied'; readonly outcome: WriteOutcome }
@@ -15,6 +16,9 @@ export type ReadResult =
   | { readonly kind: 'read'; readonly found: VersionedValue | undefined }
   | { readonly kind: 'refused' }
   | { readonly kind: 'unknown' };
+
+/** More than the length of any run, plus the jumps of single clocks during it. */
+const clockToleranceMs = 30 * 86_400_000;
 
 type WriteDone = (result: WriteResult) => void;
 
@@ -46,9 +50,14 @@ export class SimulatedServers {
   readonly #applied = new Map<SimulatedNode, Map<number, AppliedEntry>>();
   /** The highest index whose effect any client has observed. */
   #observedIndex = 0;
+  #clockErrorMsMax = 0;
 
   constructor(committed: CommittedHistory) {
     this.#committed = committed;
+  }
+
+  allowClockError(errorMs: number): void {
+    this.#clockErrorMsMax = Math.max(this.#clockErrorMsMax, errorMs);
   }
 
   write(node: SimulatedNode, transaction: Transaction, done: WriteDone): void {
@@ -162,6 +171,11 @@ export class SimulatedServers {
       "a read's timestamp is not earlier than the entry that it reads",
       timeMs >= this.#committed.timeAt(index),
       () => `a read at ${index} was given time ${timeMs}, the entry has ${this.#committed.timeAt(index)}`,
+    );
+    assertInvariant(
+      'the log time follows no large step of running clocks',
+      timeMs <= wallStartMs + this.#clockErrorMsMax + clockToleranceMs,
+      () => `a read at ${index} was given time ${timeMs}, the run started at ${wallStartMs}`,
     );
     const resume = (): void => done(this.#readAt(node, key));
     if ((node.machine?.state.index ?? 0) >= index) resume();

@@ -284,6 +284,7 @@ export class SimulatedCluster {
         trace.record(scheduler.nowMs, 'install', node.id, index);
         this.servers.onInstall(node, index);
       },
+      onClockTrusted: (errorMs) => this.servers.allowClockError(errorMs),
       onCrash: (node) => {
         this.#crashes++;
         this.servers.onCrash(node);

@@ -245,13 +245,17 @@ export class SimulatedNode {
   }
 
   #startDriver(run: number, log: MemoryLog, machine: SimulatedStateMachine): ConsensusNode {
+    this.#context.onClockTrusted(this.#wallOffsetMs);
     return startSimulatedRaftDriver({
       node: { id: this.id, members: this.#contacts, isJoining: this.isJoining, incarnation: this.incarnation },
       context: this.#context,
       log,
       machine,
       hooks: this.#createHooks(run),
-      wallOffsetMs: () => this.#wallOffsetMs,
+      wallOffsetMs: () => {
+        if (machine.lastTimeMs() === 0) this.#context.onClockTrusted(this.#wallOffsetMs);
+        return this.#wallOffsetMs;
+      },
       freeSpace: () => this.freeSpace,
       highWaterMarks: this.#highWaterMarks,
       dispatch: (kind, callback) => this.#dispatch(run, kind, callback),

@@ -32,6 +32,8 @@ export interface SimulationContext {
   readonly withFrameKind: (kind: NetworkFrameKind, send: () => void) => void;
   readonly onApply: (node: SimulatedNode, entry: CommittedEntry, applied: readonly AppliedTransaction[]) => void;
   readonly onInstall: (node: SimulatedNode, index: number) => void;
+  /** Reports the error of a wall clock that a node cannot check, because it is starting or has no log. */
+  readonly onClockTrusted: (errorMs: number) => void;
   readonly onCrash: (node: SimulatedNode) => void;
 }
 

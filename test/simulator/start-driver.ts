@@ -20,7 +20,7 @@ import {
 import type { PausableEventKind, SimulationContext } from './simulation-context.ts';
 
 /** Initial simulated wall clock time, a date in 2026. */
-const wallStartMs = 1_780_000_000_000;
+export const wallStartMs = 1_780_000_000_000;
 /** Simulated delay between event loop turns. */
 const turnMs = 0.02;
 

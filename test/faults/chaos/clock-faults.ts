@@ -17,6 +17,9 @@ export const clockFaults: readonly Fault[] = [
   createClockJumpFault('clock an hour behind', -hour),
   createClockJumpFault('clock a day ahead', 24 * hour),
   createClockJumpFault('clock a day behind', -24 * hour),
+  // These are not mild, because a node that another fault restarts would trust its clock.
+  { name: 'all clocks a year ahead', inject: (harness) => stepAllClocks(harness, 365 * 24 * hour) },
+  { name: 'all clocks a year behind', inject: (harness) => stepAllClocks(harness, -365 * 24 * hour) },
   {
     name: 'clock strobe',
     isMild: true,
@@ -28,11 +31,20 @@ function createClockJumpFault(name: string, byMs: number): Fault {
   return { name, isMild: true, inject: (harness) => skewClock(harness, { kind: 'off', byMs }) };
 }
 
+/** Imitates a wrong time source. If the cluster followed it forward, the workloads' tokens would be denied. */
+async function stepAllClocks(harness: ChaosHarness, byMs: number): Promise<InjectedFault> {
+  const faults = await Promise.all(harness.nodes.map((node) => skewClock(harness, { kind: 'off', byMs }, node)));
+  return {
+    target: 'all nodes',
+    heal: async () => (await Promise.all(faults.map(({ heal }) => heal()))).find((effect) => effect !== undefined),
+  };
+}
+
 async function skewClock(
   harness: ChaosHarness,
   clock: Exclude<ClockFault, { kind: 'accurate' }>,
+  node: DevNode = pickRandom(harness.nodes, harness.random),
 ): Promise<InjectedFault> {
-  const node = pickRandom(harness.nodes, harness.random);
   harness.setFaults(node, { clock });
   let offsetMs: number | undefined;
   const wanted = clock.byMs;

@@ -12,6 +12,9 @@ import { type CubbyholeFact, cubbyholeFacts } from '@lockstep/engine-system/cubb
 import { type Lease, type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { type HostFact, hostFacts } from '@lockstep/server/apply/facts.generated';
 
+const farFutureMs = 2 ** 42;
+const renewal = { expiresMs: farFutureMs + 1, renewedMs: 2, rewoundMs: 1, payload: Buffer.from('who else') };
+
 interface ScenarioContext {
   readonly send: (request: RecordedRequest) => Promise<Reply>;
   readonly record: (mount: MountId, facts: readonly Uint8Array[]) => Promise<void>;
@@ -180,7 +183,6 @@ async function recordLeases({ send, record, mountId }: ScenarioContext): Promise
 
   await send({ operation: 'write', path: 'sys/mounts/closing', data: { type: 'kv' } });
   const mount = mountId('closing/');
-  const farFutureMs = 2 ** 42;
   const lease: Omit<Lease, 'id'> = {
     mount,
     tokenId,
@@ -198,14 +200,7 @@ async function recordLeases({ send, record, mountId }: ScenarioContext): Promise
   const [retained = '', ending = '', ended = ''] = ids;
   const leases: readonly LeaseFact[] = [
     ...ids.map((id) => ({ type: 'leaseCreated', id, ...lease }) as const),
-    {
-      type: 'leaseRenewed',
-      rewoundMs: 0,
-      id: retained,
-      expiresMs: farFutureMs + 1,
-      renewedMs: 2,
-      payload: Buffer.from('who else'),
-    },
+    { type: 'leaseRenewed', id: retained, ...renewal },
     { type: 'leaseRevocationsStarted', ids: [ending, ended] },
     { type: 'leasesDeleted', ids: [ended] },
   ];
@@ -224,6 +219,8 @@ async function recordLeases({ send, record, mountId }: ScenarioContext): Promise
     { type: 'jobDeferred', ...due, attempts: 1, cause: 'the database is down', firstMs: 1 },
     { type: 'jobCompleted', ...due },
     { type: 'externalCallsAllowed', restoredIndex: 1, clusterId: 'recorded' },
+    { type: 'timeRewound', byMs: 1 },
+    { type: 'calendarTimersWoken', jobs: [due], next: '' },
   ];
   await record(internalMountId, host.map(hostFacts.encode));
 }

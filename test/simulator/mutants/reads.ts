@@ -53,6 +53,17 @@ export const linearizableReadMutants: readonly Mutant[] = [
     ],
   },
   {
+    name: 'unfiltered-wall-clock',
+    description: 'follows a step of all wall clocks at once',
+    edits: [
+      {
+        file: 'packages/core/src/clocks/wall-clock-filter.ts',
+        from: 'return Math.min(wallMs, this.#baseMs + nowMs);',
+        to: 'return wallMs;',
+      },
+    ],
+  },
+  {
     name: 'read-before-own-commit',
     listed: 16,
     description: 'a new leader confirms reads before an entry of its term is committed (thesis §6.4)',

@@ -64,6 +64,27 @@ describe('log time', () => {
     expect(Math.abs(Number(measureLogTimeOffset(nodes)) - 30_000)).toBeLessThanOrEqual(100);
   });
 
+  test('ignores a jump of all clocks, also after a change of leader', () => {
+    const nodes = startCluster();
+    nodes.get(1).node.propose(Buffer.from('write'), () => undefined);
+    nodes.time.pass(500);
+    for (const id of [1, 2, 3]) nodes.aheadMs.set(NodeId(id), year);
+    nodes.time.pass(3_000);
+    nodes.get(1).node.transferLeader(NodeId(2));
+    nodes.time.pass(3_000);
+    expect(findLeader(nodes)).toBe(2);
+    expect(Math.abs(Number(measureLogTimeOffset(nodes)))).toBeLessThanOrEqual(100);
+  });
+
+  test('keeps running while it is ahead of all clocks, until they have caught up', () => {
+    const nodes = startCluster({ 1: 5_000, 2: 5_000, 3: 5_000 });
+    measureLogTimeOffset(nodes);
+    nodes.aheadMs.clear();
+    const leads = Array.from({ length: 500 }, () => Number(measureLogTimeOffset(nodes)));
+    expect(Math.abs(Number(leads[200]) - 3_000)).toBeLessThanOrEqual(200);
+    expect(Math.abs(Number(leads.at(-1)))).toBeLessThanOrEqual(100);
+  });
+
   test('uses the earlier of two clocks', () => {
     const nodes = new TestNodes(2);
     nodes.aheadMs.set(NodeId(2), 30_000);

@@ -46,9 +46,7 @@ export async function reportTrustBundle(
  * Returns the mount's anchors that are neither expired nor revoked, oldest first. The sequence number is the time of the
  * last possible change in milliseconds, so it also increases if a restore brings back an older bundle.
  */
-async function buildTrustBundle(
-  call: Call,
-): Promise<{
+async function buildTrustBundle(call: Call): Promise<{
   readonly certificates: readonly string[];
   readonly origins: { readonly [issuerId: string]: TrustOrigin };
   readonly sequence: number;

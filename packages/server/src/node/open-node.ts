@@ -12,7 +12,6 @@ import { DataDirectory } from '../disk/data-directory.ts';
 import { getFreeDiskBytes, startDiskMonitoring } from '../disk/node-disk.ts';
 import { startEventDelivery } from './open-events.ts';
 import { Host } from '../request/host.ts';
-import { stateFsyncIntervalMs } from '../limits.ts';
 import { logTaskFailure, toErrorLogFields, type Logger, type RootLogger } from '../telemetry/log.ts';
 import { NodeStateMachine } from '../apply/state-machine.ts';
 import { AuditedAutopilotHost, createSystemStateGetter } from '../features/cluster/audited-autopilot-host.ts';
@@ -54,6 +53,7 @@ import { registerFeatures } from './register-features.ts';
 import { LoginFailureLog } from '../request/login/login-failures.ts';
 import { createReplicatedLog } from '../request/replicated-log.ts';
 import { defineClockSurvey } from '../features/time/survey-clocks.ts';
+import { compactLog, startStateSync } from './state-sync.ts';
 
 export interface RunningNode {
   readonly httpPort: number;
@@ -424,12 +424,6 @@ function logRequestFault(log: Logger, request: string, error: unknown): void {
   log.named('request').error('request-fault', { request, ...toErrorLogFields(error) });
 }
 
-/** Syncs the state first, because the log is compacted only up to the state's durable index. */
-async function compactLog({ state, consensus }: ServiceDependencies): ReturnType<NodeContext['compact']> {
-  consensus.stateSynced(await state.sync());
-  return consensus.compactNow();
-}
-
 function openTraces({ config, log, wallMs, metrics, opened }: ServiceDependencies): TraceExporter | undefined {
   if (config.traces === undefined) return undefined;
   const traces = new TraceExporter(config.traces, {
@@ -441,16 +435,4 @@ function openTraces({ config, log, wallMs, metrics, opened }: ServiceDependencie
   opened.defer(() => traces.close());
   metrics.watchTraces(() => traces.counts);
   return traces;
-}
-
-function startStateSync({ state, consensus, log, opened }: ServiceDependencies): void {
-  const syncing = setInterval(
-    () =>
-      void state.sync().then((index) => {
-        log.named('storage').trace('state-synced', { index });
-        consensus.stateSynced(index);
-      }),
-    stateFsyncIntervalMs,
-  );
-  opened.defer(() => clearInterval(syncing));
 }
