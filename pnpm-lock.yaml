@@ -903,6 +903,9 @@ importers:
       '@lockstep/engine-pki':
         specifier: workspace:*
         version: link:../packages/engine-pki
+      '@lockstep/engine-spiffe':
+        specifier: workspace:*
+        version: link:../packages/engine-spiffe
       '@lockstep/engine-system':
         specifier: workspace:*
         version: link:../packages/engine-system

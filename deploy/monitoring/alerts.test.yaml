@@ -166,6 +166,8 @@ tests:
       - { series: 'lockstep_pki_rotations{job="d", state="overdue"}', values: 0+0x61 }
       - { series: 'lockstep_spiffe_rotations{job="d", state="overdue"}', values: 1+0x61 }
       - { series: 'lockstep_mount_conditions{job="e", condition="bundle-refresh-failed"}', values: 1+0x61 }
+      - { series: 'lockstep_mount_conditions{job="f", condition="ca-not-replicated"}', values: 1+0x61 }
+      - { series: 'lockstep_mount_conditions{job="g", condition="awaiting-standby"}', values: 1+0x61 }
     promql_expr_test:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
         eval_time: 61m
@@ -174,3 +176,5 @@ tests:
           - { labels: '{alertname="LockstepCaAwaitsSignature", job="b"}', value: 1 }
           - { labels: '{alertname="LockstepCaRotationBlocked", job="d"}', value: 1 }
           - { labels: '{alertname="LockstepBundleRefreshFailing", job="e"}', value: 1 }
+          - { labels: '{alertname="LockstepCaNotReplicated", job="f"}', value: 1 }
+          - { labels: '{alertname="LockstepRotationAwaitsStandby", job="g"}', value: 1 }

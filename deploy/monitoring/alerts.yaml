@@ -170,6 +170,20 @@ groups:
         annotations:
           summary: 'the next CA of {{ $labels.job }} needs a signature from its external parent'
           description: '`lockstep doctor` names the mount. See "Rotate below an external CA" in docs/engines/ca-rotation.md.'
+      - alert: LockstepCaNotReplicated
+        expr: max by (job) (lockstep_mount_conditions{condition="ca-not-replicated"}) > 0
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: 'a CA of {{ $labels.job }} rotates without the standby region; a promotion could lose its key'
+          description: '`lockstep doctor` names the mount. See "Rotations without the standby" in docs/operations/regions.md.'
+      - alert: LockstepRotationAwaitsStandby
+        expr: max by (job) (lockstep_mount_conditions{condition="awaiting-standby"}) > 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: 'keys or passwords of {{ $labels.job }} do not rotate until the standby region returns'
+          description: '`lockstep doctor` names the mount. See "Rotations without the standby" in docs/operations/regions.md.'
       - alert: LockstepBundleRefreshFailing
         expr: max by (job) (lockstep_mount_conditions{condition="bundle-refresh-failed"}) > 0
         for: 15m

@@ -32,4 +32,10 @@ export interface ClusterView {
    * @throws {LockstepError} `failed-precondition` if the standby does not confirm in time, unless an operator waived that.
    */
   readonly requireStandby: () => Promise<void>;
+  /** Returns a warning if the standby region has failed to confirm a CA rotation of the call's mount, and otherwise none. */
+  readonly listStandbyWarnings: () => readonly string[];
+  /** Returns why the timer `key` of the call's mount is late, or undefined if it is on schedule. */
+  readonly findTimerDelay: (key: string) => string | undefined;
+  /** Reports whether the call's namespace or an ancestor has the quota `max_requests_per_second`. */
+  readonly hasRateQuota: () => boolean;
 }

@@ -17,7 +17,7 @@ import type { OutboundNetwork } from './outbound-network.ts';
 import type { MfaRequirement, MfaValidation } from './login-mfa.ts';
 import type { OutboundRequest } from './outbound-request.ts';
 import type { RequestSubject } from './request-subject.ts';
-import type { ScheduledJob } from './scheduled-job.ts';
+import type { ScheduledJob, TimerClass } from './scheduled-job.ts';
 import type { Secret } from './secret.ts';
 import { listSecretFieldNames, type SecretDeclarations } from './secret-fields.ts';
 import type { ReadableState, WritableState } from './state.ts';
@@ -646,6 +646,8 @@ export interface EngineSpec<Fact> extends SecretDeclarations {
    * it throws. The timer is cleared when the returned facts are applied. To run again, the engine must set a new timer.
    */
   readonly due?: (call: Call, key: string) => Promise<Decision<Fact>>;
+  /** Returns the class of the timer `key`. Timers are `deferrable` by default. */
+  readonly classifyTimer?: ((key: string) => TimerClass) | undefined;
   /**
    * Selects the timers that stand for a date, such as a CA's expiry. They fire as soon as the cluster time is set back, and
    * `due` must then set them again. Every other timer keeps its remaining duration.
@@ -678,10 +680,15 @@ export type Engine = EngineSpec<Uint8Array>;
  * });
  */
 export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { readonly class?: EngineClass }): Engine {
-  const { renew, revoke, due, handleDelegated, buildUnlockFact, standby = {} } = spec;
-  const encode = (call: Call, decision: Decision<Fact>): Decision<Uint8Array> | Promise<Decision<Uint8Array>> => {
+  const { renew, revoke, due, classifyTimer, handleDelegated, buildUnlockFact, standby = {} } = spec;
+  const encode = (
+    call: Call,
+    decision: Decision<Fact>,
+    timer?: TimerClass,
+  ): Decision<Uint8Array> | Promise<Decision<Uint8Array>> => {
     const encoded = encodeDecision(decision, spec.facts, encode);
     if (!hasKeyFact(standby, decision.facts ?? [], call.state)) return encoded;
+    if (timer === 'ca-rotation') return { ...encoded, hasKeyFact: true };
     return call.cluster.requireStandby().then(() => ({ ...encoded, hasKeyFact: true }));
   };
   return {
@@ -694,6 +701,7 @@ export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { rea
     workerSafeLogin: spec.workerSafeLogin,
     isSelfContained: spec.isSelfContained ?? spec.revoke === undefined,
     externalSystem: spec.externalSystem ?? (() => undefined),
+    classifyTimer,
     gauges: spec.gauges ?? [],
     plainAuditFields: spec.plainAuditFields ?? [],
     findTrustBundle: spec.findTrustBundle,
@@ -719,7 +727,9 @@ export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { rea
     ...(revoke === undefined
       ? {}
       : { revoke: async (call, credential) => encode(call, await revoke(call, credential)) }),
-    ...(due === undefined ? {} : { due: async (call, key) => encode(call, await due(call, key)) }),
+    ...(due === undefined
+      ? {}
+      : { due: async (call, key) => encode(call, await due(call, key), classifyTimer?.(key)) }),
     ...(handleDelegated === undefined
       ? {}
       : { handleDelegated: async (call, request, child) => encode(call, await handleDelegated(call, request, child)) }),

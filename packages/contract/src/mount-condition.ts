@@ -1,7 +1,13 @@
 /**
- * The conditions in which a mount needs an operator. An engine sets them with `WritableState.setCondition`. The names are
- * stored, and are the label values of `lockstep_mount_conditions`.
+ * The conditions in which a mount needs an operator. An engine sets them with `WritableState.setCondition`, except for those
+ * about the standby region, which the server sets. The names are stored, and are the label values of `lockstep_mount_conditions`.
  */
-export const mountConditions = ['rotation-blocked', 'awaiting-signature', 'bundle-refresh-failed'] as const;
+export const mountConditions = [
+  'rotation-blocked',
+  'awaiting-signature',
+  'bundle-refresh-failed',
+  'awaiting-standby',
+  'ca-not-replicated',
+] as const;
 
 export type MountCondition = (typeof mountConditions)[number];

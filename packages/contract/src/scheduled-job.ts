@@ -1,4 +1,41 @@
+import type { ClusterView } from './cluster-view.ts';
+import { fieldError } from './errors.ts';
+
 /** A background job that the leader runs for a mount: an expired timer (`due`) or a lease revocation (`revoke`). */
 export type ScheduledJob =
   | { readonly kind: 'due'; readonly key: string }
   | { readonly kind: 'revoke'; readonly payload: Uint8Array };
+
+/**
+ * Determines what may delay an engine's timer. A timer that does not recur is never delayed by a quota.
+ *
+ * - `deferrable`: each repetition counts toward the namespace's rate quota, and waits for it. A new key waits for the standby region.
+ * - `ca-rotation`: replaces a signing key that expires. It counts toward the quota, but waits for neither. The handler must activate
+ *   a key no earlier than necessary, and the settings must pass `requireCaLifetimeWithinQuota`.
+ * - `exempt`: revokes credentials, or completes a request in a bounded number of runs. The quota does not apply.
+ */
+export type TimerClass = 'deferrable' | 'ca-rotation' | 'exempt';
+
+/** Adds a warning to `reply` if the rotation with the timer `key` is late. The warning has the cause. */
+export function withRotationDelay<R extends { readonly warnings?: readonly string[]; readonly data?: unknown }>(
+  cluster: Pick<ClusterView, 'findTimerDelay'>,
+  key: string,
+  reply: R,
+): R {
+  const cause = cluster.findTimerDelay(key);
+  if (cause === undefined) return reply;
+  return { ...reply, warnings: [...(reply.warnings ?? []), `the scheduled rotation is delayed: ${cause}`] };
+}
+
+/** Shortest lifetime of a rotating CA under a rate quota. The quota never delays a rotation, so this bounds their rate instead. */
+const caLifetimeSecondsMin = 3_600;
+
+/** Throws `invalid-input` for `field` if the namespace has a rate quota, and a CA would rotate too often. */
+export function requireCaLifetimeWithinQuota(
+  cluster: Pick<ClusterView, 'hasRateQuota'>,
+  field: string,
+  seconds: number,
+): void {
+  if (seconds < caLifetimeSecondsMin && cluster.hasRateQuota())
+    throw fieldError(field, `must be at least ${caLifetimeSecondsMin}s in a namespace with max_requests_per_second`);
+}

@@ -19,7 +19,7 @@ export interface StandbyRules<Fact> {
   /**
    * The facts that store or activate a key or password that cannot be recreated. A function selects some facts of its type,
    * given the state before them. Requests and jobs record these facts only while the standby is caught up, and a request
-   * succeeds only once the standby has them.
+   * succeeds only once the standby has them. A timer of the class `ca-rotation` does not wait.
    */
   readonly keyFacts?: {
     readonly [F in Fact as F extends { readonly type: infer Type extends string } ? Type : never]?:

@@ -132,6 +132,9 @@ const harnessCluster: Omit<Call['cluster'], 'rollback' | 'time'> = {
   hasChildNamespace: () => false,
   findAncestorIdentity: () => undefined,
   requireStandby: async () => undefined,
+  listStandbyWarnings: () => [],
+  findTimerDelay: () => undefined,
+  hasRateQuota: () => false,
 };
 
 function buildMountView(options: TryEngineOptions): MountView {

@@ -97,5 +97,6 @@ export const database: Engine = defineEngine<DatabaseFact>({
   renew: renewLeasedUser,
   revoke: dropLeasedUser,
   due: runScheduledJob,
+  classifyTimer: (key) => (key.startsWith(orphanedAccountScanJobPrefix) ? 'exempt' : 'deferrable'),
   externalSystem: findConnectionName,
 });

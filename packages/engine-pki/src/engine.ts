@@ -60,6 +60,7 @@ import { deleteRole, listRoles, readRole } from './roles/read-roles.ts';
 import { makeFieldsOptional, roleFields, unsupportedRoleFields } from './roles/role-fields.ts';
 import { patchRole, writeRole } from './roles/write-role.ts';
 import { runScheduledRotation } from './rotation/advance.ts';
+import { isAwaitedByRotation } from './rotation/records.ts';
 import { rotationRoutes } from './rotation/routes.ts';
 import { handleChildRequest } from './rotation/serve-child.ts';
 import { rotationGauge } from './rotation/status.ts';
@@ -233,7 +234,11 @@ export const pki: Engine = defineEngine<PkiFact>({
     // biome-ignore format: a list of globs
     ordinaryWrites: ['*issue/:role', '*issue-many/*', '*sign/:role', '*sign-*', '*acme/new-eab', 'trust-bundle/report', 'tidy*'],
     publicRevocations: ['*acme/revoke-cert', '*acme/key-change', '*acme/account/:kid'],
-    keyFacts: { keyAdded: true, issuerAdded: true, defaultIssuerSet: true },
+    keyFacts: {
+      keyAdded: true,
+      issuerAdded: (fact, state) => !isAwaitedByRotation(fact.issuer, state),
+      defaultIssuerSet: true,
+    },
   },
   vaultFields,
   secretFields: ['key', 'pkcs12'],
@@ -257,6 +262,9 @@ export const pki: Engine = defineEngine<PkiFact>({
   gauges: [...certificateGauges, rotationGauge],
   revoke: withRevocationEvents(revokeLeasedCertificate),
   isSelfContained: true,
+  // Anyone can start ACME's timers, so they must not use up the quota of the namespace's other timers.
+  classifyTimer: (key) =>
+    key === rotationStorageKey ? 'ca-rotation' : key.startsWith('acme/') ? 'exempt' : 'deferrable',
   externalSystem: (job) => (job.kind === 'due' && job.key.startsWith(authorizationPrefix) ? 'acme' : undefined),
   handleDelegated: (call, request, child) => withRevocationEvents(handleChildRequest)(call, { ...request, child }),
   due: async (call, key) => {

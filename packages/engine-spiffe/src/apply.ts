@@ -1,7 +1,15 @@
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { applyBundleReportFact } from '@lockstep/x509/bundle-reports';
-import { configCodec, federationCodec, issuerSetCodec, roleCodec, type SpiffeFact } from './facts.generated.ts';
-import { configKey, federationAddedKey, federationKey, issuersKey, roleKey } from './keys.ts';
+import { applyBundleCheck, resetBundleCheck } from '@lockstep/spiffe/bundle-check';
+import {
+  configCodec,
+  federationCodec,
+  issuerSetCodec,
+  issuersCheckedCodec,
+  roleCodec,
+  type SpiffeFact,
+} from './facts.generated.ts';
+import { configKey, federationAddedKey, federationKey, issuersCheckedKey, issuersKey, roleKey } from './keys.ts';
 
 export function applySpiffeFact(state: WritableState, fact: SpiffeFact): undefined {
   switch (fact.type) {
@@ -10,8 +18,13 @@ export function applySpiffeFact(state: WritableState, fact: SpiffeFact): undefin
       return undefined;
     case 'issuersChanged':
       state.put(issuersKey, issuerSetCodec.encode(fact));
+      state.delete(issuersCheckedKey);
       state.wake(issuersKey, fact.dueMs);
       state.setCondition('rotation', fact.problem === '' ? undefined : 'rotation-blocked');
+      return undefined;
+    case 'issuersChecked':
+      state.put(issuersCheckedKey, issuersCheckedCodec.encode(fact));
+      state.wake(issuersKey, fact.dueMs);
       return undefined;
     case 'roleWritten':
       state.put(roleKey(fact.name), roleCodec.encode(fact));
@@ -23,15 +36,13 @@ export function applySpiffeFact(state: WritableState, fact: SpiffeFact): undefin
       const key = federationKey(fact.trustDomain);
       if (state.get(key) === undefined) state.put(federationAddedKey, emptyValue);
       state.put(key, federationCodec.encode(fact));
-      state.wake(key, fact.source?.refreshMs || undefined);
-      state.setCondition(key, fact.source?.lastError ? 'bundle-refresh-failed' : undefined);
-      return undefined;
+      return resetBundleCheck(state, key, fact.source);
     }
     case 'federationDeleted':
       state.delete(federationKey(fact.trustDomain));
-      state.wake(federationKey(fact.trustDomain), undefined);
-      state.setCondition(federationKey(fact.trustDomain), undefined);
-      return undefined;
+      return resetBundleCheck(state, federationKey(fact.trustDomain), undefined);
+    case 'bundleChecked':
+      return applyBundleCheck(state, fact);
     case 'bundleReported':
       return applyBundleReportFact(state, fact);
     default:

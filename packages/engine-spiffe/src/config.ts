@@ -9,9 +9,10 @@ import {
   textField,
 } from '@lockstep/contract/fields';
 import { trustDomainField } from '@lockstep/spiffe/spiffe-id';
+import { requireCaLifetimeWithinQuota } from '@lockstep/contract/scheduled-job';
 import type { Config, SpiffeFact } from './facts.generated.ts';
 import { jwtKeySpecs } from './issuer.ts';
-import { keyLifetimeSecondsMax, keyLifetimeSecondsMin, retiredIssuersMax } from './limits.ts';
+import { keyLifetimeSecondsMax, keyLifetimeSecondsMin, parentCheckSecondsMax, retiredIssuersMax } from './limits.ts';
 import { createIssuer } from './parent.ts';
 import { findConfig, requireIssuers } from './records.ts';
 import { getUncoveredRoleWarnings } from './roles.ts';
@@ -54,6 +55,13 @@ export async function writeConfig(call: Call, fields: FieldValues<typeof configF
   const before = findConfig(call.state);
   const config = mergeConfig(call, before, fields);
   validateConfig(config, before);
+  requireCaLifetimeWithinQuota(call.cluster, 'key_lifetime', config.keyLifetimeSeconds);
+  // The hint is also the interval at which rotation checks the parent and the reporters.
+  if (config.refreshHintSeconds < parentCheckSecondsMax && call.cluster.hasRateQuota())
+    throw fieldError(
+      'bundle_refresh_hint',
+      `must be at least ${parentCheckSecondsMax}s in a namespace with max_requests_per_second`,
+    );
   const written: SpiffeFact = { type: 'configWritten', ...config };
   if (before === undefined) {
     const { issuer, parentRoots, parentFacts } = await createIssuer(call, config);

@@ -3,6 +3,7 @@ import * as wire from '@lockstep/contract/wire';
 import type { Secret } from '@lockstep/contract/secret';
 import { type BundleSource, bundleSourceCodec } from '@lockstep/spiffe/bundle-source.generated';
 import { type BundleReport, bundleReportCodec } from '@lockstep/x509/bundle-report.generated';
+import { type BundleCheck, bundleCheckCodec } from '@lockstep/spiffe/bundle-source.generated';
 
 export interface Config {
   /** The name without `spiffe://`. */
@@ -124,6 +125,14 @@ export const federationDeletedCodec: wire.MessageCodec<FederationDeleted> = wire
   trustDomain: wire.text(1),
 });
 
+/** A check of the parent or the reporters that changed nothing. It overrides `due_ms` of the `IssuerSet`. */
+export interface IssuersChecked {
+  readonly dueMs: number;
+}
+export const issuersCheckedCodec: wire.MessageCodec<IssuersChecked> = wire.message({
+  dueMs: wire.uint(1),
+});
+
 export type SpiffeFact =
   | ({ readonly type: 'configWritten' } & Config)
   | ({ readonly type: 'issuersChanged' } & IssuerSet)
@@ -131,7 +140,9 @@ export type SpiffeFact =
   | ({ readonly type: 'roleDeleted' } & RoleDeleted)
   | ({ readonly type: 'federationWritten' } & Federation)
   | ({ readonly type: 'federationDeleted' } & FederationDeleted)
-  | ({ readonly type: 'bundleReported' } & BundleReport);
+  | ({ readonly type: 'bundleReported' } & BundleReport)
+  | ({ readonly type: 'bundleChecked' } & BundleCheck)
+  | ({ readonly type: 'issuersChecked' } & IssuersChecked);
 export const spiffeFacts: wire.Codec<SpiffeFact> = wire.createFactCodec({
   configWritten: [1, configCodec],
   issuersChanged: [2, issuerSetCodec],
@@ -140,4 +151,6 @@ export const spiffeFacts: wire.Codec<SpiffeFact> = wire.createFactCodec({
   federationWritten: [5, federationCodec],
   federationDeleted: [6, federationDeletedCodec],
   bundleReported: [7, bundleReportCodec],
+  bundleChecked: [8, bundleCheckCodec],
+  issuersChecked: [9, issuersCheckedCodec],
 });

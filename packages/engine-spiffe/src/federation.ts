@@ -14,7 +14,7 @@ import {
 } from '@lockstep/spiffe/bundle-source';
 import { trustDomainField } from '@lockstep/spiffe/spiffe-id';
 import type { SpiffeFact } from './facts.generated.ts';
-import { findSource, listDomains } from './federation-records.ts';
+import { findCheckedSource, findSource, listDomains } from './federation-records.ts';
 import { federationAddedKey, federationPrefix } from './keys.ts';
 import { federationsMax } from './limits.ts';
 import { findConfig, requireConfig } from './records.ts';
@@ -45,7 +45,7 @@ export async function writeFederation(
   const { domain } = fields;
   if (domain === requireConfig(call.state).trustDomain)
     throw fieldError('domain', "must not be the mount's own trust domain");
-  const before = findSource(call.state, domain);
+  const before = findCheckedSource(call.state, domain);
   if (before === undefined) {
     call.state.version(federationAddedKey);
     if ((await listDomains(call.state)).length >= federationsMax)
@@ -60,7 +60,7 @@ export async function writeFederation(
 }
 
 export function readFederation(call: Call, { domain }: { readonly domain: string }): Decision<SpiffeFact> {
-  const source = findSource(call.state, domain);
+  const source = findCheckedSource(call.state, domain);
   if (source === undefined) throw new LockstepError('not-found', '');
   return { reply: { data: formatBundleSource(source) } };
 }
@@ -68,9 +68,10 @@ export function readFederation(call: Call, { domain }: { readonly domain: string
 /** Handles the timer at `key`. */
 export async function refreshFederation(call: Call, key: string): Promise<Decision<SpiffeFact>> {
   const trustDomain = key.slice(federationPrefix.length);
-  const before = findSource(call.state, trustDomain);
+  const before = findCheckedSource(call.state, trustDomain);
   if (before === undefined || before.endpointUrl === '') return { reply: {} };
   const source = await refreshBundleSource(call, trustDomain, before);
+  if (source.bundle === before.bundle) return { facts: [{ type: 'bundleChecked', key, ...source }], reply: {} };
   return { facts: [{ type: 'federationWritten', trustDomain, source }], reply: {} };
 }
 

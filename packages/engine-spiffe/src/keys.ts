@@ -1,6 +1,8 @@
 export const configKey = 'config';
 /** The `IssuerSet`. The rotation timer has the same key. */
 export const issuersKey = 'issuers';
+/** The latest `IssuersChecked` since the issuers changed. */
+export const issuersCheckedKey = 'checked/issuers';
 
 export const rolePrefix = 'role/';
 export const roleKey = (name: string): string => `${rolePrefix}${name}`;

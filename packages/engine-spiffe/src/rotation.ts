@@ -9,10 +9,10 @@ import { Secret } from '@lockstep/contract/secret';
 import { describeReporters, hasLateReporters } from '@lockstep/x509/bundle-reports';
 import { describeDelay, planRotation, type RotationPlan } from '@lockstep/x509/rotation-schedule';
 import { formatSerial } from '@lockstep/x509/serials';
-import type { Config, Issuer, SpiffeFact } from './facts.generated.ts';
+import { type Config, type Issuer, issuerSetCodec, issuersCheckedCodec, type SpiffeFact } from './facts.generated.ts';
 import { listFailingFederations } from './federation-records.ts';
 import { parseIssuerCertificate } from './issuer.ts';
-import { issuersKey } from './keys.ts';
+import { issuersCheckedKey, issuersKey } from './keys.ts';
 import { parentCheckSecondsMax, refreshIntervalsBeforeUse } from './limits.ts';
 import { createIssuer, followParent, revokeAtParent } from './parent.ts';
 import { type IssuerSlots, type Issuers, listIssuers, listRoots, requireConfig, requireIssuers } from './records.ts';
@@ -43,7 +43,10 @@ export async function rotateIssuers(call: Call): Promise<Decision<SpiffeFact>> {
     slots = { ...slots, next: created.issuer, parentRoots: created.parentRoots };
     parentFacts.push(...created.parentFacts);
   }
-  return { facts: [buildIssuersFact(call, config, { ...slots, problem, step }, before)], parentFacts, reply: {} };
+  const fact = buildIssuersFact(call, config, { ...slots, problem, step }, before);
+  const { dueMs } = fact;
+  const isUnchanged = issuerSetCodec.encode(fact).equals(issuerSetCodec.encode({ ...before, dueMs }));
+  return { facts: [isUnchanged ? { type: 'issuersChecked', dueMs } : fact], parentFacts, reply: {} };
 }
 
 const removePrivateKeys = (issuer: Issuer): Issuer => ({
@@ -90,7 +93,7 @@ export function buildIssuersFact(
   config: Config,
   { problem = '', step, ...given }: IssuerSlots & { readonly problem?: string; readonly step?: RotationPlan },
   before: Issuers | undefined,
-): SpiffeFact {
+): Extract<SpiffeFact, { type: 'issuersChanged' }> {
   const { active, next, parentRoots } = given;
   const slots = { active, next, parentRoots, retired: given.retired.filter(({ endMs }) => endMs > call.now) };
   const { dueMs: stepMs, isAwaitingReporters = false } = step ?? plan(call, config, slots);
@@ -142,7 +145,8 @@ export async function readRotation(call: Call): Promise<Decision<SpiffeFact>> {
     ...(await describeReporters(call.state, getRequiredSequence(call, issuers))),
     failing_federations: await listFailingFederations(call.state),
   };
-  return { reply: { data } };
+  const warnings = call.cluster.listStandbyWarnings();
+  return { reply: warnings.length === 0 ? { data } : { data, warnings } };
 }
 
 export const rotationGauge: EngineGauge = createRotationGauge(
@@ -150,7 +154,8 @@ export const rotationGauge: EngineGauge = createRotationGauge(
   ['active', 'prepared'],
   (state) => {
     if (state.get(issuersKey) === undefined) return { stage: 'unconfigured' };
-    const { next, problem, dueMs } = requireIssuers(state);
+    const checked = state.get(issuersCheckedKey);
+    const { next, problem, dueMs } = { ...requireIssuers(state), ...(checked && issuersCheckedCodec.decode(checked)) };
     return { stage: next === undefined ? 'active' : 'prepared', problem: problem || undefined, dueMs };
   },
 );

@@ -9,6 +9,7 @@ import {
 } from '@lockstep/contract/engine';
 import { booleanField, durationField, type FieldSpec, integerField, textField } from '@lockstep/contract/fields';
 import { listPage, listPageFields } from '@lockstep/contract/list-page';
+import { withRotationDelay } from '@lockstep/contract/scheduled-job';
 import { applyTransitFact } from './apply.ts';
 import { backupKey, restoreFields, restoreKey } from './backup-key.ts';
 import { exportWrappedKey, byokExportFields } from './byok-export.ts';
@@ -37,7 +38,7 @@ import {
 } from './import-key.ts';
 import { derivationContextField, keyNameField } from './input-fields.ts';
 import { rejectExternalKey } from './key-rules.ts';
-import { keySettingsPrefix } from './keys.ts';
+import { keySettingsPrefix, keySettingsStorageKey } from './keys.ts';
 import { keysPerListResponseMax } from './limits.ts';
 import { dataKeyFields, generateDataKey } from './generate-data-key.ts';
 import { hmacRequestFields, generateHmac } from './generate-hmac.ts';
@@ -77,7 +78,9 @@ const keys: readonly Route<TransitFact>[] = [
     fields: { name: keyNameField, context: derivationContextField },
     handle: async (call, request) => {
       const data = await readKeyMetadata(call, request);
-      return { reply: data === undefined ? {} : { data } };
+      return {
+        reply: data === undefined ? {} : withRotationDelay(call.cluster, keySettingsStorageKey(request.name), { data }),
+      };
     },
   }),
   route({

@@ -122,6 +122,12 @@ export const jobScanIntervalMs = 1_000;
 export const jobDeadlineMs = 60_000;
 /** Maximum backoff for a failed job. The delay starts at one second and doubles. */
 export const jobRetryMsMax: number = 5 * 60_000;
+/** Size of a timer's facts that counts as one more request toward its namespace's rate quota. */
+export const timerBytesPerRequest = 4_096;
+/** Period whose share of the rate quota a namespace's timers may use at once. */
+export const timerBurstMs = 10_000;
+/** Longest delay of a timer by a rate quota. It bounds the age of a tenant's CRLs and trust bundles. */
+export const timerDelayMsMax = 3_600_000;
 /** Maximum characters stored of a failed job's error message. */
 export const jobErrorLengthMax = 500;
 /** Maximum client addresses tracked for rate limit quotas (about 10 MiB). */

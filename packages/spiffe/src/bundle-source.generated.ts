@@ -29,3 +29,18 @@ export const bundleSourceCodec: wire.MessageCodec<BundleSource> = wire.message({
   refreshMs: wire.uint(8),
   lastError: wire.text(9),
 });
+
+/** A fetch that failed, or that returned the stored bundle. It overrides the same fields of the `BundleSource`. */
+export interface BundleCheck {
+  /** The storage key of the record that holds the source. */
+  readonly key: string;
+  readonly fetchedMs: number;
+  readonly refreshMs: number;
+  readonly lastError: string;
+}
+export const bundleCheckCodec: wire.MessageCodec<BundleCheck> = wire.message({
+  key: wire.text(1),
+  fetchedMs: wire.uint(2),
+  refreshMs: wire.uint(3),
+  lastError: wire.text(4),
+});

@@ -119,6 +119,17 @@ test('a failed refresh keeps the old bundle, and an empty bundle withdraws every
   expect(await refreshBundleSource(call, 'other.org', source)).toMatchObject({ bundle: '{"keys":[]}', lastError: '' });
 });
 
+test('doubles the delay after repeated failures, up to five minutes', async () => {
+  let body = first.bundle;
+  let source = await update(web(await serve((_, response) => response.end(body))));
+  body = '<html>';
+  for (const seconds of [30, 30, 60, 120, 240, 300, 300]) {
+    const now = TimeMs(source.refreshMs);
+    source = await refreshBundleSource({ ...createCall(), now }, 'other.org', source);
+    expect(source.refreshMs - now).toBe(seconds * 1000);
+  }
+});
+
 test('a refresh refuses a lower sequence number, and a write accepts it', async () => {
   let body = second.bundle;
   const request = web(await serve((_, response) => response.end(body)));

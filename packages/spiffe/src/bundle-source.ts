@@ -9,6 +9,7 @@ import { type BundleSource, bundleSourceCodec } from './bundle-source.generated.
 import { type FetchCall, fetchBundle, parseEndpointUrl } from './fetch-bundle.ts';
 import {
   bundleBytesMax,
+  firstRetrySecondsMax,
   refreshSecondsDefault,
   refreshSecondsMax,
   refreshSecondsMin,
@@ -137,9 +138,15 @@ async function fetchIntoSource(
     return { ...source, bundle: serialize(bundle), fetchedMs: call.now, refreshMs, lastError: '' };
   } catch (error) {
     if (!(error instanceof LockstepError)) throw error;
-    const seconds = Math.min(retrySecondsMax, getRefreshSeconds(parseStoredBundle(source)));
-    return { ...source, refreshMs: call.now + 1000 * seconds, lastError: error.message };
+    return { ...source, refreshMs: call.now + getRetryDelayMs(source, call.now), lastError: error.message };
   }
+}
+
+/** Returns the time since the first failure was due, within limits. The delay therefore doubles with each further failure. */
+function getRetryDelayMs(source: BundleSource, nowMs: number): number {
+  const intervalMs = 1000 * getRefreshSeconds(parseStoredBundle(source));
+  const failingMs = source.lastError === '' ? 0 : nowMs - source.fetchedMs - intervalMs;
+  return Math.min(1000 * retrySecondsMax, Math.max(failingMs, Math.min(intervalMs, 1000 * firstRetrySecondsMax)));
 }
 
 const serialize = (bundle: TrustBundle): string => JSON.stringify(formatBundle(bundle));

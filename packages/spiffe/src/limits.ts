@@ -2,7 +2,7 @@
 export const spiffeIdLengthMax = 2_048;
 /** Maximum length of a trust domain's name, in bytes (SPIFFE-ID §2.3). */
 export const trustDomainLengthMax = 255;
-/** Maximum size of a trust bundle. It holds about fifty RSA roots, and each refresh writes it to the log. */
+/** Maximum size of a trust bundle. It holds about fifty RSA roots, and each change writes it to the log. */
 export const bundleBytesMax: number = 128 * 1024;
 /** Maximum number of keys in a trust bundle. A login may try each of them. */
 export const bundleKeysMax = 64;
@@ -18,5 +18,7 @@ export const refreshSecondsDefault = 300;
 export const refreshSecondsMin = 5;
 /** Maximum interval between fetches, which bounds how long a withdrawn key is still trusted. */
 export const refreshSecondsMax = 3_600;
-/** Maximum interval between fetches after a failure. */
-export const retrySecondsMax = 60;
+/** Maximum interval between fetches after the first failure. */
+export const firstRetrySecondsMax = 60;
+/** Maximum interval between fetches after repeated failures. */
+export const retrySecondsMax = 300;

@@ -10,7 +10,7 @@ import { auditFacts } from '@lockstep/engine-system/audit/facts.generated';
 import { type TokenFact, tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { type CubbyholeFact, cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts.generated';
 import { type Lease, type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
-import { type HostFact, hostFacts } from '@lockstep/server/apply/facts.generated';
+import { type HostFact, hostFacts, type JobScheduled } from '@lockstep/server/apply/facts.generated';
 
 const farFutureMs = 2 ** 42;
 const renewal = { expiresMs: farFutureMs + 1, renewedMs: 2, rewoundMs: 1, payload: Buffer.from('who else') };
@@ -214,8 +214,12 @@ async function recordLeases({ send, record, mountId }: ScenarioContext): Promise
     { type: 'remountCompleted', id: mount },
   ];
   await record(rootNamespaceMounts.system, [...moved, ...closed, ...plugins].map(systemFacts.encode));
-  const due = { mount: rootNamespaceMounts.lease, key: `lease/${retained}`, atMs: farFutureMs + 2 };
+  await recordJob(record, { mount: rootNamespaceMounts.lease, key: `lease/${retained}`, atMs: farFutureMs + 2 });
+}
+
+async function recordJob(record: ScenarioContext['record'], due: JobScheduled): Promise<void> {
   const host: readonly HostFact[] = [
+    { type: 'jobScheduled', ...due },
     { type: 'jobDeferred', ...due, attempts: 1, cause: 'the database is down', firstMs: 1 },
     { type: 'jobCompleted', ...due },
     { type: 'externalCallsAllowed', restoredIndex: 1, clusterId: 'recorded' },

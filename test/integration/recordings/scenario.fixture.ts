@@ -19,6 +19,7 @@ import {
   runNamespaceLimitsScenario,
 } from './namespace-limits-scenario.fixture.ts';
 import { namespaceScenarioVerificationRequests, runNamespaceScenario } from './namespace-scenario.fixture.ts';
+import { runTimerScenario } from './timer-scenario.fixture.ts';
 import { runMfaScenario } from './mfa-scenario.fixture.ts';
 import { secretsScenarioVerificationRequests, runSecretsEnginesScenario } from './secrets-engines-scenario.fixture.ts';
 import { issuanceLimitScenarioFacts } from './backpressure-scenario.fixture.ts';
@@ -91,6 +92,7 @@ export class BackwardCompatibilityScenario {
       mountId: (path) => this.#mountId(path),
       certificate: testCaCertificatePem,
     });
+    await runTimerScenario(record);
     await this.#recordFacts({ facts: issuanceLimitScenarioFacts });
     await runMfaScenario({
       send: (request) => this.#send(request),

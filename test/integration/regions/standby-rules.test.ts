@@ -6,6 +6,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { isReadOperation } from '@lockstep/contract/operation';
 import { RouteTable } from '@lockstep/contract/route-table';
 import { type EngineHarness, tryEngine } from '@lockstep/contract/try-engine';
+import { publicKey } from '@lockstep/engine-spiffe/mount.fixture';
 import { registeredEngines } from '@lockstep/server/apply/mount-engines';
 import { pki, spiffe, ssh, transit } from '@lockstep/server/engines';
 import { listMethods, loadDescriptors } from '@lockstep/server/listeners/grpc/protos';
@@ -137,7 +138,6 @@ test.for<{ engine: Engine; before: Request[]; refused: Request[]; allowed: Reque
     before: [['write', 'config', { trust_domain: 'example.org', key_lifetime: '24h', jwt_signing_algorithm: 'ES256' }]],
     refused: [['write', 'rotation/taint']],
     allowed: [['write', 'config', { bundle_refresh_hint: '1m' }]],
-    rotatesAfterHours: 48,
   },
   {
     engine: identity,
@@ -153,6 +153,31 @@ test.for<{ engine: Engine; before: Request[]; refused: Request[]; allowed: Reque
   if (row.rotatesAfterHours === undefined) return;
   harness.advance(row.rotatesAfterHours * 3_600_000);
   await expect(harness.runDue()).rejects.toThrow('the standby is away');
+});
+
+test('SPIFFE mints for ten CA lifetimes without the standby, and activates each CA at the last safe moment', async () => {
+  const mount = await loseStandbyAfter(spiffe, [
+    ['write', 'config', { trust_domain: 'example.org', jwt_signing_algorithm: 'ES256' }],
+    ['write', 'role/web', { template: '/web', ttl: '16h' }],
+  ]);
+  const readEndMs = async (): Promise<number> =>
+    Date.parse(Object((await mount.request('read', 'rotation')).data).issuer_expiration);
+  for (let hour = 0; hour < 10 * 48; hour += 4) {
+    const endMs = await readEndMs();
+    mount.advance(4 * 3_600_000);
+    await mount.runDue();
+    expect((await readEndMs()) !== endMs).toBe(endMs - mount.nowMs() <= 16 * 3_600_000);
+    expect((await mount.request('write', 'role/web/mintx509', { public_key: publicKey })).warnings ?? []).toEqual([]);
+    expect((await mount.request('write', 'role/web/mintjwt', { audience: 'api' })).warnings ?? []).toEqual([]);
+  }
+});
+
+test('an OIDC key stays published while its rotation waits for the standby', async () => {
+  const mount = await loseStandbyAfter(identity, [['write', 'oidc/key/app', oidcKey]]);
+  const before = await mount.request('read', 'oidc/.well-known/keys');
+  mount.advance(20 * 3_600_000);
+  await expect(mount.runDue()).rejects.toThrow('the standby is away');
+  expect(await mount.request('read', 'oidc/.well-known/keys')).toEqual(before);
 });
 
 test('the cluster address becomes the default issuer, and must be an origin', async () => {

@@ -151,4 +151,5 @@ export const approle: Engine = defineEngine<AppRoleFact>({
   renew: renewLogin,
   workerSafeLogin: { mainThreadTasks: [] },
   due: purgeSecretIds,
+  classifyTimer: () => 'exempt',
 });

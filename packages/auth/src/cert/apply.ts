@@ -19,6 +19,9 @@ export function applyCertAuthFact(state: WritableState, fact: CertFact): undefin
       state.put(crlChangeMarkerStorageKey, emptyValue);
       state.wake(crlStorageKey(fact.name), fact.refreshMs === 0 ? undefined : fact.refreshMs);
       return undefined;
+    case 'crlChecked':
+      state.wake(crlStorageKey(fact.name), fact.refreshMs);
+      return undefined;
     case 'crlDeleted':
       state.delete(crlStorageKey(fact.name));
       state.put(crlChangeMarkerStorageKey, emptyValue);

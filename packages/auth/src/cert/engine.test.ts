@@ -234,6 +234,17 @@ describe('a revocation list', () => {
     await expect(logInAs(web)).rejects.toMatchObject(invalidCertificate);
   });
 
+  it('is not stored again if a fetch finds no change', async () => {
+    const published = await root.crl([web], nowMs + 3_600_000);
+    const { harness: tried } = await createMount({}, () => Promise.resolve(new Response(published)));
+    await tried.request('write', 'crls/own', { url: 'http://crl.example/' });
+    const before = tried.state.entries();
+    tried.advance(3_600_000);
+    expect(await tried.runDue()).toEqual(['crl/own']);
+    expect(tried.state.entries()).toEqual(before);
+    expect(tried.state.wakesAt('crl/own')).toBe(tried.nowMs() + 60_000);
+  });
+
   it('is refetched from its URL when due, and stays in effect if the fetch fails', async () => {
     let published: string | undefined = await root.crl([], nowMs + 3_600_000);
     const { harness: tried, logInAs } = await createMount({}, (url) => {

@@ -108,16 +108,28 @@ export const crlDeletedCodec: wire.MessageCodec<CrlDeleted> = wire.message({
   name: wire.text(1),
 });
 
+/** Schedules the next fetch of a CRL that has not changed. Requires fact version 6. */
+export interface CrlChecked {
+  readonly name: string;
+  readonly refreshMs: number;
+}
+export const crlCheckedCodec: wire.MessageCodec<CrlChecked> = wire.message({
+  name: wire.text(1),
+  refreshMs: wire.uint(2),
+});
+
 export type CertFact =
   | ({ readonly type: 'certificateTrusted' } & TrustedCertificate)
   | ({ readonly type: 'certificateDeleted' } & CertificateDeleted)
   | ({ readonly type: 'configWritten' } & CertConfig)
   | ({ readonly type: 'crlStored' } & StoredCrl)
-  | ({ readonly type: 'crlDeleted' } & CrlDeleted);
+  | ({ readonly type: 'crlDeleted' } & CrlDeleted)
+  | ({ readonly type: 'crlChecked' } & CrlChecked);
 export const certFacts: wire.Codec<CertFact> = wire.createFactCodec({
   certificateTrusted: [1, trustedCertificateCodec],
   certificateDeleted: [2, certificateDeletedCodec],
   configWritten: [3, certConfigCodec],
   crlStored: [4, storedCrlCodec],
   crlDeleted: [5, crlDeletedCodec],
+  crlChecked: [6, crlCheckedCodec],
 });

@@ -1,4 +1,5 @@
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
+import { applyBundleCheck, resetBundleCheck } from '@lockstep/spiffe/bundle-check';
 import { roleStorageKey } from '../roles/role-name.ts';
 import { configCodec, roleCodec, type SpiffeauthFact } from './facts.generated.ts';
 import { configStorageKey, roleChangeMarkerStorageKey } from './keys.ts';
@@ -7,9 +8,9 @@ export function applySpiffeAuthFact(state: WritableState, fact: SpiffeauthFact):
   switch (fact.type) {
     case 'configWritten':
       state.put(configStorageKey, configCodec.encode(fact));
-      state.wake(configStorageKey, fact.source?.refreshMs || undefined);
-      state.setCondition('config', fact.source?.lastError ? 'bundle-refresh-failed' : undefined);
-      return undefined;
+      return resetBundleCheck(state, configStorageKey, fact.source);
+    case 'bundleChecked':
+      return applyBundleCheck(state, fact);
     case 'roleWritten':
       state.put(roleStorageKey(fact.name), roleCodec.encode(fact));
       state.put(roleChangeMarkerStorageKey, emptyValue);

@@ -12,6 +12,7 @@ import {
   updateBundleSource,
 } from '@lockstep/spiffe/bundle-source';
 import { trustDomainField } from '@lockstep/spiffe/spiffe-id';
+import { withLatestCheck } from '@lockstep/spiffe/bundle-check';
 import { type Config, configCodec, type SpiffeauthFact } from './facts.generated.ts';
 import { configStorageKey } from './keys.ts';
 import { audiencesMax } from './limits.ts';
@@ -43,12 +44,18 @@ export function findConfig(state: ReadableState): Config | undefined {
   return stored === undefined ? undefined : decodeConfig(stored);
 }
 
+/** Like {@link findConfig}, with the result of the latest fetch. A login that read it would conflict with every fetch. */
+function findCheckedConfig(state: ReadableState): Config | undefined {
+  const config = findConfig(state);
+  return config?.source && { ...config, source: withLatestCheck(state, configStorageKey, config.source) };
+}
+
 /** Updates the given settings, and fetches the bundle. As in Vault, an empty request only fetches it again. */
 export async function writeConfig(
   call: Call,
   fields: FieldValues<typeof configFields>,
 ): Promise<Decision<SpiffeauthFact>> {
-  const before = findConfig(call.state);
+  const before = findCheckedConfig(call.state);
   const trustDomain = fields.trust_domain ?? before?.trustDomain;
   const profile = fields.profile ?? before?.source?.profile;
   if (trustDomain === undefined) throw fieldError('trust_domain', 'is required');
@@ -67,16 +74,18 @@ export async function writeConfig(
 }
 
 export function readConfig(call: Call): Decision<SpiffeauthFact> {
-  const config = findConfig(call.state);
+  const config = findCheckedConfig(call.state);
   if (config?.source === undefined) throw new LockstepError('not-found', '');
   const { trustDomain, audiences, mount, source } = config;
   return { reply: { data: { trust_domain: trustDomain, audience: audiences, mount, ...formatBundleSource(source) } } };
 }
 
 export async function refreshBundle(call: Call): Promise<Decision<SpiffeauthFact>> {
-  const config = findConfig(call.state);
+  const config = findCheckedConfig(call.state);
   if (config?.source === undefined || config.source.endpointUrl === '') return { reply: {} };
   const source = await refreshBundleSource(call, config.trustDomain, config.source);
+  if (source.bundle === config.source.bundle)
+    return { facts: [{ type: 'bundleChecked', key: configStorageKey, ...source }], reply: {} };
   return { facts: [{ type: 'configWritten', ...config, source }], reply: {} };
 }
 

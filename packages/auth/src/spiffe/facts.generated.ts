@@ -2,6 +2,7 @@
 import * as wire from '@lockstep/contract/wire';
 import { type BundleSource, bundleSourceCodec } from '@lockstep/spiffe/bundle-source.generated';
 import { type StoredTokenSettings, storedTokenSettingsCodec } from '@lockstep/contract/token-settings.generated';
+import { type BundleCheck, bundleCheckCodec } from '@lockstep/spiffe/bundle-source.generated';
 
 export interface Config {
   /** The name without `spiffe://`. */
@@ -41,9 +42,11 @@ export const roleDeletedCodec: wire.MessageCodec<RoleDeleted> = wire.message({
 export type SpiffeauthFact =
   | ({ readonly type: 'configWritten' } & Config)
   | ({ readonly type: 'roleWritten' } & Role)
-  | ({ readonly type: 'roleDeleted' } & RoleDeleted);
+  | ({ readonly type: 'roleDeleted' } & RoleDeleted)
+  | ({ readonly type: 'bundleChecked' } & BundleCheck);
 export const spiffeauthFacts: wire.Codec<SpiffeauthFact> = wire.createFactCodec({
   configWritten: [1, configCodec],
   roleWritten: [2, roleCodec],
   roleDeleted: [3, roleDeletedCodec],
+  bundleChecked: [4, bundleCheckCodec],
 });

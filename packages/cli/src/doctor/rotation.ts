@@ -41,6 +41,8 @@ const conditionDescriptions: { readonly [condition: string]: string } = {
   'rotation-blocked': "the CA can't rotate",
   'awaiting-signature': 'the next CA needs a signature from the external CA',
   'bundle-refresh-failed': "the other trust domain's bundle can't be fetched",
+  'awaiting-standby': 'rotations of keys or passwords wait for the standby region',
+  'ca-not-replicated': 'the CA rotates without the standby region, and a promotion could lose its key',
 };
 
 /** Diagnoses the response of `sys/mount-conditions`, except for `diagnosedPaths` of the root namespace. */
@@ -54,7 +56,13 @@ function diagnoseConditions(data: JsonObject, diagnosedPaths: ReadonlySet<string
       if (diagnosedPaths.has(fullPath)) return [];
       const createFinding = condition === 'rotation-blocked' ? createProblemFinding : createWarningFinding;
       const description = conditionDescriptions[formatValue(condition)] ?? formatValue(condition);
-      return [createFinding(`${fullPath}: ${description}`, `lockstep read ${fullPath}`)];
+      const isAboutStandby = condition === 'awaiting-standby' || condition === 'ca-not-replicated';
+      return [
+        createFinding(
+          `${fullPath}: ${description}`,
+          isAboutStandby ? 'lockstep region status' : `lockstep read ${fullPath}`,
+        ),
+      ];
     });
   const more = `${formatValue(omitted)} more CAs or federations need an operator`;
   return omitted === 0 ? findings : [...findings, createWarningFinding(more, 'fix those above, and run doctor again')];

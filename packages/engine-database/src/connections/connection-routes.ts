@@ -3,6 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { isSecretSetting } from '@lockstep/database-plugin/secret-settings';
+import { withRotationDelay } from '@lockstep/contract/scheduled-job';
 import type { Connection, DatabaseFact } from '../facts.generated.ts';
 import { connectionStoragePrefix } from '../keys.ts';
 import { listNamesUnderPrefix, nameField } from '../names.ts';
@@ -33,7 +34,7 @@ function readConnection(call: Call, { name }: { readonly name: string }): Decisi
   const connection = findConnection(call.state, name);
   if (connection === undefined) throw new LockstepError('not-found', '');
   return {
-    reply: {
+    reply: withRotationDelay(call.cluster, connectionStoragePrefix + name, {
       data: {
         plugin_name: connection.pluginName,
         plugin_version: connection.pluginVersion,
@@ -46,7 +47,7 @@ function readConnection(call: Call, { name }: { readonly name: string }): Decisi
           ? { ...formatRotationPlan(connection), disable_automated_rotation: connection.isRotationDisabled }
           : {}),
       },
-    },
+    }),
   };
 }
 

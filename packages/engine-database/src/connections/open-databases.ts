@@ -169,5 +169,7 @@ export async function withTemporaryDatabase<T>(
 
 /** Prepends context to the message of a `LockstepError`. Returns other errors unchanged. */
 export function prefixErrorMessage(error: unknown, prefix: string): unknown {
-  return error instanceof LockstepError ? new LockstepError(error.code, `${prefix}: ${error.message}`) : error;
+  return error instanceof LockstepError
+    ? new LockstepError(error.code, `${prefix}: ${error.message}`, { cause: error })
+    : error;
 }

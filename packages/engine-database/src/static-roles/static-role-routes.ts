@@ -8,6 +8,7 @@ import { mapYielding } from '@lockstep/contract/work-budget';
 import { buildDeletion, ignoreConflicts } from '@lockstep/contract/read-set';
 import { offerChoicesFrom } from '@lockstep/contract/form-hints';
 import { secretField } from '@lockstep/contract/secret-fields';
+import { withRotationDelay } from '@lockstep/contract/scheduled-job';
 import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { parseCredentialConfig, formatCredentialConfig } from '../credentials/credential-config.ts';
 import { buildCredentialFromSecret } from '../credentials/generate-credential.ts';
@@ -199,7 +200,7 @@ function parseStaticRoleFields(
 function readStaticRole(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
   const role = requireRoleOrThrowNotFound(findStaticRole(call.state, name));
   return {
-    reply: {
+    reply: withRotationDelay(call.cluster, staticRoleStoragePrefix + name, {
       data: {
         db_name: role.connection,
         username: role.username,
@@ -210,7 +211,7 @@ function readStaticRole(call: Call, { name }: { readonly name: string }): Decisi
         ...formatRotationStatus(role),
         ...formatRotationOwner(role),
       },
-    },
+    }),
   };
 }
 

@@ -5,6 +5,7 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { booleanField, durationField, type FieldValues, refuseNulls, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { requireCaLifetimeWithinQuota } from '@lockstep/contract/scheduled-job';
 import { computeLeafTtlSecondsMax } from '@lockstep/x509/rotation-schedule';
 import type { PkiFact, RotationConfig } from '../facts.generated.ts';
 import { buildReplyWithWarnings } from '../issuers/ca-certificate.ts';
@@ -71,6 +72,7 @@ async function checkConfig(call: Call, config: RotationConfig): Promise<void> {
   const { ttlSeconds, parent } = config;
   const { maxLeaseTtlSeconds, accessor } = call.mount;
   if (ttlSeconds < rotationTtlSecondsMin) throw fieldError('ttl', `must be set to at least ${rotationTtlSecondsMin}s`);
+  requireCaLifetimeWithinQuota(call.cluster, 'ttl', ttlSeconds);
   if (parent === 'self' && ttlSeconds > maxLeaseTtlSeconds)
     throw fieldError(
       'ttl',

@@ -221,6 +221,17 @@ describe('below an external CA', () => {
     space.verify(leaf, await readRoots(child));
   });
 
+  test('accepts the signed successor while the standby is away', async () => {
+    const { space, child, sign } = await setUp();
+    const firstId = await readIssuerId(child);
+    space.isStandbyAway = true;
+    await space.pass(30 * dayMs);
+    const certificate = sign(getStringField(await read(child, 'rotation'), 'csr'));
+    await child.request('write', 'intermediate/set-signed', { certificate });
+    await space.pass(10 * dayMs);
+    expect(await readIssuerId(child)).not.toBe(firstId);
+  });
+
   test('a tainted CA issues until its successor is signed', async () => {
     const { space, child, sign } = await setUp();
     const firstId = await readIssuerId(child);

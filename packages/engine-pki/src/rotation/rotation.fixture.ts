@@ -1,5 +1,6 @@
 // Test fixtures: PKI mounts of one namespace that share a clock.
 import { randomBytes, X509Certificate } from 'node:crypto';
+import { LockstepError } from '@lockstep/contract/errors';
 import type { Caller } from '@lockstep/contract/engine';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { type EngineHarness, harnessCaller, tryEngine } from '@lockstep/contract/try-engine';
@@ -19,6 +20,7 @@ export interface IssuedLeaf {
 export class TestNamespace {
   readonly mounts: Map<string, EngineHarness> = new Map();
   nowMs: number = Date.UTC(2030, 0, 1);
+  isStandbyAway = false;
   caller: Caller = harnessCaller;
   factVersion: number = newestFactVersion;
 
@@ -26,8 +28,14 @@ export class TestNamespace {
     const { mounts, nowMs: startMs } = this;
     const accessor = `pki_${randomBytes(4).toString('hex')}`;
     const options = { random: randomBytes, mountPath: `${path}/`, maxLeaseTtlSeconds: 87_600 * 3600 };
+    const requireStandby = async (): Promise<void> => {
+      if (this.isStandbyAway) throw new LockstepError('failed-precondition', 'the standby is away');
+    };
     const current = { caller: { get: () => this.caller }, factVersion: { get: () => this.factVersion } };
-    const mount = tryEngine(pki, Object.defineProperties({ ...options, accessor, mounts, startMs }, current));
+    const mount = tryEngine(
+      pki,
+      Object.defineProperties({ ...options, cluster: { requireStandby }, accessor, mounts, startMs }, current),
+    );
     mounts.set(path, mount);
     return mount;
   }

@@ -17,7 +17,7 @@ import { describePinnedRoles, findSharedUrlField, findUnfitRoles } from './rules
 import type { RotationState, Successor } from './state.ts';
 
 export async function readRotationStatus(call: Call): Promise<Decision<PkiFact>> {
-  return { reply: await buildStatusReply(await loadRotationDraft(call)) };
+  return { reply: await buildStatusReply(await loadRotationDraft(call), call.cluster.listStandbyWarnings()) };
 }
 
 export async function buildStatusReply(draft: RotationDraft, warnings: readonly string[] = []): Promise<Reply> {

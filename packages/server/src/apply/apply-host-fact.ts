@@ -1,9 +1,11 @@
 import { MountId } from '@lockstep/contract/ids';
 import { findMountById } from '@lockstep/engine-system/mount-table';
 import { mountPendingDeletionStorageKey } from '@lockstep/engine-system/keys';
-import { jobDeferredCodec, type HostFact } from './facts.generated.ts';
+import type { WritableState } from '@lockstep/contract/state';
+import { parseStandbyCheckKey } from './job-delays.ts';
+import { jobDeferredCodec, type HostFact, type JobCompleted, type JobDeferred } from './facts.generated.ts';
 import { externalCallsAllowedStorageKey } from './external-calls.ts';
-import { clearMountConditions } from '@lockstep/storage/condition-index';
+import { clearMountConditions, setMountCondition } from '@lockstep/storage/condition-index';
 import { jobRetryStorageKey, setJobRunTime, getJobRunTime } from '@lockstep/storage/schedule-index';
 import { applyIssuanceCount, applyIssuanceLimit } from './issuance-limits.ts';
 import { deleteIdempotencyRecord } from './idempotency.ts';
@@ -31,21 +33,13 @@ export function applyHostFact(writer: LogEntryWriteBuffer, fact: HostFact, at: E
       writer.mount(getSiblingMounts(fact.mount).system).delete(mountPendingDeletionStorageKey(fact.mount));
       clearMountConditions(writer.mount(internalMountId), fact.mount);
       return undefined;
-    case 'jobCompleted': {
-      const host = writer.mount(internalMountId);
-      // Unschedule the completed job, unless it was rescheduled to another time while it ran.
-      if (getJobRunTime(host, fact) === fact.atMs) setJobRunTime(host, fact, undefined);
-      host.delete(jobRetryStorageKey(fact));
+    case 'jobScheduled':
+      setJobRunTime(writer.mount(internalMountId), fact, fact.atMs);
       return undefined;
-    }
-    case 'jobDeferred': {
-      const host = writer.mount(internalMountId);
-      // The job was completed or canceled in the meantime.
-      if (getJobRunTime(host, fact) === undefined) return undefined;
-      setJobRunTime(host, fact, fact.atMs);
-      host.put(jobRetryStorageKey(fact), jobDeferredCodec.encode(fact));
-      return undefined;
-    }
+    case 'jobCompleted':
+      return completeJob(writer.mount(internalMountId), fact);
+    case 'jobDeferred':
+      return deferJob(writer.mount(internalMountId), fact);
     case 'issuanceLimitSet':
       return applyIssuanceLimit(writer.mount(internalMountId), fact);
     case 'issuanceCounted':
@@ -65,4 +59,21 @@ export function applyHostFact(writer: LogEntryWriteBuffer, fact: HostFact, at: E
     default:
       return fact satisfies never;
   }
+}
+
+function completeJob(host: WritableState, job: JobCompleted): undefined {
+  // Unschedule the completed job, unless it was rescheduled to another time while it ran.
+  if (getJobRunTime(host, job) === job.atMs) setJobRunTime(host, job, undefined);
+  host.delete(jobRetryStorageKey(job));
+  if (parseStandbyCheckKey(job.key) !== undefined)
+    setMountCondition(host, { mount: job.mount, path: job.key }, undefined);
+}
+
+function deferJob(host: WritableState, job: JobDeferred): undefined {
+  // The job was completed or canceled in the meantime.
+  if (getJobRunTime(host, job) === undefined) return;
+  setJobRunTime(host, job, job.atMs);
+  host.put(jobRetryStorageKey(job), jobDeferredCodec.encode(job));
+  const condition = parseStandbyCheckKey(job.key);
+  if (condition !== undefined) setMountCondition(host, { mount: job.mount, path: job.key }, condition);
 }

@@ -40,7 +40,7 @@ export const jobCompletedCodec: wire.MessageCodec<JobCompleted> = wire.message({
   atMs: wire.uint(3),
 });
 
-/** Reschedules a failed job. */
+/** Reschedules a job that has failed, or whose namespace is over its quota. */
 export interface JobDeferred {
   readonly mount: string;
   readonly key: string;
@@ -143,6 +143,18 @@ export const issuanceCountedCodec: wire.MessageCodec<IssuanceCounted> = wire.mes
   group: wire.text(1),
 });
 
+/** Schedules a job that the server runs for a mount. Requires fact version 6. */
+export interface JobScheduled {
+  readonly mount: string;
+  readonly key: string;
+  readonly atMs: number;
+}
+export const jobScheduledCodec: wire.MessageCodec<JobScheduled> = wire.message({
+  mount: wire.text(1),
+  key: wire.text(2),
+  atMs: wire.uint(3),
+});
+
 /** Records that the cluster was running at the time of this entry. Requires fact version 6. */
 export interface TimeCheckpointed {
 }
@@ -187,6 +199,7 @@ export type HostFact =
   | ({ readonly type: 'eventsPublished' } & EventsPublished)
   | ({ readonly type: 'issuanceLimitSet' } & IssuanceLimitSet)
   | ({ readonly type: 'issuanceCounted' } & IssuanceCounted)
+  | ({ readonly type: 'jobScheduled' } & JobScheduled)
   | ({ readonly type: 'timeCheckpointed' } & TimeCheckpointed)
   | ({ readonly type: 'timeRewound' } & TimeRewound)
   | ({ readonly type: 'calendarTimersWoken' } & CalendarTimersWoken);
@@ -200,6 +213,7 @@ export const hostFacts: wire.Codec<HostFact> = wire.createFactCodec({
   eventsPublished: [7, eventsPublishedCodec],
   issuanceLimitSet: [12, issuanceLimitSetCodec],
   issuanceCounted: [13, issuanceCountedCodec],
+  jobScheduled: [16, jobScheduledCodec],
   timeCheckpointed: [20, timeCheckpointedCodec],
   timeRewound: [21, timeRewoundCodec],
   calendarTimersWoken: [22, calendarTimersWokenCodec],

@@ -1,5 +1,5 @@
 import type { ClusterView } from '@lockstep/contract/cluster-view';
-import type { TimeMs } from '@lockstep/contract/ids';
+import type { MountId, TimeMs } from '@lockstep/contract/ids';
 import { readClusterAddress } from '@lockstep/engine-system/standby-settings';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { tokenMountRecord } from '@lockstep/engine-system/built-in-mounts';
@@ -7,20 +7,23 @@ import { findMountByPath, getMountClass, readMountTable } from '@lockstep/engine
 import { clusterMounts, getNamespaceMounts, internalMountId } from '@lockstep/storage/mounts';
 import { findChildIgnoringCase } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { readEntity, readGroup } from '@lockstep/auth/identity/read-identity';
+import { findDeferral, getStandbyCheckKey } from '../apply/job-delays.ts';
 import { findEngine } from '../apply/mount-engines.ts';
 import type { StateReader } from './host-interfaces.ts';
 import type { ReplicatedLog } from './replicated-log.ts';
-import type { Scope } from './scope.ts';
+import { listRateQuotas, type Scope } from './scope.ts';
 import { requireStandby, type StandbyWaiter } from './standby/await-standby.ts';
 import { listTimeGaps, sumTimeGaps } from '../apply/cluster-time.ts';
 
 /** Returns the read-only cluster information that engines may access. */
 export function createClusterView(
   host: StandbyWaiter & Pick<StateReader, 'rollback' | 'time'>,
-  scope: Scope,
+  { scope, mount: mountId }: { readonly scope: Scope; readonly mount: MountId },
   log: Pick<ReplicatedLog, 'listMembers'>,
   now: TimeMs,
 ): ClusterView {
+  const findTimerDelay = (key: string): string | undefined =>
+    findDeferral(ignoreConflicts(host.state(internalMountId), 'only warnings use it'), { mount: mountId, key })?.cause;
   return {
     address: () => {
       const stable = readClusterAddress(host.state(clusterMounts.system));
@@ -36,6 +39,9 @@ export function createClusterView(
       return { ...host.time, stableMs: now - sumTimeGaps(listTimeGaps(state, now)) };
     },
     requireStandby: () => requireStandby(host, now),
+    listStandbyWarnings: () => [findTimerDelay(getStandbyCheckKey('ca-not-replicated')) ?? []].flat(),
+    findTimerDelay,
+    hasRateQuota: () => listRateQuotas(host, scope).length > 0,
     loginMount: (accessor) => {
       const { mounts } = readMountTable(host.state(scope.mounts.system));
       const found = [tokenMountRecord, ...mounts].find(

@@ -256,7 +256,12 @@ export class Host implements Authorizer, EngineRunner {
       random: this.#options.random,
       mount: options.mount.view,
       namespace: scope,
-      cluster: createClusterView(this, scope, this.#options.replicatedLog, options.now),
+      cluster: createClusterView(
+        this,
+        { scope, mount: options.mount.view.id },
+        this.#options.replicatedLog,
+        options.now,
+      ),
       delegation: createDelegationClient(this, { mount: options.mount.view, scope, now: options.now, signal }),
       caller: options.caller,
       presentedToken: options.presentedToken,

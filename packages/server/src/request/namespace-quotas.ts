@@ -12,7 +12,7 @@ import type { ApiRequest } from './api-request.ts';
 import { findValidToken, resolvePermissions } from './authenticate.ts';
 import type { Host } from './host.ts';
 import type { StateReader, TokenVerifier } from './host-interfaces.ts';
-import { type Scope, isWithin, readScope } from './scope.ts';
+import { type Scope, isWithin, listEnclosingTenants, listRateQuotas, readScope } from './scope.ts';
 
 /** Takes the place of the address in a counter that all addresses share. */
 const allAddresses = 'all addresses';
@@ -34,10 +34,7 @@ export function chargeNamespaceRates(
   const { path, remoteAddress } = request;
   let client: { readonly home: NamespaceId | undefined } | undefined;
   // Start with the innermost namespace, so that the requests that it refuses do not use up the rate of its ancestors.
-  for (const id of listEnclosingTenants(scope)) {
-    const { path: namespacePath, quota } = readNamespace(host.state(clusterMounts.namespace), id) ?? {};
-    const rate = quota?.requestsPerSecond ?? 0;
-    if (rate === 0) continue;
+  for (const { id, path: namespacePath, rate } of listRateQuotas(host, scope)) {
     const count = (subject: string, perSecond: number, address: string): void => {
       const message = `namespace "${namespacePath}" has reached its quota max_requests_per_second (${rate}) for ${subject}; try again shortly`;
       const name = `${id} ${subject}`;
@@ -94,9 +91,4 @@ export function requireRoomForWrapping(host: Pick<StateReader, 'state'>, scope: 
     const full = (['tokens', 'storageBytes'] as const).find((one) => quota[one] > 0 && usage[one] >= quota[one]);
     if (full !== undefined) throw new LockstepError('rate-limited', describeExceededQuota(path, quota, full));
   }
-}
-
-/** Returns the namespace and its ancestors without root, innermost first. */
-function listEnclosingTenants({ id, ancestors }: Scope): readonly NamespaceId[] {
-  return id === rootNamespace ? [] : [id, ...ancestors.slice(1).toReversed()];
 }

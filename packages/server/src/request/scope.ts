@@ -136,3 +136,24 @@ export function findTenantId(host: HostState, id: NamespaceId): NamespaceId {
 function createScope({ id, path, ancestors }: NamespaceView): Scope {
   return { id, path, ancestors, mounts: getNamespaceMounts(id) };
 }
+
+/** The quota `max_requests_per_second` of a namespace. */
+export interface NamespaceRate {
+  readonly id: NamespaceId;
+  readonly path: string;
+  readonly rate: number;
+}
+
+/** Returns the rate quotas of a namespace and its ancestors, innermost first. */
+export function listRateQuotas(host: Pick<StateReader, 'state'>, scope: Scope): readonly NamespaceRate[] {
+  return listEnclosingTenants(scope).flatMap((id) => {
+    const { path = '', quota } = readNamespace(host.state(clusterMounts.namespace), id) ?? {};
+    const rate = quota?.requestsPerSecond ?? 0;
+    return rate === 0 ? [] : [{ id, path, rate }];
+  });
+}
+
+/** Returns the namespace and its ancestors without root, innermost first. */
+export function listEnclosingTenants({ id, ancestors }: Scope): readonly NamespaceId[] {
+  return id === rootNamespace ? [] : [id, ...ancestors.slice(1).toReversed()];
+}

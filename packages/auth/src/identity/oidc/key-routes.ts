@@ -1,6 +1,7 @@
 import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { durationField, type FieldSpec, listField, textField } from '@lockstep/contract/fields';
+import { withRotationDelay } from '@lockstep/contract/scheduled-job';
 import { roleNameField } from '../../roles/role-name.ts';
 import { oidcKeyPrefix, oidcSigningKeyStorageKey } from '../keys.ts';
 import { clientIdsPerSigningKeyMax, oidcKeysOrRolesMax } from '../limits.ts';
@@ -119,14 +120,14 @@ export const signingKeyRoutes: readonly Route<IdentityFact>[] = [
       const key = findSigningKey(call, input.name);
       if (key === undefined) throw new LockstepError('not-found', '');
       return {
-        reply: {
+        reply: withRotationDelay(call.cluster, oidcSigningKeyStorageKey(key.name), {
           data: {
             algorithm: key.algorithm,
             allowed_client_ids: key.allowedClientIds,
             rotation_period: key.rotationSeconds,
             verification_ttl: key.verificationSeconds,
           },
-        },
+        }),
       };
     },
   }),

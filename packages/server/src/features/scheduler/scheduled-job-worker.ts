@@ -2,17 +2,14 @@ import type { ScheduledJob } from '@lockstep/contract/scheduled-job';
 import { findTenant } from './find-tenant.ts';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type TimeMs, MountId } from '@lockstep/contract/ids';
-import { ReadSet } from '@lockstep/contract/read-set';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
 import { readCurrentLease } from '@lockstep/engine-system/leases/read-leases';
 import { revokeCredential } from '../leases/revoke-credential.ts';
 import {
-  jobErrorLengthMax,
   jobDeadlineMs,
   jobScanIntervalMs,
   scheduledJobsPerScanMax,
   concurrentInternalJobsMax,
-  jobRetryMsMax,
   concurrentExternalJobsMax,
   externalJobsPerTenantMax,
   jobsPerExternalSystemMax,
@@ -21,18 +18,17 @@ import {
 import type { EngineRunner } from '../../request/host-interfaces.ts';
 import { internalMountId, getSiblingMounts } from '@lockstep/storage/mounts';
 import { findEngineForScheduledJob, findMountedEngine } from '../../request/resolve-mount.ts';
-import { runEffectSteps } from '../../request/pipeline/4-commit/run-effects.ts';
-import { buildEventFacts } from '../../apply/event-facts.ts';
 import { areRequestedCallsAllowed, mayEndLease } from '../../apply/external-calls.ts';
 import { buildStuckLeaseEventFacts } from '../events/stuck-lease.ts';
 import { getLeaseIssuanceGroup } from '../../apply/issuance-limits.ts';
 import type { RemovalListener } from '../cleanup/backpressure.ts';
 import { FairQueue, type FairQueueLimits } from '../../offload/fair-queue.ts';
+import { addFailure, buildDoneFact, buildHostFact, readFailures } from './job-facts.ts';
+import { type JobContext, TimerRunner } from './timer-runner.ts';
 import { LeaseExpiryBatcher } from './lease-batcher.ts';
 import { type Lease, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
-import { jobDeferredCodec, type HostFact, hostFacts } from '../../apply/facts.generated.ts';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
-import { type DueJob, getJobRunTime, jobRetryStorageKey, listDueJobs } from '@lockstep/storage/schedule-index';
+import { type DueJob, getJobRunTime, listDueJobs } from '@lockstep/storage/schedule-index';
 import type { Logger } from '../../telemetry/log.ts';
 
 /**
@@ -54,6 +50,7 @@ export class ScheduledJobWorker {
   /** Queue for leases that involve no external system. They are revoked in batches, one transaction per batch. */
   readonly #leaseBatcher = new LeaseExpiryBatcher();
   readonly #closing = new AbortController();
+  readonly #timers: TimerRunner;
   #timer: NodeJS.Timeout | undefined;
   #currentScan: Promise<void> | undefined;
   /** Scan position in the schedule index. Earlier jobs are queued, or were skipped because their queue was full. */
@@ -77,6 +74,7 @@ export class ScheduledJobWorker {
     this.#onFault = options.onFault;
     this.#onRemoved = options.onRemoved;
     this.#log = options.log;
+    this.#timers = new TimerRunner(options.host, options.log, this.#closing.signal);
     const onDrained = (): void => {
       if (this.#wasQueueFull) this.#scheduleScan(0);
     };
@@ -208,7 +206,7 @@ export class ScheduledJobWorker {
     const reports: (() => void)[] = [];
     for (const due of batch) {
       const { lease, leaseUnchanged } = this.#readEndedLease(due, context.now);
-      facts.push(this.#buildDoneFact(due));
+      facts.push(buildDoneFact(this.#host, due));
       if (lease === undefined) continue;
       expects.push(leaseUnchanged);
       reports.push(this.#prepareRemovalReport(lease, due));
@@ -248,7 +246,7 @@ export class ScheduledJobWorker {
   async #runJob(due: DueJob, now: TimeMs): Promise<void> {
     const context = this.#createJobContext(now);
     try {
-      await (isLeaseMount(due.mount) ? this.#endLease(due, context) : this.#runEngineJob(due, context));
+      await (isLeaseMount(due.mount) ? this.#endLease(due, context) : this.#runTimer(due, context));
       this.#doneCount++;
       this.#log.trace('scheduled-job-done', { mount: due.mount });
     } catch (error) {
@@ -257,7 +255,8 @@ export class ScheduledJobWorker {
       if (error instanceof LockstepError)
         this.#log.debug('scheduled-job-deferred', { mount: due.mount, error: error.message });
       else this.#onFault(error);
-      await this.#defer(due, now, error).catch((cause: unknown) => {
+      if (!isLeaseMount(due.mount)) return;
+      await this.#deferRevocation(due, now, error).catch((cause: unknown) => {
         // Ignore expected errors such as a lost quorum. The retry delay is then not stored, so the next scan runs the
         // job again.
         if (!(cause instanceof LockstepError)) this.#onFault(cause);
@@ -270,7 +269,7 @@ export class ScheduledJobWorker {
     const { mount } = due;
     const { lease, leaseUnchanged } = this.#readEndedLease(due, context.now);
     if (lease === undefined)
-      return void (await host.recordFacts({ facts: [this.#buildDoneFact(due)], expects: [] }, context.deadline));
+      return void (await host.recordFacts({ facts: [buildDoneFact(this.#host, due)], expects: [] }, context.deadline));
     if (!mayEndLease(host, lease)) return;
     const isExternal =
       findMountedEngine(host.state(getSiblingMounts(mount).system), lease.mount)?.engine.revoke !== undefined;
@@ -278,7 +277,7 @@ export class ScheduledJobWorker {
     const endingFact = { mount, factVersion: host.factVersion, fact: ending };
     if (isExternal && !lease.isRevoking && !(await this.#recordIf(leaseUnchanged, [endingFact], context))) return;
     const reportRemoval = this.#prepareRemovalReport(lease, due);
-    const facts = [this.#buildDoneFact(due), ...(await revokeCredential(host, { lease, ...context }))];
+    const facts = [buildDoneFact(this.#host, due), ...(await revokeCredential(host, { lease, ...context }))];
     if (isExternal) await host.recordFacts({ facts, expects: [] }, context.deadline);
     else if (!(await this.#recordIf(leaseUnchanged, facts, context))) return;
     reportRemoval();
@@ -302,72 +301,21 @@ export class ScheduledJobWorker {
     }
   }
 
-  async #runEngineJob(due: DueJob, context: JobContext): Promise<void> {
-    const host = this.#host;
-    const mount = findEngineForScheduledJob(host, due.mount);
-    const { factVersion } = host;
-    const handle = mount?.engine.due;
-    if (mount === undefined || handle === undefined || mount.leftMs !== undefined) {
-      await host.recordFacts({ facts: [this.#buildDoneFact(due)], expects: [] }, context.deadline);
-      return;
-    }
-    if (mount.engine.isSelfContained !== true && !host.areExternalCallsAllowed()) return;
-    const reads = new ReadSet();
-    const call = host.trackReads(reads, () => host.createInternalCall(mount.view, context.now, context.signal));
-    const decision = await host.trackReadsAsync(reads, () => handle(call, due.key));
-    const id = mount.view.id;
-    const facts = (decision.facts ?? []).map((fact): FactRecord => ({ mount: id, factVersion, fact }));
-    const expects = reads.takeForDecision(id, decision, true);
-    const eventRecords = buildEventFacts(mount.view, decision.events, factVersion);
-    const records = [this.#buildDoneFact(due), ...facts, ...eventRecords, ...(decision.parentFacts ?? [])];
-    await host.recordFacts({ facts: records, expects, decidedMs: context.now }, context.deadline);
-    await runEffectSteps(host, { call, reads, decision, deadline: context.deadline });
+  async #runTimer(due: DueJob, context: JobContext): Promise<void> {
+    const nextMs = await this.#timers.run(due, context);
     // Run the next step of a long job, such as a PKI tidy, without waiting for the periodic scan.
-    const nextMs = getJobRunTime(host.state(internalMountId), due);
     if (nextMs !== undefined && nextMs < context.now + jobScanIntervalMs) this.#scheduleScan(0);
   }
 
-  #buildDoneFact({ mount, key, atMs }: DueJob): FactRecord {
-    return this.#toFactRecord({ type: 'jobCompleted', mount, key, atMs });
-  }
-
-  async #defer({ mount, key }: DueJob, now: TimeMs, error: unknown): Promise<void> {
-    const stored = this.#host.state(internalMountId).get(jobRetryStorageKey({ mount, key }));
-    const before = stored === undefined ? undefined : jobDeferredCodec.decode(stored);
-    const attempts = (before?.attempts ?? 0) + 1;
-    const waitMs = Math.min(jobRetryMsMax, 1_000 * 2 ** Math.min(attempts - 1, 20));
-    const cause = (error instanceof LockstepError ? error.message : 'internal error: see the log').slice(
-      0,
-      jobErrorLengthMax,
-    );
-    const fact: HostFact = {
-      type: 'jobDeferred',
-      mount,
-      key,
-      atMs: now + waitMs,
-      attempts,
-      cause,
-      firstMs: before?.firstMs ?? now,
-    };
-    const isLease = isLeaseMount(mount);
-    const stuck = isLease ? buildStuckLeaseEventFacts(this.#host, mount, key.slice(leasePrefix.length), attempts) : [];
-    await this.#host.recordFacts(
-      { facts: [this.#toFactRecord(fact), ...stuck], expects: [], decidedMs: now },
-      performance.now() + jobDeadlineMs,
-    );
-  }
-
-  #toFactRecord(fact: HostFact): FactRecord {
-    return { mount: internalMountId, factVersion: this.#host.factVersion, fact: hostFacts.encode(fact) };
+  async #deferRevocation(due: DueJob, now: TimeMs, error: unknown): Promise<void> {
+    const host = this.#host;
+    const failures = addFailure(readFailures(host, due, now), error, now);
+    const stuck = buildStuckLeaseEventFacts(host, due.mount, due.key.slice(leasePrefix.length), failures.attempts);
+    const facts = [buildHostFact(host, { type: 'jobDeferred', ...failures }), ...stuck];
+    await host.recordFacts({ facts, expects: [], decidedMs: now }, performance.now() + jobDeadlineMs);
   }
 }
 
 function isLeaseMount(mount: MountId): boolean {
   return mount === getSiblingMounts(mount).lease;
-}
-
-interface JobContext {
-  readonly now: TimeMs;
-  readonly signal: AbortSignal;
-  readonly deadline: number;
 }

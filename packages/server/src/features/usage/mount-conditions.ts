@@ -7,6 +7,7 @@ import { findMountById } from '@lockstep/engine-system/mount-table';
 import { countMountConditions, listMountConditions, type MountConditionEntry } from '@lockstep/storage/condition-index';
 import { internalMountId } from '@lockstep/storage/mounts';
 import { Gauge, type Registry } from 'prom-client';
+import { parseStandbyCheckKey } from '../../apply/job-delays.ts';
 import { conditionMountsPerListMax } from '../../limits.ts';
 import type { StateReader } from '../../request/host-interfaces.ts';
 import { findScope } from '../../request/scope.ts';
@@ -49,5 +50,6 @@ function formatEntry(host: HostState, { mount: id, path, condition }: MountCondi
   const scope = findScope(host, getMountNamespace(id));
   const mount = scope && findMountById(host.state(scope.mounts.system), id);
   if (scope === undefined || mount === undefined) return [];
-  return [{ path: scope.path + mount.view.path + path, condition }];
+  // A condition about the standby region applies to the whole mount.
+  return [{ path: scope.path + mount.view.path + (parseStandbyCheckKey(path) === undefined ? path : ''), condition }];
 }

@@ -35,8 +35,7 @@ export async function warnUnlessReplicated<R extends Pick<Reply, 'warnings'>>(
 export async function requireStandby(host: StandbyWaiter, nowMs: number): Promise<void> {
   const regions = await waitUnlessWaived(host, nowMs);
   if (regions.length === 0) return;
-  throw new LockstepError(
-    'failed-precondition',
+  throw new StandbyUnavailableError(
     `${formatRegions(regions)} is unreachable or lags, so a promotion could lose a new key or password; wait for it (lockstep region status), or accept that risk with lockstep write sys/regions/waiver ttl=1h`,
   );
 }
@@ -54,6 +53,25 @@ export async function requireKeyReplicated(host: StandbyWaiter, nowMs: number): 
     `the key or password is stored, but ${formatRegions(regions)} has not confirmed it, and a promotion could lose it; do not use it until lockstep region status shows no lag`,
   );
 }
+
+/** Waits until the standby has a CA rotation that was recorded without waiting. A waiver has no effect. */
+export async function requireCaReplicated(host: StandbyWaiter): Promise<void> {
+  const regions = await host.waitForStandby(keyStandbyWaitMs);
+  if (regions.length === 0) return;
+  throw new StandbyUnavailableError(
+    `${standbyWarningPrefix}${formatRegions(regions)} has not confirmed the latest rotation of this CA, which could not wait, and a promotion could lose its key; see lockstep region status`,
+  );
+}
+
+class StandbyUnavailableError extends LockstepError {
+  constructor(message: string) {
+    super('failed-precondition', message);
+  }
+}
+
+/** Reports whether an error or one of its causes comes from {@link requireStandby} or {@link requireCaReplicated}. */
+export const isCausedByStandby = (error: unknown): boolean =>
+  error instanceof StandbyUnavailableError || (error instanceof LockstepError && isCausedByStandby(error.cause));
 
 /** A waiver does not skip the wait, so that a standby that has returned protects keys again. */
 async function waitUnlessWaived(host: StandbyWaiter, nowMs: number): Promise<readonly string[]> {

@@ -1,0 +1,46 @@
+// The facts that complete and reschedule jobs.
+import { LockstepError } from '@lockstep/contract/errors';
+import { internalMountId } from '@lockstep/storage/mounts';
+import { jobRetryStorageKey, type ScheduledJobId } from '@lockstep/storage/schedule-index';
+import {
+  type HostFact,
+  hostFacts,
+  type JobCompleted,
+  type JobDeferred,
+  jobDeferredCodec,
+} from '../../apply/facts.generated.ts';
+import type { FactRecord } from '../../apply/transaction.ts';
+import { jobErrorLengthMax, jobRetryMsMax } from '../../limits.ts';
+import type { LogWriter } from '../../request/host-interfaces.ts';
+
+type Versioned = Pick<LogWriter, 'factVersion'>;
+
+export function buildHostFact({ factVersion }: Versioned, fact: HostFact): FactRecord {
+  return { mount: internalMountId, factVersion, fact: hostFacts.encode(fact) };
+}
+
+export const buildDoneFact = (host: Versioned, job: JobCompleted): FactRecord =>
+  buildHostFact(host, { type: 'jobCompleted', ...job });
+
+/** Returns the record of a job's consecutive failures. If there are none, it has 0 attempts and starts at `nowMs`. */
+export function readFailures(
+  host: Pick<LogWriter, 'state'>,
+  { mount, key }: ScheduledJobId,
+  nowMs: number,
+): JobDeferred {
+  const stored = host.state(internalMountId).get(jobRetryStorageKey({ mount, key }));
+  return stored === undefined
+    ? { ...jobDeferredCodec.initial, mount, key, firstMs: nowMs }
+    : jobDeferredCodec.decode(stored);
+}
+
+/** Adds a failure to the record, and doubles the delay before the next attempt. */
+export function addFailure(before: JobDeferred, error: unknown, nowMs: number): JobDeferred {
+  const cause = error instanceof LockstepError ? error.message : 'internal error: see the log';
+  return {
+    ...before,
+    atMs: nowMs + Math.min(jobRetryMsMax, 1_000 * 2 ** before.attempts),
+    attempts: before.attempts + 1,
+    cause: cause.slice(0, jobErrorLengthMax),
+  };
+}

@@ -1,0 +1,178 @@
+import type { Engine, MountView } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { TimeMs } from '@lockstep/contract/ids';
+import { ReadSet } from '@lockstep/contract/read-set';
+import { internalMountId } from '@lockstep/storage/mounts';
+import { type DueJob, getJobRunTime, type ScheduledJobId } from '@lockstep/storage/schedule-index';
+import { buildEventFacts } from '../../apply/event-facts.ts';
+import type { JobDeferred } from '../../apply/facts.generated.ts';
+import { getStandbyCheckKey, parseStandbyCheckKey, type StandbyCondition } from '../../apply/job-delays.ts';
+import type { FactRecord } from '../../apply/transaction.ts';
+import { jobDeadlineMs } from '../../limits.ts';
+import type { EngineRunner } from '../../request/host-interfaces.ts';
+import { runEffectSteps } from '../../request/pipeline/4-commit/run-effects.ts';
+import { findEngineForScheduledJob } from '../../request/resolve-mount.ts';
+import { findScope, listRateQuotas } from '../../request/scope.ts';
+import { isCausedByStandby, requireCaReplicated, requireStandby } from '../../request/standby/await-standby.ts';
+import type { Logger } from '../../telemetry/log.ts';
+import { addFailure, buildDoneFact, buildHostFact, readFailures } from './job-facts.ts';
+import { type TimerDelay, TimerQuotas } from './timer-quotas.ts';
+
+export interface JobContext {
+  readonly now: TimeMs;
+  readonly signal: AbortSignal;
+  readonly deadline: number;
+}
+
+interface TimerRun extends JobContext {
+  readonly due: DueJob;
+  readonly view: MountView;
+  readonly engine: Engine;
+  /** Read before the run, because a job's first transaction deletes the record, and its effect can fail afterwards. */
+  readonly failures: JobDeferred;
+  /** Size of the facts that the handler returned. */
+  bytes: number;
+}
+
+/** Runs the timers of engines and the standby checks. It applies the backoff, and the rules of each `TimerClass`. */
+export class TimerRunner {
+  readonly #host: EngineRunner;
+  readonly #log: Logger;
+  readonly #closing: AbortSignal;
+  readonly #quotas = new TimerQuotas();
+
+  constructor(host: EngineRunner, log: Logger, closing: AbortSignal) {
+    this.#host = host;
+    this.#log = log;
+    this.#closing = closing;
+  }
+
+  /**
+   * Runs a timer, and records when it may run again.
+   *
+   * @returns The time of the next run, or undefined if there is none or the timer did not run.
+   * @throws The timer's error, unless the timer only awaits the standby region.
+   */
+  async run(due: DueJob, context: JobContext): Promise<number | undefined> {
+    const host = this.#host;
+    // The timer was changed after the scan.
+    if (this.#getRunTime(due) !== due.atMs) return undefined;
+    const mount = findEngineForScheduledJob(host, due.mount);
+    const handle = mount?.engine.due;
+    if (mount === undefined || handle === undefined || mount.leftMs !== undefined)
+      return await this.#record(context, [buildDoneFact(host, due)]);
+    const run = { ...context, ...mount, due, failures: readFailures(host, due, context.now), bytes: 0 };
+    const condition = parseStandbyCheckKey(due.key);
+    if (condition !== undefined) return await this.#checkStandby(run, condition);
+    if (mount.engine.isSelfContained !== true && !host.areExternalCallsAllowed()) return undefined;
+    try {
+      await this.#callEngine(run, handle);
+    } catch (error) {
+      if (!this.#closing.aborted) await this.#deferFailed(run, error);
+      if (isCausedByStandby(error)) return undefined;
+      throw error;
+    }
+    return await this.#delayNextRun(run);
+  }
+
+  async #callEngine(run: TimerRun, handle: NonNullable<Engine['due']>): Promise<void> {
+    const host = this.#host;
+    const { factVersion } = host;
+    const { due, view, deadline } = run;
+    const reads = new ReadSet();
+    const call = host.trackReads(reads, () => host.createInternalCall(view, run.now, run.signal));
+    const decision = await host.trackReadsAsync(reads, () => handle(call, due.key));
+    const expects = reads.takeForDecision(view.id, decision, true);
+    const facts = [
+      ...(decision.facts ?? []).map((fact): FactRecord => ({ mount: view.id, factVersion, fact })),
+      ...buildEventFacts(view, decision.events, factVersion),
+      ...(decision.parentFacts ?? []),
+    ];
+    run.bytes = facts.reduce((sum, { fact }) => sum + fact.length, 0);
+    if (decision.hasKeyFact === true && run.engine.classifyTimer?.(due.key) === 'ca-rotation')
+      facts.push(...this.#scheduleStandbyCheck(run, 'ca-not-replicated'));
+    // Without facts, nothing sets a new timer before the effect. The job must then stay scheduled until the effect succeeds.
+    const staysScheduled = facts.length === 0 && decision.effect !== undefined;
+    const first = staysScheduled
+      ? this.#buildDeferral({
+          ...run.failures,
+          atMs: due.atMs,
+          cause: run.failures.cause || 'the previous attempt was interrupted',
+        })
+      : buildDoneFact(host, due);
+    await host.recordFacts({ facts: [first, ...facts], expects, decidedMs: run.now }, deadline);
+    await runEffectSteps(host, { call, reads, decision, deadline });
+    if (staysScheduled) await this.#record(run, [buildDoneFact(host, due)]);
+  }
+
+  /** Charges a timer that recurs, and returns the time of its next run. The request that set any other timer has been charged. */
+  async #delayNextRun(run: TimerRun): Promise<number | undefined> {
+    const nextMs = this.#getRunTime(run.due);
+    if (nextMs === undefined) return undefined;
+    const delay = this.#charge(run);
+    if (delay === undefined || delay.untilMs <= nextMs) return nextMs;
+    const { untilMs, cause } = delay;
+    if (run.failures.cause !== cause)
+      this.#log.warn('scheduled-job-throttled', { mount: this.#getPath(run), reason: cause });
+    await this.#record(run, [this.#buildDeferral({ ...run.failures, atMs: untilMs, attempts: 0, cause })]);
+    return untilMs;
+  }
+
+  async #deferFailed(run: TimerRun, error: unknown): Promise<void> {
+    const failures = addFailure(run.failures, error, run.now);
+    const atMs = Math.max(failures.atMs, this.#charge(run)?.untilMs ?? 0);
+    const check = { mount: run.view.id, key: getStandbyCheckKey('awaiting-standby') };
+    const needsCheck = isCausedByStandby(error) && this.#getRunTime(check) === undefined;
+    const checks = needsCheck ? this.#scheduleStandbyCheck(run, 'awaiting-standby') : [];
+    await this.#record(run, [this.#buildDeferral({ ...failures, atMs }), ...checks]);
+  }
+
+  #charge({ due, view, engine, bytes, now }: TimerRun): TimerDelay | undefined {
+    const timerClass = engine.classifyTimer?.(due.key) ?? 'deferrable';
+    const scope = findScope(this.#host, view.namespace);
+    if (timerClass === 'exempt' || scope === undefined) return undefined;
+    // The quotas use the log's time, which a rewind does not change.
+    const { offsetMs } = this.#host.time;
+    const delay = this.#quotas.charge(listRateQuotas(this.#host, scope), bytes, now + offsetMs);
+    return delay !== undefined && timerClass === 'deferrable'
+      ? { ...delay, untilMs: delay.untilMs - offsetMs }
+      : undefined;
+  }
+
+  #scheduleStandbyCheck({ view, now }: TimerRun, condition: StandbyCondition): readonly FactRecord[] {
+    const check = { mount: view.id, key: getStandbyCheckKey(condition), atMs: now };
+    // Regions need the same version.
+    return this.#host.factVersion < 6 ? [] : [buildHostFact(this.#host, { type: 'jobScheduled', ...check })];
+  }
+
+  async #checkStandby(run: TimerRun, condition: StandbyCondition): Promise<undefined> {
+    const host = this.#host;
+    try {
+      await (condition === 'awaiting-standby' ? requireStandby(host, run.now) : requireCaReplicated(host));
+    } catch (error) {
+      if (!(error instanceof LockstepError) || this.#closing.aborted) throw error;
+      const fields = { mount: this.#getPath(run), reason: error.message };
+      if (condition === 'awaiting-standby') this.#log.warn('rotation-awaiting-standby', fields);
+      else this.#log.warn('ca-not-replicated', fields);
+      return await this.#record(run, [this.#buildDeferral(addFailure(run.failures, error, run.now))]);
+    }
+    return await this.#record(run, [buildDoneFact(host, run.due)]);
+  }
+
+  #getRunTime(job: ScheduledJobId): number | undefined {
+    return getJobRunTime(this.#host.state(internalMountId), job);
+  }
+
+  #getPath({ view }: TimerRun): string {
+    return (findScope(this.#host, view.namespace)?.path ?? '') + view.path;
+  }
+
+  #buildDeferral(deferral: JobDeferred): FactRecord {
+    return buildHostFact(this.#host, { type: 'jobDeferred', ...deferral });
+  }
+
+  /** Uses a new deadline, because the job may have failed at its own. */
+  async #record({ now }: JobContext, facts: readonly FactRecord[]): Promise<undefined> {
+    await this.#host.recordFacts({ facts, expects: [], decidedMs: now }, performance.now() + jobDeadlineMs);
+  }
+}
