@@ -9,7 +9,7 @@ import type { LogStore, StoredLog } from './log/log-store.ts';
 import type { PeerTermAndCommitIndexStore } from './members/member-reports.ts';
 import type { BootstrapMember } from './members/bootstrap.ts';
 import type { BuildInfo } from './peers/node-report.ts';
-import type { PeerEvents, PeerTransport } from './peers/peers.ts';
+import type { EpochProof, PeerEvents, PeerTransport } from './peers/peers.ts';
 import type { SnapshotDownloader } from './peers/snapshot-transfer.ts';
 import type { Consensus, NodeStatus, StateMachine } from './port.ts';
 import type { RaftOptions } from './raft/core.ts';
@@ -72,6 +72,10 @@ export interface NodeOptions {
    * of service, the caller must persist `reason` and pass it as `quarantine` on every later start.
    */
   readonly onQuarantine?: (reason: string) => void;
+  /** The last proof that `onEpochProof` received. The node presents it even while it is sealed. */
+  readonly epochProof?: EpochProof | undefined;
+  /** Called when the node has issued the proof of a new epoch, which the caller should persist. It must not throw. */
+  readonly onEpochProof?: (proof: EpochProof) => void;
   /** Enables automatic promotion and removal of members while this node is the leader. */
   readonly autopilot?: AutopilotHost;
   /**

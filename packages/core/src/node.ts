@@ -21,7 +21,7 @@ export function startNode(options: NodeOptions): ConsensusNode {
     load: () => getRaftNodeLoad(node),
     quarantine: () => node.quarantine,
     membershipStatus: () => node.membership.membershipStatus,
-    epoch: () => node.membership.current.memberList?.epoch ?? 0,
+    epoch: () => node.membership.provenEpoch,
     leaderContactMs: () => node.leaderContactMs,
     stopReplicationWhile: (condition) => {
       node.isReplicationStopped = condition;

@@ -51,7 +51,10 @@ export interface Consensus {
   readonly quarantine: () => string | undefined;
   /** Returns this node's status in the cluster. Only a `member` may become leader. */
   readonly membershipStatus: () => MembershipStatus;
-  /** Returns the number of forced recoveries in this node's membership. */
+  /**
+   * Returns the number of forced recoveries in this node's membership. A recovery counts once the node has been unsealed in it, so
+   * that a recovered disk without the keys turns no client away from the cluster.
+   */
   readonly epoch: () => number;
   /** Returns the monotonic time of the last heartbeat from a leader, or undefined if this process has received none. */
   readonly leaderContactMs: () => number | undefined;

@@ -258,12 +258,15 @@ test('a recovered node without its state refuses to start and leaves its files i
   await until(async () => (await call(survivor(), 'GET', 'secret/data/after')).status === 200);
 });
 
-test('a node that was left behind is fenced only by an unsealed node, even after a key rotation', {
+test('a node that was left behind is fenced only with proof of the keys, even after a key rotation', {
   timeout: readyTimeoutMs,
 }, async () => {
   renameSync(`${nodeAt(2).data}.away`, nodeAt(2).data);
   expect((await call(survivor(), 'POST', 'sys/rotate')).status).toBe(204);
-  expect((await call(survivor(), 'POST', 'sys/seal')).status).toBe(204);
+  // Without its stored proof, the sealed survivor is like a stolen disk that was recovered.
+  await survivor().process.stop();
+  rmSync(join(survivor().data, 'epoch-proof'));
+  survivor().process.start();
   nodeAt(2).process.start();
   await until(() => tryUnseal(nodeAt(2)));
   await until(async () => readFileSync(nodeAt(2).logFile, 'utf8').includes('the peer sent no proof'));

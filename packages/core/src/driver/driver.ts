@@ -202,6 +202,8 @@ export class Driver {
         this.loop.enter(() => this.leaderRequests.observeIncarnation(node, incarnation)),
       onRefused: (by, refusal, proof) => this.loop.enter(() => this.membership.fencing.receive(by, refusal, proof)),
       proveRefusal: (to, refusal) => this.membership.fencing.prove(to, refusal),
+      getEpochProof: () => this.membership.epochFencing.proof,
+      onEpochProof: (at, proof) => this.loop.enter(() => this.membership.epochFencing.receive(at, proof)),
       greeting: (to) =>
         this.quarantine === undefined ? [...this.#disk.greeting(), ...this.#messenger.greeting(to)] : [],
     };
@@ -274,6 +276,7 @@ export class Driver {
    */
   #turn(isTick: boolean): void {
     this.membership.fencing.verifyPending();
+    this.membership.epochFencing.update();
     this.#messenger.inbox.empty();
     this.#install.deliver();
     this.#clocks.maybePoll();

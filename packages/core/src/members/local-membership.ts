@@ -4,6 +4,7 @@ import { MembershipHistory } from './membership-history.ts';
 import type { PeerAddress, PeerTransport, RejectionByPeer } from '../peers/peers.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Membership, MemberList } from '../raft/types.ts';
+import { EpochFencing, type EpochFencingOptions } from './epoch-fencing.ts';
 import { NodeFencing, type NodeFencingOptions } from './fencing.ts';
 import { listPeerAddresses, mergePeerAddresses } from './bootstrap.ts';
 import { isNewerMemberList, shouldAcceptMemberList } from './member-list-announcer.ts';
@@ -16,7 +17,9 @@ import {
   getMembershipStatus,
 } from './membership-status.ts';
 
-export interface AppliedMembershipTrackerOptions extends Pick<NodeFencingOptions, 'machine' | 'incarnation'> {
+export interface AppliedMembershipTrackerOptions
+  extends Pick<NodeFencingOptions, 'machine' | 'incarnation'>,
+    Pick<EpochFencingOptions, 'epochProof' | 'onEpochProof'> {
   readonly id: NodeId;
   readonly core: Raft;
   readonly stored: Pick<StoredLog, 'appliedMembershipIndex' | 'membership'>;
@@ -30,12 +33,15 @@ export interface AppliedMembershipTrackerOptions extends Pick<NodeFencingOptions
 export class AppliedMembershipTracker {
   readonly history: MembershipHistory;
   readonly fencing: NodeFencing;
+  readonly epochFencing: EpochFencing;
   readonly #options: AppliedMembershipTrackerOptions;
   #peers: PeerTransport | undefined;
   #onRemoved: (index: LogIndex) => void = () => undefined;
   /** This node's status, such as `removed`, as reported by a peer that refused its connection. */
   #reportedStatus: MembershipStatus | undefined;
   #reportedRemovalIndex: LogIndex | undefined;
+  /** The epoch that has excluded this node since it started. */
+  #excludingEpoch: number | undefined;
   /** Member list received from a peer, if it is newer than the local one. */
   #announcedMemberList: MemberList | undefined;
   #isMemberListProven = false;
@@ -45,6 +51,7 @@ export class AppliedMembershipTracker {
     const { stored, id } = options;
     this.#options = options;
     this.fencing = new NodeFencing({ ...options, membership: this });
+    this.epochFencing = new EpochFencing({ ...options, membership: this });
     this.history = new MembershipHistory(stored.appliedMembershipIndex, stored.membership);
     this.#status = getMembershipStatus(stored.membership, id);
   }
@@ -55,6 +62,16 @@ export class AppliedMembershipTracker {
 
   get membershipStatus(): MembershipStatus {
     return this.#status;
+  }
+
+  /** The epoch of the membership, or the later one that has excluded this node. */
+  get newestEpoch(): number {
+    return this.#excludingEpoch ?? this.current.memberList?.epoch ?? 0;
+  }
+
+  /** See `Consensus.epoch`. */
+  get provenEpoch(): number {
+    return Math.min(this.current.memberList?.epoch ?? 0, this.epochFencing.proof?.epoch ?? 0);
   }
 
   /** Whether the node is barred from voting and acknowledging entries. */
@@ -98,6 +115,7 @@ export class AppliedMembershipTracker {
     this.#refresh();
     core.stepDown();
     if (membershipStatus !== 'excluded' || refusal.kind !== 'removed') return;
+    this.#excludingEpoch = refusal.epoch;
     // Record on disk that a forced recovery excluded this node. After a restart, the node may be unable to learn this
     // from a peer.
     store.saveMembership(
@@ -105,6 +123,11 @@ export class AppliedMembershipTracker {
       this.history.index,
       () => undefined,
     );
+  }
+
+  /** Fences this node after it has verified the proof of a later epoch from the address of peer `by`. */
+  exclude(by: NodeId, epoch: number): void {
+    this.refused(by, { kind: 'removed', epoch, index: 0 });
   }
 
   /** Handles a newer member list from a peer: connects to the listed members until the local log catches up. */

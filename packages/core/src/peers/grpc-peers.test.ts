@@ -28,7 +28,7 @@ import { encodeMessages } from './peer-codec.ts';
 import type { PeerLogEvent } from './peer-log.ts';
 import { passThroughBuffer, pullSnapshotMethodPath, receiveMethodPath, toBuffer } from './peer-method.ts';
 import { computeKeyPin } from './peer-pin.ts';
-import type { PeerAddress, PeerMessage, RejectionByPeer } from './peers.ts';
+import type { EpochProof, PeerAddress, PeerMessage, RejectionByPeer } from './peers.ts';
 import type { SnapshotSource } from './snapshot-transfer.ts';
 import { generateTestCertificates, hasOpenssl, type TestTls } from './test-certificates.fixture.ts';
 
@@ -239,6 +239,18 @@ describe('gRPC peers refuse', () => {
       a.log.some((event) => event.kind === 'disconnected' && /does not hold the key of node 2/.test(event.reason)),
     );
     expect(a.received).toEqual([]);
+  });
+
+  test('a server with an unknown key, but fetch its epoch proof', async () => {
+    const proofs = new Map<NodeId, EpochProof>();
+    const proof = { epoch: 7, mac: 'ab'.repeat(32) };
+    const silent = { onMessages: () => undefined, onDisconnected: () => undefined };
+    const a = await start(n1, { events: { ...silent, onEpochProof: (from, given) => proofs.set(from, given) } });
+    const b = await start(n3, { tls: unknownTls, events: { ...silent, getEpochProof: () => proof } });
+    a.peers.setPeers([at(n2, b.port)]);
+    await until(() => proofs.size);
+    expect([...proofs]).toEqual([[n2, proof]]);
+    expect([...a.log, ...b.log].filter(({ kind }) => kind === 'connected')).toEqual([]);
   });
 
   test('a malformed hello, or one with the wrong cluster, node or protocol version', async () => {

@@ -56,6 +56,7 @@ export async function openGrpcPeers(options: GrpcPeersOptions): Promise<GrpcPeer
     keepaliveMs,
     pins: connections.pins,
     refusals: connections.refusals,
+    getEpochProof: () => options.events.getEpochProof?.(),
     onReceive: (from) => connections.acceptStream(from),
     onPull: ({ node, call }) => {
       try {

@@ -124,3 +124,6 @@ export const stateDigestBytesMax = 80;
 
 /** Maximum length of a build's version string, including suffixes. */
 export const versionStringBytesMax = 64;
+
+/** Maximum size of an epoch proof on the wire: an epoch and an HMAC-SHA256, as text. */
+export const epochProofBytesMax = 128;

@@ -14,6 +14,8 @@ import {
   http2SessionMemoryMegabytesMax,
   unauthenticatedPeerConnectionsMax,
 } from './limits.ts';
+import { epochProofProtocol, sendEpochProof } from './epoch-proof.ts';
+import type { EpochProof } from './peers.ts';
 import { FrameEncoder } from './frame-encoder.ts';
 import { filterConnections } from './filter-connections.ts';
 import { HandshakeLimiter } from './handshake-limiter.ts';
@@ -36,6 +38,7 @@ export interface PeerServerOptions {
   readonly keepaliveMs: number;
   readonly pins: ReadonlyMap<NodeId, string>;
   readonly refusals: RefusedConnectionLogger;
+  readonly getEpochProof: () => EpochProof | undefined;
   readonly onReceive: (from: AuthenticatedPeerCall<FrameStream>) => void;
   readonly onPull: (from: AuthenticatedPeerCall<ServerWritableStream<Buffer, Buffer>>) => void;
 }
@@ -64,7 +67,7 @@ export async function openPeerServer(options: PeerServerOptions): Promise<PeerSe
     // Skip CA validation. Peers are authenticated below by the hash of their public key.
     rejectUnauthorized: false,
     minVersion: 'TLSv1.3',
-    ALPNProtocols: ['h2'],
+    ALPNProtocols: ['h2', epochProofProtocol],
     handshakeTimeout: handshakeTimeoutMs,
   });
   const limiter = limitHandshakes(tlsServer, unauthenticated);
@@ -73,6 +76,7 @@ export async function openPeerServer(options: PeerServerOptions): Promise<PeerSe
   });
   const onSecureConnection = (socket: TLSSocket): void => {
     socket.on('error', () => undefined);
+    if (socket.alpnProtocol === epochProofProtocol) return sendEpochProof(socket, options.getEpochProof());
     const node = identifyPeer(socket, options.pins);
     if (typeof node === 'string') {
       options.refusals.refused({ remote: formatRemoteAddress(socket), reason: node });

@@ -106,6 +106,17 @@ export interface PeerEvents {
   readonly onRefused?: (by: NodeId, refusal: RejectionByPeer, proof: Uint8Array | undefined) => void;
   /** Returns the MAC that authenticates this node's refusal of a connection, or undefined if it cannot compute one. */
   readonly proveRefusal?: (to: NodeId, refusal: RejectionByPeer) => Uint8Array | undefined;
+  /** Returns the proof that this node presents to any client of its peer port. */
+  readonly getEpochProof?: () => EpochProof | undefined;
+  /** Called with the unverified proof of the server at a peer's address, after a connection to that peer has failed. */
+  readonly onEpochProof?: (at: NodeId, proof: EpochProof) => void;
+}
+
+/** Proves that a forced recovery has started `epoch` in this cluster. It is not a secret. */
+export interface EpochProof {
+  readonly epoch: number;
+  /** A MAC of the cluster ID and the epoch under the cluster's keys, in hex. */
+  readonly mac: string;
 }
 
 export interface PeerAddress {

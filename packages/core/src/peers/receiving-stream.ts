@@ -1,5 +1,6 @@
 import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
 import type { NodeId } from '@lockstep/contract/ids';
+import { fetchEpochProof } from './epoch-proof.ts';
 import { requireMessagesMatchConnection } from './pack-frames.ts';
 import { buildHelloFrame, type PeerIdentity } from './handshake.ts';
 import { handshakeTimeoutMs, reconnectDelayMsMax, reconnectDelayMsMin } from './limits.ts';
@@ -38,6 +39,8 @@ export class ReceivingStream {
   readonly #options: ReceivingStreamOptions;
   #state: State = { step: 'stopped' };
   #attempts = 0;
+  /** Cancels the request for an epoch proof, while one is in progress. */
+  #proofRequest: AbortController | undefined;
   #lastReason: string | undefined;
 
   constructor(options: ReceivingStreamOptions) {
@@ -48,6 +51,7 @@ export class ReceivingStream {
   stop(): void {
     const before = this.#state;
     this.#state = { step: 'stopped' };
+    this.#proofRequest?.abort();
     if (before.step === 'waiting') clearTimeout(before.timer);
     if (before.step === 'handshake' || before.step === 'live') this.#end(before.attempt);
     if (before.step === 'live') this.#options.events.onDisconnected(this.#node);
@@ -119,6 +123,17 @@ export class ReceivingStream {
     if (reason !== this.#lastReason) log({ kind: 'disconnected', node: this.#node, direction: 'receiving', reason });
     this.#lastReason = reason;
     if (state.step === 'live') events.onDisconnected(this.#node);
+    else void this.#requestEpochProof();
+  }
+
+  /** After a forced recovery, the node at the peer's address may have a new key, or may not know this node's key. */
+  async #requestEpochProof(): Promise<void> {
+    const { peer, events } = this.#options;
+    if (this.#proofRequest !== undefined) return;
+    this.#proofRequest = new AbortController();
+    const proof = await fetchEpochProof(peer.address, this.#proofRequest.signal);
+    this.#proofRequest = undefined;
+    if (proof !== undefined && this.#state.step !== 'stopped') events.onEpochProof?.(peer.node, proof);
   }
 
   #end(attempt: Attempt): void {

@@ -14,7 +14,8 @@ import type { DataDirectory } from '../disk/data-directory.ts';
 import type { PeerRequestHandlers } from './peer-handlers.ts';
 import { version } from '../version.ts';
 import type { DiskMonitoring } from '../disk/node-disk.ts';
-import type { Logger } from '../telemetry/log.ts';
+import { openEpochProofFile } from '../disk/epoch-proof-file.ts';
+import { type Logger, toErrorLogFields } from '../telemetry/log.ts';
 import type { NodeStateMachine } from '../apply/state-machine.ts';
 import type { Metrics } from '../telemetry/metrics/metrics.ts';
 import { createRestorePeerTransport, createSnapshotSource } from '../features/snapshots/open-snapshots.ts';
@@ -91,15 +92,7 @@ export async function openConsensus(dependencies: ConsensusDependencies): Promis
     listen: { host: config.peer.host, port: config.peer.port },
     tls: config.peer,
     keepaliveMs: timings.keepaliveMs,
-    // Drop peer events that arrive before Raft has started. Raft retransmits lost messages.
-    events: {
-      onMessages: (from, messages) => events?.onMessages(from, messages),
-      onDisconnected: (from) => events?.onDisconnected(from),
-      greeting: (to) => events?.greeting?.(to) ?? [],
-      onIncarnation: (node, incarnation) => events?.onIncarnation?.(node, incarnation),
-      onRefused: (by, rejection, proof) => events?.onRefused?.(by, rejection, proof),
-      proveRefusal: (to, rejection) => events?.proveRefusal?.(to, rejection),
-    },
+    events: forwardPeerEvents(() => events),
     snapshot: createSnapshotSource({ machine, restores, log }),
     log: (event) => logPeerEvent(log.named('raft'), event, isJoining()),
   });
@@ -126,6 +119,7 @@ export async function openConsensus(dependencies: ConsensusDependencies): Promis
     logSizes: opened.sizes,
     planLogSpace: disk.planLogSpace,
     memory: disk.memory,
+    ...openEpochProofFile(config, (error) => log.error('epoch-proof-not-saved', toErrorLogFields(error))),
     onQuarantine: disk.onQuarantine,
     autopilot,
     onHostRequest: dependencies.ceremonyHandler.onHostRequest,
@@ -136,6 +130,20 @@ export async function openConsensus(dependencies: ConsensusDependencies): Promis
   driverResources.move();
   restores.connect(createRestorePeerTransport(consensus, pullSnapshot));
   return { consensus, pull: pullSnapshot };
+}
+
+/** Drops the events that arrive before Raft has started. Raft retransmits lost messages. */
+function forwardPeerEvents(getEvents: () => PeerEvents | undefined): Required<PeerEvents> {
+  return {
+    onMessages: (from, messages) => getEvents()?.onMessages(from, messages),
+    onDisconnected: (from) => getEvents()?.onDisconnected(from),
+    greeting: (to) => getEvents()?.greeting?.(to) ?? [],
+    onIncarnation: (node, incarnation) => getEvents()?.onIncarnation?.(node, incarnation),
+    onRefused: (by, rejection, proof) => getEvents()?.onRefused?.(by, rejection, proof),
+    proveRefusal: (to, rejection) => getEvents()?.proveRefusal?.(to, rejection),
+    getEpochProof: () => getEvents()?.getEpochProof?.(),
+    onEpochProof: (at, proof) => getEvents()?.onEpochProof?.(at, proof),
+  };
 }
 
 function toMembershipOptions(
