@@ -47,6 +47,14 @@ async function recover(...args: readonly string[]): Promise<{ readonly code: num
   return { code, errors };
 }
 
+/** Counts the streams whose last logged event is a connection. A node has two for each peer. */
+function countPeerStreams({ logFile }: Node): number {
+  const lines = readFileSync(logFile, 'utf8').match(/^.*"peer-(dis)?connected".*$/gm) ?? [];
+  const events = lines.map((line) => JSON.parse(line));
+  const latest = new Map(events.map(({ peer, direction, event }) => [`${peer} ${direction}`, event]));
+  return [...latest.values()].filter((event) => event === 'peer-connected').length;
+}
+
 const refusal = (text: string): unknown => ({ code: 1, errors: expect.stringContaining(text) });
 
 beforeAll(async () => {
@@ -80,6 +88,8 @@ test('refuses while the cluster has a leader, and leaves the peer connections al
   const countPeerEvents = (): number[] =>
     nodes.map(({ logFile }) => readFileSync(logFile, 'utf8').split('"peer-').length);
   await waitForStatus(200, nodeAt(2), 'GET', 'kv/newer');
+  // The followers may still be reconnecting to each other after the restart.
+  await vi.waitFor(() => expect(nodes.map(countPeerStreams)).toEqual([4, 4, 4]), { timeout: timeout / 2 });
   const before = countPeerEvents();
   for (const flag of ['-dry-run', confirm, confirm])
     expect(await recover('--dir', copy, '-allow-fenced', flag)).toEqual(refusal('the cluster has a quorum'));
