@@ -11,13 +11,16 @@ export interface Machine {
   readonly ports: { readonly http: number; readonly peer: number };
 }
 
+const listeners = ['http', 'peer'] as const;
+type Listener = (typeof listeners)[number];
+
 /** Proxies for each machine's API and peer port. They delay the traffic between regions, and can cut it. */
 export class RegionNetwork implements AsyncDisposable {
   readonly #machines: readonly Machine[];
   readonly #proxies: { readonly http: PeerNetwork; readonly peer: PeerNetwork };
   readonly #delay: LinkCondition;
   readonly #isolated = new Set<string>();
-  #isCut = false;
+  #cutListeners: readonly Listener[] = [];
 
   private constructor(machines: readonly Machine[], http: PeerNetwork, peer: PeerNetwork, roundTripMs: number) {
     this.#machines = machines;
@@ -27,7 +30,7 @@ export class RegionNetwork implements AsyncDisposable {
   }
 
   static async open(machines: readonly Machine[], roundTripMs: number): Promise<RegionNetwork> {
-    const openProxies = (listener: 'http' | 'peer'): Promise<PeerNetwork> =>
+    const openProxies = (listener: Listener): Promise<PeerNetwork> =>
       PeerNetwork.open(
         machines.map(({ name, source, host, ports }) => ({
           name,
@@ -40,13 +43,13 @@ export class RegionNetwork implements AsyncDisposable {
   }
 
   /** Returns the `host:port` at which other machines reach a listener. It refuses connections from elsewhere. */
-  getAddress(name: string, listener: 'http' | 'peer'): string {
+  getAddress(name: string, listener: Listener): string {
     return this.#proxies[listener].getProxyAddress(name);
   }
 
-  /** Stops all traffic between regions, without closing a connection. */
-  cut(): void {
-    this.#isCut = true;
+  /** Stops the traffic between regions to exactly these listeners, without closing a connection. */
+  cut(only: readonly Listener[] = listeners): void {
+    this.#cutListeners = only;
     this.#update();
   }
 
@@ -64,7 +67,7 @@ export class RegionNetwork implements AsyncDisposable {
 
   /** Undoes `cut` and `isolate`. The delay remains. */
   heal(): void {
-    this.#isCut = false;
+    this.#cutListeners = [];
     this.#isolated.clear();
     this.#update();
   }
@@ -74,14 +77,15 @@ export class RegionNetwork implements AsyncDisposable {
   }
 
   #update(): void {
-    for (const proxies of Object.values(this.#proxies))
+    for (const listener of listeners)
       for (const from of this.#machines)
-        for (const to of this.#machines) proxies.set(from.name, to.name, this.#getCondition(from, to));
+        for (const to of this.#machines)
+          this.#proxies[listener].set(from.name, to.name, this.#getCondition(from, to, listener));
   }
 
-  #getCondition(from: Machine, to: Machine): LinkCondition {
+  #getCondition(from: Machine, to: Machine, listener: Listener): LinkCondition {
     if (from !== to && (this.#isolated.has(from.name) || this.#isolated.has(to.name))) return { kind: 'cut' };
     if (from.region === to.region) return { kind: 'healthy' };
-    return this.#isCut ? { kind: 'cut' } : this.#delay;
+    return this.#cutListeners.includes(listener) ? { kind: 'cut' } : this.#delay;
   }
 }

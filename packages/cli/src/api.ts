@@ -76,6 +76,8 @@ export interface ApiClient {
   readonly forLookup: () => ApiClient;
   /** Returns a client for the same node that uses another token. */
   readonly withToken: (token: string | undefined) => ApiClient;
+  /** Returns a client with another time limit for each request. */
+  readonly withTimeout: (timeoutMs: number) => ApiClient;
   /** Returns a client for another namespace, by a path relative to this one: `child`, `..`, or `/` for the root. */
   readonly inNamespace: (path: string) => ApiClient;
 }
@@ -98,6 +100,7 @@ export function createApiClient(settings: ClientSettings): ApiClient {
     forLookup: () => apiFor({ ...current, wrapTtl: undefined, preview: undefined }),
     withToken: (token) =>
       apiFor({ ...current, token, tokenSource: { kind: token === undefined ? 'none' : 'command' } }),
+    withTimeout: (timeoutMs) => apiFor({ ...current, timeoutMs }),
     inNamespace: (path) => apiFor({ ...current, namespace: resolveNamespacePath(current.namespace, path) }),
   });
   return apiFor(settings);

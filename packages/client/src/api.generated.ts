@@ -3250,6 +3250,8 @@ export interface SysHealthResponse {
   readonly removed_from_cluster: boolean;
   /** Condition of the replicated state: "ok" or "corrupt". */
   readonly state: string;
+  /** Number of promotions and forced recoveries that the node knows of. */
+  readonly epoch: number;
 }
 
 export type SysSealStatusRequest = Record<string, never>;

@@ -10,6 +10,7 @@ import type {
   RefusedOutcome,
   RequestOptions,
 } from './client.ts';
+import { EpochTracker } from './epoch-tracker.ts';
 import {
   attemptTimeoutMsMin,
   defaultRequestAttemptsMax,
@@ -43,6 +44,7 @@ export interface RequestAttemptParams {
   readonly idempotencyKey: string | undefined;
   readonly wrapSeconds: number | undefined;
   readonly signal: AbortSignal | undefined;
+  readonly epochs: EpochTracker;
 }
 
 export type RequestAttemptSender<Data> = (attemptContext: RequestAttemptParams) => Promise<RequestAttemptResult<Data>>;
@@ -57,6 +59,18 @@ export const cancelledOutcome: RefusedOutcome = {
   code: 'cancelled',
   message: 'the request was cancelled',
 };
+
+/**
+ * Replaces the response of a node in an earlier epoch with a failure that is retried on another node. Such a node refuses a request
+ * itself, unless the request was sent before the client saw the new epoch. A write may then have changed an external system.
+ */
+export function discardStaleResult(
+  result: RequestAttemptResult<unknown>,
+  address: string,
+): RequestAttemptResult<never> {
+  const message = `${address} is in an earlier epoch than this client has seen: use a node of the promoted or recovered cluster`;
+  return result.kind === 'refused' ? { kind: 'refused', code: 'unavailable', message } : { kind: 'unknown', message };
+}
 
 /** Refuses a value that cannot be sent in a header. grpc-js would throw an error that quotes it. */
 function findMalformedHeader(values: { readonly [field: string]: string | undefined }): RefusedOutcome | undefined {
@@ -74,12 +88,14 @@ function findMalformedHeader(values: { readonly [field: string]: string | undefi
 export class RequestRetrier {
   readonly #addresses: AddressSelector;
   readonly #options: ClientOptions;
+  readonly #epochs: EpochTracker;
   /** Shared by all requests, like gRPC's retry throttling (gRFC A6). */
   #retryBudget = retryBudgetMax;
 
   constructor(options: ClientOptions, addresses = new AddressSelector(options)) {
     this.#addresses = addresses;
     this.#options = options;
+    this.#epochs = options.epochs ?? new EpochTracker();
   }
 
   async run<Data>(
@@ -115,7 +131,16 @@ export class RequestRetrier {
       const address =
         (count === 0 && attemptsMax > 1 ? this.#addresses.takeProbe() : undefined) ?? this.#addresses.current;
       const timeoutMs = isRepeatable && this.#addresses.count > 1 ? limitAttemptTimeout(remainingMs) : remainingMs;
-      last = await send({ address, timeoutMs, token, namespace, idempotencyKey, wrapSeconds, signal });
+      last = await send({
+        address,
+        timeoutMs,
+        token,
+        namespace,
+        idempotencyKey,
+        wrapSeconds,
+        signal,
+        epochs: this.#epochs,
+      });
       if (last.kind === 'applied') return this.#recordSuccess(last, address);
       // A node refuses an idempotency key if the request issues a credential that is not stored, such as a batch token.
       // Retry without the key, unless the caller supplied it or an earlier attempt may have been applied.

@@ -1,4 +1,5 @@
 // The client interface and its guarantees. `openClient` implements it over gRPC, and `openHttpClient` over HTTP.
+import type { EpochTracker } from './epoch-tracker.ts';
 
 export type Json = null | boolean | number | string | readonly Json[] | JsonObject;
 export interface JsonObject {
@@ -185,6 +186,11 @@ export interface ClientOptions {
    * to one of `addresses` every 15 to 30 seconds, and returns as soon as such a request succeeds.
    */
   readonly fallbackAddresses?: readonly string[];
+  /**
+   * The epochs that the client has seen. After one response from a promoted region, it treats the old primary as unavailable. By
+   * default, each client has its own tracker in memory.
+   */
+  readonly epochs?: EpochTracker;
   /** PEM certificate of the CA that signed the nodes' certificates. Takes precedence over `caFile`. */
   readonly caPem?: string;
   readonly caFile?: string;

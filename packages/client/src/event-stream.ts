@@ -8,7 +8,7 @@ import {
   transientErrorCodes,
 } from './attempts.ts';
 import type { RefusedOutcome, SubscribeOptions } from './client.ts';
-import { buildMetadata, classifyError, type GrpcMethod, type GrpcNodeConnection } from './grpc-call.ts';
+import { buildMetadata, createResultMapper, type GrpcMethod, type GrpcNodeConnection } from './grpc-call.ts';
 import { waitForConnection } from './grpc-channel.ts';
 import { resubscribeDelayMs } from './limits.ts';
 import type { Message } from './message-codec.ts';
@@ -91,6 +91,7 @@ async function openStream(
   );
   // Cancelling emits an error, possibly after the iterator has stopped listening.
   call.on('error', () => undefined);
+  const toResult = createResultMapper(call, address, attempt);
   const messages = call[Symbol.asyncIterator]();
   const cancel = (): void => {
     signal?.removeEventListener('abort', cancel);
@@ -99,10 +100,8 @@ async function openStream(
   const read = (): Promise<RequestAttemptResult<Message>> =>
     messages.next().then(
       ({ done, value }) =>
-        done === true
-          ? { kind: 'unknown', message: `${address} ended the stream` }
-          : { kind: 'applied', data: value, address },
-      (error: ServiceError) => classifyError(error, address),
+        done === true ? { kind: 'unknown', message: `${address} ended the stream` } : toResult(null, value),
+      (error: ServiceError) => toResult(error),
     );
   signal?.addEventListener('abort', cancel);
   const timer = setTimeout(cancel, timeoutMs);

@@ -1,6 +1,8 @@
 // One attempt of a gRPC call on one node.
+import type { EventEmitter } from 'node:events';
 import { type Client as Channel, Metadata, type ServiceError, status } from '@grpc/grpc-js';
-import type { RequestAttemptParams, RequestAttemptResult } from './attempts.ts';
+import { discardStaleResult, type RequestAttemptParams, type RequestAttemptResult } from './attempts.ts';
+import { epochHeader } from './epoch-tracker.ts';
 import { decodeErrorCode, decodeInvalidField, decodeRetryDelayMs } from './error-code.ts';
 import { toGrpcDeadline, waitForConnection } from './grpc-channel.ts';
 import { responseBytesMax } from './limits.ts';
@@ -38,13 +40,28 @@ export async function callUnary(
       message,
       buildMetadata(attempt),
       { deadline },
-      (error, data = {}) => {
+      (error, data) => {
         signal?.removeEventListener('abort', cancel);
-        resolve(error === null ? { kind: 'applied', data, address } : classifyError(error, address));
+        resolve(toResult(error, data));
       },
     );
+    const toResult = createResultMapper(call, address, attempt);
     signal?.addEventListener('abort', cancel);
   });
+}
+
+/** Returns a function that converts each message or error of `call` to a result, and discards those from an earlier epoch. */
+export function createResultMapper(
+  call: EventEmitter,
+  address: string,
+  { epochs }: RequestAttemptParams,
+): (error: ServiceError | null, data?: Message) => RequestAttemptResult<Message> {
+  let epoch: unknown;
+  call.once('metadata', (headers: Metadata) => ([epoch] = headers.get(epochHeader)));
+  return (error, data = {}) => {
+    const result = error === null ? ({ kind: 'applied', data, address } as const) : classifyError(error, address);
+    return epochs.accept(epoch ?? error?.metadata.get(epochHeader)[0]) ? result : discardStaleResult(result, address);
+  };
 }
 
 export function buildMetadata(attemptContext: RequestAttemptParams): Metadata {
@@ -53,13 +70,14 @@ export function buildMetadata(attemptContext: RequestAttemptParams): Metadata {
   if (attemptContext.namespace !== '') metadata.set('x-vault-namespace', attemptContext.namespace);
   if (attemptContext.idempotencyKey !== undefined) metadata.set('idempotency-key', attemptContext.idempotencyKey);
   if (attemptContext.wrapSeconds !== undefined) metadata.set('x-vault-wrap-ttl', `${attemptContext.wrapSeconds}s`);
+  if (attemptContext.epochs.text !== '') metadata.set(epochHeader, attemptContext.epochs.text);
   return metadata;
 }
 
 /**
  * Classifies a gRPC error by the server's error code. A transport error does not prove that the request had no effect.
  */
-export function classifyError(error: ServiceError, address: string): RequestAttemptResult<never> {
+function classifyError(error: ServiceError, address: string): RequestAttemptResult<never> {
   const [details] = error.metadata.get('grpc-status-details-bin');
   if (!Buffer.isBuffer(details)) return classifyByStatus(error, address);
   const code = decodeErrorCode(details);

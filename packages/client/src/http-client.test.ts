@@ -2,6 +2,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import { createServer as createTcpServer } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import type { Client, ClientOptions } from './client.ts';
+import { EpochTracker } from './epoch-tracker.ts';
 import { openHttpClient, buildRequestTarget } from './http-client.ts';
 
 type Handler = (request: IncomingMessage, response: ServerResponse, body: string) => void;
@@ -240,3 +241,17 @@ test.each([
     expect(connectionCount).toBeGreaterThan(count - 5);
   },
 );
+
+test.each([200, 403, 404])('discards status %i from an earlier epoch, and tries the next node', async (status) => {
+  const epochs = new EpochTracker();
+  const stale = await startServer((...exchange) => {
+    // Another request sees the promotion while this one is in flight.
+    epochs.accept('c:1');
+    json(status, status === 200 ? envelope : { errors: [] }, { 'X-Lockstep-Epoch': 'c:0' })(...exchange);
+  });
+  const promoted = await startServer(json(200, envelope, { 'X-Lockstep-Epoch': 'c:1' }));
+  expect(await createClient([stale, promoted], { epochs }).request('read', 'a')).toMatchObject({ address: promoted });
+  expect(await createClient([stale], { epochs, attemptsMax: 1 }).request('write', 'a')).toMatchObject(
+    status === 200 ? { kind: 'unknown' } : { kind: 'refused', code: 'unavailable' },
+  );
+});

@@ -1,7 +1,12 @@
 import { parseResponseJson } from './parse-json.ts';
 import { listAddresses } from './address-selector.ts';
 import { loadTlsMaterial, parseAddress } from './addresses.ts';
-import { type RequestAttemptResult, RequestRetrier, type RequestAttemptParams } from './attempts.ts';
+import {
+  discardStaleResult,
+  type RequestAttemptResult,
+  RequestRetrier,
+  type RequestAttemptParams,
+} from './attempts.ts';
 import type {
   AppliedOutcome,
   Client,
@@ -13,6 +18,7 @@ import type {
   RefusedOutcome,
 } from './client.ts';
 import { ConnectBackoff } from './connect-backoff.ts';
+import { epochHeader } from './epoch-tracker.ts';
 import {
   sendHttpRequest,
   type HttpRequestResult,
@@ -55,7 +61,10 @@ export function openHttpClient(options: HttpClientOptions): Client {
     const exchange = (): Promise<HttpRequestResult> => sendHttpRequest(node, buildHttpRequest(request, attemptContext));
     // An overloaded node refuses new connections, but serves the established ones.
     const backoff = Object.keys(node.agent.freeSockets).length > 0 ? undefined : backoffs[attemptContext.address];
-    return parseResponse(await (backoff?.run(exchange, attemptContext.signal) ?? exchange()), node, request);
+    const response = await (backoff?.run(exchange, attemptContext.signal) ?? exchange());
+    const result = parseResponse<Data>(response, node, request);
+    const isCurrent = response.kind !== 'response' || attemptContext.epochs.accept(response.headers[epochHeader]);
+    return isCurrent ? result : discardStaleResult(result, node.address.text);
   };
   return {
     request: (operation, path, data, requestOptions = {}) =>
@@ -97,6 +106,7 @@ function buildHttpRequest({ operation, path, data }: RequestParams, attemptConte
   if (attemptContext.namespace !== '') headers['X-Vault-Namespace'] = attemptContext.namespace;
   if (attemptContext.idempotencyKey !== undefined) headers['Idempotency-Key'] = attemptContext.idempotencyKey;
   if (attemptContext.wrapSeconds !== undefined) headers['X-Vault-Wrap-TTL'] = `${attemptContext.wrapSeconds}s`;
+  if (attemptContext.epochs.text !== '') headers[epochHeader] = attemptContext.epochs.text;
   if (takesBody) headers['Content-Type'] = operation === 'patch' ? 'application/merge-patch+json' : 'application/json';
   return {
     method: methods[operation],

@@ -1,4 +1,5 @@
 import { WebSocket } from 'ws';
+import { epochHeader, EpochTracker } from './epoch-tracker.ts';
 import {
   readResponseBody,
   type HttpRequestResult,
@@ -18,6 +19,8 @@ interface EventListeners {
   readonly onOpen?: () => void;
   readonly onEvent: (event: string) => void;
   readonly signal: AbortSignal;
+  /** Once this tracker has seen a later epoch than the node's, the next event or ping ends the subscription. */
+  readonly epochs?: EpochTracker | undefined;
 }
 
 /**
@@ -27,35 +30,40 @@ interface EventListeners {
 export function subscribeToEvents(
   { address, agent }: HttpNodeConnectionPool,
   request: { readonly target: string; readonly headers: { readonly [name: string]: string } },
-  { onOpen, onEvent, signal }: EventListeners,
+  { onOpen, onEvent, signal, epochs = new EpochTracker() }: EventListeners,
 ): Promise<SubscriptionResult> {
   return new Promise((resolve, reject) => {
     const { target, headers } = request;
     const origin = `${address.isPlain ? 'ws' : 'wss'}://${formatHost(address.host)}:${address.port}`;
     const socket = new WebSocket(`${origin}${target}`, {
       agent,
-      headers,
+      headers: epochs.text === '' ? headers : { ...headers, [epochHeader]: epochs.text },
       maxPayload: eventBytesMax,
       perMessageDeflate: false,
       handshakeTimeout: eventStreamIdleMsMax,
     });
     let position = '';
+    let epoch: unknown;
     // The node pings every 30 seconds with its current position in the event stream.
     let idleTimer: NodeJS.Timeout | undefined;
     const recordActivity = (eventId: unknown): void => {
+      if (!epochs.accept(epoch)) return socket.terminate();
       if (typeof eventId === 'string' && /^\d+-\d+(-[0-9a-f]+)?$/.test(eventId)) position = eventId;
       clearTimeout(idleTimer);
       idleTimer = setTimeout(() => socket.terminate(), eventStreamIdleMsMax);
     };
     const stop = (): void => socket.close(1000);
     signal.addEventListener('abort', stop);
-    socket.on('upgrade', ({ headers: responseHeaders }) => recordActivity(responseHeaders['x-lockstep-events-after']));
+    socket.on('upgrade', ({ headers: responseHeaders }) => {
+      epoch = responseHeaders[epochHeader];
+      recordActivity(responseHeaders['x-lockstep-events-after']);
+    });
     socket.on('open', () => onOpen?.());
     socket.on('ping', (data) => recordActivity(data.toString()));
     socket.on('message', (data: Buffer) => {
       const text = data.toString();
       try {
-        onEvent(text);
+        if (epochs.accept(epoch)) onEvent(text);
         recordActivity(JSON.parse(text).id);
       } catch (error) {
         socket.terminate();

@@ -2,6 +2,7 @@ export type * from './api.generated.ts';
 export { type AuthenticatedClient, createAuthenticatedClient, type LoginConfig } from './authenticated-client.ts';
 export { type AwsLoginFields, type AwsLoginOptions, type AwsSigningClient, signAwsLogin } from './aws-login.ts';
 export type * from './client.ts';
+export { EpochTracker } from './epoch-tracker.ts';
 export { type GrpcClient, openClient } from './grpc-client.ts';
 export { type HttpClientOptions, openHttpClient } from './http-client.ts';
 export { completeMfaLogin, type MfaChallenge, type PasscodeProvider } from './login-mfa.ts';

@@ -27,3 +27,5 @@ export const eventBytesMax: number = 1024 * 1024;
 export const eventStreamIdleMsMax = 90_000;
 /** First delay after a failed connection, if `connectBackoffMsMax` is set. It doubles with each failure. */
 export const connectBackoffMsInitial = 1_000;
+/** Clusters whose epochs are remembered, and sent with each request. A client meets several only if its cluster is rebuilt. */
+export const trackedClustersMax = 8;

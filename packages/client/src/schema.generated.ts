@@ -492,7 +492,7 @@ export const messageSchemas: { readonly [name: string]: MessageSchema } = {
   DeletePolicyRequest: { name: [1, 'string'] },
   DeletePolicyResponse: { warnings: [1, 'string', 'repeated'] },
   SysHealthRequest: {},
-  SysHealthResponse: { initialized: [1, 'bool'], sealed: [2, 'bool'], standby: [3, 'bool'], server_time_utc: [4, 'uint64'], version: [5, 'string'], cluster_name: [6, 'string'], cluster_id: [7, 'string'], build_version: [8, 'string'], ha_connection_healthy: [9, 'bool'], disk: [10, 'string'], audit_disk: [11, 'string'], quarantined: [12, 'bool'], membership_status: [13, 'string'], removed_from_cluster: [14, 'bool'], state: [15, 'string'] },
+  SysHealthResponse: { initialized: [1, 'bool'], sealed: [2, 'bool'], standby: [3, 'bool'], server_time_utc: [4, 'uint64'], version: [5, 'string'], cluster_name: [6, 'string'], cluster_id: [7, 'string'], build_version: [8, 'string'], ha_connection_healthy: [9, 'bool'], disk: [10, 'string'], audit_disk: [11, 'string'], quarantined: [12, 'bool'], membership_status: [13, 'string'], removed_from_cluster: [14, 'bool'], state: [15, 'string'], epoch: [16, 'uint64'] },
   SysSealStatusRequest: {},
   SysSealStatusResponse: { type: [1, 'string'], initialized: [2, 'bool'], sealed: [3, 'bool'], t: [4, 'uint32'], n: [5, 'uint32'], progress: [6, 'uint32'], nonce: [7, 'string'], version: [8, 'string'], cluster_name: [9, 'string'], cluster_id: [10, 'string'], storage_type: [11, 'string'], build_version: [12, 'string'], recovery_seal: [13, 'bool'] },
   SysLeaderRequest: {},

@@ -136,6 +136,8 @@ export interface Recovery {
   readonly region: string;
   /** API addresses of that region's other members, which may join again without an invitation. */
   readonly rejoiningAddresses: readonly string[];
+  /** API addresses of all members that the recovery removed. They are probed for a second leader. */
+  readonly excludedAddresses: readonly string[];
 }
 export const recoveryCodec: wire.MessageCodec<Recovery> = wire.message({
   epoch: wire.uint(1),
@@ -151,6 +153,7 @@ export const recoveryCodec: wire.MessageCodec<Recovery> = wire.message({
   epochId: wire.text(11),
   region: wire.text(12),
   rejoiningAddresses: wire.repeatedText(13),
+  excludedAddresses: wire.repeatedText(14),
 });
 
 /** An unencrypted log entry that takes effect at commit on every node, including sealed nodes. */

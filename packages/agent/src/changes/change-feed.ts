@@ -112,7 +112,7 @@ class ChangeFeed {
   }
 
   async #subscribe(token: string, signal: AbortSignal): Promise<SubscriptionResult> {
-    const { namespace = '' } = this.#connection;
+    const { namespace = '', epochs } = this.#connection;
     const index = this.#selector.takeProbe() ?? this.#selector.current;
     const address = parseAddress(listAddresses(this.#connection)[index] ?? '', 8200);
     const node = openHttpNodeConnectionPool(address, loadTlsMaterial(this.#connection));
@@ -129,7 +129,7 @@ class ChangeFeed {
     const expiry = this.#selector.isFallback(index) ? AbortSignal.timeout(fallbackSubscriptionMsMax) : undefined;
     try {
       const stop = expiry === undefined ? signal : AbortSignal.any([signal, expiry]);
-      return await subscribeToEvents(node, request, { onOpen, onEvent, signal: stop });
+      return await subscribeToEvents(node, request, { onOpen, onEvent, signal: stop, epochs });
     } finally {
       if (expiry?.aborted !== true) this.#selector.recordFailure(index);
       this.isConnected = false;

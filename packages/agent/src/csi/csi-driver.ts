@@ -30,7 +30,7 @@ export interface CsiDriver {
 export async function startCsiDriver(options: AgentContextOptions, settings: CsiDriverOptions): Promise<CsiDriver> {
   const { name, nodeName, version, kubeletDirectory, metricsPort } = settings;
   if (settings.spiffe !== undefined) parseSpiffeRole(settings.spiffe);
-  const context = openAgentContext(options);
+  const context = openAgentContext({ ...options, epochDirectories: [join(kubeletDirectory, 'plugins', name)] });
   const volumes = new NodeVolumes(context, settings);
   const server = new Server({ 'grpc.enable_channelz': 0 });
   const add: AddMethod = (method, handler) => server.addService({ method }, { method: handler });

@@ -18,7 +18,7 @@ import { controlPollIntervalMs, stopTimeoutMs } from './limits.ts';
 import { type AgentStatus, serveMetrics } from './metrics.ts';
 import { cleanUpRemovedWorkloads, getWorkloadStateDirectory } from './removed-workloads.ts';
 
-export type AgentEnvironment = Pick<AgentContextOptions, 'connection' | 'now' | 'log'>;
+export type AgentEnvironment = Pick<AgentContextOptions, 'connection' | 'now' | 'log' | 'epochDirectories'>;
 
 /**
  * Starts an agent. It does not wait for the cluster, and keeps the process alive until it stops.
@@ -26,7 +26,6 @@ export type AgentEnvironment = Pick<AgentContextOptions, 'connection' | 'now' | 
  * @throws If another agent uses the directory, another user could replace it, or the metrics address is in use.
  */
 export async function startAgent(config: AgentConfig, environment: AgentEnvironment): Promise<Agent> {
-  const context = openAgentContext({ ...environment, refreshIntervalMs: config.refreshIntervalMs });
   let agent: Agent | undefined;
   const getStatus = (): AgentStatus => agent?.status() ?? { items: [], workloads: [] };
   const unlock = await lockDirectories(config, (request, response) => {
@@ -35,6 +34,8 @@ export async function startAgent(config: AgentConfig, environment: AgentEnvironm
     if (request.method === 'POST' && request.url === '/stop') void agent.stop();
   });
   try {
+    const epochDirectories = [config.stateDirectory, ...(environment.epochDirectories ?? [])];
+    const context = openAgentContext({ ...environment, epochDirectories, refreshIntervalMs: config.refreshIntervalMs });
     const closeMetrics = config.metrics && (await serveMetrics(config.metrics, getStatus));
     agent = new Agent(context, config, async () => {
       closeMetrics?.();
@@ -157,7 +158,8 @@ export class Agent {
 export async function revokeAgent(settings: AgentSettings, environment: AgentEnvironment): Promise<void> {
   const unlock = await takeOverDirectories(settings, environment);
   try {
-    const context = openAgentContext(environment);
+    const epochDirectories = [settings.stateDirectory, ...(environment.epochDirectories ?? [])];
+    const context = openAgentContext({ ...environment, epochDirectories });
     const host = new HostLogin(context, settings);
     try {
       await cleanUpRemovedWorkloads(context, settings, { host: host.session, isInUse: () => false });

@@ -10,6 +10,7 @@ import type { Log } from './item-health.ts';
 import { limitRequests } from './limit-requests.ts';
 import { connectBackoffMsMax, refreshIntervalMsDefault, rsaGenerationsMax } from './limits.ts';
 import { StepQueue } from './step-queue.ts';
+import { openSavedEpochs } from './saved-epochs.ts';
 
 export interface AgentContextOptions {
   /** The cluster's addresses, its CA and the namespace. It must have no token. */
@@ -21,6 +22,8 @@ export interface AgentContextOptions {
   readonly refreshIntervalMs?: number | undefined;
   /** Names this agent in the status of a rotation. Defaults to the machine's name. */
   readonly hostName?: string;
+  /** The directories that keep the cluster's newest epoch for the next start. */
+  readonly epochDirectories?: readonly string[];
 }
 
 /** What the workloads of one agent share: connections, subscriptions, trust bundles and batches of SVID requests. */
@@ -39,10 +42,12 @@ export interface AgentContext extends AgentContextOptions {
 }
 
 export function openAgentContext(options: AgentContextOptions): AgentContext {
-  const { connection, refreshIntervalMs = refreshIntervalMsDefault } = options;
+  const { epochDirectories = [], refreshIntervalMs = refreshIntervalMsDefault } = options;
+  const connection = { ...options.connection, epochs: openSavedEpochs(epochDirectories, options.log) };
   const client = openHttpClient({ connectBackoffMsMax, ...connection });
   return {
     ...options,
+    connection,
     client: { ...client, ...limitRequests(client) },
     refreshIntervalMs,
     bundles: new TrustBundles(refreshIntervalMs),

@@ -40,3 +40,6 @@ export const rsaGenerationsMax = 1;
 export const connectBackoffMsMax = 8_000;
 /** Maximum length of the list of field names in an error, which goes to the log and the status. */
 export const fieldListLengthMax = 500;
+
+/** Delay before the agent tries again to save the cluster's epoch. Each failure is logged. */
+export const epochSaveRetryDelayMs = 30_000;

@@ -122,6 +122,8 @@ export function buildEnvironment(
       serverName,
       ...(caFile === undefined ? {} : { caFile }),
     },
+    // systemd sets this variable for `StateDirectory=`, which survives a reboot.
+    epochDirectories: terminal.environment['STATE_DIRECTORY']?.split(':', 1) ?? [],
     now: Date.now,
     log: (level, message, fields) =>
       terminal.printError(`${JSON.stringify({ time: new Date().toISOString(), level, ...fields, message })}\n`),

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { command, type SessionFactory } from '../command.ts';
+import { findSecondLeaders } from '../doctor/second-leader.ts';
 import { formatJson, printResponse } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 import { buildFailbackCommand } from './region-failback.ts';
@@ -28,6 +29,8 @@ function buildStatusCommand(connect: SessionFactory): Command {
     const { api, format, terminal } = connect(self);
     const { data = {}, body } = await api.call('read', 'sys/regions');
     terminal.print(format === 'json' ? formatJson(body) : formatRegionStatus(data));
+    for (const { message, fix } of await findSecondLeaders(api, data))
+      terminal.printError(`WARNING! ${message}; ${fix}\n`);
   });
 }
 

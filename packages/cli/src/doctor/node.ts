@@ -160,7 +160,7 @@ export async function probeNode(
   };
 }
 
-async function fetchHealth(api: ApiClient): Promise<Pick<NodeProbeResult, 'health' | 'failure'>> {
+export async function fetchHealth(api: ApiClient): Promise<Pick<NodeProbeResult, 'health' | 'failure'>> {
   try {
     return { health: (await api.call('read', 'sys/health')).body };
   } catch (error) {

@@ -6,10 +6,10 @@ import { createWarningFinding, type DoctorFinding } from './finding.ts';
 export async function readAndDiagnose(
   api: ApiClient,
   { path, subject }: { readonly path: string; readonly subject: string },
-  diagnose: (response: NodeResponse) => readonly DoctorFinding[],
+  diagnose: (response: NodeResponse) => readonly DoctorFinding[] | Promise<readonly DoctorFinding[]>,
 ): Promise<readonly DoctorFinding[]> {
   try {
-    return diagnose(await api.call('read', path));
+    return await diagnose(await api.call('read', path));
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
     // An older node, or the source Vault of a forwarded mount, has no such route.

@@ -3,6 +3,7 @@ import { type ApiClient, getObjects } from '../api.ts';
 import { formatValue } from '../output.ts';
 import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 import { readAndDiagnose } from './read-and-diagnose.ts';
+import { findSecondLeaders } from './second-leader.ts';
 
 /** Lag of a standby from which it is reported. A healthy one lags by less than a second. */
 const lagNoticeSeconds = 30;
@@ -13,7 +14,10 @@ const guide = 'docs/operations/regions.md';
 export async function checkRegions(api: ApiClient, members: JsonObject): Promise<readonly DoctorFinding[]> {
   if (!getObjects(members, 'members').some(({ region = '' }) => region !== '')) return [];
   const request = { path: 'sys/regions', subject: 'the state of the regions' };
-  return await readAndDiagnose(api, request, ({ data = {} }) => diagnoseRegions(data));
+  return await readAndDiagnose(api, request, async ({ data = {} }) => [
+    ...(await findSecondLeaders(api, data)),
+    ...diagnoseRegions(data),
+  ]);
 }
 
 /** Diagnoses the response of `sys/regions`. */

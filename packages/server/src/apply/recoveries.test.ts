@@ -18,6 +18,7 @@ const recovery = (epoch: number): Recovery => ({
   epochId: '00112233aabbccdd',
   region: '',
   rejoiningAddresses: [],
+  excludedAddresses: [],
 });
 
 test('a recovery control entry round-trips without a seal configuration', () => {

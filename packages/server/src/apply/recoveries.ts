@@ -21,7 +21,7 @@ export function omitUnsupportedFields(
   recovery: Recovery | undefined,
 ): Recovery | undefined {
   if (recovery === undefined || readFactVersion(system) >= 6) return recovery;
-  return { ...recovery, epochId: '', region: '', rejoiningAddresses: [] };
+  return { ...recovery, epochId: '', region: '', rejoiningAddresses: [], excludedAddresses: [] };
 }
 
 /** Formats the recovery history for `sys/cluster/members`, oldest first. */

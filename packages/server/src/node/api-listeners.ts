@@ -1,6 +1,7 @@
 import { consoleAssetsDirectory } from '@lockstep/console/built';
 import { createJoinTlsResolver, type TlsCredentials } from '../features/cluster/join-context.ts';
 import type { TokenChecker } from '../listeners/connection-tracker.ts';
+import { refuseLaterEpochs } from '../listeners/epoch-header.ts';
 import { startGrpcListener } from '../listeners/grpc/grpc-server.ts';
 import { HandshakeQueue } from '../listeners/handshake-queue.ts';
 import { createConsoleHandler } from '../listeners/http/console-pages.ts';
@@ -40,7 +41,9 @@ export interface ApiListeners {
 
 /** Starts the HTTP and gRPC listeners in the current thread. */
 export async function startApiListeners(settings: ApiListenerSettings, hooks: ApiListenerHooks): Promise<ApiListeners> {
-  const { handle, onRefused, callers, onFault, isServing, nowMs } = hooks;
+  const { onRefused, callers, onFault, isServing, nowMs } = hooks;
+  const clusterEpoch = { clusterId: settings.clusterId, epoch: hooks.epoch };
+  const handle = refuseLaterEpochs(hooks.handle, clusterEpoch);
   const handshakes = new HandshakeQueue({
     nowMs: () => performance.now(),
     isOverloaded: hooks.isOverloaded,
@@ -54,10 +57,16 @@ export async function startApiListeners(settings: ApiListenerSettings, hooks: Ap
     streamedUploadPaths,
     contextFor: createJoinTlsResolver(hooks.getJoinCredentials),
     pages: settings.hasConsole ? createConsoleHandler(consoleAssetsDirectory) : undefined,
-    stateIndex: { clusterId: settings.clusterId, applied: hooks.appliedIndex, epoch: hooks.epoch },
+    stateIndex: { ...clusterEpoch, applied: hooks.appliedIndex },
   });
   try {
-    const grpc = await startGrpcListener({ ...common, ...toListenerOptions(settings.grpc), isServing, nowMs });
+    const grpc = await startGrpcListener({
+      ...common,
+      ...toListenerOptions(settings.grpc),
+      clusterEpoch,
+      isServing,
+      nowMs,
+    });
     // Close the listeners concurrently, since each waits for its requests in flight.
     return { http, grpc, close: async () => void (await Promise.all([http.close(), grpc.close()])) };
   } catch (error) {

@@ -165,7 +165,7 @@ export function createStaticMembershipSchema(context: ConfigParseOptions): z.Zod
   return createConfigSectionSchema({
     ...commonKeys(context),
     cluster_id: createPatternSchema(/^[0-9a-f]{32}$/, '32 hexadecimal digits').describe(
-      'Cluster ID, the same on every node.',
+      'Cluster ID, the same on every node. Give a rebuilt cluster a new one.',
     ),
     node: createConfigSectionSchema(identityKeys).describe('Identity of this node.'),
     http: createStaticMemberListenerSchema('http', context).describe('Listener for the HTTP API.'),

@@ -98,6 +98,7 @@ async function handleHealth(node: NodeContext, query: HealthQuery): Promise<Node
     audit_disk: node.isAuditDiskLow() ? 'low' : 'ok',
     quarantined: isQuarantined,
     membership_status: status.membershipStatus,
+    epoch: node.consensus.epoch(),
     removed_from_cluster: isRemoved,
     state: isCorrupt ? 'corrupt' : 'ok',
     version: vaultApiVersion,

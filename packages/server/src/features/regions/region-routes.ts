@@ -15,6 +15,7 @@ import { getIntendedPrimary, listRegions } from '@lockstep/core/regions/regions'
 import { readAutopilotSettings, readDesiredMemberRole } from '@lockstep/engine-system/cluster-state';
 import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { formatWaiverEnd, readClusterAddress } from '@lockstep/engine-system/standby-settings';
+import { readRecoveries } from '../../apply/recoveries.ts';
 import type { RegionSealCheck } from '../seals/region-seals.ts';
 import { fetchMembers, requestMembershipChange } from '../cluster/leader-requests.ts';
 import { primaryChangeAttemptsMax } from '../cluster/limits.ts';
@@ -85,8 +86,11 @@ export function regionRoutes(deps: RegionRouteDependencies): Engine {
 
 async function readRegions(deps: RegionRouteDependencies, call: Call, checksSeals: boolean): Promise<JsonObject> {
   const seals = checksSeals ? await deps.checkSeals(call.signal) : undefined;
+  const excluded = new Set(readRecoveries(call.state).flatMap(({ excludedAddresses }) => excludedAddresses));
+  for (const { apiAddress } of deps.consensus.status().members) excluded.delete(apiAddress);
   return {
     ...buildRegionsReply(deps.consensus, await fetchInput(deps, call), seals),
+    excluded_addresses: [...excluded],
     cluster_address: readClusterAddress(call.state),
     waiver_expire_time: formatWaiverEnd(call),
   };

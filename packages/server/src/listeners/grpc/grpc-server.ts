@@ -31,6 +31,8 @@ import { type ErrorReply, toErrorReply, isEmptyReadResult } from '../../request/
 import { type ProxyConfig, type TokenChecker, rejectAllTokens, ConnectionTracker } from '../connection-tracker.ts';
 import type { HandshakeQueue } from '../handshake-queue.ts';
 import type { PortSharing } from '../port-sharing.ts';
+import type { ClusterEpoch } from '../epoch-header.ts';
+import { withEpochMetadata } from './epoch-metadata.ts';
 import { toGrpcError } from './grpc-error.ts';
 import { serveGrpcEventStream } from './grpc-events.ts';
 import { startGrpcAcceptor } from './grpc-acceptor.ts';
@@ -73,6 +75,8 @@ export interface GrpcListenerOptions extends PortSharing {
   readonly handshakes?: HandshakeQueue;
   /** Returns the status that the health service reports. */
   readonly isServing: () => boolean;
+  /** If omitted, responses name no epoch. */
+  readonly clusterEpoch?: ClusterEpoch;
   readonly bodyBytesMax?: number;
   readonly unauthenticatedMax?: number;
   readonly closeGraceMs?: number;
@@ -106,7 +110,7 @@ export async function startGrpcListener(options: GrpcListenerOptions): Promise<G
   );
   const server = new Server({
     ...buildGrpcServerOptions(options.bodyBytesMax ?? requestBodyBytesMax),
-    interceptors: [createMessageLimitInterceptor(connections)],
+    interceptors: [createMessageLimitInterceptor(connections, (call) => withEpochMetadata(call, options.clusterEpoch))],
   });
   const closing = new AbortController();
   const listener: ListenerContext = {

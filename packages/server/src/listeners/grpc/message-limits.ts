@@ -20,10 +20,16 @@ import { getPeerAuthContext } from './peer-certificate.ts';
 /**
  * Creates an interceptor that counts incoming bytes against the connection's memory limit, rejects large
  * unauthenticated messages and times out incomplete ones. grpc-js itself limits only the size of a single message.
+ *
+ * @param wrapCall - Intercepts all responses, including these rejections. A preceding interceptor would hide the HTTP/2 stream.
  */
-export function createMessageLimitInterceptor(connections: ConnectionTracker): ServerInterceptor {
-  return ({ requestStream }, call) => {
-    const stream = 'stream' in call && call.stream instanceof Duplex ? call.stream : undefined;
+export function createMessageLimitInterceptor(
+  connections: ConnectionTracker,
+  wrapCall: (call: ServerInterceptingCallInterface) => ServerInterceptingCallInterface,
+): ServerInterceptor {
+  return ({ requestStream }, base) => {
+    const call = wrapCall(base);
+    const stream = 'stream' in base && base.stream instanceof Duplex ? base.stream : undefined;
     const responder = new ResponderBuilder().withStart((next) => {
       const listener = new ServerListenerBuilder().withOnReceiveMetadata((metadata, pass) => {
         const incoming =

@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { LockstepError } from '@lockstep/contract/errors';
+import { type ClusterEpoch, epochHeader, formatEpochHeader } from '../epoch-header.ts';
 import { toCloudEvent } from '../../features/events/published-event.ts';
 import type { ApiResponse } from '../../request/api-request.ts';
 import {
@@ -54,15 +55,17 @@ export class EventWebSocketServer {
 
   constructor(parts: {
     readonly onFault: (error: unknown, requestId: string) => void;
+    readonly clusterEpoch: ClusterEpoch | undefined;
     /** Called when a client responds to a ping. */
     readonly onActivity: (request: IncomingMessage) => void;
   }) {
     this.#onFault = parts.onFault;
     this.#onActivity = parts.onActivity;
     // Send the start position, so that a client disconnected before its first event can resume.
-    this.#server.on('headers', (headers, request) =>
-      headers.push(`X-Lockstep-Events-After: ${this.#startPositions.get(request) ?? ''}`),
-    );
+    this.#server.on('headers', (headers, request) => {
+      headers.push(`X-Lockstep-Events-After: ${this.#startPositions.get(request) ?? ''}`);
+      if (parts.clusterEpoch !== undefined) headers.push(`${epochHeader}: ${formatEpochHeader(parts.clusterEpoch)}`);
+    });
   }
 
   /**

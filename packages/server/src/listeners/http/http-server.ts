@@ -28,6 +28,7 @@ import {
 } from '../limits.ts';
 import { toErrorReply } from '../../request/pipeline/5-respond/response-format.ts';
 import { type ProxyConfig, type TokenChecker, rejectAllTokens, ConnectionTracker } from '../connection-tracker.ts';
+import { epochHeader, formatEpochHeader } from '../epoch-header.ts';
 import type { HandshakeQueue } from '../handshake-queue.ts';
 import { bindServer, type PortSharing } from '../port-sharing.ts';
 import { type BodyLimit, getContentLength, drainBody, hasBody, readBody } from './http-body.ts';
@@ -89,7 +90,7 @@ export interface HttpListenerOptions extends PortSharing {
   readonly streamedUploadPaths?: ReadonlySet<string>;
   /** Handler for the web console. If omitted, only the API is served. */
   readonly pages?: ConsoleHandler | undefined;
-  /** Source of `X-Vault-Index`. If omitted, the header is neither sent nor checked. */
+  /** Source of `X-Vault-Index` and `X-Lockstep-Epoch`. If omitted, neither is sent. */
   readonly stateIndex?: VaultIndexHeaderInputs;
   readonly newRequestId?: () => string;
   /** Receives unexpected errors from `handle`. Their messages are never sent to the client. */
@@ -135,6 +136,7 @@ export async function startHttpListener(options: HttpListenerOptions): Promise<H
     uploads,
     sockets: new EventWebSocketServer({
       onFault: options.onFault,
+      clusterEpoch: options.stateIndex,
       onActivity: (request) => connections.markActive(formatRemoteAddress(getNetworkSocket(request))),
     }),
     connections,
@@ -294,6 +296,7 @@ function send(listener: ListenerContext, response: ServerResponse, reply: HttpRe
   if (reply.body !== undefined || reply.status === 204) headers.push('Content-Type', reply.contentType);
   if (reply.body !== undefined) headers.push('Content-Length', Buffer.byteLength(reply.body));
   headers.push(...reply.headers);
+  if (listener.stateIndex !== undefined) headers.push(epochHeader, formatEpochHeader(listener.stateIndex));
   if (reply.status === 405) headers.push('Allow', allowedMethods);
   const namespace = response.req.headers['x-vault-namespace'];
   if (typeof namespace === 'string' && /^[\u0020-\u007e]{1,512}$/.test(namespace))

@@ -182,6 +182,7 @@ function buildRecoveryRecord({ forced, self }: RecoveryPlan, options: RecoverOpt
     removedNodes: leftBehind.map((member) => member.node),
     epochId: randomBytes(epochIdBytes).toString('hex'),
     region,
+    excludedAddresses: leftBehind.map(({ apiAddress }) => apiAddress).filter((address) => address !== ''),
     rejoiningAddresses: leftBehind.filter((member) => member.region === region).map(({ apiAddress }) => apiAddress),
   };
 }

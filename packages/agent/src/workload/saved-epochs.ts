@@ -1,0 +1,51 @@
+import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { EpochTracker } from '@lockstep/client/epoch-tracker';
+import { hasErrorCode } from '../directory/open-directory.ts';
+import type { Log } from './item-health.ts';
+import { epochSaveRetryDelayMs } from './limits.ts';
+
+/**
+ * Returns a tracker that is stored in the file `epochs` of each directory. The write is synchronous, so that the epoch is on disk before
+ * any of its secrets is delivered. A failed write is logged and retried, and does not stop the delivery.
+ *
+ * @throws If a file exists but cannot be read.
+ */
+export function openSavedEpochs(directories: readonly string[], log: Log): EpochTracker {
+  const paths = directories.map((directory) => join(directory, 'epochs'));
+  let retry: NodeJS.Timeout | undefined;
+  const save = (text: string): void => {
+    clearTimeout(retry);
+    try {
+      for (const path of paths) writeDurably(path, `${text}\n`);
+      log('info', 'refusing nodes of earlier epochs', { epochs: text, files: paths.join(' ') });
+    } catch (error) {
+      log('warn', `cannot save the cluster's epoch, so a restart would forget it: ${String(error)}`);
+      retry = setTimeout(() => save(text), epochSaveRetryDelayMs).unref();
+    }
+  };
+  const epochs = new EpochTracker({ saved: paths.map(readIfPresent).join(','), onChange: save });
+  // A reboot may have emptied one of the directories.
+  if (epochs.text !== '') save(epochs.text);
+  return epochs;
+}
+
+function readIfPresent(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    if (hasErrorCode(error, 'ENOENT')) return '';
+    throw error;
+  }
+}
+
+function writeDurably(path: string, text: string): void {
+  writeFileSync(`${path}.new`, text, { mode: 0o600, flush: true });
+  renameSync(`${path}.new`, path);
+  const descriptor = openSync(dirname(path), 'r');
+  try {
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
+}
