@@ -12,6 +12,7 @@ import { createTemporaryFolder } from '../support/temporary-folder.ts';
 const read = (path: string): string => readFileSync(join(repositoryRoot, path), 'utf8');
 const unit = 'deploy/systemd/lockstep.service';
 const agentUnit = 'deploy/systemd/lockstep-agent.service';
+const waitUnit = 'deploy/systemd/lockstep-agent-wait@.service';
 const snapshots = 'deploy/systemd/lockstep-snapshot';
 const chart = 'deploy/helm/lockstep';
 
@@ -45,10 +46,15 @@ it.for([
 it('the units pass systemd-analyze verify', (context) => {
   const { stderr } = run(
     context,
-    `systemd-analyze verify ${unit} ${agentUnit} ${snapshots}.service ${snapshots}.timer`,
+    `systemd-analyze verify ${unit} ${agentUnit} ${waitUnit} ${snapshots}.service ${snapshots}.timer`,
   );
   // Ignore errors about the executable, which is not installed on the test machine.
   expect(stderr.split('\n').filter((line) => line !== '' && !/is not executable/.test(line))).toEqual([]);
+});
+
+it("the agent's guide runs no command as root with a secret's variables", () => {
+  expect(read('docs/delivery/agent.md')).not.toMatch(/^Exec\w+=[-@:]*[+!]/m);
+  expect(read(waitUnit)).not.toMatch(/^EnvironmentFile/m);
 });
 
 describe('the chart', () => {
