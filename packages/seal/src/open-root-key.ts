@@ -3,6 +3,7 @@ import { type AutoSeal, SealError } from '@lockstep/contract/seal';
 import type { Secret } from '@lockstep/contract/secret';
 import { unwrapRootKeyWithAutoSeal } from './root-key.ts';
 import type { SealConfiguration } from './seal-configuration.ts';
+import { staticSealType } from './static/static-seal.ts';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
 
 /** Returns the node's seals that also appear in the cluster's seal configuration, each with its wrapped root key. */
@@ -10,9 +11,15 @@ export function findLocalSealsUsedByCluster(
   { seals }: Pick<SealConfiguration, 'seals'>,
   localSeals: readonly AutoSeal[],
 ): readonly { readonly guarded: WrappedRootKey; readonly seal: AutoSeal }[] {
-  return localSeals.flatMap((seal) => {
-    const guarded = seals.find(({ name, kind }) => name === seal.name && kind === seal.kind);
-    return guarded === undefined ? [] : [{ guarded, seal }];
+  return seals.flatMap((guarded) => {
+    const sameKind = localSeals.filter(({ kind }) => kind === guarded.kind);
+    // Earlier builds recorded a node's first static seal as `static`, whatever its configured name.
+    const mayBeMisnamed =
+      guarded.kind === staticSealType &&
+      guarded.name === staticSealType &&
+      !seals.some(({ name }) => name === sameKind[0]?.name);
+    const seal = sameKind.find(({ name }) => name === guarded.name) ?? (mayBeMisnamed ? sameKind[0] : undefined);
+    return seal === undefined ? [] : [{ guarded, seal }];
   });
 }
 

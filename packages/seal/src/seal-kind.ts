@@ -17,6 +17,10 @@ export interface SealConfigEntry {
   readonly required: (key: string, variable: string) => string;
   /** Returns the contents of the file named by the setting, or else by the environment variable. */
   readonly file: (key: string, variable?: string) => string | undefined;
+  /** Like `setting`, but refuses anything other than an HTTP or HTTPS URL. */
+  readonly url: (key: string, ...variables: readonly string[]) => string | undefined;
+  /** Like `file`, but refuses a file without a certificate in PEM. */
+  readonly caFile: (key: string, variable?: string) => string | undefined;
   /** Returns a path setting, resolved relative to the configuration file. */
   readonly path: (key: string) => string;
   readonly refuse: (key: string, rule: string) => never;

@@ -1,6 +1,7 @@
 // Entry point of a node process. Usage: `node main.ts --config FILE`.
 import { parseArgs } from 'node:util';
 import { handleUncaughtDatabaseDriverError } from '@lockstep/contract/driver-errors';
+import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import {
   type ConfigSource,
@@ -152,7 +153,7 @@ export interface FirstStartCallbackArgs {
   readonly log: Logger;
 }
 
-/** Initializes a new cluster and applies its initial configuration. The node keeps serving even if this fails. */
+/** Initializes a new cluster and applies its initial configuration. Only an invalid node configuration stops the node. */
 async function runFirstStart(
   node: RunningNode,
   { autoJoin, isJoining, clusterId, http }: NodeConfig,
@@ -168,6 +169,7 @@ async function runFirstStart(
     if (!isJoining) await node.initialize(rootToken);
     await firstStart({ address, rootToken, log });
   } catch (error) {
+    if (error instanceof LockstepError && error.code === 'invalid-input') exitAfterFailedStart(error);
     log.error('first-start-failed', toErrorLogFields(error));
   } finally {
     rootToken.wipe();

@@ -119,3 +119,14 @@ http: { address: '127.0.0.1:1' }\npeer: { address: '127.0.0.1:2' }\ngrpc: { addr
   expect(await validate([text])).toMatchObject({ code: 0, out: expect.stringContaining('The node configuration') });
   expect((await validate([text.replace(':3', ':1')])).err).toContain('0.yaml:6: grpc.address has the same port');
 });
+
+test('accepts a static seal for each region, unless they have the same name', async () => {
+  const text = `cluster:
+  secret_file: absent
+  initial_primary_region: east
+  regions:
+    east: { nodes: { a: a.test }, seal: { type: static, key_file: key } }
+    west: { nodes: { b: b.test }, seal: { type: static, key_file: key } }`;
+  expect(await validate([text])).toMatchObject({ code: 0 });
+  expect((await validate([text.replace('type:', 'name: west, type:')])).err).toContain('must have a different name');
+});

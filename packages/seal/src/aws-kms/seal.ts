@@ -20,7 +20,7 @@ export const awskms: AutoSealDefinition = defineSeal<AwsKmsSettings>({
       name: entry.name,
       region: entry.setting('region', 'AWS_REGION', 'AWS_DEFAULT_REGION') ?? 'us-east-1',
       kmsKeyId: entry.required('kms_key_id', 'VAULT_AWSKMS_SEAL_KEY_ID'),
-      endpoint: entry.setting('endpoint', 'AWS_KMS_ENDPOINT'),
+      endpoint: entry.url('endpoint', 'AWS_KMS_ENDPOINT'),
       accessKey,
       secretKey: toOptionalSecret(secretKey),
       sessionToken: toOptionalSecret(entry.setting('session_token')),

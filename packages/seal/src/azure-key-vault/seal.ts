@@ -18,8 +18,7 @@ export const azurekeyvault: AutoSealDefinition = defineSeal<AzureKeyVaultSetting
   read: (entry) => {
     const resource = entry.setting('resource', 'AZURE_AD_RESOURCE') ?? 'vault.azure.net';
     const vaultUrl =
-      entry.setting('vault_url') ??
-      `https://${entry.required('vault_name', 'VAULT_AZUREKEYVAULT_VAULT_NAME')}.${resource}`;
+      entry.url('vault_url') ?? `https://${entry.required('vault_name', 'VAULT_AZUREKEYVAULT_VAULT_NAME')}.${resource}`;
     return {
       name: entry.name,
       vaultUrl,
@@ -27,8 +26,8 @@ export const azurekeyvault: AutoSealDefinition = defineSeal<AzureKeyVaultSetting
       tenantId: entry.setting('tenant_id', 'AZURE_TENANT_ID'),
       clientId: entry.setting('client_id', 'AZURE_CLIENT_ID'),
       clientSecret: toOptionalSecret(entry.setting('client_secret', 'AZURE_CLIENT_SECRET')),
-      authorityHost: entry.setting('authority_host', 'AZURE_AUTHORITY_HOST'),
-      caPem: entry.file('ca_file'),
+      authorityHost: entry.url('authority_host', 'AZURE_AUTHORITY_HOST'),
+      caPem: entry.caFile('ca_file'),
     };
   },
   open: async (settings, { random }) => createEnvelopeSeal(await createAzureKeyVaultService(settings), random),

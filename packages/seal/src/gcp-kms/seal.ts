@@ -29,7 +29,7 @@ export const gcpckms: AutoSealDefinition = defineSeal<GcpKmsSettings>({
         credentials === undefined
           ? { kind: 'machine', metadataHost: env['GCE_METADATA_HOST'] ?? 'metadata.google.internal' }
           : readGcpCredentials(credentials),
-      endpoint: entry.setting('endpoint') ?? 'https://cloudkms.googleapis.com',
+      endpoint: entry.url('endpoint') ?? 'https://cloudkms.googleapis.com',
     };
   },
   open: async (settings, { random, wallMs }) => {

@@ -2,7 +2,7 @@ import { relative, sep } from 'node:path';
 import { defineSeal, type AutoSealDefinition } from '../seal-kind.ts';
 import { readStaticKey, createStaticSeal } from './static-seal.ts';
 
-export const staticKey: AutoSealDefinition = defineSeal<{ readonly keyFile: string }>({
+export const staticKey: AutoSealDefinition = defineSeal<{ readonly name: string; readonly keyFile: string }>({
   type: 'static',
   keys: { key_file: 'File with a 32-byte key, outside the data directory.' },
   read: (entry) => {
@@ -10,9 +10,9 @@ export const staticKey: AutoSealDefinition = defineSeal<{ readonly keyFile: stri
     // Reject a key file inside the data directory. Otherwise a stolen disk would contain the key that decrypts it.
     if (!entry.isDev && isInsideDirectory(entry.dataDirectory, keyFile))
       entry.refuse('key_file', `must not be inside the data directory ${entry.dataDirectory}, which it protects`);
-    return { keyFile };
+    return { name: entry.name, keyFile };
   },
-  open: ({ keyFile }, { random }) => createStaticSeal({ key: readStaticKey(keyFile), random }),
+  open: ({ name, keyFile }, { random }) => createStaticSeal({ name, key: readStaticKey(keyFile), random }),
 });
 
 function isInsideDirectory(directory: string, file: string): boolean {

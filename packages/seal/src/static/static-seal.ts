@@ -11,11 +11,19 @@ import type { Random } from '../random.ts';
 export const staticSealType = 'static';
 
 /** Creates an auto seal from an externally provisioned key, such as a TPM-backed credential or a Kubernetes secret. */
-export function createStaticSeal({ key, random }: { readonly key: Secret; readonly random: Random }): AutoSeal {
+export function createStaticSeal({
+  name = staticSealType,
+  key,
+  random,
+}: {
+  readonly name?: string;
+  readonly key: Secret;
+  readonly random: Random;
+}): AutoSeal {
   const useKey = { version: 0, key: toKeyObject(key) };
   const context = { clusterId: staticSealType, purpose: 'root-key' };
   return {
-    name: staticSealType,
+    name,
     kind: staticSealType,
     wrap: async (rootKey, associatedData) =>
       new RecordBatchEncryptor({ purposeKey: useKey, context, salt: random(saltBytes) }).seal(

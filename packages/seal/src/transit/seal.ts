@@ -14,8 +14,7 @@ export const transitSeal: AutoSealDefinition = defineSeal<TransitSettings>({
     tls_ca_cert: 'PEM file with the CA certificates to trust.',
   },
   read: (entry) => {
-    const address = entry.required('address', 'VAULT_ADDR');
-    if (!/^https?:\/\/\S+$/.test(address)) entry.refuse('address', 'must be a URL such as https://host:8200');
+    const address = entry.url('address', 'VAULT_ADDR') ?? entry.required('address', 'VAULT_ADDR');
     return {
       name: entry.name,
       address,
@@ -23,7 +22,7 @@ export const transitSeal: AutoSealDefinition = defineSeal<TransitSettings>({
       keyName: entry.required('key_name', 'VAULT_TRANSIT_SEAL_KEY_NAME'),
       mountPath: entry.setting('mount_path', 'VAULT_TRANSIT_SEAL_MOUNT_PATH') ?? 'transit/',
       namespace: entry.setting('namespace', 'VAULT_NAMESPACE'),
-      caPem: entry.file('tls_ca_cert', 'VAULT_CACERT'),
+      caPem: entry.caFile('tls_ca_cert', 'VAULT_CACERT'),
     };
   },
   open: (settings, { random }) => createEnvelopeSeal(createTransitKeyService(settings), random),

@@ -43,7 +43,7 @@ test('uses a keyring that was rotated during auto-unseal', async () => {
 });
 
 test('names the seals of both sides if a node has none of the cluster’s', async () => {
-  const seal = createStaticSeal({ key: new Secret(randomBytes(32)), random: randomBytes });
+  const seal = createStaticSeal({ name: 'west', key: new Secret(randomBytes(32)), random: randomBytes });
   const { first } = await createRotatedCluster([{ kind: 'auto', seal }]);
   const findMismatch = (autoSeals: SealController['autoSeals']): string | undefined => {
     const callbacks = { onUnsealed: () => undefined, onSealed: () => undefined };
@@ -51,6 +51,6 @@ test('names the seals of both sides if a node has none of the cluster’s', asyn
     sealController.adopt(first);
     return sealController.sealMismatch;
   };
-  expect(findMismatch([{ ...seal, name: 'east' }])).toContain('by "static" (static), but this node has only "east"');
+  expect(findMismatch([{ ...seal, name: 'east' }])).toContain('by "west" (static), but this node has only "east"');
   expect([findMismatch([seal]), findMismatch([])]).toEqual([undefined, undefined]);
 });

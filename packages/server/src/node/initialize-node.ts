@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
+import { SealError } from '@lockstep/contract/seal';
 import type { SealMethod } from '@lockstep/seal/root-key';
 import {
   type ClusterInitialization,
@@ -16,7 +17,10 @@ import { commitControlEntry } from '../features/seals/commit-control.ts';
 
 /**
  * Initializes the cluster with the given root token and no key shares, unless it is already initialized. Retries while
- * no leader or seal is available. Throws `failed-precondition` if auto-unseal is not configured.
+ * no leader or seal is available.
+ *
+ * @throws {LockstepError} `failed-precondition` if auto-unseal is not configured, or `invalid-input` if no retry can succeed
+ * with the configured seals.
  */
 export async function autoInitialize(node: NodeContext, rootToken: Secret): Promise<void> {
   const seals = node.sealController.autoSeals.map((seal): SealMethod => ({ kind: 'auto', seal }));
@@ -25,12 +29,15 @@ export async function autoInitialize(node: NodeContext, rootToken: Secret): Prom
       'failed-precondition',
       'automatic initialization requires auto-unseal: see docs/operations/seals.md',
     );
+  let loggedReason = '';
   while (!node.sealController.isInitialized) {
     try {
       (await commitInitialization(node, { seals, rootToken })).rootToken.wipe();
     } catch (error) {
-      if (!(error instanceof LockstepError)) throw error;
-      node.log.info('initialization-retrying', { reason: error.message });
+      if (!(error instanceof LockstepError) || error.code === 'invalid-input') throw error;
+      if (error.message !== loggedReason)
+        node.log[error instanceof SealError ? 'warn' : 'info']('initialization-retrying', { reason: error.message });
+      loggedReason = error.message;
       await pause(clusterInitRetryMs);
     }
   }

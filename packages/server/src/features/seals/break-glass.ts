@@ -55,7 +55,7 @@ async function issueToken(
       'failed-precondition',
       'this cluster has key shares, so a root token requires them: see docs/operations/break-glass.md',
     );
-  const seal = findLocalSealsUsedByCluster(configuration, autoSeals).find(({ guarded }) => guarded.name === name)?.seal;
+  const seal = findLocalSealsUsedByCluster(configuration, autoSeals).find((used) => used.seal.name === name)?.seal;
   if (seal === undefined) throw new LockstepError('failed-precondition', `seal "${name}" is not active on this node`);
   const token = generateToken(randomBytes);
   try {

@@ -1,6 +1,8 @@
+import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import * as kinds from '@lockstep/seal/seals';
 import { afterAll, describe, expect, test } from 'vitest';
 import { parseConfig, createConfigSectionSchema } from '../../config-reader.ts';
 import { type EnvironmentVariables, createSealsSchema } from './seal-config.ts';
@@ -56,7 +58,46 @@ describe('seal configuration', () => {
     ]);
   });
 
+  test.each(Object.values(kinds))(
+    'opens a $type seal under its configured name',
+    { timeout: 30_000 },
+    async ({ type }) => {
+      writeFileSync(join(directory, 'key'), randomBytes(32), { mode: 0o600 });
+      const url = 'https://127.0.0.1:1';
+      const settings = {
+        awskms: { kms_key_id: 'a', endpoint: url, access_key: 'a', secret_key: 'a' },
+        azurekeyvault: {
+          vault_url: url,
+          authority_host: url,
+          key_name: 'a',
+          tenant_id: 'a',
+          client_id: 'a',
+          client_secret: 'a',
+        },
+        gcpckms: { project: 'a', region: 'a', key_ring: 'a', crypto_key: 'a', endpoint: url },
+        static: { key_file: 'key' },
+        transit: { address: url, token: 'a', key_name: 'a' },
+      }[type];
+      const schema = createSealsSchema({
+        file,
+        env: { GCE_METADATA_HOST: '127.0.0.1:1' },
+        isDev: true,
+        dataDirectory: '',
+      });
+      const [seal] = schema.parse({ type, name: 'east', ...settings });
+      expect(await seal?.open({ random: randomBytes, wallMs: Date.now })).toMatchObject({ name: 'east', kind: type });
+    },
+  );
+
   test.each([
+    [{ type: 'static', name: 'shamir', key_file: 'k' }, /seal\.name must not be shamir/],
+    [{ type: 'awskms', kms_key_id: 'a', endpoint: 'localhost:1' }, /seal\.endpoint must be a URL/],
+    [{ type: 'azurekeyvault', key_name: 'a', vault_url: 'localhost' }, /seal\.vault_url must be a URL/],
+    [{ type: 'transit', address: 'https://localhost:port', token: 'a', key_name: 'a' }, /seal\.address must be a URL/],
+    [
+      { type: 'transit', address: 'https://localhost', token: 'a', key_name: 'a', tls_ca_cert: file },
+      /seal\.tls_ca_cert must .* PEM/,
+    ],
     [{ type: 'pkcs11' }, /seal\.type must be shamir, awskms/],
     [{ type: 'awskms' }, /seal\.kms_key_id must be set here or in the environment variable VAULT_AWSKMS_SEAL_KEY_ID/],
     [{ type: 'awskms', kms_key_id: 'a', access_key: 'b' }, /access_key and secret_key must be set together/],

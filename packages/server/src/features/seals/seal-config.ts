@@ -1,6 +1,6 @@
 import { dirname, resolve } from 'node:path';
 import { sealsPerClusterMax } from '@lockstep/seal/limits';
-import { sealNamePattern } from '@lockstep/seal/seal-configuration';
+import { sealNamePattern, shamirSealType } from '@lockstep/seal/seal-configuration';
 import type { ConfiguredSeal, SealConfigEntry, AutoSealDefinition } from '@lockstep/seal/seal-kind';
 import * as kinds from '@lockstep/seal/seals';
 import { z } from 'zod';
@@ -40,6 +40,7 @@ export function createSealsSchema(context: ConfigParseOptions): z.ZodType<readon
         createConfigSectionSchema({
           type: z.literal(kind.type).describe('Type of the seal.'),
           name: createPatternSchema(sealNamePattern, 'at most 32 lowercase letters, digits and dashes')
+            .refine((name) => name !== shamirSealType, 'must not be shamir, which names the key shares')
             .nullish()
             .describe('Unique name of the seal. Default: its type.'),
           ...Object.fromEntries(
@@ -82,6 +83,10 @@ function buildSealEntry(
   const refuse = (key: string, rule: string): never => rejectConfigValue([key], rule);
   const setting: SealConfigEntry['setting'] = (key, ...variables) =>
     input[key] ?? variables.map((variable) => env[variable]).find(Boolean);
+  const readFile: SealConfigEntry['file'] = (key, variable) => {
+    const path = setting(key, ...(variable === undefined ? [] : [variable]));
+    return path === undefined ? undefined : readReferencedFile(file, path, [key]);
+  };
   return {
     name,
     isDev,
@@ -91,9 +96,17 @@ function buildSealEntry(
     required: (key, variable) =>
       setting(key, variable) ??
       rejectConfigValue([key], `must be set here or in the environment variable ${variable}`, { isMissingInput: true }),
-    file: (key, variable) => {
-      const path = setting(key, ...(variable === undefined ? [] : [variable]));
-      return path === undefined ? undefined : readReferencedFile(file, path, [key]);
+    file: readFile,
+    url: (key, ...variables) => {
+      const url = setting(key, ...variables);
+      const isValid = url === undefined || (/^https?:\/\/\S+$/.test(url) && URL.canParse(url));
+      return isValid ? url : refuse(key, 'must be a URL such as https://host:8200');
+    },
+    caFile: (key, variable) => {
+      const pem = readFile(key, variable);
+      return pem?.includes('CERTIFICATE-----') === false
+        ? refuse(key, 'must name a file with certificates in PEM')
+        : pem;
     },
     path: (key) => resolve(dirname(file), input[key] ?? refuse(key, 'must be a non-empty string')),
     refuse,

@@ -6,7 +6,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { Secret } from '@lockstep/contract/secret';
 import { listRegions } from '@lockstep/core/regions/regions';
 import { generateSymmetricKey } from '@lockstep/seal/keyring';
-import { unwrapRootKeyWithAutoSeals } from '@lockstep/seal/open-root-key';
+import { findLocalSealsUsedByCluster, unwrapRootKeyWithAutoSeals } from '@lockstep/seal/open-root-key';
 import { wrapRootKey, splitRootKey } from '@lockstep/seal/root-key';
 import { type SealConfiguration, shamirSealType, findShamirSeal } from '@lockstep/seal/seal-configuration';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';
@@ -43,10 +43,9 @@ export const sealManagementRoutes: readonly NodeRoute<SealManagementDependencies
 
 function list(node: SealManagementDependencies): Reply {
   const seals = node.sealController.configuration?.seals ?? [];
+  const local = findLocalSealsUsedByCluster({ seals }, node.sealController.autoSeals);
   const entries = seals.map(({ name, kind, shares, threshold }): JsonObject => {
-    const isConfiguredLocally = node.sealController.autoSeals.some(
-      (candidate) => candidate.name === name && candidate.kind === kind,
-    );
+    const isConfiguredLocally = local.some(({ guarded }) => guarded.name === name);
     return { name, type: kind, shares, threshold, on_this_node: kind === shamirSealType || isConfiguredLocally };
   });
   return { data: { keys: seals.map(({ name }) => name), seals: entries } };

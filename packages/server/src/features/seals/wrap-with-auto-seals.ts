@@ -1,5 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
+import { findLocalSealsUsedByCluster } from '@lockstep/seal/open-root-key';
 import type { Random } from '@lockstep/seal/random';
 import { wrapRootKey } from '@lockstep/seal/root-key';
 import { type SealConfiguration, shamirSealType } from '@lockstep/seal/seal-configuration';
@@ -21,17 +22,19 @@ export async function wrapRootKeyWithAutoSeals(
 ): Promise<readonly WrappedRootKey[]> {
   const { sealController, rootKey, random } = options;
   const signal = AbortSignal.timeout(rootKeyWrapTimeoutMs);
+  const local = findLocalSealsUsedByCluster({ seals }, sealController.autoSeals);
   return await Promise.all(
     seals
       .filter(({ kind }) => kind !== shamirSealType)
-      .map(async ({ name, kind }) => {
-        const seal = sealController.autoSeals.find((candidate) => candidate.name === name && candidate.kind === kind);
+      .map(async ({ name }) => {
+        const seal = local.find(({ guarded }) => guarded.name === name)?.seal;
         if (seal === undefined)
           throw new LockstepError(
             'failed-precondition',
             `the node that replaces the root key is not configured with seal "${name}", which must wrap the new key: configure it, or remove the seal first`,
           );
-        return (await wrapRootKey({ rootKey, clusterId, by: { kind: 'auto', seal }, random, signal })).guarded;
+        const { guarded } = await wrapRootKey({ rootKey, clusterId, by: { kind: 'auto', seal }, random, signal });
+        return { ...guarded, name };
       }),
   );
 }

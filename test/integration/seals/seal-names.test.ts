@@ -1,0 +1,56 @@
+import { randomBytes } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Secret } from '@lockstep/contract/secret';
+import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
+import { createSealsSchema } from '@lockstep/server/features/seals/seal-config';
+import { readConfig } from '@lockstep/server/node/config';
+import { openNode } from '@lockstep/server/node/open-node';
+import { createLogger } from '@lockstep/server/telemetry/log';
+import { expect, onTestFinished, test } from 'vitest';
+import { openRealNode } from '../../support/real-node.fixture.ts';
+import { createTemporaryFolder } from '../../support/temporary-folder.ts';
+
+const folder = createTemporaryFolder('lockstep-seal-names-').path;
+for (const name of ['east', 'west']) writeFileSync(join(folder, name), randomBytes(32), { mode: 0o600 });
+const schema = createSealsSchema({ file: join(folder, 'node.json'), env: {}, isDev: true, dataDirectory: folder });
+const configure = (name: string, key_file = name): readonly ConfiguredSeal[] =>
+  schema.parse({ type: 'static', name, key_file });
+const options = { timeout: 30_000 };
+
+test('a named static seal replaces the one that an earlier build recorded as "static"', options, async () => {
+  const seals = [...configure('static', 'east')];
+  const node = await openRealNode({ change: (config) => ({ ...config, seals }) });
+  onTestFinished(() => node.close());
+  const restart = async (...names: readonly string[]): Promise<void> => {
+    await node.stop();
+    seals.splice(0, Infinity, ...names.flatMap((name) => configure(name)));
+    await node.start();
+  };
+  const change = async (method: string, name: string): Promise<void> => {
+    const { status, text } = await node.call(method, `sys/seals/${name}`);
+    expect(status, text).toBeLessThan(300);
+  };
+  await restart('east', 'west');
+  // A removal wraps a new root key with the remaining seal.
+  await change('PUT', 'west');
+  await change('DELETE', 'west');
+  await restart('east', 'west');
+  await change('PUT', 'east');
+  await change('PUT', 'west');
+  await change('DELETE', 'static');
+  await restart('west');
+  expect((await node.call('GET', 'sys/seals')).body['data']).toMatchObject({ keys: ['west', 'east'] });
+});
+
+test('automatic initialization does not retry invalid seals', options, async () => {
+  const directory = createTemporaryFolder('lockstep-seal-names-').path;
+  const { nodes } = await openClusterFiles({ directory, nodes: 1, basePort: nextBasePort(), plainHttp: true });
+  const config = { ...readConfig(nodes[0]!.configFile), seals: [...configure('east'), ...configure('east')] };
+  const log = createLogger({ node: 'a', wallMs: Date.now, write: () => undefined });
+  const node = await openNode(config, log, () => expect.unreachable());
+  onTestFinished(node.close);
+  await expect(node.initialize(Secret.fromText(`hvs.${'a'.repeat(24)}`))).rejects.toThrow('different names');
+});
