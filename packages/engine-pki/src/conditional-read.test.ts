@@ -41,3 +41,17 @@ test('the CRL is sent again after each revocation within one second', async () =
     expect(await poll('crl')).toBe(200);
   }
 });
+
+test.each(['crl', 'ca', 'trust-bundle/pem'])('%s does not accept a date from before a rewind', async (path) => {
+  for (const pauseMs of [2000, 3602_000]) {
+    const { mount, poll } = await createMount(true);
+    mount.jump(3600_000);
+    await mount.request('read', 'crl/rotate');
+    mount.advance(2000);
+    await poll(path);
+    mount.rewind(3600_000);
+    await mount.request('write', 'config/issuers', { default: 'second' });
+    mount.advance(pauseMs);
+    expect([await poll(path), await poll(path)]).toEqual([200, 304]);
+  }
+});

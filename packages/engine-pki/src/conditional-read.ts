@@ -1,16 +1,29 @@
 // `If-Modified-Since` for CRLs and CA certificates (RFC 9110 §13.1.3).
 import type { Call, Decision, Reply } from '@lockstep/contract/engine';
+import { clampToRewinds, getLastResetMs, isMisdated } from '@lockstep/x509/ca-time';
+import { decodeCrlConfig } from './apply.ts';
 import type { PkiFact } from './facts.generated.ts';
+import { crlConfigKey } from './keys.ts';
 
 /** Returns the reply with `Last-Modified`, or status 304 if the client's copy is newer than `modifiedMs`. */
 export function replyIfModified(call: Call, modifiedMs: number, buildReply: () => Reply): Decision<PkiFact> {
+  // A client may have a date from before a rewind. It proves nothing while it is in the future, or after the time has caught up.
+  const rewoundFromMs = call.cluster.time().rewinds.map(({ fromMs }) => fromMs);
+  const latestMs = Math.max(modifiedMs, ...rewoundFromMs.filter((ms) => ms <= call.now));
+  const sinceMs = call.from?.modifiedSinceMs ?? 0;
   // An HTTP date has whole seconds, and another change can follow within one. So only a later second is proof of a
   // current copy, and the header names that second once it has begun.
-  const nextSecondMs = Math.floor(modifiedMs / 1000) * 1000 + 1000;
+  const nextSecondMs = Math.floor(latestMs / 1000) * 1000 + 1000;
   const headers = { 'Last-Modified': new Date(Math.min(nextSecondMs, call.now)).toUTCString() };
-  const isCurrent = (call.from?.modifiedSinceMs ?? 0) >= nextSecondMs;
+  const isCurrent = sinceMs >= nextSecondMs && !isMisdated(call, sinceMs);
   const reply = isCurrent ? { raw: { contentType: 'text/plain', body: Buffer.alloc(0) } } : buildReply();
   return { reply: { ...reply, http: { status: isCurrent ? 304 : 200, headers } } };
+}
+
+/** Returns the time of the last change of the issuers or the CRL settings. A rollback or a rewind counts as one. */
+export function readLastChangeMs(call: Call): number {
+  const { changedAtMs } = decodeCrlConfig(call.state.get(crlConfigKey));
+  return Math.max(clampToRewinds(call, crlConfigKey, changedAtMs), getLastResetMs(call));
 }
 
 /** Facts that can change a CRL or a CA certificate, and leave no time of their own in the state. */

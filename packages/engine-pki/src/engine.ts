@@ -265,6 +265,7 @@ export const pki: Engine = defineEngine<PkiFact>({
   // Anyone can start ACME's timers, so they must not use up the quota of the namespace's other timers.
   classifyTimer: (key) =>
     key === rotationStorageKey ? 'ca-rotation' : key.startsWith('acme/') ? 'exempt' : 'deferrable',
+  isCalendarTimer: (key) => key === rotationStorageKey,
   externalSystem: (job) => (job.kind === 'due' && job.key.startsWith(authorizationPrefix) ? 'acme' : undefined),
   handleDelegated: (call, request, child) => withRevocationEvents(handleChildRequest)(call, { ...request, child }),
   due: async (call, key) => {

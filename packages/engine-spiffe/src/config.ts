@@ -65,7 +65,7 @@ export async function writeConfig(call: Call, fields: FieldValues<typeof configF
   const written: SpiffeFact = { type: 'configWritten', ...config };
   if (before === undefined) {
     const { issuer, parentRoots, parentFacts } = await createIssuer(call, config);
-    const slots = { active: issuer, next: undefined, retired: [], parentRoots };
+    const slots = { active: issuer, next: undefined, retired: [], retained: [], parentRoots };
     return { facts: [written, buildIssuersFact(call, config, slots, undefined)], parentFacts, reply: {} };
   }
   const issuers = requireIssuers(call.state);

@@ -94,5 +94,6 @@ export const spiffe: Engine = defineEngine<SpiffeFact>({
     return await (key === issuersKey ? withBundleEvent(rotateIssuers)(call, undefined) : refreshFederation(call, key));
   },
   classifyTimer: (key) => (key === issuersKey ? 'ca-rotation' : 'deferrable'),
+  isCalendarTimer: (key) => key === issuersKey,
   externalSystem: (job) => (job.kind === 'due' && job.key.startsWith(federationPrefix) ? job.key : undefined),
 });

@@ -33,13 +33,13 @@ export const configCodec: wire.MessageCodec<Config> = wire.message({
 export interface Issuer {
   /** DER. */
   readonly certificate: Uint8Array;
-  /** The CA's P-256 key in PKCS #8. Empty once the issuer is retired. */
+  /** The CA's P-256 key in PKCS #8. It may be empty in a retired issuer. */
   readonly caKey: Secret;
   readonly jwtKeyId: string;
   readonly jwtAlgorithm: string;
   /** SubjectPublicKeyInfo in DER. */
   readonly jwtPublicKey: Uint8Array;
-  /** PKCS #8. Empty once the issuer is retired. */
+  /** PKCS #8. It may be empty in a retired issuer. */
   readonly jwtKey: Secret;
   readonly startMs: number;
   readonly endMs: number;
@@ -73,6 +73,8 @@ export interface IssuerSet {
   readonly parentRoots: readonly Uint8Array[];
   /** The reason why the last check of the parent or the last step failed. */
   readonly problem: string;
+  /** Expired and misdated issuers. They are not in the bundle, and are kept in case the cluster time is wrong. */
+  readonly retained: readonly Issuer[];
 }
 export const issuerSetCodec: wire.MessageCodec<IssuerSet> = wire.message({
   active: wire.embed(1, issuerCodec),
@@ -82,6 +84,7 @@ export const issuerSetCodec: wire.MessageCodec<IssuerSet> = wire.message({
   dueMs: wire.uint(5),
   parentRoots: wire.repeatedBytes(6),
   problem: wire.text(7),
+  retained: wire.repeatedEmbed(8, issuerCodec),
 });
 
 export interface Role {

@@ -29,6 +29,7 @@ import { roundDownToSecond, signJwtSvid, signX509Svid } from './issuer.ts';
 import { audiencesMax, backdateMs, batchSizeMax, oidcSubjectLengthMax } from './limits.ts';
 import { requirePermittedDnsNames } from './parent.ts';
 import { type Issuers, requireConfig, requireIssuers } from './records.ts';
+import { isMisdatedIssuer } from './retention.ts';
 import { findRole, roleNameFields } from './roles.ts';
 import { formatRootsPem, getSequence } from './trust-bundle.ts';
 import { type ParsedRole, parseWorkload, renderDnsNames, renderSpiffeId } from './workload-names.ts';
@@ -94,10 +95,10 @@ function resolveTerms(call: Call, { name, ttl }: FieldValues<typeof commonFields
   const issuers = requireIssuers(call.state);
   const wantedSeconds = ttl || role.ttlSeconds;
   const issuerSeconds = (issuers.active.endMs - roundDownToSecond(call.now)) / 1000;
-  if (issuerSeconds <= 0)
+  if (issuerSeconds <= 0 || isMisdatedIssuer(call, issuers.active))
     throw new LockstepError(
       'unavailable',
-      "the issuer has expired; try again, and read the mount's rotation if this persists",
+      `the issuer ${issuerSeconds <= 0 ? 'has expired' : 'is not valid yet'}; try again, and read the mount's rotation if this persists`,
     );
   const seconds = Math.min(wantedSeconds, role.ttlSeconds, call.mount.maxLeaseTtlSeconds, issuerSeconds);
   const limit =

@@ -27,6 +27,7 @@ import type { Config, Issuer } from './facts.generated.ts';
 import { generateIssuer, getIssuerTtlSeconds, roundDownToSecond, signX509Svid, writeIssuerCsr } from './issuer.ts';
 import { parentCertificateLengthMax, parentRootsMax } from './limits.ts';
 import { type IssuerSlots, listIssuers } from './records.ts';
+import { isMisdatedIssuer } from './retention.ts';
 
 /** An issuer that has not been recorded yet. */
 export interface NewIssuer {
@@ -122,6 +123,7 @@ export async function followParent(
   const known = slots.parentRoots.filter((der) => !found.revoked.includes(toBase64(der)));
   const cas = problem === '' ? found : { ...found, roots: known.map(parse) };
   const shorten = (issuer: Issuer): Issuer => {
+    if (isMisdatedIssuer(call, issuer)) return issuer;
     const own = parse(issuer.certificate);
     const isTrusted =
       buildChain(own, { ...cas, intermediates: issuer.chain.map(parse) }, oids.clientAuth, call.now) !== undefined;
@@ -132,6 +134,7 @@ export async function followParent(
     active: shorten(slots.active),
     next: slots.next !== undefined && shorten(slots.next) === slots.next ? slots.next : undefined,
     retired: slots.retired.map(shorten),
+    retained: slots.retained,
     problem,
     parentRoots: cas.roots.map(({ der }) => der),
   };

@@ -7,8 +7,8 @@ import { configKey, issuersKey } from './keys.ts';
 /** The issuers of a configured mount, which always has an active one. */
 export type Issuers = IssuerSet & { readonly active: Issuer };
 
-/** The part of {@link Issuers} that determines the trust bundle. */
-export type IssuerSlots = Pick<Issuers, 'active' | 'next' | 'retired' | 'parentRoots'>;
+/** The part of {@link Issuers} that holds keys and certificates. */
+export type IssuerSlots = Pick<Issuers, 'active' | 'next' | 'retired' | 'retained' | 'parentRoots'>;
 
 const decodeConfig = memoizeParser((bytes) => configCodec.decode(bytes));
 const decodeIssuers = memoizeParser((bytes): Issuers => {

@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 import { spiffe } from './engine.ts';
 import { issuersKey } from './keys.ts';
 import { mintCertificate, mintToken, openMount, type PublishedBundle, readBundle } from './mount.fixture.ts';
-import { listIssuers, requireIssuers } from './records.ts';
+import { requireIssuers } from './records.ts';
 
 const hourMs = 3_600_000;
 
@@ -72,7 +72,7 @@ test('for ten years with restores, each SVID has its full TTL and is trusted fro
   expect(Math.max(...history.map(({ bundle }) => bundle.keys.length))).toBe(4);
 });
 
-test('two leaders that take the same step leave one successor, and activation deletes the old keys', async () => {
+test('two leaders that take the same step leave one successor', async () => {
   const mount = await openMount();
   for (const hours of [24, 8]) {
     mount.advance(hours * hourMs);
@@ -86,11 +86,39 @@ test('two leaders that take the same step leave one successor, and activation de
     expect((await readBundle(mount)).keys).toEqual(keys);
     expect(keys).toHaveLength(4);
   }
-  const hasKeys = listIssuers(requireIssuers(mount.state.readable)).map(
-    ({ caKey, jwtKey }) => caKey.reveal().length + jwtKey.reveal().length > 0,
-  );
-  expect(hasKeys).toEqual([false, true]);
 });
+
+test("deletes an issuer's keys a day after it expires", async () => {
+  const mount = await openMount();
+  const { caKey, jwtKey } = requireIssuers(mount.state.readable).active;
+  const findKeys = (): boolean[] =>
+    [caKey, jwtKey].map((key) =>
+      mount.state.entries().some(([, value]) => Buffer.from(value).includes(Buffer.from(key.reveal()))),
+    );
+  await pass(mount, 71);
+  expect(findKeys()).toEqual([true, true]);
+  await pass(mount, 1);
+  expect(findKeys()).toEqual([false, false]);
+});
+
+test.each([
+  ['config', true],
+  ['rotation/taint', false],
+])(
+  'a write to %s right after a rewind leaves a valid issuer, which is the earlier one: %s',
+  async (path, isEarlier) => {
+    const mount = await openMount();
+    const bundle = await readBundle(mount);
+    mount.jump(1000 * hourMs);
+    await mount.runDue();
+    mount.rewind(1000 * hourMs);
+    await expect(mintCertificate(mount)).rejects.toMatchObject({ code: 'unavailable' });
+    await mount.request('write', path);
+    await mount.runDue();
+    expect(isTrusted(await mintCertificate(mount), bundle)).toBe(isEarlier);
+    expect((await readBundle(mount)).keys).toHaveLength(2);
+  },
+);
 
 test('after a restore, the sequence jumps forward and a successor waits for verifiers', async () => {
   const mount = await openMount();

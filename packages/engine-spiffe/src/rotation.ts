@@ -1,12 +1,13 @@
 // Replaces the mount's issuer on the schedule of `x509/rotation-schedule.ts`. One fact holds all issuers, so a step is either
 // recorded whole or repeated.
 import { isDeepStrictEqual } from 'node:util';
+import { getRewoundMs } from '@lockstep/contract/cluster-time';
 import type { ParentFact } from '@lockstep/contract/delegation';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { createRotationGauge, type EngineGauge } from '@lockstep/contract/engine-gauge';
 import { LockstepError } from '@lockstep/contract/errors';
-import { Secret } from '@lockstep/contract/secret';
 import { describeReporters, hasLateReporters } from '@lockstep/x509/bundle-reports';
+import { getLastResetMs, toSequence } from '@lockstep/x509/ca-time';
 import { describeDelay, planRotation, type RotationPlan } from '@lockstep/x509/rotation-schedule';
 import { formatSerial } from '@lockstep/x509/serials';
 import { type Config, type Issuer, issuerSetCodec, issuersCheckedCodec, type SpiffeFact } from './facts.generated.ts';
@@ -16,13 +17,21 @@ import { issuersCheckedKey, issuersKey } from './keys.ts';
 import { parentCheckSecondsMax, refreshIntervalsBeforeUse } from './limits.ts';
 import { createIssuer, followParent, revokeAtParent } from './parent.ts';
 import { type IssuerSlots, type Issuers, listIssuers, listRoots, requireConfig, requireIssuers } from './records.ts';
+import {
+  isCompromised,
+  isMisdatedIssuer,
+  restoreRetainedIssuers,
+  selectValidIssuers,
+  sortUnusedIssuers,
+  withholdRetainedIssuers,
+} from './retention.ts';
 
 /** Takes every step that is due. After an outage, that can be several. A step that the parent refuses is tried again later. */
 export async function rotateIssuers(call: Call): Promise<Decision<SpiffeFact>> {
   const config = requireConfig(call.state);
   const before = requireIssuers(call.state);
   const parentFacts: ParentFact[] = [];
-  let slots: IssuerSlots = before;
+  let slots = restoreRetainedIssuers(call, before);
   let problem = '';
   const noteProblem = (error: unknown): undefined => {
     if (config.parent === '' || !(error instanceof LockstepError)) throw error;
@@ -31,16 +40,21 @@ export async function rotateIssuers(call: Call): Promise<Decision<SpiffeFact>> {
   };
   const followed = config.parent === '' ? undefined : await followParent(call, config, slots).catch(noteProblem);
   if (followed !== undefined) ({ problem, ...slots } = followed);
+  // Only the parent knows whether it has revoked a retained issuer.
+  if (problem !== '') slots = withholdRetainedIssuers(slots, before);
+  slots = selectValidIssuers(call, slots);
   let step = await planWithReporters(call, config, slots);
   for (; step.dueMs <= call.now; step = await planWithReporters(call, config, slots)) {
     const { active, next, retired } = slots;
     if (step.nextStep === 'activate' && next !== undefined) {
-      slots = { ...slots, active: next, next: undefined, retired: [...retired, removePrivateKeys(active)] };
+      slots = { ...slots, active: next, next: undefined, retired: [...retired, active] };
       continue;
     }
-    const created = await createIssuer(call, config, active).catch(noteProblem);
+    const predecessor = isMisdatedIssuer(call, active) ? undefined : active;
+    const created = await createIssuer(call, config, predecessor).catch(noteProblem);
     if (created === undefined) break;
-    slots = { ...slots, next: created.issuer, parentRoots: created.parentRoots };
+    const expired = next === undefined ? [] : [next];
+    slots = { ...slots, retired: [...retired, ...expired], next: created.issuer, parentRoots: created.parentRoots };
     parentFacts.push(...created.parentFacts);
   }
   const fact = buildIssuersFact(call, config, { ...slots, problem, step }, before);
@@ -49,63 +63,59 @@ export async function rotateIssuers(call: Call): Promise<Decision<SpiffeFact>> {
   return { facts: [isUnchanged ? { type: 'issuersChecked', dueMs } : fact], parentFacts, reply: {} };
 }
 
-const removePrivateKeys = (issuer: Issuer): Issuer => ({
-  ...issuer,
-  caKey: Secret.fromText(''),
-  jwtKey: Secret.fromText(''),
-});
-
-/** Returns the next step. A restore restarts the wait for verifiers, because their bundles may lack the restored successor. */
+/** Returns the next step. A restore or a rewind restarts the wait for verifiers, because their bundles may lack the successor. */
 export function plan(
   call: Pick<Call, 'now' | 'cluster'>,
   config: Config,
   { active, next }: IssuerSlots,
   isLate = false,
 ): RotationPlan {
-  const restoredMs = call.cluster.rollback().timeMs + refreshIntervalsBeforeUse * 1000 * config.refreshHintSeconds;
+  const restoredMs = getLastResetMs(call) + refreshIntervalsBeforeUse * 1000 * config.refreshHintSeconds;
   const successor = next && {
     ...next,
     distributedMs: Math.max(next.distributedMs, restoredMs),
     hasLateReporters: isLate,
   };
-  return planRotation(active, successor, call.now);
+  const step = planRotation(active, successor, call.now);
+  return isMisdatedIssuer(call, active) ? { ...step, dueMs: call.now, isDelayed: false } : step;
 }
 
 /** Like {@link plan}, but also waits for late reporters, unless the parent has shortened the life of a compromised issuer. */
 async function planWithReporters(call: Call, config: Config, slots: IssuerSlots): Promise<RotationPlan> {
-  const { certificate, chain, endMs } = slots.active;
-  const isCompromised = [certificate, ...chain].every((der) => endMs < parseIssuerCertificate(der).notAfterMs);
   return plan(
     call,
     config,
     slots,
-    !isCompromised && (await hasLateReporters(call.state, getRequiredSequence(call, slots))),
+    !isCompromised(slots.active) && (await hasLateReporters(call.state, getRequiredSequence(call, slots))),
   );
 }
 
 /** Returns the lowest sequence number of a bundle that has the successor, or 0 if there is none. */
-const getRequiredSequence = ({ cluster }: Call, { next }: IssuerSlots): number =>
-  next === undefined ? 0 : Math.max(next.startMs + 1, cluster.rollback().timeMs);
+const getRequiredSequence = (call: Call, { next }: IssuerSlots): number =>
+  next === undefined ? 0 : toSequence(call, next.startMs + 1);
 
-/** Returns the fact that stores the issuers, without the expired ones, and sets the timer for the next change. */
+/** Returns the fact that stores the issuers, and sets the timer for the next change. */
 export function buildIssuersFact(
-  call: Pick<Call, 'now' | 'cluster'>,
+  call: Call,
   config: Config,
   { problem = '', step, ...given }: IssuerSlots & { readonly problem?: string; readonly step?: RotationPlan },
   before: Issuers | undefined,
 ): Extract<SpiffeFact, { type: 'issuersChanged' }> {
   const { active, next, parentRoots } = given;
-  const slots = { active, next, parentRoots, retired: given.retired.filter(({ endMs }) => endMs > call.now) };
+  const { dueTimesMs, ...unused } = sortUnusedIssuers(call, config, given);
+  const slots = { active, next, parentRoots, ...unused };
   const { dueMs: stepMs, isAwaitingReporters = false } = step ?? plan(call, config, slots);
   const checkMs = call.now + 1000 * Math.min(config.refreshHintSeconds, parentCheckSecondsMax);
   const times = [
     ...(problem !== '' && stepMs <= call.now ? [] : [stepMs]),
     ...(config.parent !== '' || isAwaitingReporters ? [checkMs] : []),
-    ...slots.retired.map(({ endMs }) => endMs),
+    ...dueTimesMs,
+    // A request must not postpone the timer that follows a rewind.
+    ...(step === undefined && getRewoundMs(call, issuersKey) > 0 ? [call.now] : []),
   ];
-  // The sequence follows the clock, so that it does not repeat after a restore.
+  // The sequence follows the log time, so that it does not repeat after a restore.
   const isUnchanged = before !== undefined && isDeepStrictEqual(listPublicKeys(before), listPublicKeys(slots));
-  const sequence = isUnchanged ? before.sequence : Math.max(before?.sequence ?? 0, call.now) + 1;
+  const sequence = isUnchanged ? before.sequence : Math.max(before?.sequence ?? 0, toSequence(call, call.now)) + 1;
   return { type: 'issuersChanged', ...slots, problem, sequence, dueMs: Math.min(...times) };
 }
 
@@ -123,8 +133,18 @@ export async function taintIssuers(call: Call): Promise<Decision<SpiffeFact>> {
     `The old CAs are revoked in "${config.parent}", and logins with the profile local refuse them, but other SPIFFE verifiers ignore CRLs. To end their trust in the old CAs, taint the parent's root too.`,
   ];
   return {
-    facts: [buildIssuersFact(call, config, { active: issuer, next: undefined, retired: [], parentRoots }, before)],
-    parentFacts: [...parentFacts, ...(await revokeAtParent(call, config, listIssuers(before)))],
+    facts: [
+      buildIssuersFact(
+        call,
+        config,
+        { active: issuer, next: undefined, retired: [], retained: [], parentRoots },
+        before,
+      ),
+    ],
+    parentFacts: [
+      ...parentFacts,
+      ...(await revokeAtParent(call, config, [...before.retained, ...listIssuers(before)])),
+    ],
     reply: { data: { active_issuer: getIssuerName(issuer) }, ...(config.parent === '' ? {} : { warnings }) },
   };
 }

@@ -6,6 +6,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { formatBundle, formatJwk, parseRoot, type TrustBundle } from '@lockstep/spiffe/bundle';
 import { type bundleReportFields, writeBundleReport } from '@lockstep/x509/bundle-reports';
+import { toSequence } from '@lockstep/x509/ca-time';
 import { encodePem } from '@lockstep/x509/pem';
 import { loadStoredPublicKey } from '@lockstep/x509/stored-key';
 import { getIssuerUrl } from './config.ts';
@@ -15,9 +16,9 @@ import { findConfig, type Issuers, listIssuers, listRoots, requireConfig, requir
 const loadRoot = memoizeParser((der) => parseRoot(der, 'issuer'));
 const loadJwtPublicKey = memoizeParser(loadStoredPublicKey);
 
-/** Returns the bundle's sequence number. A restore raises it above every number that was published before. */
-export const getSequence = ({ cluster }: Pick<Call, 'cluster'>, { sequence }: Issuers): number =>
-  Math.max(sequence, cluster.rollback().timeMs);
+/** Returns the bundle's sequence number. A restore or a rewind raises it above every number that was published before. */
+export const getSequence = (call: Pick<Call, 'cluster'>, { sequence }: Issuers): number =>
+  Math.max(sequence, toSequence(call));
 
 export const reportBundle = (call: Call, values: FieldValues<typeof bundleReportFields>): Decision<SpiffeFact> =>
   writeBundleReport(call, values, getSequence(call, requireIssuers(call.state)));

@@ -1,6 +1,7 @@
 // Verifiers report the sequence number of the trust bundle that they hold, so that a rotation can wait for them. The PKI and SPIFFE
 // engines store the reports in the same way.
 import { hash } from 'node:crypto';
+import { getRewoundMs, shiftTimeBack } from '@lockstep/contract/cluster-time';
 import { encodeCounter, readCounter } from '@lockstep/contract/counter';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { assert, fieldError, LockstepError } from '@lockstep/contract/errors';
@@ -35,6 +36,12 @@ const getCallerCountKey = (callerId: string): string => `${mountCountKey}/${call
 function findReport(state: Pick<ReadableState, 'get'>, key: string): BundleReport | undefined {
   const stored = state.get(key);
   return stored === undefined ? undefined : bundleReportCodec.decode(stored);
+}
+
+/** Like {@link findReport}, with a time that can be compared with `call.now`. */
+function findRewoundReport(call: Call, key: string): BundleReport | undefined {
+  const report = findReport(call.state, key);
+  return report && { ...report, timeMs: shiftTimeBack(report.timeMs, getRewoundMs(call, key)) };
 }
 
 export const reporterFields = refuseNulls({
@@ -74,7 +81,7 @@ export function writeBundleReport(
   if (sequence > currentSequence) throw fieldError('sequence', `must be at most ${currentSequence}, the current one`);
   const { now } = call;
   const { callerId, callerName } = requireCaller(call);
-  const before = findReport(call.state, getReportKey({ callerId, name }));
+  const before = findRewoundReport(call, getReportKey({ callerId, name }));
   if (before?.sequence === sequence && now < before.timeMs + bundleReportLifetimeMs / 2) return { reply: {} };
   const bounds = [
     { kind: 'below', key: mountCountKey, limit: bundleReportsPerMountMax, owner: 'a mount' },
@@ -103,7 +110,7 @@ export function deleteBundleReport(
 
 /** Handles the timer of the report at `key`. A report that was renewed meanwhile is recorded again, which sets its timer. */
 export function expireBundleReport(call: Call, key: string): Decision<BundleReportFact> {
-  const report = findReport(call.state, key);
+  const report = findRewoundReport(call, key);
   if (report === undefined) return { reply: {} };
   const isForgotten = call.now >= report.timeMs + bundleReportLifetimeMs;
   return { facts: [{ type: 'bundleReported', ...report, isForgotten }], reply: {} };

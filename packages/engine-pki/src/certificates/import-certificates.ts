@@ -106,6 +106,6 @@ async function findSignerId(
 async function readLastRevocationMs(call: Call, issuerId: string): Promise<number> {
   const count = getRevocationCount(call.state, issuerId);
   if (count === 0) return 0;
-  const [last] = await readRevocationPage(call.state, issuerId, count);
+  const [last] = await readRevocationPage(call, issuerId, count);
   return last === undefined ? call.now : last.revokedAtSeconds * 1000;
 }

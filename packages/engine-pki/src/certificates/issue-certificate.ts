@@ -187,6 +187,7 @@ function buildLease({ serial, validity }: SignedLeaf): LeaseGrant {
 /** Revokes the certificate of a revoked lease. Does nothing if the certificate has expired. */
 export function revokeLeasedCertificate(call: Call, { payload }: IssuedLeaseOrToken): Promise<Decision<PkiFact>> {
   const fact = buildRevocationFact(call.state, Buffer.from(payload).toString('hex'));
+  // With the stable time, a wrong clock would revoke every leased certificate, because it ends their leases.
   const isUnexpired = fact !== undefined && fact.notAfterSeconds * 1000 > call.now;
   return Promise.resolve({ facts: isUnexpired ? [fact] : [], reply: {} });
 }

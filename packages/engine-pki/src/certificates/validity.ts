@@ -2,6 +2,7 @@
 import { formatGoDuration } from '@lockstep/contract/duration';
 import type { Call } from '@lockstep/contract/engine';
 import { withFieldNameInErrors, fieldError, LockstepError } from '@lockstep/contract/errors';
+import { isMisdated } from '@lockstep/x509/ca-time';
 import { formatIsoTime } from '../iso-time.ts';
 import { latestX509TimestampMs } from '../limits.ts';
 import type { ParsedIssuer } from '../issuers/load-issuer.ts';
@@ -32,7 +33,7 @@ export type ValidityContext = Pick<Call, 'now' | 'mount'>;
  * `leaf_not_after_behavior`.
  */
 export function computeLeafValidity(
-  call: ValidityContext & Pick<Call, 'state'>,
+  call: ValidityContext & Pick<Call, 'state' | 'cluster'>,
   role: Role,
   issuer: ParsedIssuer,
   requested: RequestedValidity,
@@ -41,6 +42,11 @@ export function computeLeafValidity(
     throw new LockstepError(
       'failed-precondition',
       `the CA certificate expired at ${formatIsoTime(issuer.certificate.notAfterMs)}`,
+    );
+  if (isMisdated(call, issuer.certificate.notBeforeMs) && readRotationConfig(call.state).isEnabled)
+    throw new LockstepError(
+      'failed-precondition',
+      `the CA certificate is not valid before ${formatIsoTime(issuer.certificate.notBeforeMs)}; try again, and read the mount's rotation if this persists`,
     );
   const limits = {
     ...(role.ttl === 0 ? getMountDefault(call) : { defaultSeconds: role.ttl, isRoleDefault: true }),

@@ -1,5 +1,6 @@
 // Background scan that emits events for certificates that are about to expire. Each pass reads only the certificates
 // that entered the warning period since the previous pass.
+import { getRewoundMs } from '@lockstep/contract/cluster-time';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import type { EngineEvent } from '@lockstep/contract/engine-event';
 import type { ReadableState } from '@lockstep/contract/state';
@@ -11,6 +12,7 @@ import {
   certificateIndexPrefix,
   issuerPrefix,
   parseCertificateIndexKey,
+  expiryScanStorageKey,
 } from '../keys.ts';
 import {
   expiryScanIntervalMs,
@@ -27,8 +29,11 @@ import type { ExpiryScan, PkiFact } from '../facts.generated.ts';
  * Runs one bounded step of the expiry scan. The events and the new cursor commit together, so a failover neither
  * repeats nor loses events.
  */
-export async function scanExpiringCertificates({ state, now }: Call): Promise<Decision<PkiFact>> {
-  const before = readExpiryScanState(state);
+export async function scanExpiringCertificates(call: Call): Promise<Decision<PkiFact>> {
+  const { state, now } = call;
+  // After a rewind, the scan starts again, because the wrong time made it skip certificates.
+  const restart = getRewoundMs(call, expiryScanStorageKey) > 0 ? { untilSeconds: 0, cursor: '', issuersDueMs: 0 } : {};
+  const before = { ...readExpiryScanState(state), ...restart };
   if (before.dueMs === 0) return { reply: {} };
   const scan = getCurrentPass(before, Math.floor(now / 1000));
   const { serials, cursor } = await readNextSerials(state, scan);

@@ -6,10 +6,10 @@ import { writePkcs7Bundle } from '@lockstep/x509/pkcs12';
 import { formatSerial } from '@lockstep/x509/serials';
 import type { PkiFact } from '../facts.generated.ts';
 import { formatIsoTime } from '../iso-time.ts';
-import { decodeCrlConfig, decodeStoredId } from '../apply.ts';
-import { replyIfModified } from '../conditional-read.ts';
+import { decodeStoredId } from '../apply.ts';
+import { replyIfModified, readLastChangeMs } from '../conditional-read.ts';
 import type { IssuerPathParams } from '../certificates/issue-fields.ts';
-import { crlConfigKey, defaultIssuerStorageKey, issuerPrefix } from '../keys.ts';
+import { defaultIssuerStorageKey, issuerPrefix } from '../keys.ts';
 import { issuersPerMountMax } from '../limits.ts';
 import { findSharedUrlIssuer } from '../rotation/mount-urls.ts';
 import {
@@ -68,8 +68,7 @@ function formatCertificates({ pem, chain }: ParsedIssuer): JsonObject {
 }
 
 function replyIfIssuerModified(call: Call, { certificate }: ParsedIssuer, reply: Reply): Decision<PkiFact> {
-  const { changedAtMs } = decodeCrlConfig(call.state.get(crlConfigKey));
-  const modifiedMs = Math.max(changedAtMs, call.cluster.rollback().timeMs, certificate.notBeforeMs);
+  const modifiedMs = Math.max(readLastChangeMs(call), certificate.notBeforeMs);
   return replyIfModified(call, modifiedMs, () => reply);
 }
 

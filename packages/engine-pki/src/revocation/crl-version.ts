@@ -60,12 +60,12 @@ function getLastRebuildSeconds({ changedAtMs }: CrlConfig, nowMs: number, interv
 /**
  * Encodes the CRL number (RFC 5280 §5.2.3), which increases with each revocation and with time.
  *
- * The most significant bytes hold `rollbackMs`, the time of the last snapshot restore or recovery. This keeps the
- * number increasing even if a restore lowers the revocation count.
+ * The most significant bytes hold `resetMs`, the log time of the last snapshot restore, recovery or rewind. This keeps the
+ * number increasing even if a restore lowers the revocation count, or a rewind the time.
  */
-export function encodeCrlNumber({ lastOrdinals, generation, atSeconds }: CrlVersion, rollbackMs: number): Der {
+export function encodeCrlNumber({ lastOrdinals, generation, atSeconds }: CrlVersion, resetMs: number): Der {
   const bytes = Buffer.alloc(18);
-  bytes.writeUIntBE(rollbackMs, 0, 6);
+  bytes.writeUIntBE(resetMs, 0, 6);
   bytes.writeBigUInt64BE(BigInt(lastOrdinals.reduce((sum, ordinal) => sum + ordinal, generation)), 6);
   bytes.writeUInt32BE(Math.floor(atSeconds / crlTimeGranularitySeconds), 14);
   return integerFromBytes(bytes);

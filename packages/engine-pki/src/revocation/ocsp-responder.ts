@@ -3,6 +3,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField, type FieldValues } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
+import { clampToRewinds } from '@lockstep/x509/ca-time';
 import { ocspRequestBytesMax } from '@lockstep/x509/limits';
 import {
   type CertificateId,
@@ -82,7 +83,7 @@ async function respondToOcsp(call: Call, der: Uint8Array | undefined): Promise<D
     responder: responder.certificate,
     responses: request.certIds.map((certId) => ({
       certId,
-      status: getCertificateStatus(call.state, responder, certId),
+      status: getCertificateStatus(call, responder, certId),
     })),
     nowMs,
     untilMs: settings.ocspExpirySeconds === 0 ? undefined : nowMs + settings.ocspExpirySeconds * 1000,
@@ -133,15 +134,16 @@ const canRespond = (issuer: ParsedIssuer, certId: CertificateId): boolean =>
  * storing them. Issuers with the same subject and key count as one issuer.
  */
 function getCertificateStatus(
-  state: ReadableState,
+  call: Call,
   responder: ParsedIssuer,
   certId: CertificateId,
 ): OcspSingleResponse['status'] {
   if (!isIssuerOf(responder.certificate, certId)) return 'unknown';
-  const bytes = state.get(certificateStorageKey(certId.serial));
+  const key = certificateStorageKey(certId.serial);
+  const bytes = call.state.get(key);
   if (bytes === undefined) return 'good';
   const { issuerId, revokedAtMs } = certificateCodec.decode(bytes);
-  const issuer = findIssuerById(state, issuerId);
+  const issuer = findIssuerById(call.state, issuerId);
   const isSameIssuer = issuer === undefined || isIssuerOf(issuer.certificate, certId);
-  return revokedAtMs !== undefined && isSameIssuer ? { revokedAtMs } : 'good';
+  return revokedAtMs !== undefined && isSameIssuer ? { revokedAtMs: clampToRewinds(call, key, revokedAtMs) } : 'good';
 }

@@ -233,10 +233,8 @@ describe('a CRL', () => {
     const id = String(mount.root['issuer_id']);
     await issueAndRevoke(mount);
     await issueAndRevoke(mount);
-    await expect(new CrlEntryCache(2).catchUp(mount.state.readable, id, 2)).resolves.toBeUndefined();
-    await expect(new CrlEntryCache(1).catchUp(mount.state.readable, id, 2)).rejects.toThrow(
-      'more than 1 revoked certificates',
-    );
+    await expect(new CrlEntryCache(2).catchUp(mount.call(), id, 2)).resolves.toBeUndefined();
+    await expect(new CrlEntryCache(1).catchUp(mount.call(), id, 2)).rejects.toThrow('more than 1 revoked certificates');
   });
 
   test('reflects the restored state after a rollback', async () => {

@@ -6,6 +6,7 @@ import type { Call, Decision, Reply } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { integerField } from '@lockstep/contract/fields';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
+import { toSequence } from '@lockstep/x509/ca-time';
 import { writeCrl } from '@lockstep/x509/crl';
 import {
   buildCrlNumberExtension,
@@ -23,7 +24,7 @@ import {
 } from '../issuers/load-issuer.ts';
 import type { IssuerPathParams } from '../certificates/issue-fields.ts';
 import { emptyCertificateReply } from '../certificates/read-certificates.ts';
-import { replyIfModified } from '../conditional-read.ts';
+import { replyIfModified, readLastChangeMs } from '../conditional-read.ts';
 import { crlConfigKey, issuerStorageKey } from '../keys.ts';
 import { crlEntriesMax, crlShardCount } from '../limits.ts';
 import type { CrlConfig, PkiFact } from '../facts.generated.ts';
@@ -130,7 +131,7 @@ interface CrlCache {
   readonly last: Map<Scope, { readonly version: string; readonly crl: Promise<Crl> }>;
 }
 const createCache = (): CrlCache => ({ sources: new CrlSources(), last: new Map() });
-const getCache = memoizeParser(() => ({ kept: createCache(), rollbackMs: 0 }));
+const getCache = memoizeParser(() => ({ kept: createCache(), resetMs: 0 }));
 
 async function readCrl(
   call: Call,
@@ -145,15 +146,15 @@ async function readCrl(
   if (found.issuer.record.mayNotSignCrls)
     throw new LockstepError('failed-precondition', `issuer ${found.id} may not sign CRLs: its usage lacks crl-signing`);
   const cached = getCache(bytes);
-  const rollbackMs = call.cluster.rollback().timeMs;
+  const resetMs = toSequence(call);
   // A snapshot restore or recovery rolls back the state and reuses revocation sequence numbers, so it invalidates the
-  // cache.
-  if (cached.rollbackMs !== rollbackMs) {
+  // cache. So does a rewind, which changes revocation dates and makes expired certificates valid.
+  if (cached.resetMs !== resetMs) {
     cached.kept = createCache();
-    cached.rollbackMs = rollbackMs;
+    cached.resetMs = resetMs;
   }
   const { kept: cache } = cached;
-  const sources = await cache.sources.load(state, found, typeof scope === 'number' ? scope : undefined);
+  const sources = await cache.sources.load(call, found, typeof scope === 'number' ? scope : undefined);
   const crl = await getOrSignCrl(call, found, { scope, sources, last: cache.last });
   return replyIfModified(call, crl.thisUpdateMs, () => format(crl));
 }
@@ -164,18 +165,17 @@ function getOrSignCrl(
   found: ResolvedIssuer,
   { scope, sources, last }: Pick<CrlCache, 'last'> & Pick<CrlParams, 'sources'> & { readonly scope: Scope },
 ): Promise<Crl> {
-  // CRL numbers include the time of the last snapshot restore.
-  const rollbackMs = call.cluster.rollback().timeMs;
+  const resetMs = toSequence(call);
   const stored = decodeCrlConfig(call.state.get(crlConfigKey));
-  // Treat a restore or recovery as a forced CRL rebuild, so that the CRL's thisUpdate time never decreases.
-  const config = { ...stored, changedAtMs: Math.max(stored.changedAtMs, rollbackMs) };
+  // A restore, recovery or rewind forces a rebuild.
+  const config = { ...stored, changedAtMs: readLastChangeMs(call) };
   const base = getCompleteCrlVersion(config, sources, call.now);
   const delta = scope === 'delta' ? getDeltaCrlVersion(config, sources, call.now) : undefined;
   const distributionPoints = typeof scope === 'number' ? getShardUrls(call.state, found, scope) : [];
-  const name = JSON.stringify([base, delta, distributionPoints, rollbackMs]);
+  const name = JSON.stringify([base, delta, distributionPoints, resetMs]);
   const cached = last.get(scope);
   if (cached?.version === name) return cached.crl;
-  const crl = signCrl(call.state, found, { sources, config, base, delta, distributionPoints, rollbackMs });
+  const crl = signCrl(call, found, { sources, config, base, delta, distributionPoints, resetMs });
   last.set(scope, { version: name, crl });
   crl.catch(() => last.delete(scope));
   return crl;
@@ -204,19 +204,20 @@ interface CrlParams {
   readonly delta: CrlVersion | undefined;
   /** Distribution point URLs of the CRL shard; empty for an unsharded CRL. */
   readonly distributionPoints: readonly string[];
-  readonly rollbackMs: number;
+  readonly resetMs: number;
 }
 
-/** Signs a CRL. A revoked certificate stays listed for one CRL lifetime after it expires (RFC 5280 §3.3). */
+/** Signs a CRL. A revoked certificate stays listed for one CRL lifetime after it expires by the stable time (RFC 5280 §3.3). */
 async function signCrl(
-  state: ReadableState,
+  { state, now, cluster }: Call,
   { issuer }: ResolvedIssuer,
-  { sources, config, base, delta, distributionPoints, rollbackMs }: CrlParams,
+  { sources, config, base, delta, distributionPoints, resetMs }: CrlParams,
 ): Promise<Crl> {
   const key = getIssuerSigningKey(state, issuer);
   const algorithm = getCrlAndOcspSignatureAlgorithm(issuer, key);
   const version = delta ?? base;
-  const notAfterSecondsMin = version.atSeconds - config.expirySeconds;
+  const gapSeconds = Math.max(0, Math.floor((now - cluster.time().stableMs) / 1000));
+  const notAfterSecondsMin = version.atSeconds - gapSeconds - config.expirySeconds;
   const listed = sources.map((entries, at) => {
     const after = delta === undefined ? 0 : (base.lastOrdinals[at] ?? 0);
     return entries.slice({ after, lastOrdinal: version.lastOrdinals[at] ?? 0, notAfterSecondsMin });
@@ -244,8 +245,8 @@ async function signCrl(
       entries: Buffer.concat(included.map((part) => part.der)),
       extensions: [
         issuer.authorityKeyId,
-        buildCrlNumberExtension(encodeCrlNumber(version, rollbackMs)),
-        ...(delta === undefined ? [] : [buildDeltaCrlIndicator(encodeCrlNumber(base, rollbackMs))]),
+        buildCrlNumberExtension(encodeCrlNumber(version, resetMs)),
+        ...(delta === undefined ? [] : [buildDeltaCrlIndicator(encodeCrlNumber(base, resetMs))]),
         ...(distributionPoints.length === 0 ? [] : [buildIssuingDistributionPoint(distributionPoints)]),
       ],
     },

@@ -46,7 +46,7 @@ export function decideRevocation(call: Call, revoked: CertificateRevoked): Decis
   if (issuer?.certificate.serial === revoked.serial)
     throw new LockstepError('invalid-input', `adding issuer (id: ${revoked.issuerId}) to its own CRL is not allowed`);
   const { allowsExpiredRevocation: takesExpired } = getCrlSettings(decodeCrlConfig(state.get(crlConfigKey)));
-  if (revoked.notAfterSeconds * 1000 < call.now && !takesExpired)
+  if (revoked.notAfterSeconds * 1000 < call.cluster.time().stableMs && !takesExpired)
     return {
       reply: {
         warnings: [`certificate with serial ${formatSerial(revoked.serial)} already expired; refusing to add to CRL`],

@@ -1,6 +1,9 @@
 import { readCounter } from '@lockstep/contract/counter';
-import { assert, LockstepError } from '@lockstep/contract/errors';
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import type { ReadableState } from '@lockstep/contract/state';
+import { clampToRewinds } from '@lockstep/x509/ca-time';
 import { encode, integerFromBytes, sequence, encodeTime } from '@lockstep/x509/der';
 import {
   type Revocation,
@@ -33,9 +36,9 @@ export class CrlEntryCache {
   }
 
   /** Loads revocations up to sequence number `count`. Throws if they exceed the CRL entry limit. */
-  async catchUp(state: ReadableState, issuerId: string, count: number): Promise<void> {
+  async catchUp(call: Call, issuerId: string, count: number): Promise<void> {
     while (this.#lastOrdinal < count) {
-      const found = await readRevocationPage(state, issuerId, this.#lastOrdinal + 1);
+      const found = await readRevocationPage(call, issuerId, this.#lastOrdinal + 1);
       for (const revocation of found) this.add(revocation, count);
       if (found.length < crlPageSize) this.advanceTo(count);
       if (this.#entries.length > this.#entriesMax)
@@ -56,10 +59,10 @@ export class CrlEntryCache {
    * order.
    */
   add(revocation: Revocation, count: number): void {
-    const { ordinal, revokedAtSeconds, notAfterSeconds } = revocation;
+    const { ordinal, notAfterSeconds } = revocation;
     if (ordinal <= this.#lastOrdinal || ordinal > count) return;
-    const last = this.#entries.at(-1);
-    assert(last === undefined || last.revokedAtSeconds <= revokedAtSeconds, "the log's time never goes back");
+    // A revocation that tidy deletes while it is loaded has no version, so its time may be clamped too far.
+    const revokedAtSeconds = Math.max(revocation.revokedAtSeconds, this.#entries.at(-1)?.revokedAtSeconds ?? 0);
     const serial = integerFromBytes(Buffer.from(revocation.serial, 'hex'));
     this.#append(encode(sequence(serial, encodeTime(revokedAtSeconds * 1000))));
     this.#entries.push({ end: this.#length, ordinal, revokedAtSeconds, notAfterSeconds });
@@ -163,9 +166,9 @@ export interface CrlEntryRange {
   readonly notAfterSecondsMin: number;
 }
 
-/** Reads one page of an issuer's revocations, starting at the sequence number `ordinal`. */
+/** Reads one page of an issuer's revocations, starting at the sequence number `ordinal`. None is dated in the future. */
 export async function readRevocationPage(
-  state: ReadableState,
+  call: Call,
   issuerId: string,
   ordinal: number,
 ): Promise<readonly Revocation[]> {
@@ -174,7 +177,12 @@ export async function readRevocationPage(
     from: revocationScanStartKey(issuerId, ordinal),
     limit: crlPageSize,
   };
-  return (await state.keys(range)).map(parseRevocationKey);
+  const untracked = { cluster: call.cluster, state: ignoreConflicts(call.state, 'a revocation never changes') };
+  return (await call.state.keys(range)).map((key) => {
+    const stored = parseRevocationKey(key);
+    const revokedAtSeconds = Math.floor(clampToRewinds(untracked, key, stored.revokedAtSeconds * 1000) / 1000);
+    return { ...stored, revokedAtSeconds };
+  });
 }
 
 /** Returns the total number of revocations ever recorded for an issuer. */

@@ -1,5 +1,5 @@
 // Splits an issuer's revocations into shards, which keeps each CRL cheap to sign and download.
-import type { ReadableState } from '@lockstep/contract/state';
+import type { Call } from '@lockstep/contract/engine';
 import { crlPageSize, crlShardCount } from '../limits.ts';
 import { CrlEntryCache, readRevocationPage } from './revoked-entries.ts';
 
@@ -18,9 +18,9 @@ export class CrlShardCache {
   }
 
   /** Loads revocations up to sequence number `count` into their CRL shards. */
-  async catchUp(state: ReadableState, issuerId: string, count: number): Promise<void> {
+  async catchUp(call: Call, issuerId: string, count: number): Promise<void> {
     while (this.#lastOrdinal < count) {
-      const found = await readRevocationPage(state, issuerId, this.#lastOrdinal + 1);
+      const found = await readRevocationPage(call, issuerId, this.#lastOrdinal + 1);
       for (const revocation of found) this.#shards[getCrlShard(revocation.serial)]?.add(revocation, count);
       const last = found.length < crlPageSize ? count : Math.min(found.at(-1)?.ordinal ?? count, count);
       this.#lastOrdinal = Math.max(this.#lastOrdinal, last);

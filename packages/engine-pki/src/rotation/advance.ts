@@ -1,17 +1,20 @@
 // Brings a mount's issuers up to date with its rotation schedule. The timer and every rotation command end here.
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import { isMisdated } from '@lockstep/x509/ca-time';
+import { findWidenedConstraint } from '@lockstep/x509/path/widened-constraint';
 import type { PkiFact } from '../facts.generated.ts';
 import { getDefaultKeyId } from '../issuers/ca-key.ts';
 import type { IssuerEntry } from '../issuers/issuer-chains.ts';
-import { caKeyStorageKey } from '../keys.ts';
+import { isRoot } from '../issuers/trust-anchors.ts';
 import { rotationIntervalMsMax, rotationIntervalMsMin } from '../limits.ts';
 import { loadRotationDraft, type RotationDraft } from './draft.ts';
 import { followParent } from './parent-mount.ts';
-import { isCompromised, planNextStep } from './plan.ts';
+import { isCompromised, planNextStep, getLifetime } from './plan.ts';
 import { adoptSignedSuccessor, checkRotation, prepareSuccessor } from './prepare.ts';
 import { hasParentMount } from './records.ts';
-import type { Retirement } from './state.ts';
+import { planRetirements, retireIssuers } from './retire.ts';
+import { listExtensions } from './rules.ts';
 import { revokeTaintedIssuers, startGracePeriods, taintAddedIssuers } from './taint.ts';
 
 export async function runScheduledRotation(call: Call): Promise<Decision<PkiFact>> {
@@ -40,12 +43,14 @@ export async function advanceRotation(draft: RotationDraft): Promise<readonly Lo
   if (isEnabled && hasParentMount(draft.config)) await attempt(followParent);
   if (isEnabled) {
     discardUnusableSuccessor(draft);
+    await attempt(returnToValidIssuer);
+    correctStartTimes(draft);
     await attempt(adoptSignedSuccessor);
     // A prepared successor is activated even if the parent has gone since.
     await attempt(activateIfDue);
     await attempt(prepareIfDue);
     await attempt(activateIfDue);
-    retireExpiredIssuers(draft);
+    await attempt(retireIssuers);
   }
   startGracePeriods(draft);
   await attempt(revokeTaintedIssuers);
@@ -55,7 +60,7 @@ export async function advanceRotation(draft: RotationDraft): Promise<readonly Lo
   return errors;
 }
 
-/** Forgets a successor that is deleted, expired or compromised, or whose predecessor is no longer the default issuer. */
+/** Forgets a successor that is deleted, expired, misdated or compromised, or whose predecessor is no longer the default issuer. */
 export function discardUnusableSuccessor(draft: RotationDraft): void {
   const { current, next, progress, call, config } = draft;
   if (current !== undefined && current.issuer.record.keyId !== '') draft.scheduleRetirement(current);
@@ -67,6 +72,7 @@ export function discardUnusableSuccessor(draft: RotationDraft): void {
       : next !== undefined &&
         next.issuer.record.mayIssue &&
         next.issuer.certificate.notAfterMs > call.now &&
+        (config.parent === 'external' || !isMisdated(call, next.issuer.certificate.notBeforeMs)) &&
         !isCompromised(draft, next);
   // Without a default issuer, the successor is the mount's only way to issue.
   if (isUsable && (current === undefined ? next !== undefined : current.id === predecessorId)) return;
@@ -99,23 +105,43 @@ export function activateSuccessor(draft: RotationDraft, next: IssuerEntry): void
   draft.publish('activate', { issuer_id: next.id, previous_issuer_id: previous?.id ?? '' });
 }
 
-/** Deletes the expired issuers that rotation has added or replaced, and their keys. */
-function retireExpiredIssuers(draft: RotationDraft): void {
-  const { retirements } = draft.progress;
-  const due = retirements.filter(
-    ({ issuerId, notAfterMs }) => notAfterMs <= draft.call.now && issuerId !== draft.current?.id,
-  );
-  for (const { issuerId } of due) draft.deleteIssuer(issuerId);
-  for (const { issuerId, keyId } of due) {
-    if (keyId === undefined) continue;
-    draft.deleteUnusedKey(keyId);
-    draft.publish('retire', { issuer_id: issuerId });
+/** After a rewind, replaces a default issuer that is not valid now with the last one that is. */
+async function returnToValidIssuer(draft: RotationDraft): Promise<void> {
+  const { call, config, current, next, progress } = draft;
+  if (current === undefined || call.cluster.time().rewinds.length === 0) return;
+  const { certificate, record } = current.issuer;
+  // An expired issuer has a valid predecessor if the rewind was the error, and the clocks have been corrected since.
+  if (!isMisdated(call, certificate.notBeforeMs) && (certificate.notAfterMs > call.now || next !== undefined)) return;
+  for (const { issuerId } of progress.retirements.toReversed()) {
+    const entry = draft.find(issuerId);
+    if (entry === undefined || !(await canReplace(draft, entry, current))) continue;
+    activateSuccessor(draft, entry);
+    // Only an operator could obtain another certificate from an external CA.
+    const successor = progress.next ?? ({ stage: 'prepared', issuerId: current.id, keyId: record.keyId } as const);
+    if (config.parent === 'external') draft.change({ next: { ...successor, predecessorId: entry.id } });
+    return discardUnusableSuccessor(draft);
   }
-  // The entry of an issuer that an operator has deleted is needed only to delete its key.
-  const isNeeded = ({ issuerId, keyId }: Retirement): boolean =>
-    draft.find(issuerId) !== undefined ||
-    (keyId !== undefined && draft.call.state.get(caKeyStorageKey(keyId)) !== undefined);
-  draft.change({ retirements: retirements.filter((retirement) => !due.includes(retirement) && isNeeded(retirement)) });
+}
+
+async function canReplace(draft: RotationDraft, entry: IssuerEntry, current: IssuerEntry): Promise<boolean> {
+  const { record, certificate } = entry.issuer;
+  return (
+    record.keyId !== '' &&
+    record.mayIssue &&
+    !isCompromised(draft, entry) &&
+    isRoot(entry) === isRoot(current) &&
+    certificate.notBeforeMs <= draft.call.now &&
+    (await getLifetime(draft, entry)).endMs > draft.call.now &&
+    findWidenedConstraint(listExtensions(current.issuer.certificate), listExtensions(certificate)) === undefined
+  );
+}
+
+/** Starts the schedule of a valid issuer now if it would start in the future, as after an import under a wrong time. */
+function correctStartTimes(draft: RotationDraft): void {
+  const { call, current, next } = draft;
+  for (const { id, issuer } of [current, next].filter((entry) => entry !== undefined))
+    if (isMisdated(call, issuer.record.rotationStartMs) && issuer.certificate.notBeforeMs <= call.now)
+      draft.updateIssuer(id, { rotationStartMs: call.now });
 }
 
 async function computeDueTime(draft: RotationDraft, hasFailed: boolean): Promise<number | undefined> {
@@ -125,7 +151,7 @@ async function computeDueTime(draft: RotationDraft, hasFailed: boolean): Promise
   const plan = current === undefined || isAwaitingSignature ? undefined : await planNextStep(draft, current);
   const steps = [
     ...(plan === undefined ? [] : [plan.dueMs]),
-    ...progress.retirements.filter(({ issuerId }) => issuerId !== current?.id).map(({ notAfterMs }) => notAfterMs),
+    ...planRetirements(draft).dueTimesMs,
     ...(hasParentMount(config) || plan?.isAwaitingReporters === true ? [call.now + intervalMs] : []),
   ];
   const times = [

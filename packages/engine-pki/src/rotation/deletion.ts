@@ -14,7 +14,8 @@ export async function requireDeletableIssuers(
   deleted: readonly IssuerEntry[],
   kept: readonly IssuerEntry[],
 ): Promise<void> {
-  const unexpired = deleted.filter(({ issuer }) => issuer.certificate.notAfterMs > call.now);
+  const { stableMs } = call.cluster.time();
+  const unexpired = deleted.filter(({ issuer }) => issuer.certificate.notAfterMs > stableMs);
   await mapYielding(unexpired, async (entry) => {
     const reason = await findReasonToKeep(call, entry, kept);
     if (reason !== undefined) throw new LockstepError('failed-precondition', `issuer ${entry.id} ${reason}`);

@@ -1,3 +1,4 @@
+import { getRewoundMs } from '@lockstep/contract/cluster-time';
 import type { DelegatedRequest, ParentFact } from '@lockstep/contract/delegation';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import type { EngineEvent } from '@lockstep/contract/engine-event';
@@ -8,9 +9,9 @@ import type { Issuer, PkiFact, RotationConfig } from '../facts.generated.ts';
 import { buildIssuerDeletionFacts } from '../issuers/delete-issuers.ts';
 import { type IssuerEntry, loadIssuers } from '../issuers/issuer-chains.ts';
 import { findIssuer, parseIssuerRecord } from '../issuers/load-issuer.ts';
-import { caKeyStorageKey } from '../keys.ts';
+import { caKeyStorageKey, rotationStorageKey } from '../keys.ts';
 import { issuersPerMountMax } from '../limits.ts';
-import { readRotationConfig, readRotationState } from './records.ts';
+import { readRotationConfig, readRewoundRotationState } from './records.ts';
 import { encodeRotationState, type RotationState } from './state.ts';
 
 /** Loads a mount's issuers and rotation state. `config` replaces the stored settings. */
@@ -29,7 +30,7 @@ export class RotationDraft {
   readonly call: Call;
   readonly config: RotationConfig;
   progress: RotationState;
-  readonly #stored: readonly IssuerEntry[];
+  readonly #deleted: IssuerEntry[] = [];
   readonly #issuers: Map<string, IssuerEntry>;
   #currentId: string | undefined;
   readonly #facts: PkiFact[] = [];
@@ -39,8 +40,7 @@ export class RotationDraft {
   constructor(call: Call, config: RotationConfig, issuers: readonly IssuerEntry[]) {
     this.call = call;
     this.config = config;
-    this.progress = readRotationState(call.state);
-    this.#stored = issuers;
+    this.progress = readRewoundRotationState(call);
     this.#issuers = new Map(issuers.map((entry) => [entry.id, entry]));
     this.#currentId = findIssuer(call.state, 'default')?.id;
   }
@@ -74,7 +74,7 @@ export class RotationDraft {
       throw new LockstepError('failed-precondition', `a mount has at most ${issuersPerMountMax} issuers; delete some`);
   }
 
-  /** Adds an issuer, which is deleted when it expires. */
+  /** Adds an issuer, which is deleted after it expires. */
   addIssuer(record: Issuer): IssuerEntry {
     const entry = { id: generateUuid(this.call.random), issuer: parseIssuerRecord(record) };
     this.#issuers.set(entry.id, entry);
@@ -92,6 +92,8 @@ export class RotationDraft {
   }
 
   deleteIssuer(id: string): void {
+    const entry = this.find(id);
+    if (entry !== undefined) this.#deleted.push(entry);
     this.#issuers.delete(id);
   }
 
@@ -137,10 +139,18 @@ export class RotationDraft {
 
   /** Returns the changes. Chains are built here, when all issuers are known. */
   async decide(): Promise<Omit<Decision<PkiFact>, 'reply'>> {
-    const deleted = this.#stored.filter(({ id }) => !this.#issuers.has(id));
+    const deleted = this.#deleted;
+    // Expired cross certificates and parents leave the chains. They stay stored, so that a rewind can restore the chains.
+    const expired = this.progress.retirements.filter(
+      ({ keyId, notAfterMs }) => keyId === undefined && notAfterMs <= this.call.now,
+    );
+    const chained = this.issuers.filter(({ id }) => !expired.some(({ issuerId }) => issuerId === id));
     const isChanged =
-      deleted.length > 0 || this.#facts.some(({ type }) => type === 'issuerAdded' || type === 'issuerUpdated');
-    const chains = isChanged ? await buildIssuerDeletionFacts(this.call, [...this.issuers, ...deleted], deleted) : [];
+      deleted.length > 0 ||
+      expired.length > 0 ||
+      getRewoundMs(this.call, rotationStorageKey) > 0 ||
+      this.#facts.some(({ type }) => type === 'issuerAdded' || type === 'issuerUpdated');
+    const chains = isChanged ? await buildIssuerDeletionFacts(this.call, [...chained, ...deleted], deleted) : [];
     return {
       facts: [...this.#facts, ...chains, { type: 'rotationAdvanced', ...encodeRotationState(this.progress) }],
       parentFacts: this.#parentFacts,

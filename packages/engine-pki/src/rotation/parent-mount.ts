@@ -2,6 +2,7 @@
 import { formatGoDuration } from '@lockstep/contract/duration';
 import { assert, fieldError, LockstepError } from '@lockstep/contract/errors';
 import { filterYielding } from '@lockstep/contract/work-budget';
+import { isMisdated } from '@lockstep/x509/ca-time';
 import { isIssuedBy, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { isSameKey } from '@lockstep/x509/public-key';
 import { formatIsoTime } from '../iso-time.ts';
@@ -9,7 +10,7 @@ import { createIssuerRecord } from '../issuers/generate-root.ts';
 import { encodeTrust } from '../issuers/trust-anchors.ts';
 import type { RotationDraft } from './draft.ts';
 import { encodeCertificate, readParentIssuers } from './parent-issuers.ts';
-import { getLifetime, isCompromised } from './plan.ts';
+import { getLifetime, isCompromised, needsReplacement } from './plan.ts';
 import { requireKeptConstraints } from './rules.ts';
 import type { DelegationTerms } from './serve-child.ts';
 import { revokeAtParent, taintIssuer } from './taint.ts';
@@ -49,6 +50,7 @@ export async function followParent(draft: RotationDraft): Promise<void> {
     const trust = parent.roots.includes(text) ? encodeTrust(call, 'parent') : undefined;
     const held = draft.issuers.find(({ issuer }) => certificate.equals(issuer.record.certificate));
     if (held === undefined) {
+      if (isMisdated(call, parseCertificate(certificate, 'issuer').notBeforeMs)) continue;
       draft.requireRoom(1);
       draft.addIssuer(createIssuerRecord({ name: '', keyId: '', certificate, ...trust }));
     } else if (trust !== undefined && (held.issuer.record.trust ?? 'none') === 'none')
@@ -73,7 +75,11 @@ export async function checkParent(draft: RotationDraft): Promise<void> {
     terms.extensions.map((text) => Buffer.from(text, 'base64')),
     source,
   );
-  if (terms.isRotating || isCompromised(draft, current) || terms.notAfterMs > (await getLifetime(draft, current)).endMs)
+  if (
+    terms.isRotating ||
+    needsReplacement(draft, current) ||
+    terms.notAfterMs > (await getLifetime(draft, current)).endMs
+  )
     return;
   throw new LockstepError(
     'failed-precondition',

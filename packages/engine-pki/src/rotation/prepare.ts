@@ -185,6 +185,7 @@ async function crossSign(
 ): Promise<Buffer | undefined> {
   const { certificate, record, authorityKeyId } = current.issuer;
   if (certificate.notAfterMs <= call.now || certificate.pathLength === 0 || !record.mayIssue) return undefined;
+  if (certificate.notBeforeMs >= root.notAfterMs) return undefined;
   const serial = generateSerial(call.random);
   const key = getIssuerSigningKey(call.state, current.issuer);
   const content = {

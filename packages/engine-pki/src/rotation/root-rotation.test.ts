@@ -53,6 +53,9 @@ test('prepares, activates and retires a root on schedule', async () => {
   expect(() => space.verify(oldLeaf, roots, crl)).toThrow('certificate revoked');
 
   await space.pass(20 * dayMs);
+  expect(await listIds(root, 'keys')).toHaveLength(3);
+  expect((await issueLeaf(root)).chain).toEqual([roots[1]]);
+  await space.pass(dayMs);
   expect(await listIds(root, 'issuers')).not.toContain(oldId);
   expect(await listIds(root, 'keys')).toHaveLength(2);
   expect(await readRoots(root)).toEqual([roots[1], expect.any(String)]);

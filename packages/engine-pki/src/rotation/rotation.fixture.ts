@@ -73,6 +73,21 @@ export class TestNamespace {
     for (const mount of this.mounts.values()) await mount.runDue();
   }
 
+  /** Steps the clock forward like a wrong clock, and runs the timers. */
+  async jump(ms: number): Promise<void> {
+    this.nowMs += ms;
+    for (const mount of this.mounts.values()) mount.jump(ms);
+    await this.pass(1000);
+  }
+
+  /** Sets the cluster time back, and runs the timers. */
+  async rewind(ms: number): Promise<void> {
+    this.advance(1000);
+    this.nowMs -= ms;
+    for (const mount of this.mounts.values()) mount.rewind(ms);
+    await this.pass(1000);
+  }
+
   /** Has OpenSSL verify a leaf at the current time, with only the chain that came with it. Throws if it fails. */
   verify({ certificate, chain }: IssuedLeaf, roots: readonly string[], crl?: string): void {
     const check = crl === undefined ? '' : '-crl_check -CRLfile crl ';

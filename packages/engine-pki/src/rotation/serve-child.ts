@@ -4,6 +4,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { durationField, listField, parseFields, textField } from '@lockstep/contract/fields';
 import { filterYielding, mapYielding } from '@lockstep/contract/work-budget';
+import { isMisdated } from '@lockstep/x509/ca-time';
 import { encode } from '@lockstep/x509/der';
 import { type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { certificateCodec, type Delegation, type PkiFact } from '../facts.generated.ts';
@@ -17,7 +18,7 @@ import { findAnchoredIds, isRoot, listTrustAnchors } from '../issuers/trust-anch
 import { certificateStorageKey } from '../keys.ts';
 import { issuersPerMountMax, parentCertificatesMax, pemBundleLengthMax } from '../limits.ts';
 import { findDelegation, toSigningParams } from './delegations.ts';
-import { readRotationConfig, readRotationState } from './records.ts';
+import { isMisdatedIssuer, readRewoundRotationState, readRotationConfig } from './records.ts';
 
 /** What the parent would sign. */
 export type DelegationTerms = {
@@ -92,7 +93,12 @@ function describeTerms(call: Call, delegation: Delegation): DelegationTerms {
 
 function requireParentIssuer(call: Call): IssuerEntry {
   const found = requireSigningIssuer(call.state, 'default');
-  const { notAfterMs } = found.issuer.certificate;
+  const { notBeforeMs, notAfterMs } = found.issuer.certificate;
+  if (isMisdated(call, notBeforeMs))
+    throw new LockstepError(
+      'failed-precondition',
+      `the CA of "${call.mount.path}" is not valid before ${formatIsoTime(notBeforeMs)}`,
+    );
   if (notAfterMs > call.now + 1000) return found;
   throw new LockstepError(
     'failed-precondition',
@@ -109,6 +115,7 @@ async function describeIssuers(call: Call, certificates: readonly string[]): Pro
   const related = hasOwnRoot ? all.filter(({ id }) => anchored.has(id)) : all;
   const select = (entries: readonly IssuerEntry[], isRevoked: boolean): readonly string[] =>
     entries
+      .filter((entry) => isRevoked || !isMisdatedIssuer(call, entry))
       .map(({ issuer }) => issuer)
       .filter(
         ({ record, certificate }) =>
@@ -156,15 +163,16 @@ async function examine(
   // An imported revocation has no certificate.
   const isOther = stored !== undefined && stored.certificate.length > 0 && toBase64(stored.certificate) !== text;
   if (!isOther && stored?.revokedAtMs !== undefined)
-    return { certificate, endMs: stored.revokedAtMs, revokerId: undefined };
-  const replaced = readRotationState(call.state).taints.filter((taint) => taint.stage === 'replaced');
+    return { certificate, endMs: Math.min(stored.revokedAtMs, call.now), revokerId: undefined };
+  const replaced = readRewoundRotationState(call).taints.filter((taint) => taint.stage === 'replaced');
   // A taint marks only the issuers with a key, and not their cross certificates.
   const marked = own.length > 0 ? own : signers;
   // Anyone can certify a revoked CA's key under another root, which must not hide the revocation.
   const anchored = marked.filter(({ id }) => anchoredIds?.has(id));
-  const ends = (anchored.length > 0 ? anchored : marked).map(
-    ({ id, issuer }) =>
-      issuer.record.revokedAtMs ?? replaced.find(({ issuerId }) => issuerId === id)?.revokeAtMs ?? Infinity,
+  const ends = (anchored.length > 0 ? anchored : marked).map(({ id, issuer }) =>
+    issuer.record.revokedAtMs === undefined
+      ? (replaced.find(({ issuerId }) => issuerId === id)?.revokeAtMs ?? Infinity)
+      : Math.min(issuer.record.revokedAtMs, call.now),
   );
   const revoker = own.find(({ id }) => id === stored?.issuerId) ?? own[0];
   return { certificate, endMs: Math.max(...ends), revokerId: isOther ? undefined : revoker?.id };

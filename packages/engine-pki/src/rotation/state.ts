@@ -4,6 +4,7 @@ import type { RotationProgress, RotationSuccessor } from '../facts.generated.ts'
 /** The state of a mount's rotation. The current CA is always the default issuer. */
 export interface RotationState {
   readonly next: Successor | undefined;
+  /** The issuers that have been the default are in the order in which they last were. */
   readonly retirements: readonly Retirement[];
   readonly taints: readonly Taint[];
   /** Why the last attempt failed. */
@@ -18,7 +19,7 @@ export type Successor = { readonly keyId: string; readonly predecessorId: string
   | { readonly stage: 'prepared'; readonly issuerId: string }
 );
 
-/** An issuer that is deleted when it expires. */
+/** An issuer that is deleted a while after it expires. */
 export interface Retirement {
   readonly issuerId: string;
   /** Undefined if the mount has only the certificate. */

@@ -16,12 +16,13 @@ import { findTaint, type Taint } from './state.ts';
  */
 export async function taintIssuer(draft: RotationDraft, compromised: IssuerEntry, graceSeconds: number): Promise<void> {
   const { now } = draft.call;
+  const { stableMs } = draft.call.cluster.time();
   const found = new Map([[compromised.id, compromised]]);
   for (const entry of found.values()) {
     const twins = listIssuersOfKey(draft, entry);
     for (const twin of twins) if (twin.issuer.record.keyId !== '') found.set(twin.id, twin);
     if (!isRoot(entry)) continue;
-    for (const cross of twins.filter((twin) => !isRoot(twin) && twin.issuer.certificate.notAfterMs > now))
+    for (const cross of twins.filter((twin) => !isRoot(twin) && twin.issuer.certificate.notAfterMs > stableMs))
       for (const signer of await findParentIssuers(cross, draft.issuers))
         if (isRoot(signer) && signer.issuer.record.keyId !== '') found.set(signer.id, signer);
   }
@@ -73,17 +74,19 @@ export function startGracePeriods(draft: RotationDraft): void {
 
 /** Revokes the tainted issuers whose grace period has ended. They keep signing CRLs and OCSP responses. */
 export async function revokeTaintedIssuers(draft: RotationDraft): Promise<void> {
-  const { call, config } = draft;
+  const { call } = draft;
   const due = draft.progress.taints.filter((taint) => taint.stage === 'replaced' && taint.revokeAtMs <= call.now);
   for (const taint of due) {
     const entry = draft.find(taint.issuerId);
-    if (entry !== undefined) {
-      await revokeInMount(draft, entry);
-      // If this fails, the taint stays and the request is repeated.
-      if (hasParentMount(config) && !isRoot(entry)) await revokeAtParent(draft, entry);
-    }
+    // If this fails, the taint stays and the request is repeated.
+    if (entry !== undefined) await revokeIssuer(draft, entry);
     draft.change({ taints: draft.progress.taints.filter((other) => other !== taint) });
   }
+}
+
+export async function revokeIssuer(draft: RotationDraft, entry: IssuerEntry): Promise<void> {
+  await revokeInMount(draft, entry);
+  if (hasParentMount(draft.config) && !isRoot(entry)) await revokeAtParent(draft, entry);
 }
 
 export async function revokeAtParent(draft: RotationDraft, entry: IssuerEntry): Promise<void> {

@@ -20,6 +20,11 @@ test('no issuance fails in ten years with a leader change at every step and a re
   let staleRoots = await readRoots(root);
   let restore: (() => void) | undefined;
   let hasRestored = false;
+  const runTimers = async (): Promise<void> => {
+    for (const [path, mount] of space.mounts)
+      for (const type of await runWithLeaderChange(mount))
+        steps.set(`${path} ${type}`, (steps.get(`${path} ${type}`) ?? 0) + 1);
+  };
 
   while (space.nowMs < startMs + 3653 * dayMs) {
     space.advance((await findNextStop(space)) - space.nowMs);
@@ -27,15 +32,14 @@ test('no issuance fails in ten years with a leader change at every step and a re
     const before = await readRoots(root);
     if (!hasRestored && restore === undefined && space.nowMs >= startMs + 1620 * dayMs - tickMs)
       restore = saveSnapshot(space);
-    for (const [path, mount] of space.mounts)
-      for (const type of await runWithLeaderChange(mount))
-        steps.set(`${path} ${type}`, (steps.get(`${path} ${type}`) ?? 0) + 1);
+    await runTimers();
     if (restore !== undefined && (await read(root, 'rotation'))['stage'] === 'prepared') {
       // The restore loses the prepared root.
       const lost = await read(root, 'trust-bundle');
       restore();
       [restore, hasRestored] = [undefined, true];
-      await space.pass(dayMs);
+      space.advance(dayMs);
+      await runTimers();
       const bundle = await read(root, 'trust-bundle');
       expect(bundle['certificates']).not.toEqual(lost['certificates']);
       expect(Number(bundle['sequence'])).toBeGreaterThan(Number(lost['sequence']));
@@ -59,7 +63,7 @@ test('no issuance fails in ten years with a leader change at every step and a re
 
   expect(hasRestored).toBe(true);
   // A root lives for 1,080 days and is prepared every 540. The restore repeats one preparation.
-  expect(['prepare', 'activate', 'retire'].map((step) => steps.get(`root pki/rotation-${step}`))).toEqual([6, 6, 5]);
+  expect(['prepare', 'activate', 'retire'].map((step) => steps.get(`root pki/rotation-${step}`))).toEqual([7, 6, 5]);
   expect(steps.get('child pki/rotation-activate')).toBeGreaterThanOrEqual(19);
   expect((await listIds(child, 'issuers')).length).toBeLessThanOrEqual(7);
 }, 120_000);

@@ -3,18 +3,19 @@ import { hash } from 'node:crypto';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import type { FieldValues } from '@lockstep/contract/fields';
 import { type bundleReportFields, writeBundleReport } from '@lockstep/x509/bundle-reports';
-import { decodeCrlConfig } from '../apply.ts';
+import { toSequence } from '@lockstep/x509/ca-time';
 import { buildPemReply, emptyCertificateReply } from '../certificates/read-certificates.ts';
-import { replyIfModified } from '../conditional-read.ts';
+import { replyIfModified, readLastChangeMs } from '../conditional-read.ts';
 import type { PkiFact } from '../facts.generated.ts';
 import { loadIssuers } from '../issuers/issuer-chains.ts';
 import { listTrustAnchors, type TrustOrigin } from '../issuers/trust-anchors.ts';
-import { crlConfigKey } from '../keys.ts';
-import { readRotationState } from './records.ts';
+import { readRotationState, isMisdatedIssuer } from './records.ts';
 
 export async function readTrustBundle(call: Call): Promise<Decision<PkiFact>> {
-  const bundle = await buildTrustBundle(call);
-  return { reply: { data: { ...bundle, tainted_fingerprints: await listTaintedFingerprints(call) } } };
+  const { certificates, origins, sequence } = await buildTrustBundle(call);
+  return {
+    reply: { data: { certificates, origins, sequence, tainted_fingerprints: await listTaintedFingerprints(call) } },
+  };
 }
 
 /**
@@ -30,9 +31,9 @@ async function listTaintedFingerprints(call: Call): Promise<readonly string[]> {
 }
 
 export async function readTrustBundlePem(call: Call): Promise<Decision<PkiFact>> {
-  const { certificates, sequence } = await buildTrustBundle(call);
+  const { certificates, modifiedMs } = await buildTrustBundle(call);
   if (certificates.length === 0) return { reply: emptyCertificateReply };
-  return replyIfModified(call, sequence, () => buildPemReply(`${certificates.join('\n')}\n`));
+  return replyIfModified(call, modifiedMs, () => buildPemReply(`${certificates.join('\n')}\n`));
 }
 
 export async function reportTrustBundle(
@@ -43,25 +44,27 @@ export async function reportTrustBundle(
 }
 
 /**
- * Returns the mount's anchors that are neither expired nor revoked, oldest first. The sequence number is the time of the
+ * Returns the mount's anchors that are not expired, misdated or revoked, oldest first. The sequence number is the log time of the
  * last possible change in milliseconds, so it also increases if a restore brings back an older bundle.
  */
 async function buildTrustBundle(call: Call): Promise<{
   readonly certificates: readonly string[];
   readonly origins: { readonly [issuerId: string]: TrustOrigin };
+  readonly modifiedMs: number;
   readonly sequence: number;
 }> {
   const roots = (await listTrustAnchors(await loadIssuers(call.state)))
-    .filter(({ issuer }) => issuer.record.revokedAtMs === undefined)
+    .filter((entry) => entry.issuer.record.revokedAtMs === undefined && !isMisdatedIssuer(call, entry))
     .map(({ id, origin, issuer }) => ({ id, origin, ...issuer }))
     .toSorted((a, b) => a.certificate.notBeforeMs - b.certificate.notBeforeMs);
   const valid = roots.filter(({ certificate }) => certificate.notAfterMs > call.now);
-  // Every change of the issuers rotates the CRLs.
-  const { changedAtMs } = decodeCrlConfig(call.state.get(crlConfigKey));
-  const expiries = roots.map(({ certificate }) => certificate.notAfterMs).filter((ms) => ms <= call.now);
+  // A misdated root enters the bundle when it becomes valid.
+  const dates = roots.flatMap(({ certificate }) => [certificate.notBeforeMs, certificate.notAfterMs]);
+  const modifiedMs = Math.max(readLastChangeMs(call), ...dates.filter((ms) => ms <= call.now));
   return {
     certificates: valid.map(({ pem }) => pem),
     origins: Object.fromEntries(valid.map(({ id, origin }) => [id, origin])),
-    sequence: Math.max(changedAtMs, call.cluster.rollback().timeMs, ...expiries),
+    modifiedMs,
+    sequence: toSequence(call, modifiedMs),
   };
 }

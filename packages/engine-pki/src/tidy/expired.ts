@@ -1,4 +1,4 @@
-// Finds the expired records that tidy may delete: those whose retention period (`safety_buffer`) has also passed.
+// Finds the expired records that tidy may delete: those whose retention period (`safety_buffer`) has passed by the stable time.
 import type { Call } from '@lockstep/contract/engine';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { decodeCrlConfig } from '../apply.ts';
@@ -76,7 +76,7 @@ const keyAfterGroup = (group: string): string => `${group}0`;
  * lifetime, so that it appears in a CRL issued after its expiry (RFC 5280 §3.3).
  */
 function computeCutoffs(call: Call, work: TidyOptions): { readonly expired: number; readonly revoked: number } {
-  const now = Math.floor(call.now / 1000);
+  const now = Math.floor(call.cluster.time().stableMs / 1000);
   const { expirySeconds } = decodeCrlConfig(call.state.get(crlConfigKey));
   const listed = expirySeconds + 2 * crlTimeGranularitySeconds;
   return { expired: now - work.safetySeconds, revoked: now - Math.max(work.revokedSafetySeconds, listed) };
@@ -89,7 +89,7 @@ export async function deleteExpiredIssuers(
 ): Promise<{ readonly facts: readonly PkiFact[]; readonly count: number }> {
   const { issuers } = await loadIssuersAndKeys(call.state);
   const defaultId = findIssuer(call.state, 'default')?.id;
-  const cutoffMs = call.now - work.issuerSafetySeconds * 1000;
+  const cutoffMs = call.cluster.time().stableMs - work.issuerSafetySeconds * 1000;
   const expired = issuers.filter(({ id, issuer }) => id !== defaultId && issuer.certificate.notAfterMs < cutoffMs);
   if (expired.length === 0) return { facts: [], count: 0 };
   return { facts: await buildIssuerDeletionFacts(call, issuers, expired), count: expired.length };

@@ -11,11 +11,12 @@ import { acmeAccountCodec, type TidyOptions } from '../facts.generated.ts';
  * valid certificate in the last `acmeSafetySeconds`.
  */
 export async function findUnusedAcmeAccounts(
-  { state, now }: Pick<Call, 'state' | 'now'>,
+  { state, cluster }: Pick<Call, 'state' | 'cluster'>,
   from: string,
   { pageSize, acmeSafetySeconds }: Pick<TidyOptions, 'pageSize' | 'acmeSafetySeconds'>,
 ): Promise<{ readonly accounts: readonly string[]; readonly next: string | undefined }> {
   const keys = await state.keys({ prefix: accountPrefix, from, limit: pageSize });
+  const { stableMs } = cluster.time();
   const accounts: string[] = [];
   const scanned = ignoreConflicts(state, 'accounts that are in use must not delay the scan');
   const lifetimeMs = Math.max(getAcmeMaxTtlSeconds(getAcmeConfig(state)), acmeMaxTtlSecondsDefault) * 1000;
@@ -26,7 +27,7 @@ export async function findUnusedAcmeAccounts(
     if (stored === undefined) continue;
     const unusedSinceMs =
       used === undefined ? acmeAccountCodec.decode(stored).createdMs : readCounter(used) + lifetimeMs;
-    const isOld = unusedSinceMs + acmeSafetySeconds * 1000 < now;
+    const isOld = unusedSinceMs + acmeSafetySeconds * 1000 < stableMs;
     if (!isOld) continue;
     // An account that gets a certificate before the commit is kept.
     state.version(accountLastUsedStorageKey(id));
