@@ -193,7 +193,7 @@ export const cliFilesAllowedToImportServer: readonly RegExp[] = [
   // The `debug` command imports only the server's tar encoder.
   /^packages\/cli\/src\/commands\/debug\.ts$/,
   /^packages\/cli\/src\/(.*\/)?(server|dev)(-command)?\.ts$/,
-  /^packages\/cli\/src\/commands\/(break-glass|snapshot|cluster-bootstrap|cluster-recover|region-promote|region-failback)\.ts$/,
+  /^packages\/cli\/src\/commands\/(break-glass|snapshot|cluster-bootstrap|cluster-recover|region-promote|region-failback|time)\.ts$/,
   /^packages\/cli\/src\/(snapshots|bootstrap)\//,
   // The importer reads the engines' declarations of secret and unsupported fields.
   /^packages\/cli\/src\/import\/load-engines\.ts$/,

@@ -47,6 +47,17 @@ export async function openRealNode(options: RealNodeOptions = {}): Promise<RealN
   return node;
 }
 
+/** Starts and initializes a cluster in the test process. The nodes may not be unsealed yet. */
+export async function openRealNodes(directory: string, count: number): Promise<readonly RealNode[]> {
+  const cluster = await openClusterFiles({ directory, nodes: count, basePort: nextBasePort(), plainHttp: true });
+  const nodes = cluster.nodes.map((files) => new RealNode({ ...cluster, nodes: [files] }, {}));
+  await Promise.all(nodes.map((node) => node.open()));
+  await waitUntil(async () => Boolean((await nodes[0]?.call('GET', 'sys/leader'))?.body['leader_address']));
+  const response = await nodes[0]?.call('PUT', 'sys/init', { body: {} });
+  for (const node of nodes) node.rootToken = String(response?.body['root_token']);
+  return nodes;
+}
+
 /** An initialized, unsealed single-node cluster in the test process, with real storage and listeners on loopback. */
 export class RealNode {
   readonly config: NodeConfig;

@@ -3,10 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type CliResult, createTerminal, runCli } from '../run-cli.fixture.ts';
-import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { expect } from 'vitest';
-import { RealNode, waitUntil } from '@lockstep/test/support/real-node.fixture';
+import { openRealNodes, type RealNode, waitUntil } from '@lockstep/test/support/real-node.fixture';
 
 export const hourMs = 3_600_000;
 export const yearMs: number = 8_760 * hourMs;
@@ -14,13 +12,7 @@ export const yearMs: number = 8_760 * hourMs;
 /** Starts nodes in this process, with a rotating root of three years and a rotating intermediate CA. */
 export async function openClockCluster(count: number): Promise<ClockCluster> {
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-clock-'));
-  const files = await openClusterFiles({ directory, nodes: count, basePort: nextBasePort(), plainHttp: true });
-  const nodes = files.nodes.map((node) => new RealNode({ ...files, nodes: [node] }, {}));
-  const cluster = new ClockCluster(directory, nodes);
-  await Promise.all(nodes.map((node) => node.open()));
-  await waitUntil(async () => Boolean((await cluster.first.call('GET', 'sys/leader')).body['leader_address']));
-  const { body } = await cluster.first.call('PUT', 'sys/init', { body: {} });
-  for (const node of nodes) node.rootToken = String(body['root_token']);
+  const cluster = new ClockCluster(directory, await openRealNodes(directory, count));
   await cluster.waitUntilReady();
   for (const line of [
     'secrets enable -path=pki-root -max-lease-ttl=87600h pki',
