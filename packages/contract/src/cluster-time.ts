@@ -40,7 +40,43 @@ export function sumRewindsSinceWrite(
   state: Pick<ReadableState, 'version'>,
   key: string,
 ): number {
-  const written = rewinds.length === 0 ? 0 : state.version(key);
+  return sumRewindsSince(rewinds, state.version(key));
+}
+
+/** Returns the log time of a call. See {@link ClusterTime.offsetMs}. */
+export function getLogTimeMs(call: { readonly now: number; readonly cluster: { readonly time: () => ClusterTime } }): number {
+  return call.now + call.cluster.time().offsetMs;
+}
+
+/**
+ * Reads a record, and moves its `timeFields` back by the rewinds since it was written. The record then keeps the remaining
+ * lifetime that it had before a rewind, as timers and `StateRollback.timeMs` do. Handlers and `apply` must both use it.
+ *
+ * @example
+ * const invite = readTimedRecord(state, key, inviteCodec.decode, ['expiresMs']);
+ */
+export function readTimedRecord<Field extends string, T extends Readonly<Record<Field, number>>>(
+  state: Pick<ReadableState, 'get' | 'rewoundMs'>,
+  key: string,
+  decode: (bytes: Uint8Array) => T,
+  timeFields: readonly Field[],
+): T | undefined {
+  const stored = state.get(key);
+  return stored === undefined ? undefined : shiftFieldsBack(decode(stored), timeFields, state.rewoundMs(key));
+}
+
+/** Applies {@link shiftTimeBack} to each of `timeFields`. Returns `record` itself if `byMs` is 0. */
+export function shiftFieldsBack<Field extends string, T extends Readonly<Record<Field, number>>>(
+  record: T,
+  timeFields: readonly Field[],
+  byMs: number,
+): T {
+  if (byMs === 0) return record;
+  return { ...record, ...Object.fromEntries(timeFields.map((field) => [field, shiftTimeBack(record[field], byMs)])) };
+}
+
+/** Returns the milliseconds of the rewinds that followed the write of a value with the version `written`, or 0 if it is absent. */
+export function sumRewindsSince(rewinds: readonly TimeRewind[], written: number): number {
   if (written === 0) return 0;
   return rewinds.reduce((sum, { version, fromMs, toMs }) => (written <= version ? sum + fromMs - toMs : sum), 0);
 }

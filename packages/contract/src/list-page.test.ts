@@ -6,6 +6,7 @@ const names = Array.from({ length: 2_500 }, (_, at) => String(10_000 + at));
 const state: ReadableState = {
   get: () => undefined,
   version: () => 0,
+  rewoundMs: () => 0,
   keys: ({ from = '', limit }) =>
     Promise.resolve(
       names

@@ -1,4 +1,6 @@
 import type { KeyRange, ReadableState, WritableState } from './state.ts';
+import { sumRewindsSince } from './cluster-time.ts';
+import type { TimeRewind } from './log.generated.ts';
 
 interface VersionedValue {
   readonly value: Uint8Array;
@@ -16,10 +18,13 @@ interface VersionedValue {
 export class MemoryState {
   readonly #values = new Map<string, VersionedValue>();
   readonly #schedule = new Map<string, number>();
+  /** The rewinds of the cluster time, oldest first. */
+  rewinds: readonly TimeRewind[] = [];
 
   readonly readable: ReadableState = {
     get: (key) => this.#values.get(key)?.value,
     version: (key) => this.#values.get(key)?.version ?? 0,
+    rewoundMs: (key) => sumRewindsSince(this.rewinds, this.readable.version(key)),
     keys: (range) => Promise.resolve(this.#keys(range)),
   };
 
@@ -40,6 +45,7 @@ export class MemoryState {
     const wakes = new Map<string, number | undefined>();
     const result = apply({
       get: (key) => (writes.has(key) ? writes.get(key) : this.#values.get(key)?.value),
+      rewoundMs: (key) => (writes.has(key) ? 0 : this.readable.rewoundMs(key)),
       put: (key, value) => void writes.set(key, value),
       delete: (key) => void writes.set(key, undefined),
       wake: (key, atMs) => void wakes.set(key, atMs),

@@ -99,7 +99,7 @@ export function ignoreUpdates(state: ReadableState, _reason: string): ReadableSt
     if (!state.existing.has(key)) state.existing.set(key, current);
     return current;
   };
-  return { get: (key) => (version(key) === 0 ? undefined : state.source.get(key)), version, keys: state.keys };
+  return { get: (key) => (version(key) === 0 ? undefined : state.source.get(key)), version, rewoundMs: state.rewoundMs, keys: state.keys };
 }
 
 /**
@@ -113,6 +113,7 @@ export function buildDeletion<const Fact>(facts: readonly Fact[]): Decision<Fact
 class TrackedState implements ReadableState {
   readonly source: ReadableState;
   readonly keys: ReadableState['keys'];
+  readonly rewoundMs: ReadableState['rewoundMs'];
   readonly versions = new Map<string, number>();
   /** Versions seen through `ignoreUpdates`. They apply only if the key is later read in full, or found deleted. */
   existing: Map<string, number> | undefined;
@@ -120,6 +121,7 @@ class TrackedState implements ReadableState {
   constructor(source: ReadableState) {
     this.source = source;
     this.keys = source.keys;
+    this.rewoundMs = source.rewoundMs;
   }
 
   readonly get = (key: string): Uint8Array | undefined => {

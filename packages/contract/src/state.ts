@@ -12,6 +12,11 @@ export interface ReadableState {
   readonly get: (key: string) => Uint8Array | undefined;
   /** Returns the log index of the last write to `key`, or 0 if it is absent, as of the handler's first read. */
   readonly version: (key: string) => number;
+  /**
+   * Returns how far the cluster time has been set back since `key` was written, in milliseconds. Subtract it from the
+   * value's times before comparing or storing them again, as `readTimedRecord` does.
+   */
+  readonly rewoundMs: (key: string) => number;
   /** Lists up to `limit` keys with `prefix` in byte order, starting at `from` (inclusive). Not available in apply. */
   readonly keys: (range: KeyRange) => Promise<readonly string[]>;
 }
@@ -29,6 +34,7 @@ export interface KeyRange {
  */
 export interface WritableState {
   readonly get: (key: string) => Uint8Array | undefined;
+  readonly rewoundMs: ReadableState['rewoundMs'];
   readonly put: (key: string, value: Uint8Array) => void;
   readonly delete: (key: string) => void;
   /**

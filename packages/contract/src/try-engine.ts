@@ -245,6 +245,7 @@ class EngineRunner {
     this.gapMs = Math.max(0, this.gapMs - ms);
     this.#time = { offsetMs: this.#time.offsetMs + ms, rewinds: [...this.#time.rewinds, rewind] };
     this.#rollback = { ...this.#rollback, timeMs: shiftTimeBack(this.#rollback.timeMs, ms) };
+    this.state.rewinds = this.#time.rewinds;
     this.state.moveTimers((key, atMs) => (this.#engine.isCalendarTimer?.(key) === true ? this.nowMs : atMs - ms));
   }
 

@@ -7,6 +7,7 @@ import type { VersionedValue } from './stored-value.ts';
 import { internalMountId } from './mounts.ts';
 import { setMountCondition } from './condition-index.ts';
 import { setJobRunTime } from './schedule-index.ts';
+import { readRewoundMs } from './time-rewinds.ts';
 
 interface UndoRecord {
   readonly mount: MountId;
@@ -83,6 +84,7 @@ export class LogEntryWriteBuffer {
     const prefix = this.#getPrefix(mount);
     const state: WritableState = {
       get: (key) => this.#read(prefix + key),
+      rewoundMs: (key) => readRewoundMs(this.mount(internalMountId), () => this.version(mount, key)),
       put: (key, value) => this.#put(mount, prefix, key, value),
       delete: (key) => this.#write(mount, prefix, key, undefined),
       wake: (key, atMs) => setJobRunTime(this.mount(internalMountId), { mount, key }, atMs),

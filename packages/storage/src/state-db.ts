@@ -35,6 +35,8 @@ import type { StateView } from './state-view.ts';
 import { OpenStateViews } from './state-views.ts';
 import { encryptStateValue, type VersionedValue } from './stored-value.ts';
 import { WriteQueue } from './write-queue.ts';
+import { internalMountId } from './mounts.ts';
+import { readRewoundMs } from './time-rewinds.ts';
 
 export type { LogEntryWriteBuffer } from './entry-writer.ts';
 
@@ -186,6 +188,7 @@ export class StateDb {
     const state: ReadableState = {
       get: (key) => this.#read(prefix + key)?.value,
       version: (key) => this.#read(prefix + key)?.version ?? 0,
+      rewoundMs: (key) => readRewoundMs(this.mountState(internalMountId), () => state.version(key)),
       keys: (range) => this.#listKeys(prefix, range),
     };
     if (this.#mounts.size >= cachedMountStatesMax) this.#mounts.clear();

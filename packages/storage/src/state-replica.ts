@@ -10,6 +10,8 @@ import { openDatabase, type StateDatabase } from './state-directory.ts';
 import { appliedIndexStorageKey, mountPrefix } from './state-key.ts';
 import { appliedIndexRecordCodec, type LastRestoreRecord } from './state-records.ts';
 import { StateValueReader, type StateValueReaderOptions } from './state-value-reader.ts';
+import { internalMountId } from './mounts.ts';
+import { readRewoundMs } from './time-rewinds.ts';
 
 export interface StateReplicaOptions extends Pick<StateValueReaderOptions, 'values' | 'onCorruption'> {
   /** Number of replicas of the node's state. They share the memory of one plaintext cache. */
@@ -77,6 +79,7 @@ export class StateReplica {
     const state: ReadableState = {
       get: (key) => this.#values.read(prefix + key)?.value,
       version: (key) => this.#values.read(prefix + key)?.version ?? 0,
+      rewoundMs: (key) => readRewoundMs(this.mountState(internalMountId), () => state.version(key)),
       keys: (range) => this.#listKeys(prefix, range),
     };
     if (this.#mounts.size >= cachedMountStatesMax) this.#mounts.clear();

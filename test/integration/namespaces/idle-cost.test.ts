@@ -23,6 +23,7 @@ async function listIdleReads(): Promise<readonly string[]> {
     };
     return {
       get: (key) => state.get(record(key)),
+      rewoundMs: state.rewoundMs,
       version: (key) => state.version(record(key)),
       keys: async (range) => {
         record(`${range.prefix}*`);

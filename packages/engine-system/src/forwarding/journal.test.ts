@@ -15,6 +15,7 @@ test('returns no partial list after an overflow, and deletes all keys when the j
     put: (key, value) => void values.set(key, value),
     delete: (key) => void values.delete(key),
     wake: () => expect.unreachable(),
+    rewoundMs: () => 0,
     setCondition: () => expect.unreachable(),
   };
   startWriteJournal(state, 'secret/', 'id');

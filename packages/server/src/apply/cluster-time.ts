@@ -12,6 +12,7 @@ import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { clusterMounts, internalMountId } from '@lockstep/storage/mounts';
 import { getJobRunTime, jobRunTimeStoragePrefix, setJobRunTime } from '@lockstep/storage/schedule-index';
 import type { LogEntryWriteBuffer } from '@lockstep/storage/state-db';
+import { readStoredRewinds, rewindsStorageKey } from '@lockstep/storage/time-rewinds';
 import { timeGapsMax, timeStabilizationMs } from '../limits.ts';
 import type { HostFact } from './facts.generated.ts';
 
@@ -24,17 +25,14 @@ export interface EntryTime {
 }
 
 const checkpointStorageKey = 'time-checkpoint';
-export const rewindsStorageKey = 'time-rewinds';
 /** Holds the position of the search for calendar timers, from a rewind until the search is complete. */
 export const timerSearchStorageKey = 'time-timer-search';
 
-const parseRewinds = memoizeParser((bytes) => timeRewindsCodec.decode(bytes));
 const parseCheckpoint = memoizeParser((bytes) => timeCheckpointCodec.decode(bytes));
 
 /** Returns the state's rewinds and the current offset. A restore sets an offset that is at least the snapshot's. */
 export function readTimeRewinds(host: State, restored: { readonly timeOffsetMs: number } | undefined): TimeRewinds {
-  const stored = host.get(rewindsStorageKey);
-  const record = stored === undefined ? timeRewindsCodec.initial : parseRewinds(stored);
+  const record = readStoredRewinds(host);
   const offsetMs = restored?.timeOffsetMs ?? 0;
   return offsetMs > record.offsetMs ? { ...record, offsetMs } : record;
 }

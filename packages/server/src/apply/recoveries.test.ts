@@ -33,6 +33,7 @@ test('retains the latest recoveries up to the limit', () => {
     get: (key: string) => stored.get(key),
     put: (key: string, value: Uint8Array) => void stored.set(key, value),
     wake: () => expect.unreachable(),
+    rewoundMs: () => 0,
     setCondition: () => expect.unreachable(),
     delete: () => expect.unreachable(),
   };

@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { booleanField, refuseNulls } from '@lockstep/contract/fields';
 import { internalMountId } from '@lockstep/storage/mounts';
-import { rewindsStorageKey } from '../../apply/cluster-time.ts';
+import { rewindsStorageKey } from '@lockstep/storage/time-rewinds';
 import { requestDeadlineMs, timeRewindMsMin } from '../../limits.ts';
 import type { LogWriter } from '../../request/host-interfaces.ts';
 import { createNodeRouteFactory, type NodeRoute } from '../../request/node-route.ts';

@@ -1,7 +1,8 @@
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Consensus } from '@lockstep/core/port';
 import { internalMountId } from '@lockstep/storage/mounts';
-import { listTimeGaps, rewindsStorageKey, sumTimeGaps } from '../../apply/cluster-time.ts';
+import { rewindsStorageKey } from '@lockstep/storage/time-rewinds';
+import { listTimeGaps, sumTimeGaps } from '../../apply/cluster-time.ts';
 import { memberDiagnosticsTimeoutMs, requestDeadlineMs } from '../../limits.ts';
 import type { LogWriter } from '../../request/host-interfaces.ts';
 import type { MemberQueries } from '../cluster/member-queries.ts';
