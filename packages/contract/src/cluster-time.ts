@@ -22,29 +22,16 @@ export interface ClusterTime {
 /** The longest time between two of the leader's checkpoints that counts as elapsed at once. */
 export const ignoredTimeGapMsMax: number = 30 * 60_000;
 
-/**
- * Returns how far the time has been set back since the value at `key` was written, in milliseconds. Subtract it from the
- * value's timestamps before comparing them with `call.now` or storing them again. The value then keeps the remaining
- * lifetime that it had before the rewind, as timers and `StateRollback.timeMs` do.
- */
-export function getRewoundMs(
-  call: { readonly state: Pick<ReadableState, 'version'>; readonly cluster: { readonly time: () => ClusterTime } },
-  key: string,
-): number {
-  return sumRewindsSinceWrite(call.cluster.time(), call.state, key);
-}
-
-/** Like {@link getRewoundMs}, for a value in any mount. */
-export function sumRewindsSinceWrite(
-  { rewinds }: Pick<ClusterTime, 'rewinds'>,
-  state: Pick<ReadableState, 'version'>,
-  key: string,
-): number {
-  return sumRewindsSince(rewinds, state.version(key));
+/** See `ReadableState.rewoundMs`. */
+export function getRewoundMs(call: { readonly state: ReadableState }, key: string): number {
+  return call.state.rewoundMs(key);
 }
 
 /** Returns the log time of a call. See {@link ClusterTime.offsetMs}. */
-export function getLogTimeMs(call: { readonly now: number; readonly cluster: { readonly time: () => ClusterTime } }): number {
+export function getLogTimeMs(call: {
+  readonly now: number;
+  readonly cluster: { readonly time: () => ClusterTime };
+}): number {
   return call.now + call.cluster.time().offsetMs;
 }
 

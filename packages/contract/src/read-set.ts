@@ -99,7 +99,12 @@ export function ignoreUpdates(state: ReadableState, _reason: string): ReadableSt
     if (!state.existing.has(key)) state.existing.set(key, current);
     return current;
   };
-  return { get: (key) => (version(key) === 0 ? undefined : state.source.get(key)), version, rewoundMs: state.rewoundMs, keys: state.keys };
+  return {
+    get: (key) => (version(key) === 0 ? undefined : state.source.get(key)),
+    version,
+    rewoundMs: state.rewoundMs,
+    keys: state.keys,
+  };
 }
 
 /**

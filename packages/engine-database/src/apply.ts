@@ -23,6 +23,8 @@ import {
   leasedUserStorageKey,
 } from './keys.ts';
 import { orphanedAccountScanIntervalMs, rotationRetryDelayMs } from './limits.ts';
+import { findConnection } from './connections/find-connection.ts';
+import { findStaticRole } from './roles/find-role.ts';
 
 export function apply(state: WritableState, fact: DatabaseFact, at: FactApplyContext): undefined {
   switch (fact.type) {
@@ -31,7 +33,7 @@ export function apply(state: WritableState, fact: DatabaseFact, at: FactApplyCon
       discardDeletedConnection(state, fact.name);
       return putConnection(state, fact, at);
     case 'connectionDeleted':
-      return deleteConnection(state, fact);
+      return deleteConnection(state, fact, at);
     case 'connectionReset':
       return updateConnection(state, at, fact.name, (before) => ({ ...before, resets: before.resets + 1 }));
     case 'rootPasswordGenerated':
@@ -110,13 +112,15 @@ function removeLeasedUser(state: WritableState, fact: DatabaseFact & { readonly 
 function deleteConnection(
   state: WritableState,
   { name, retainUntilMs }: DatabaseFact & { readonly type: 'connectionDeleted' },
+  at: FactApplyContext,
 ): undefined {
   const stored = state.get(connectionStorageKey(name));
   if (retainUntilMs === 0) discardDeletedConnection(state, name);
   else if (stored !== undefined && readCounter(state.get(leaseCountStorageKey(name))) > 0) {
     state.put(deletedConnectionStoragePrefix + name, stored);
     state.wake(deletedConnectionStoragePrefix + name, retainUntilMs);
-  }
+  } else if (at.factVersion >= 6 && state.get(deletedConnectionStoragePrefix + name) !== undefined)
+    state.wake(deletedConnectionStoragePrefix + name, retainUntilMs);
   state.wake(orphanedAccountScanJobPrefix + name, undefined);
   deleteRecord(state, connectionStorageKey(name));
 }
@@ -157,9 +161,9 @@ function deleteStaticRole(
   { name, isRejected }: DatabaseFact & { readonly type: 'staticRoleDeleted' },
   at: FactApplyContext,
 ): undefined {
-  const stored = state.get(staticRoleStorageKey(name));
+  const stored = findStaticRole(state, name);
   const unlinked = { staticRole: '', ...(isRejected ? { nextPassword: undefined } : {}) };
-  if (stored !== undefined) updateRotatedConnection(state, at, staticRoleCodec.decode(stored), unlinked);
+  if (stored !== undefined) updateRotatedConnection(state, at, stored, unlinked);
   deleteRecord(state, staticRoleStorageKey(name));
 }
 
@@ -170,8 +174,7 @@ function updateRotatedConnection(
   role: Pick<StaticRole, 'name' | 'connection'>,
   changes: Partial<Connection>,
 ): void {
-  const stored = state.get(connectionStorageKey(role.connection));
-  const connection = stored && connectionCodec.decode(stored);
+  const connection = findConnection(state, role.connection);
   if (connection?.staticRole === role.name) putConnection(state, { ...connection, ...changes }, at);
 }
 
@@ -197,8 +200,8 @@ function updateConnection(
   name: string,
   change: (before: Connection) => Connection,
 ): undefined {
-  const stored = state.get(connectionStorageKey(name));
-  if (stored !== undefined) putConnection(state, change(connectionCodec.decode(stored)), at);
+  const stored = findConnection(state, name);
+  if (stored !== undefined) putConnection(state, change(stored), at);
 }
 
 function updateStaticRole(
@@ -207,8 +210,8 @@ function updateStaticRole(
   name: string,
   change: (before: StaticRole) => StaticRole,
 ): undefined {
-  const stored = state.get(staticRoleStorageKey(name));
-  if (stored !== undefined) putStaticRole(state, change(staticRoleCodec.decode(stored)), at);
+  const stored = findStaticRole(state, name);
+  if (stored !== undefined) putStaticRole(state, change(stored), at);
 }
 
 /**

@@ -99,4 +99,5 @@ export const database: Engine = defineEngine<DatabaseFact>({
   due: runScheduledJob,
   classifyTimer: (key) => (key.startsWith(orphanedAccountScanJobPrefix) ? 'exempt' : 'deferrable'),
   externalSystem: findConnectionName,
+  isCalendarTimer: (key) => key.startsWith(connectionStoragePrefix) || key.startsWith(staticRoleStoragePrefix),
 });

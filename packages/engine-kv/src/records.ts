@@ -1,3 +1,4 @@
+import { shiftFieldsBack } from '@lockstep/contract/cluster-time';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { ignoreUpdates } from '@lockstep/contract/read-set';
 import {
@@ -11,7 +12,7 @@ import {
 } from './facts.generated.ts';
 import { configKey, metadataKey, settingsKey } from './keys.ts';
 
-type PointState = Pick<ReadableState, 'get'>;
+type PointState = Pick<ReadableState, 'get' | 'rewoundMs'>;
 const parseMetadata = memoizeParser((bytes) => secretMetadataCodec.decode(bytes));
 const parseSettings = memoizeParser((bytes) => secretSettingsCodec.decode(bytes));
 const parseConfig = memoizeParser((bytes) => kvConfigCodec.decode(bytes));
@@ -19,7 +20,10 @@ const parseConfig = memoizeParser((bytes) => kvConfigCodec.decode(bytes));
 /** Returns a secret's metadata, or undefined if the secret does not exist. */
 export function readMetadata(state: PointState, path: string): SecretMetadata | undefined {
   const stored = state.get(metadataKey(path));
-  return stored === undefined ? undefined : parseMetadata(stored);
+  if (stored === undefined) return undefined;
+  const [metadata, rewoundMs] = [parseMetadata(stored), state.rewoundMs(metadataKey(path))];
+  if (rewoundMs === 0) return metadata;
+  return { ...metadata, versions: metadata.versions.map((one) => shiftFieldsBack(one, ['deletionMs'], rewoundMs)) };
 }
 
 export function readSecretSettings(state: PointState, path: string): SecretSettings {

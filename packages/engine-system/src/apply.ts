@@ -44,6 +44,7 @@ import {
   type SystemFact,
 } from './facts.generated.ts';
 import { appendVersionHistory } from './version-history.ts';
+import { readInvite } from './cluster-state.ts';
 
 type ApplyTime = Pick<FactApplyContext, 'timeMs'>;
 
@@ -159,10 +160,8 @@ function useInvite(
   state: WritableState,
   { id, node, pin }: { readonly id: string; readonly node: number; readonly pin: string },
 ): undefined {
-  const stored = state.get(inviteStorageKey(id));
-  if (stored === undefined) return;
-  const invite = storedInviteCodec.decode(stored);
-  if (invite.use !== undefined) return;
+  const invite = readInvite(state, id);
+  if (invite === undefined || invite.use !== undefined) return;
   state.put(inviteStorageKey(id), storedInviteCodec.encode({ ...invite, use: { node, pin } }));
   state.put(
     desiredMemberRoleStorageKey(node),

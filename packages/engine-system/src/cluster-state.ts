@@ -1,3 +1,4 @@
+import { readTimedRecord } from '@lockstep/contract/cluster-time';
 import type { ReadableState } from '@lockstep/contract/state';
 import {
   clusterCaStorageKey,
@@ -21,9 +22,8 @@ export function readClusterCa(state: Pick<ReadableState, 'get'>): ClusterCa | un
   return stored === undefined ? undefined : clusterCaCodec.decode(stored);
 }
 
-export function readInvite(state: Pick<ReadableState, 'get'>, id: string): StoredInvite | undefined {
-  const stored = state.get(inviteStorageKey(id));
-  return stored === undefined ? undefined : storedInviteCodec.decode(stored);
+export function readInvite(state: Pick<ReadableState, 'get' | 'rewoundMs'>, id: string): StoredInvite | undefined {
+  return readTimedRecord(state, inviteStorageKey(id), storedInviteCodec.decode, ['createdMs', 'expiresMs']);
 }
 
 /** Returns whether a member should be a voter. Undefined means that it keeps its current role. */

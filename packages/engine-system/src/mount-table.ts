@@ -1,3 +1,4 @@
+import { readTimedRecord } from '@lockstep/contract/cluster-time';
 import type { EngineClass, MountView } from '@lockstep/contract/engine';
 import { parseTokenKind } from '@lockstep/contract/token-settings';
 import { MountId, NamespaceId } from '@lockstep/contract/ids';
@@ -78,13 +79,11 @@ export function findMountById(state: TableState, id: string): MountEntry | undef
  * creation overlapped the unmount can still be revoked.
  */
 export function findRecentlyDisabledMount(
-  state: TableState,
+  state: Pick<ReadableState, 'get' | 'rewoundMs'>,
   id: string,
 ): (MountEntry & { readonly leftMs: number }) | undefined {
-  const stored = state.get(recentlyDisabledMountStorageKey(id));
-  if (stored === undefined) return undefined;
-  const { mount, detachedMs: leftMs } = parseDetachedMount(stored);
-  return mount === undefined ? undefined : { ...resolveMount(mount), leftMs };
+  const stored = readTimedRecord(state, recentlyDisabledMountStorageKey(id), parseDetachedMount, ['detachedMs']);
+  return stored?.mount && { ...resolveMount(stored.mount), leftMs: stored.detachedMs };
 }
 
 const parseDetachedMount = memoizeParser(storedDetachedMountCodec.decode);

@@ -1,4 +1,5 @@
 // The settings that a cluster with a standby region needs: its stable address, and the waiver of the wait for the standby.
+import { readTimedRecord } from '@lockstep/contract/cluster-time';
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
@@ -34,8 +35,7 @@ export function readClusterAddress(state: ReadableState): string {
 
 /** Returns the end of the waiver in milliseconds since the Unix epoch, or 0 if there is none. It may have passed. */
 export function readWaiverEndMs(state: ReadableState): number {
-  const stored = state.get(standbyWaiverKey);
-  return stored === undefined ? 0 : standbyWaivedCodec.decode(stored).untilMs;
+  return readTimedRecord(state, standbyWaiverKey, standbyWaivedCodec.decode, ['untilMs'])?.untilMs ?? 0;
 }
 
 /** Returns the end of the waiver in RFC 3339 format, or an empty string if none is in force. */

@@ -67,10 +67,12 @@ function buildFailureFacts(call: Call, name: string, count: number): readonly To
 }
 
 /**
- * Reports whether a code became valid before the last snapshot restore or forced recovery. Such a code may have been
- * used already, and the restored state would not show it.
+ * Reports whether a code became valid before the last snapshot restore, forced recovery or rewind. Such a code may have
+ * been used already, and the state would not show it.
  */
 function wasValidBeforeRollback(call: Call, name: string, key: TotpKey, counter: number): boolean {
   const validFromMs = getValidFromMs(key, counter);
+  const rewoundToMs = call.cluster.time().rewinds.at(-1)?.toMs ?? 0;
+  if (validFromMs < rewoundToMs && call.state.rewoundMs(totpRecordStorageKey(name)) > 0) return true;
   return validFromMs < call.cluster.rollback().timeMs && wasWrittenBeforeRollback(call, totpRecordStorageKey(name));
 }

@@ -1,8 +1,9 @@
+import { readTimedRecord } from '@lockstep/contract/cluster-time';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { type Failures, failuresCodec, type TotpKey, totpKeyCodec, usedCodesCodec } from './facts.generated.ts';
 import { failedAttemptsStorageKey, totpRecordStorageKey, usedCodesStorageKey } from './keys.ts';
 
-type PointState = Pick<ReadableState, 'get'>;
+type PointState = Pick<ReadableState, 'get' | 'rewoundMs'>;
 const parseKey = memoizeParser((bytes) => totpKeyCodec.decode(bytes));
 
 export function readTotpKey(state: PointState, name: string): TotpKey | undefined {
@@ -16,6 +17,8 @@ export function readUsedTimeSteps(state: PointState, name: string): readonly num
 }
 
 export function readFailedAttempts(state: PointState, name: string): Failures {
-  const stored = state.get(failedAttemptsStorageKey(name));
-  return stored === undefined ? failuresCodec.initial : failuresCodec.decode(stored);
+  return (
+    readTimedRecord(state, failedAttemptsStorageKey(name), failuresCodec.decode, ['lockedUntilMs']) ??
+    failuresCodec.initial
+  );
 }

@@ -1,3 +1,4 @@
+import { shiftTimeBack } from '@lockstep/contract/cluster-time';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
 import {
@@ -48,9 +49,10 @@ export function applyTransitFact(state: WritableState, fact: TransitFact): JsonO
 function configure(state: WritableState, name: string, settings: KeySettings): undefined {
   state.put(keySettingsStorageKey(name), keySettingsCodec.encode(settings));
   const latest = settings.autoRotateSeconds === 0 ? undefined : readKeyVersion(state, name, settings.latestVersion);
+  const rewoundMs = state.rewoundMs(keyVersionStorageKey(name, settings.latestVersion));
   state.wake(
     keySettingsStorageKey(name),
-    latest === undefined ? undefined : latest.createdMs + settings.autoRotateSeconds * 1_000,
+    latest === undefined ? undefined : shiftTimeBack(latest.createdMs + settings.autoRotateSeconds * 1_000, rewoundMs),
   );
 }
 

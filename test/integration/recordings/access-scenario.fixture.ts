@@ -13,7 +13,7 @@ import { type Lease, type LeaseFact, leaseFacts } from '@lockstep/engine-system/
 import { type HostFact, hostFacts, type JobScheduled } from '@lockstep/server/apply/facts.generated';
 
 const farFutureMs = 2 ** 42;
-const renewal = { expiresMs: farFutureMs + 1, renewedMs: 2, rewoundMs: 1, payload: Buffer.from('who else') };
+const renewal = { expiresMs: farFutureMs + 1, renewedMs: 2, payload: Buffer.from('who else') };
 
 interface ScenarioContext {
   readonly send: (request: RecordedRequest) => Promise<Reply>;

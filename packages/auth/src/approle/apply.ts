@@ -20,6 +20,7 @@ import {
   secretIdStorageKey,
   secretIdUseCountStorageKey,
 } from './keys.ts';
+import { readSecretId } from './secret-id-record.ts';
 
 /**
  * Applies an AppRole fact to the mount's state.
@@ -92,8 +93,7 @@ function importSecretId(state: WritableState, imported: IssuedSecretId): undefin
     issue(state, imported);
     return;
   }
-  const stored = state.get(secretIdStorageKey(imported));
-  const before = stored === undefined ? undefined : issuedSecretIdCodec.decode(stored);
+  const before = readSecretId(state, secretIdStorageKey(imported));
   if (before?.accessor !== imported.accessor || imported.numUses === 0 || imported.numUses >= before.numUses) return;
   // The limit is the number of uses that remain in the source Vault, so the uses of both servers add up.
   if (readCounter(state.get(secretIdUseCountStorageKey(imported))) >= imported.numUses) deleteSecretId(state, imported);
@@ -106,15 +106,15 @@ interface SecretIdRef {
 }
 
 function consumeUse(state: WritableState, ref: SecretIdRef, at: FactApplyContext): JsonObject | undefined {
-  const stored = state.get(secretIdStorageKey(ref));
+  const stored = readSecretId(state, secretIdStorageKey(ref));
   if (stored === undefined) return undefined;
   const uses = readCounter(state.get(secretIdUseCountStorageKey(ref))) + 1;
-  if (uses < issuedSecretIdCodec.decode(stored).numUses) {
+  if (uses < stored.numUses) {
     state.put(secretIdUseCountStorageKey(ref), Buffer.concat([encodeCounter(uses), encodeCounter(at.timeMs)]));
     return undefined;
   }
   deleteSecretId(state, ref);
-  return { spentSecretId: Buffer.from(stored).toString('base64') };
+  return { spentSecretId: Buffer.from(issuedSecretIdCodec.encode(stored)).toString('base64') };
 }
 
 function deleteSecretId(state: WritableState, ref: SecretIdRef): void {

@@ -1,8 +1,9 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { type AppRoleFact, type IssuedSecretId, issuedSecretIdCodec } from './facts.generated.ts';
+import type { AppRoleFact, IssuedSecretId } from './facts.generated.ts';
 import { isSecretIdLive } from './find-secret-id.ts';
 import { rolePurgeTimerPrefix, secretIdPrefix } from './keys.ts';
 import { secretIdPurgeBatchSizeMax } from './limits.ts';
+import { readSecretId } from './secret-id-record.ts';
 
 export function destroySecretId({ uid, hash }: IssuedSecretId): Decision<AppRoleFact> {
   return { facts: [{ type: 'secretIdsDeleted', uid, hashes: [hash], hasMore: false }], reply: {} };
@@ -11,10 +12,8 @@ export function destroySecretId({ uid, hash }: IssuedSecretId): Decision<AppRole
 /** Deletes an expired secret ID, or the next batch of a deleted role's secret IDs. */
 export async function purgeSecretIds(call: Call, dueKey: string): Promise<Decision<AppRoleFact>> {
   if (!dueKey.startsWith(rolePurgeTimerPrefix)) {
-    const value = call.state.get(dueKey);
-    return value === undefined || isSecretIdLive(call, value)
-      ? { reply: {} }
-      : destroySecretId(issuedSecretIdCodec.decode(value));
+    const value = readSecretId(call.state, dueKey);
+    return value === undefined || isSecretIdLive(call, value) ? { reply: {} } : destroySecretId(value);
   }
   const uid = dueKey.slice(rolePurgeTimerPrefix.length);
   const prefix = secretIdPrefix(uid);

@@ -2,15 +2,13 @@ import { readCounter } from '@lockstep/contract/counter';
 import type { Call } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
-import { memoizeParser } from '@lockstep/contract/state';
 import { type AppRole, type IssuedSecretId, issuedSecretIdCodec } from './facts.generated.ts';
 import { readSalt } from './find-role.ts';
 import { computeVaultSecretIdHmac, hashAppRoleCredential, hashImportedSecretId } from './id-hash.ts';
 import { accessorIndexKey, secretIdStorageKey, secretIdUseCountStorageKey } from './keys.ts';
+import { readSecretId } from './secret-id-record.ts';
 
 type SecretIdName = Pick<IssuedSecretId, 'uid' | 'hash'>;
-
-const decodeSecretId = memoizeParser((bytes) => issuedSecretIdCodec.decode(bytes));
 
 /** A secret ID as a client presents it. `role` is undefined if the client's role ID is unknown. */
 export interface PresentedSecretId {
@@ -43,7 +41,7 @@ export function findSecretId(call: Call, presented: PresentedSecretId): IssuedSe
 export function findSecretIdForLogin(call: Call, presented: PresentedSecretId): IssuedSecretId | undefined {
   const state = ignoreConflicts(call.state, 'a secret ID that is stored later does not invalidate a login');
   const [name] = listPossibleHashes(call, presented).filter((possible) =>
-    isSecretIdLive(call, state.get(secretIdStorageKey(possible))),
+    isSecretIdLive(call, readSecretId(state, secretIdStorageKey(possible))),
   );
   return name === undefined ? undefined : findByHash(call, name);
 }
@@ -51,7 +49,7 @@ export function findSecretIdForLogin(call: Call, presented: PresentedSecretId): 
 /** Reports whether a secret ID has expired but has not been purged yet. */
 export function isSecretIdExpired(call: Call, presented: PresentedSecretId): boolean {
   return listPossibleHashes(call, presented)
-    .map((name) => call.state.get(secretIdStorageKey(name)))
+    .map((name) => readSecretId(call.state, secretIdStorageKey(name)))
     .some((record) => record !== undefined && !isSecretIdLive(call, record));
 }
 
@@ -63,8 +61,8 @@ export function findSecretIdForRetriedLogin(call: Call, presented: PresentedSecr
   const [spent] = (call.supersedes ?? []).flatMap((result) =>
     typeof result?.['spentSecretId'] === 'string' ? [Buffer.from(result['spentSecretId'], 'base64')] : [],
   );
-  if (spent === undefined || !isSecretIdLive(call, spent)) return undefined;
-  const issued = decodeSecretId(spent);
+  const issued = spent && issuedSecretIdCodec.decode(spent);
+  if (issued === undefined || !isSecretIdLive(call, issued)) return undefined;
   if (!listPossibleHashes(call, presented).some(({ uid, hash }) => uid === issued.uid && hash === issued.hash))
     return undefined;
   return issued;
@@ -76,15 +74,13 @@ export function findSecretIdByAccessor(call: Call, { uid }: AppRole, accessor: s
 }
 
 function findByHash(call: Call, name: SecretIdName): IssuedSecretId | undefined {
-  const value = call.state.get(secretIdStorageKey(name));
-  return isSecretIdLive(call, value) ? decodeSecretId(value) : undefined;
+  const value = readSecretId(call.state, secretIdStorageKey(name));
+  return isSecretIdLive(call, value) ? value : undefined;
 }
 
 /** Reports whether the secret ID record exists and has not expired. */
-export function isSecretIdLive(call: Call, record: Uint8Array | undefined): record is Uint8Array {
-  if (record === undefined) return false;
-  const { expiresMs } = decodeSecretId(record);
-  return expiresMs === 0 || call.now < expiresMs;
+export function isSecretIdLive(call: Call, record: IssuedSecretId | undefined): boolean {
+  return record !== undefined && (record.expiresMs === 0 || call.now < record.expiresMs);
 }
 
 /** Builds the lookup response for a secret ID. The secret ID itself is not stored, so it is omitted. */

@@ -9,6 +9,7 @@ import { generateRandomId, hashAppRoleCredential } from './id-hash.ts';
 import { saltStorageKey, secretIdStorageKey, secretIdUseCountStorageKey } from './keys.ts';
 import { generatedIdBytes } from './limits.ts';
 import type { SecretIdFieldValues } from './secret-id-fields.ts';
+import { readSecretId } from './secret-id-record.ts';
 
 /**
  * Issues a secret ID for a role, generating one unless `secret_id` is set. The value is returned once and never stored.
@@ -108,7 +109,7 @@ function listSupersededHashes(call: Call, { uid }: AppRole): readonly string[] {
  * it with a new one, so without this check a client could regain a credential that is no longer valid.
  */
 function requireUnused(call: Call, name: Pick<IssuedSecretId, 'uid' | 'hash'>): void {
-  const record = call.state.get(secretIdStorageKey(name));
+  const record = readSecretId(call.state, secretIdStorageKey(name));
   if (!isSecretIdLive(call, record) || call.state.get(secretIdUseCountStorageKey(name)) !== undefined)
     throw new LockstepError(
       'failed-precondition',

@@ -1,3 +1,4 @@
+import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import type { Call } from '@lockstep/contract/engine';
 import { getConfigScopedCache } from '../roles/config-cache.ts';
 import { formatAccountPrefix, formatCanonicalArn } from './arn.ts';
@@ -43,13 +44,14 @@ async function resolveFullArn(call: Call, caller: CallerIdentity): Promise<strin
   const key = [formatCanonicalArn(caller), caller.uniqueId, call.state.version(accountRoleKey(caller.accountId))].join(
     ' ',
   );
+  const logTimeMs = getLogTimeMs(call);
   const cached = cache.get(key);
-  if (cached !== undefined && call.now < cached.expiresMs) return cached.fullArn;
+  if (cached !== undefined && logTimeMs < cached.expiresMs) return cached.fullArn;
   const { fullArn, uniqueId } = await lookUpPrincipal(call, caller);
   if (uniqueId !== caller.uniqueId) return undefined;
   cache.delete(key);
   const [oldest] = cache.keys();
   if (oldest !== undefined && cache.size >= fullArnCacheEntriesMax) cache.delete(oldest);
-  cache.set(key, { fullArn, expiresMs: call.now + fullArnCacheMs });
+  cache.set(key, { fullArn, expiresMs: logTimeMs + fullArnCacheMs });
   return fullArn;
 }

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { findConfig } from './config.ts';
@@ -79,7 +80,7 @@ function begin(
       clientAddress: call.from?.address ?? '',
       deviceCode: fields.deviceCode,
     },
-    { nowMs: call.now, entropy: call.random(oidcFlowRandomBytes) },
+    { nowMs: getLogTimeMs(call), entropy: call.random(oidcFlowRandomBytes) },
   );
 }
 

@@ -1,3 +1,4 @@
+import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -73,7 +74,7 @@ export async function handlePostedCallback(call: Call, fields: CallbackValues): 
  */
 export function requireOidcFlow(call: Call, state: string): { readonly config: JwtConfig; readonly flow: OidcFlow } {
   const config = requireOidcConfig(call);
-  const flow = decodeOidcFlow(config.flowKey, state, call.now);
+  const flow = decodeOidcFlow(config.flowKey, state, getLogTimeMs(call));
   if (flow === undefined) throw createInvalidOAuthStateError();
   call.noteLogin({ role: flow.roleName });
   return { config, flow };
@@ -119,8 +120,9 @@ function spendOAuthState(call: Call, flow: OidcFlow): JwtFact {
   const value = call.state.get(confirmedOidcLoginStorageKey(id));
   // An idempotent retry replaces the token of the request that used the state.
   const isUsed = value !== undefined && call.supersedes === undefined;
-  if (isUsed || flow.startedMs < call.cluster.rollback().timeMs) throw createInvalidOAuthStateError();
-  const expiresMs = flow.startedMs + oidcLoginTimeoutMs;
+  const startedMs = flow.startedMs - call.cluster.time().offsetMs;
+  if (isUsed || startedMs < call.cluster.rollback().timeMs) throw createInvalidOAuthStateError();
+  const expiresMs = startedMs + oidcLoginTimeoutMs;
   return { type: 'loginConfirmed', id, login: new Uint8Array(0), expiresMs };
 }
 

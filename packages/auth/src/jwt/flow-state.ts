@@ -32,6 +32,7 @@ interface FlowParams {
 export interface OidcFlow extends Omit<FlowParams, 'clientNonce'> {
   /** Storage ID for the result of this login. The ID is an HMAC of the OAuth state, so clients cannot compute it. */
   readonly id: string;
+  /** A log time, like each `nowMs` in this file, because only the client stores it. */
   readonly startedMs: number;
   /** PKCE code verifier (RFC 7636). */
   readonly codeVerifier: string;

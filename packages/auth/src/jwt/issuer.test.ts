@@ -43,6 +43,14 @@ it('an empty key set withdraws all keys', async () => {
   await expect(logIn()).rejects.toThrow('no known key');
 });
 
+it('a rewind does not extend the cache of keys', async () => {
+  const { mount, published, logIn } = await setUp({ jwks_url: url });
+  published.keys = [];
+  mount.rewind(jwksCacheTtlMs);
+  mount.advance(jwksCacheTtlMs);
+  await expect(logIn()).rejects.toThrow('no known key');
+});
+
 it('rejects a provider whose issuer changes', async () => {
   const { mount, published, logIn } = await setUp({ oidc_discovery_url: url });
   published.issuer = 'https://other.test';

@@ -74,6 +74,19 @@ describe('OIDC login', () => {
     expect(await captureError(complete(earlier))).toContain('expired or missing OAuth state');
   });
 
+  it('expires a state on time after a rewind, and does not accept a used one again', async () => {
+    const used = { ...(await getCallbackParams(await begin())), client_nonce: 'mine' };
+    await mount.logIn('oidc/callback', used);
+    mount.jump(3_600_000);
+    await mount.runDue();
+    const misdated = await getCallbackParams(await begin());
+    mount.rewind(3_600_000);
+    expect(await captureError(complete(used))).toContain('expired or missing OAuth state');
+    expect(await complete(await getCallbackParams(await begin()))).toBeDefined();
+    mount.advance(300_000);
+    expect(await captureError(complete(misdated))).toContain('expired or missing OAuth state');
+  });
+
   it('survives a handler retry although the code is single-use', async () => {
     const callback = await getCallbackParams(await begin());
     expect(await complete(callback)).toEqual(await complete(callback));

@@ -1,3 +1,4 @@
+import { readTimedRecord } from '@lockstep/contract/cluster-time';
 import type { Call } from '@lockstep/contract/engine';
 import { defaultLockout } from '@lockstep/contract/lockout';
 import type { ReadableState, WritableState } from '@lockstep/contract/state';
@@ -14,9 +15,8 @@ export function failedLoginsStorageKey(name: string): string {
   return `${failedLoginsPrefix}${name.toLowerCase()}`;
 }
 
-function readFailures(state: Pick<ReadableState, 'get'>, key: string): Failures | undefined {
-  const stored = state.get(key);
-  return stored === undefined ? undefined : failuresCodec.decode(stored);
+function readFailures(state: Pick<ReadableState, 'get' | 'rewoundMs'>, key: string): Failures | undefined {
+  return readTimedRecord(state, key, failuresCodec.decode, ['lastMs']);
 }
 
 export function hasFailedLogins(state: Pick<ReadableState, 'get'>, name: string): boolean {

@@ -1,16 +1,18 @@
+import { randomBytes } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { TimeMs } from '@lockstep/contract/ids';
+import { tryEngine } from '@lockstep/contract/try-engine';
 import { expect, test } from 'vitest';
 import { RemoteDocumentCache } from './remote-document.ts';
+import { jwt } from '../jwt/engine.ts';
 
 const freshMs = 60_000;
 const previous = { url: 'https://previous.test/keys', ca: undefined };
 const current = { url: 'https://current.test/keys', ca: undefined };
 
 /** Returns a call whose requests get their own URL as the document. */
-function createCall(): Pick<Call, 'fetch' | 'now' | 'signal'> {
-  return { now: TimeMs(0), signal: new AbortController().signal, fetch: async (url) => Response.json(url) };
+function createCall(): Call {
+  return tryEngine(jwt, { random: randomBytes, fetch: async (url) => Response.json(url) }).call();
 }
 
 // In a request worker, a login that began before a change of the configuration uses the new configuration's cache.

@@ -1,3 +1,4 @@
+import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
@@ -18,6 +19,7 @@ export interface IssuerDocumentLocation {
 
 interface CacheEntry<T> {
   readonly content: T;
+  /** The log time of the fetch. */
   readonly atMs: number;
 }
 
@@ -28,7 +30,7 @@ interface SourceState<T> {
   inFlight?: { readonly fetched: Promise<CacheEntry<T>>; readonly signal: AbortSignal } | undefined;
 }
 
-type FetchingCall = Pick<Call, 'fetch' | 'now' | 'signal'>;
+type FetchingCall = Pick<Call, 'cluster' | 'fetch' | 'now' | 'signal'>;
 
 /** Per-node cache of an issuer's JSON document. It is fetched on demand, and concurrent callers share one request. */
 export class RemoteDocumentCache<T> {
@@ -50,11 +52,13 @@ export class RemoteDocumentCache<T> {
     if (this.#latest?.key !== key) this.#latest = { key };
     const state = this.#latest;
     const cached = state.fetched;
-    if (cached !== undefined && call.now - cached.atMs < freshMs) return cached.content;
+    // A request that overlaps a rewind can leave a time in the future.
+    const ageMs = Math.abs(getLogTimeMs(call) - (cached?.atMs ?? 0));
+    if (cached !== undefined && ageMs < freshMs) return cached.content;
     try {
       return (await this.#fetchOnce(call, source, state)).content;
     } catch (error) {
-      if (cached !== undefined && call.now - cached.atMs < staleJwksAgeMsMax) return cached.content;
+      if (cached !== undefined && ageMs < staleJwksAgeMsMax) return cached.content;
       throw error;
     }
   }
@@ -94,7 +98,7 @@ export class RemoteDocumentCache<T> {
     const content = response.ok ? this.#read(await response.json().catch(() => undefined)) : undefined;
     if (content === undefined)
       throw new LockstepError('unavailable', `${url} did not return the expected document: status ${response.status}`);
-    return { content, atMs: call.now };
+    return { content, atMs: getLogTimeMs(call) };
   }
 }
 

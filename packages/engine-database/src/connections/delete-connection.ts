@@ -16,5 +16,7 @@ export function deleteConnection(call: Call, { name }: { readonly name: string }
 export function expireDeletedConnection(call: Call, name: string): Decision<DatabaseFact> {
   const value = call.state.get(deletedConnectionStoragePrefix + name);
   if (value === undefined) return { reply: {} };
-  return { facts: [{ type: 'connectionDeleted', name, retainUntilMs: 0 }], reply: {} };
+  // After a gap, the leases may have expired only now, and their revocations need the connection.
+  const retainUntilMs = call.cluster.time().stableMs < call.now ? call.now + deletedConnectionExtraRetentionMs : 0;
+  return { facts: [{ type: 'connectionDeleted', name, retainUntilMs }], reply: {} };
 }

@@ -1,3 +1,4 @@
+import { readTimedRecord } from '@lockstep/contract/cluster-time';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
@@ -7,9 +8,8 @@ import { connectionStorageKey, deletedConnectionStoragePrefix } from '../keys.ts
 
 const parse = memoizeParser((bytes) => connectionCodec.decode(bytes));
 
-export function findConnection(state: Pick<ReadableState, 'get'>, name: string): Connection | undefined {
-  const value = state.get(connectionStorageKey(name));
-  return value === undefined ? undefined : parse(value);
+export function findConnection(state: Pick<ReadableState, 'get' | 'rewoundMs'>, name: string): Connection | undefined {
+  return readTimedRecord(state, connectionStorageKey(name), parse, ['rotateAtMs']);
 }
 
 /** Returns a deleted connection that is retained to revoke its remaining leases. */
@@ -19,7 +19,7 @@ export function findDeletedConnection(state: Pick<ReadableState, 'get'>, name: s
 }
 
 /** Returns the connection, or throws `failed-precondition` with Vault's message if it does not exist. */
-export function requireConnection(state: Pick<ReadableState, 'get'>, name: string): Connection {
+export function requireConnection(state: Pick<ReadableState, 'get' | 'rewoundMs'>, name: string): Connection {
   const found = findConnection(state, name);
   if (found !== undefined) return found;
   throw new LockstepError('failed-precondition', `failed to find entry for connection with name: "${name}"`);

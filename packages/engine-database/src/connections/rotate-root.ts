@@ -10,12 +10,13 @@ import type { Connection, DatabaseFact } from '../facts.generated.ts';
 import { overwrittenPasswordRestoreAttemptsMax } from '../limits.ts';
 import { isConnectionUri } from '../postgresql/connection-string.ts';
 import { requireRotatedHere } from '../rotations/rotation-owner.ts';
-import { isInRotationWindow, getNextRotationMs } from '../rotations/rotation-plan.ts';
+import { findPostponedRotationMs, getNextRotationMs } from '../rotations/rotation-plan.ts';
 import { readBooleanSetting, readStringSetting } from './detail-fields.ts';
 import { findConnection, requireConnection } from './find-connection.ts';
 import { isRejectedByDatabase } from './is-rejection.ts';
 import { prefixErrorMessage, withTemporaryDatabase, withDatabase } from './open-databases.ts';
 import { changeCredential } from './change-credential.ts';
+import { connectionStorageKey } from '../keys.ts';
 
 /**
  * Rotates the administrator's password: records the new one, sets it, verifies it, then discards the old one. An
@@ -52,9 +53,9 @@ export function rotateRootPasswordIfDue(call: Call, name: string): Decision<Data
   if (connection === undefined || connection.isRotatedBySource || connection.staticRole !== '') return { reply: {} };
   const { rotateAtMs, nextPassword } = connection;
   if (nextPassword !== undefined) return { reply: {}, effect: (during) => finishRootRotation(during, name) };
-  if (connection.isRotationDisabled || rotateAtMs === 0 || rotateAtMs > call.now) return { reply: {} };
-  if (isInRotationWindow(connection, rotateAtMs, call.now)) return rotateRootPassword(call, { name });
-  const next = getNextRotationMs(connection, call.now);
+  if (connection.isRotationDisabled || rotateAtMs === 0) return { reply: {} };
+  const next = findPostponedRotationMs(connection, call.now, call.state.rewoundMs(connectionStorageKey(name)));
+  if (next === undefined) return rotateRootPassword(call, { name });
   return { facts: [{ type: 'rootRotationPostponed', connection: name, rotateAtMs: next }], reply: {} };
 }
 

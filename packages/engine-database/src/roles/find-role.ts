@@ -1,3 +1,4 @@
+import { readTimedRecord, shiftFieldsBack } from '@lockstep/contract/cluster-time';
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { type Role, roleCodec, type StaticRole, staticRoleCodec } from '../facts.generated.ts';
@@ -6,7 +7,7 @@ import { roleStorageKey, staticRoleStorageKey } from '../keys.ts';
 const parseRole = memoizeParser((bytes) => roleCodec.decode(bytes));
 const parseStaticRole = memoizeParser((bytes) => staticRoleCodec.decode(bytes));
 
-type StateReader = Pick<ReadableState, 'get'>;
+type StateReader = Pick<ReadableState, 'get' | 'rewoundMs'>;
 
 export function findRole(state: StateReader, name: string): Role | undefined {
   const value = state.get(roleStorageKey(name));
@@ -14,8 +15,10 @@ export function findRole(state: StateReader, name: string): Role | undefined {
 }
 
 export function findStaticRole(state: StateReader, name: string): StaticRole | undefined {
-  const value = state.get(staticRoleStorageKey(name));
-  return value === undefined ? undefined : parseStaticRole(value);
+  const key = staticRoleStorageKey(name);
+  const role = readTimedRecord(state, key, parseStaticRole, ['rotateAtMs']);
+  if (role?.current === undefined) return role;
+  return { ...role, current: shiftFieldsBack(role.current, ['sinceMs'], state.rewoundMs(key)) };
 }
 
 /** Returns the role for a credential request, or throws `invalid-input` with Vault's message. */

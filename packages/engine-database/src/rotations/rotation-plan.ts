@@ -90,6 +90,22 @@ export function getNextRotationMs(plan: RotationPlan, afterMs: number): number {
   return plan.rotationPeriodSeconds > 0 ? afterMs + plan.rotationPeriodSeconds * 1_000 : 0;
 }
 
+/**
+ * Decides what the timer of a rotation does.
+ *
+ * @param rewoundMs - `ReadableState.rewoundMs` of the record. A rewind moves `rotateAtMs` off the dates of a schedule.
+ * @returns The time to which the rotation is postponed, or undefined if it runs now.
+ */
+export function findPostponedRotationMs(
+  plan: RotationPlan & { readonly rotateAtMs: number },
+  nowMs: number,
+  rewoundMs: number,
+): number | undefined {
+  const isOffSchedule = rewoundMs > 0 && plan.rotationSchedule !== '';
+  if (isOffSchedule || !isInRotationWindow(plan, plan.rotateAtMs, nowMs)) return getNextRotationMs(plan, nowMs);
+  return plan.rotateAtMs > nowMs ? plan.rotateAtMs : undefined;
+}
+
 /** Returns whether a rotation scheduled for `dueMs` may still run at `nowMs`. */
 export function isInRotationWindow(plan: RotationPlan, dueMs: number, nowMs: number): boolean {
   return plan.rotationWindowSeconds === 0 || nowMs <= dueMs + plan.rotationWindowSeconds * 1_000;

@@ -10,10 +10,11 @@ import { requireDatabaseKind } from '../databases.ts';
 import type { DatabaseFact, StaticCredential, StaticRole } from '../facts.generated.ts';
 import { overwrittenPasswordRestoreAttemptsMax } from '../limits.ts';
 import { requireRotatedHere } from '../rotations/rotation-owner.ts';
-import { isInRotationWindow, getNextRotationMs } from '../rotations/rotation-plan.ts';
+import { findPostponedRotationMs, getNextRotationMs } from '../rotations/rotation-plan.ts';
 import { findStaticRole } from '../roles/find-role.ts';
 import { setCredential } from './set-credential.ts';
 import { testLogin } from './login-check.ts';
+import { staticRoleStorageKey } from '../keys.ts';
 
 /**
  * Generates a static role's next credential. The caller must store the credential before changing the database, or a
@@ -47,10 +48,8 @@ function getNextUsername({ username, secondUsername, current }: Omit<StaticRole,
 export async function rotateStaticRoleIfDue(call: Call, name: string): Promise<Decision<DatabaseFact>> {
   const role = findStaticRole(call.state, name);
   if (role === undefined || role.isRotatedBySource) return { reply: {} };
-  if (role.next === undefined && role.rotateAtMs > call.now) return { reply: {} };
-  if (role.next !== undefined || isInRotationWindow(role, role.rotateAtMs, call.now))
-    return await rotateStaticRole(call, name);
-  const rotateAtMs = getNextRotationMs(role, call.now);
+  const rotateAtMs = findPostponedRotationMs(role, call.now, call.state.rewoundMs(staticRoleStorageKey(name)));
+  if (role.next !== undefined || rotateAtMs === undefined) return await rotateStaticRole(call, name);
   return { facts: [{ type: 'staticRotationPostponed', role: name, rotateAtMs }], reply: {} };
 }
 

@@ -197,11 +197,12 @@ describe('an ACME certificate', () => {
   });
 });
 
+const readStatus = async (order: ParsedAcmeResponse): Promise<unknown> =>
+  (await client.post(String(order.headers['Location']))).body['status'];
+
 describe('an HTTP-01 challenge', () => {
   const serveToken = (at: string, token: string): unknown =>
     pages.set(`http://${at}/.well-known/acme-challenge/${token}`, `${token}.${client.thumbprint}\n`);
-  const readStatus = async (order: ParsedAcmeResponse): Promise<unknown> =>
-    (await client.post(String(order.headers['Location']))).body['status'];
 
   beforeEach(async () => {
     await client.register();
@@ -449,6 +450,24 @@ test('deletes an order an hour after issuance, and still lets its account revoke
   expect(await client.post(String(order.headers['Location']))).toMatchObject(problem('malformed'));
   const revocation = { certificate: certificate.raw.toString('base64url') };
   expect((await client.post('revoke-cert', revocation)).status).toBe(200);
+});
+
+test('a rewind revives no nonce and extends no order', async () => {
+  const errorMs = 1_000 * 3600_000;
+  await client.register();
+  const used = await client.sign('new-order', dnsNames('a.example.com'));
+  await client.send('new-order', used);
+  mount.jump(errorMs);
+  await mount.runDue();
+  const order = await createValidatedOrder(client, 'a.example.com');
+  mount.rewind(errorMs);
+  expect(await client.send('new-order', used)).toMatchObject(problem('badNonce'));
+  expect(await readStatus(order)).toBe('ready');
+  expect((await client.post('new-order', dnsNames('a.example.com'))).status).toBe(201);
+  mount.advance(24 * 3600_000);
+  await mount.runDue();
+  expect(await readStatus(order)).toBe('invalid');
+  expect(mount.state.entries().filter(([key]) => key.includes('nonce'))).toEqual([]);
 });
 
 test('tidy deletes accounts that no longer have a valid certificate', async () => {

@@ -4,7 +4,7 @@ import { assert } from '@lockstep/contract/errors';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import type { AcmeFact } from './facts.ts';
 import * as key from './keys.ts';
-import { orderRetentionMs } from './limits.ts';
+import { nonceLifetimeMs, orderRetentionMs } from './limits.ts';
 import {
   type AcmeAccount,
   acmeAccountCodec,
@@ -17,7 +17,7 @@ import {
 
 const textEncoder = new TextEncoder();
 
-export function applyAcmeFact(state: WritableState, fact: AcmeFact, _at: FactApplyContext): undefined {
+export function applyAcmeFact(state: WritableState, fact: AcmeFact, at: FactApplyContext): undefined {
   switch (fact.type) {
     case 'acmeConfigured':
       assert(fact.config !== undefined, 'the ACME config must be present');
@@ -37,7 +37,7 @@ export function applyAcmeFact(state: WritableState, fact: AcmeFact, _at: FactApp
       state.wake(key.authorizationStorageKey(fact.id), fact.nextAttemptMs === 0 ? undefined : fact.nextAttemptMs);
       return put(state, key.authorizationStorageKey(fact.id), acmeAuthorizationCodec.encode(fact.authorization));
     case 'acmeNonceConsumed':
-      state.wake(key.nonceCleanupJobKey(fact.hour), (fact.hour + 1) * 3600_000);
+      state.wake(key.nonceCleanupJobKey(fact.hour), getNonceCleanupMs(fact.hour, at.timeMs));
       return put(state, key.usedNonceStorageKey(fact.hour, fact.nonce), emptyValue);
     case 'acmeNoncesDeleted':
       for (const nonce of fact.nonces) state.delete(key.usedNonceStorageKey(fact.hour, nonce));
@@ -51,6 +51,11 @@ export function applyAcmeFact(state: WritableState, fact: AcmeFact, _at: FactApp
       fact satisfies never;
       return undefined;
   }
+}
+
+/** Returns a cluster time at which `hour` has ended. `hour` is in log time, which can be years ahead after a rewind. */
+function getNonceCleanupMs(hour: number, usedMs: number): number {
+  return Math.min((hour + 1) * 3600_000, usedMs + nonceLifetimeMs + 2 * 3600_000);
 }
 
 function put(state: WritableState, at: string, value: Uint8Array): undefined {

@@ -1,7 +1,8 @@
-// ACME anti-replay nonces. A nonce carries its expiry time and a MAC, so any node can issue and verify it. A nonce used
-// for a write is stored until it expires. Nonces of read-only requests are not stored, so those requests can be
+// ACME anti-replay nonces. A nonce carries its expiry in log time and a MAC, so any node can issue and verify it. A nonce
+// used for a write is stored until it expires. Nonces of read-only requests are not stored, so those requests can be
 // replayed.
 import { createHmac, timingSafeEqual } from 'node:crypto';
+import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import type { Call } from '@lockstep/contract/engine';
 import type { AcmeFact } from './facts.ts';
 import { usedNonceStorageKey } from './keys.ts';
@@ -12,9 +13,9 @@ import type { AcmeConfig } from '../facts.generated.ts';
 const randomBytes = 12;
 const macBytes = 16;
 
-export function generateNonce(call: Pick<Call, 'now' | 'random'>, { nonceKey }: AcmeConfig): string {
+export function generateNonce(call: Pick<Call, 'cluster' | 'now' | 'random'>, { nonceKey }: AcmeConfig): string {
   const head = Buffer.alloc(6 + randomBytes);
-  head.writeUIntBE(call.now + nonceLifetimeMs, 0, 6);
+  head.writeUIntBE(getLogTimeMs(call) + nonceLifetimeMs, 0, 6);
   call.random(randomBytes).copy(head, 6);
   return Buffer.concat([head, computeMac(nonceKey, head)]).toString('base64url');
 }
@@ -35,9 +36,10 @@ export function consumeNonce(
   const head = bytes.subarray(0, 6 + randomBytes);
   const mac = bytes.subarray(6 + randomBytes);
   const isAuthentic = mac.length === macBytes && timingSafeEqual(mac, computeMac(nonceKey, head));
-  const expiresMs = isAuthentic ? head.readUIntBE(0, 6) : 0;
-  const hour = Math.floor(expiresMs / 3600_000);
+  const logExpiresMs = isAuthentic ? head.readUIntBE(0, 6) : 0;
+  const hour = Math.floor(logExpiresMs / 3600_000);
   const key = usedNonceStorageKey(hour, nonce);
+  const expiresMs = logExpiresMs - call.cluster.time().offsetMs;
   const isExpired = expiresMs < call.now || expiresMs - nonceLifetimeMs < call.cluster.rollback().timeMs;
   if (isExpired || call.state.get(key) !== undefined || bytes.toString('base64url') !== nonce)
     throw new AcmeProblem('badNonce', 'the nonce is invalid, expired or already used');

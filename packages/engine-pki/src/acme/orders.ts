@@ -1,4 +1,5 @@
 // Orders and authorizations (RFC 8555 §7.4, §7.5).
+import { readTimedRecord } from '@lockstep/contract/cluster-time';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
@@ -126,8 +127,11 @@ export interface OrderWithStatus {
 
 /** Loads an order of the account. Another account's order is reported as missing. */
 export function requireOrder({ call }: AcmeRequest, account: StoredAcmeAccount, id: string): OrderWithStatus {
-  const stored = call.state.get(orderKey(id));
-  const order = stored === undefined ? undefined : acmeOrderCodec.decode(stored);
+  const order = readTimedRecord(call.state, orderKey(id), acmeOrderCodec.decode, [
+    'createdMs',
+    'expiresMs',
+    'deleteAtMs',
+  ]);
   if (order?.accountId !== account.id) throw new AcmeProblem('malformed', 'there is no such order');
   return { id, order, status: getOrderStatus(call, order) };
 }
@@ -141,9 +145,11 @@ function getOrderStatus(call: Pick<Call, 'state' | 'now'>, order: AcmeOrder): st
   return statuses.every((status) => status === 'valid') ? 'ready' : 'pending';
 }
 
-export function findAuthorization(state: Pick<ReadableState, 'get'>, id: string): AcmeAuthorization | undefined {
-  const stored = state.get(authorizationStorageKey(id));
-  return stored === undefined ? undefined : acmeAuthorizationCodec.decode(stored);
+export function findAuthorization(
+  state: Pick<ReadableState, 'get' | 'rewoundMs'>,
+  id: string,
+): AcmeAuthorization | undefined {
+  return readTimedRecord(state, authorizationStorageKey(id), acmeAuthorizationCodec.decode, ['expiresMs']);
 }
 
 const formatIdentifier = (identifier: string): object => ({

@@ -1,3 +1,4 @@
+import { readTimedRecord, shiftFieldsBack } from '@lockstep/contract/cluster-time';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import {
   type ForwardedMount,
@@ -34,7 +35,7 @@ export function parseResumeMountWritesJobKey(dueKey: string): string | undefined
   return dueKey.startsWith('hold/') ? dueKey.slice('hold/'.length) : undefined;
 }
 
-type Readable = Pick<ReadableState, 'get'>;
+type Readable = Pick<ReadableState, 'get' | 'rewoundMs'>;
 
 const none: readonly never[] = [];
 const parseVault = memoizeParser((bytes) => sourceVaultCodec.decode(bytes));
@@ -50,7 +51,9 @@ export function readSourceVaultConfig(state: Readable): SourceVault | undefined 
 
 export function readForwardedMounts(state: Readable): readonly ForwardedMount[] {
   const stored = state.get(forwardedMountsKey);
-  return stored === undefined ? none : parseMounts(stored);
+  if (stored === undefined) return none;
+  const [mounts, rewoundMs] = [parseMounts(stored), state.rewoundMs(forwardedMountsKey)];
+  return rewoundMs === 0 ? mounts : mounts.map((mount) => shiftFieldsBack(mount, ['heldUntilMs'], rewoundMs));
 }
 
 /**
@@ -63,8 +66,7 @@ export function isMountForwarded(state: Readable, mount: string): boolean {
 
 /** Returns the latest recorded use of the source Vault at a key from {@link sourceVaultUseKey}. */
 export function readSourceVaultUse(state: Readable, key: string): SourceVaultUse | undefined {
-  const stored = state.get(key);
-  return stored === undefined ? undefined : sourceVaultUseCodec.decode(stored);
+  return readTimedRecord(state, key, sourceVaultUseCodec.decode, ['timeMs']);
 }
 
 /** Returns the stored migration state of a mount: `switched`, `reverted` or an empty string. */

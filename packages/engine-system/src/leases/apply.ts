@@ -4,7 +4,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { type Lease, leaseCodec, type LeaseFact, type LeaseRenewed } from './facts.generated.ts';
 import { leaseCountKey, tokenLeasesPrefix, leaseKey, totalLeaseCountKey } from './keys.ts';
-import { shiftLeaseBack } from './read-leases.ts';
+import { readLease } from './read-leases.ts';
 
 /**
  * Applies a lease change to the state. If it creates a lease, returns the lease ID, which lets a retry of the request
@@ -36,22 +36,22 @@ function createLease(state: WritableState, record: Lease): JsonObject {
 }
 
 function renew(state: WritableState, renewed: LeaseRenewed): undefined {
-  const existing = read(state, renewed.id);
+  const existing = readLease(state, renewed.id);
   if (existing === undefined || existing.isRevoking) return;
   const { expiresMs, renewedMs, payload } = renewed;
-  store(state, { ...shiftLeaseBack(existing, renewed.rewoundMs), expiresMs, renewedMs, payload });
+  store(state, { ...existing, expiresMs, renewedMs, payload });
   state.wake(leaseKey(existing.id), expiresMs);
 }
 
 function startRevocation(state: WritableState, id: string, at: FactApplyContext): void {
-  const existing = read(state, id);
+  const existing = readLease(state, id);
   if (existing === undefined || existing.isRevoking) return;
   store(state, { ...existing, isRevoking: true });
   state.wake(leaseKey(id), at.timeMs);
 }
 
 function deleteLease(state: WritableState, id: string): void {
-  const existing = read(state, id);
+  const existing = readLease(state, id);
   if (existing === undefined) return;
   state.delete(leaseKey(id));
   state.delete(tokenLeasesPrefix(existing.tokenId) + id);
@@ -65,11 +65,6 @@ function adjustCounts(state: WritableState, mount: string, delta: number): void 
     if (updated === 0) state.delete(key);
     else state.put(key, encodeCounter(updated));
   }
-}
-
-function read(state: WritableState, id: string): Lease | undefined {
-  const stored = state.get(leaseKey(id));
-  return stored === undefined ? undefined : leaseCodec.decode(stored);
 }
 
 function store(state: WritableState, record: Lease): void {

@@ -47,15 +47,12 @@ export interface LeaseRenewed {
   readonly expiresMs: number;
   readonly renewedMs: number;
   readonly payload: Uint8Array;
-  /** How far the cluster time was set back since the lease was last written. Requires fact version 6. */
-  readonly rewoundMs: number;
 }
 export const leaseRenewedCodec: wire.MessageCodec<LeaseRenewed> = wire.message({
   id: wire.text(1),
   expiresMs: wire.uint(2),
   renewedMs: wire.uint(3),
   payload: wire.bytes(4),
-  rewoundMs: wire.uint(5),
 });
 
 /** Schedules leases for immediate revocation. */

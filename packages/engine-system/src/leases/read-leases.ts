@@ -2,12 +2,16 @@ import { readCounter } from '@lockstep/contract/counter';
 import type { ReadableState } from '@lockstep/contract/state';
 import { type Lease, leaseCodec } from './facts.generated.ts';
 import { leaseCountKey, tokenLeasesPrefix, leaseKey, leasePrefix, totalLeaseCountKey } from './keys.ts';
-import { type ClusterTime, shiftTimeBack, sumRewindsSinceWrite } from '@lockstep/contract/cluster-time';
+import { readTimedRecord } from '@lockstep/contract/cluster-time';
 
 /** Returns a lease, even if it has expired or is being revoked. Returns undefined once revocation is complete. */
-export function readLease(state: Pick<ReadableState, 'get'>, id: string): Lease | undefined {
-  const stored = state.get(leaseKey(id));
-  return stored === undefined ? undefined : leaseCodec.decode(stored);
+export function readLease(state: Pick<ReadableState, 'get' | 'rewoundMs'>, id: string): Lease | undefined {
+  return readTimedRecord(state, leaseKey(id), leaseCodec.decode, [
+    'issuedMs',
+    'renewedMs',
+    'expiresMs',
+    'maxExpiresMs',
+  ]);
 }
 
 /** Lists up to `limit` lease ids with `prefix` in byte order, starting after the id `after`. */
@@ -33,25 +37,4 @@ export async function listTokenLeaseIds(
 /** Returns the number of leases of a mount, or of all mounts if `mount` is omitted. */
 export function countLeases(state: Pick<ReadableState, 'get'>, mount?: string): number {
   return readCounter(state.get(mount === undefined ? totalLeaseCountKey : leaseCountKey(mount)));
-}
-
-/** Like {@link readLease}, with times that can be compared with the cluster time after it was set back. */
-export function readCurrentLease(
-  state: ReadableState,
-  id: string,
-  time: Pick<ClusterTime, 'rewinds'>,
-): Lease | undefined {
-  const lease = readLease(state, id);
-  return lease && shiftLeaseBack(lease, sumRewindsSinceWrite(time, state, leaseKey(id)));
-}
-
-export function shiftLeaseBack(lease: Lease, byMs: number): Lease {
-  if (byMs === 0) return lease;
-  return {
-    ...lease,
-    issuedMs: shiftTimeBack(lease.issuedMs, byMs),
-    renewedMs: shiftTimeBack(lease.renewedMs, byMs),
-    expiresMs: shiftTimeBack(lease.expiresMs, byMs),
-    maxExpiresMs: shiftTimeBack(lease.maxExpiresMs, byMs),
-  };
 }

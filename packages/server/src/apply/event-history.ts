@@ -52,13 +52,13 @@ const noBlocks: EventBlocks = {
 const parseBlocks = memoizeParser((bytes) => eventBlocksCodec.decode(bytes));
 const parseBlock = memoizeParser((bytes) => eventBlockCodec.decode(bytes));
 
-type PointState = Pick<ReadableState, 'get'>;
+type PointState = Pick<ReadableState, 'get' | 'rewoundMs'>;
 
 /**
  * Stores a log entry's events as one block during apply, and drops the oldest blocks if the history exceeds `bytesMax`.
  */
 export function appendEvents(
-  state: Pick<WritableState, 'get' | 'put' | 'delete'>,
+  state: WritableState,
   entry: EventBlock,
   restore: LastSnapshotRestore,
   bytesMax: number = eventHistoryBytesMax,
@@ -142,7 +142,7 @@ export function* iterateEventBlocksAfter(
   state: PointState,
   position: EventPosition,
   restore: EventTimeline,
-): Generator<EventBlock, void> {
+): Generator<EventBlock & { readonly rewoundMs: number }, void> {
   const bounds = readEventHistoryBounds(state, restore);
   requireRetained(bounds, position, restore);
   let [low, high] = [Math.max(bounds.first, bounds.firstSinceRestore), bounds.next];
@@ -154,7 +154,7 @@ export function* iterateEventBlocksAfter(
     if (isBehind(requireBlock(state, middle), position)) low = middle + 1;
     else high = middle;
   }
-  for (; low < bounds.next; low++) yield requireBlock(state, low);
+  for (; low < bounds.next; low++) yield { ...requireBlock(state, low), rewoundMs: state.rewoundMs(blockKey(low)) };
 }
 
 function isBehind({ index, events }: EventBlock, position: EventPosition): boolean {

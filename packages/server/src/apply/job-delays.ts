@@ -1,12 +1,15 @@
 // The stored reasons why a mount's scheduled jobs are late.
+import { readTimedRecord } from '@lockstep/contract/cluster-time';
 import type { ReadableState } from '@lockstep/contract/state';
 import { getJobRunTime, jobRetryStorageKey, type ScheduledJobId } from '@lockstep/storage/schedule-index';
 import { type JobDeferred, jobDeferredCodec } from './facts.generated.ts';
 
 /** Returns the record of a job's last deferral, unless the job has since been completed, canceled or rescheduled. */
-export function findDeferral(host: Pick<ReadableState, 'get'>, job: ScheduledJobId): JobDeferred | undefined {
-  const stored = host.get(jobRetryStorageKey(job));
-  const deferral = stored && jobDeferredCodec.decode(stored);
+export function findDeferral(
+  host: Pick<ReadableState, 'get' | 'rewoundMs'>,
+  job: ScheduledJobId,
+): JobDeferred | undefined {
+  const deferral = readTimedRecord(host, jobRetryStorageKey(job), jobDeferredCodec.decode, ['atMs']);
   return deferral?.atMs === getJobRunTime(host, job) ? deferral : undefined;
 }
 

@@ -52,7 +52,10 @@ export function findEngine(mount: { readonly class: EngineClass; readonly kind: 
  * @param system - The state of the system mount of the mount's namespace.
  * @throws {OutdatedBuildError} if this build lacks the engine, since skipping its facts would diverge from newer nodes.
  */
-export function findEngineForMountId(id: MountId, system: Pick<ReadableState, 'get'>): FactApplier | undefined {
+export function findEngineForMountId(
+  id: MountId,
+  system: Pick<ReadableState, 'get' | 'rewoundMs'>,
+): FactApplier | undefined {
   const fixed = builtInEngines.get(MountId(splitMountId(id).localId));
   const mount = fixed === undefined ? (findMountById(system, id) ?? findRecentlyDisabledMount(system, id)) : undefined;
   if (mount === undefined) return fixed;

@@ -110,7 +110,7 @@ function toResolvedMount(view: MountView, engine: Engine, path: string): Resolve
  * the time of the unmount.
  */
 export function findMountedEngine(
-  system: Pick<ReadableState, 'get'>,
+  system: Pick<ReadableState, 'get' | 'rewoundMs'>,
   id: string,
 ): (MountEntry & { readonly engine: Engine; readonly leftMs?: number }) | undefined {
   const mount = findMountById(system, id) ?? findRecentlyDisabledMount(system, id);

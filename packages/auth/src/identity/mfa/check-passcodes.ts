@@ -11,7 +11,7 @@ export interface MfaAttempt {
   /** The secrets of the login's entity. */
   readonly secrets: readonly MfaSecret[];
   readonly nowMs: number;
-  /** Time of the last restore or forced recovery, or 0. */
+  /** Time of the last restore, forced recovery or rewind of the cluster time, or 0. */
   readonly rollbackMs: number;
   /** True if the request repeats a successful one, with the same idempotency key and passcodes. */
   readonly isRetry: boolean;
@@ -68,7 +68,7 @@ function checkMethod(method: NamespacedMfaMethod, attempt: MfaAttempt): MfaVerdi
   const counter = findTimeStep({ ...secret, secret: secret.key.reveal() }, passcode.revealText(), nowMs);
   if (counter === undefined)
     return { facts: [buildRejection(secret, method.attemptsMax, nowMs)], failure: 'failed to validate TOTP passcode' };
-  // The restored state does not show whether a code that was valid before the rollback has been used.
+  // The state does not show whether a code that was valid before the rollback has been used.
   const predatesRollback = Math.max(getValidFromMs(secret, counter), secret.createdMs) < attempt.rollbackMs;
   const isUsed = secret.usedCounters.includes(counter);
   if (predatesRollback || (isUsed && !attempt.isRetry)) return deny('code already used; wait for the next one');

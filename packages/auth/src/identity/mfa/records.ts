@@ -1,3 +1,4 @@
+import { readTimedRecord, shiftFieldsBack } from '@lockstep/contract/cluster-time';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import {
   type MfaConfig,
@@ -15,24 +16,26 @@ import {
   pendingLoginStorageKey,
 } from './keys.ts';
 
-type PointReader = Pick<ReadableState, 'get'>;
+type PointReader = Pick<ReadableState, 'get' | 'rewoundMs'>;
 
 const decodeConfig = memoizeParser((bytes): MfaConfig => mfaConfigCodec.decode(bytes));
 
 /** Reads a namespace's MFA methods and enforcements from the state of its identity mount. */
-export function readMfaConfig(state: PointReader): MfaConfig {
+export function readMfaConfig(state: Pick<ReadableState, 'get'>): MfaConfig {
   const stored = state.get(mfaConfigStorageKey);
   return stored === undefined ? mfaConfigCodec.initial : decodeConfig(stored);
 }
 
 export function readMfaSecrets(state: PointReader, entityId: string): readonly MfaSecret[] {
   const stored = state.get(mfaSecretsStorageKey(entityId));
-  return stored === undefined ? [] : mfaSecretsCodec.decode(stored).secrets;
+  if (stored === undefined) return [];
+  const rewoundMs = state.rewoundMs(mfaSecretsStorageKey(entityId));
+  const { secrets } = mfaSecretsCodec.decode(stored);
+  return secrets.map((secret) => shiftFieldsBack(secret, ['createdMs', 'lockedUntilMs'], rewoundMs));
 }
 
 export function readPendingLogin(state: PointReader, id: string): PendingLogin | undefined {
-  const stored = state.get(pendingLoginStorageKey(id));
-  return stored === undefined ? undefined : pendingLoginCodec.decode(stored);
+  return readTimedRecord(state, pendingLoginStorageKey(id), pendingLoginCodec.decode, ['expiresMs']);
 }
 
 /** Returns the IDs of an entity's pending logins, oldest first. */

@@ -1,3 +1,4 @@
+import { readTimedRecord, shiftFieldsBack } from '@lockstep/contract/cluster-time';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoizeParser } from '@lockstep/contract/state';
@@ -26,8 +27,14 @@ export const signingKeyDefaults: OidcKey = { ...builtInKey, allowedClientIds: []
 const decode = memoizeParser((bytes) => oidcKeyCodec.decode(bytes));
 
 export function findSigningKey(call: Pick<Call, 'state'>, name: string): OidcKey | undefined {
-  const value = call.state.get(oidcSigningKeyStorageKey(name));
-  return value === undefined ? (name === defaultKeyName ? builtInKey : undefined) : decode(value);
+  const storageKey = oidcSigningKeyStorageKey(name);
+  const key = readTimedRecord(call.state, storageKey, decode, ['nextRotationMs']);
+  if (key === undefined) return name === defaultKeyName ? builtInKey : undefined;
+  const rewoundMs = call.state.rewoundMs(storageKey);
+  if (rewoundMs === 0) return key;
+  const shift = (version: OidcKeyVersion) =>
+    isActiveKeyVersion(version) ? version : shiftFieldsBack(version, ['expiresMs'], rewoundMs);
+  return { ...key, versions: key.versions.map(shift) };
 }
 
 /** Reports whether `key` has a version that is not stored yet. */

@@ -1,7 +1,8 @@
+import { readTimedRecord } from '@lockstep/contract/cluster-time';
 import { emptyValue, type ReadableState } from '@lockstep/contract/state';
 import { type Progress, progressCodec, type Webhook, webhookCodec, webhookNamesCodec } from './facts.generated.ts';
 
-type PointState = Pick<ReadableState, 'get'>;
+type PointState = Pick<ReadableState, 'get' | 'rewoundMs'>;
 
 // These storage keys must not collide with those in event-history.ts, which uses the same mount.
 export const webhookNamesStorageKey = 'webhooks';
@@ -23,5 +24,8 @@ export function readWebhook(state: PointState, name: string): Webhook | undefine
 
 /** Reads a webhook's delivery progress. All fields are zero if the webhook does not exist. */
 export function readWebhookProgress(state: PointState, name: string): Progress {
-  return progressCodec.decode(state.get(webhookProgressStorageKey(name)) ?? emptyValue);
+  return (
+    readTimedRecord(state, webhookProgressStorageKey(name), progressCodec.decode, ['retryAtMs']) ??
+    progressCodec.initial
+  );
 }

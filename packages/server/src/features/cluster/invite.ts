@@ -8,14 +8,9 @@ import { type MembershipChangeRules, planMembershipChange } from '@lockstep/core
 import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
 import { findMemberById } from '@lockstep/core/raft/member-list';
 import { listMemberIds } from '@lockstep/core/raft/membership';
-import { readClusterCa } from '@lockstep/engine-system/cluster-state';
+import { readClusterCa, readInvite } from '@lockstep/engine-system/cluster-state';
 import { inviteStorageKey, invitePrefix } from '@lockstep/engine-system/keys';
-import {
-  type ClusterCa,
-  type StoredInvite,
-  storedInviteCodec,
-  type SystemFact,
-} from '@lockstep/engine-system/facts.generated';
+import type { ClusterCa, StoredInvite, SystemFact } from '@lockstep/engine-system/facts.generated';
 import { encodeJoinToken, deriveJoinKey } from './join-token.ts';
 import { storedInvitesMax, unusedInvitesMax, joinTokenAddressesMax, joinSecretBytes } from './limits.ts';
 import { buildMembershipChangeReply } from './member-replies.ts';
@@ -128,10 +123,7 @@ function isUsable({ use, expiresMs }: StoredInvite, nowMs: number): boolean {
 export async function readInvites(call: Call): Promise<readonly StoredInvite[]> {
   const keys = await call.state.keys({ prefix: invitePrefix, limit: 2 * storedInvitesMax });
   const state = ignoreConflicts(call.state, 'nodes that join concurrently use and prune other invitations');
-  return keys.flatMap((key) => {
-    const stored = state.get(key);
-    return stored === undefined ? [] : [storedInviteCodec.decode(stored)];
-  });
+  return keys.flatMap((key) => readInvite(state, key.slice(invitePrefix.length)) ?? []);
 }
 
 export function buildInviteReply({

@@ -12,7 +12,7 @@ export class JoinRateLimiter {
   /** Counts a failed attempt. Throws `rate-limited` if the address is over the limit. */
   recordFailure(address: string, nowMs: number): void {
     const previous = this.#failed.get(address);
-    const isNewWindow = previous === undefined || nowMs - previous.sinceMs >= failedJoinsWindowMs;
+    const isNewWindow = previous === undefined || Math.abs(nowMs - previous.sinceMs) >= failedJoinsWindowMs;
     const failed = isNewWindow ? { count: 1, sinceMs: nowMs } : { ...previous, count: previous.count + 1 };
     this.#failed.delete(address);
     this.#failed.set(address, failed);

@@ -4,8 +4,8 @@ import { subscriberAuthCheckIntervalMs, subscribersPerTurnMax, subscriberWorkPer
 
 /** A subscriber's permission to work in the current turn of the event loop. */
 export interface TimeSlice {
-  /** The cluster's time, in milliseconds since the Unix epoch. */
-  readonly nowMs: number;
+  /** The log time, in milliseconds since the Unix epoch. */
+  readonly logTimeMs: number;
   readonly durationMs: number;
 }
 
@@ -62,9 +62,9 @@ export class SubscriberScheduler {
     while (this.#ready.length > 0) {
       await setImmediate();
       try {
-        const nowMs = await this.#readClock();
+        const logTimeMs = await this.#readClock();
         const batch = this.#ready.splice(0, subscribersPerTurnMax);
-        for (const { resolve } of batch) resolve({ nowMs, durationMs: subscriberWorkPerTurnMsMax / batch.length });
+        for (const { resolve } of batch) resolve({ logTimeMs, durationMs: subscriberWorkPerTurnMsMax / batch.length });
       } catch (error) {
         for (const { reject } of this.#ready.splice(0)) reject(error);
       }

@@ -54,7 +54,7 @@ export class Subscriptions {
   readonly #dependencies: SubscriptionDependencies;
   readonly #open = new Set<Subscriber>();
   readonly #scheduler: SubscriberScheduler;
-  #clock = { nowMs: 0, confirmedAtMs: Number.NEGATIVE_INFINITY };
+  #clock = { logTimeMs: 0, confirmedAtMs: Number.NEGATIVE_INFINITY };
 
   constructor(dependencies: SubscriptionDependencies) {
     this.#dependencies = dependencies;
@@ -84,7 +84,13 @@ export class Subscriptions {
     // Read once, because the position is also needed after the node is sealed.
     const { rollback } = host;
     return {
-      events: this.#events({ authorizer, filter, nowMs, cursor, signal: closing.signal }),
+      events: this.#events({
+        authorizer,
+        filter,
+        logTimeMs: nowMs + host.time.offsetMs,
+        cursor,
+        signal: closing.signal,
+      }),
       position: () => formatEventPosition(cursor.position, rollback),
       close: async () => {
         closing.abort();
@@ -132,14 +138,14 @@ export class Subscriptions {
     for (;;) {
       const slice = await waitUnlessClosed(wait, signal);
       if (slice === undefined) return;
-      const nowMs = Math.max(state.nowMs, slice.nowMs);
+      const logTimeMs = Math.max(state.logTimeMs, slice.logTimeMs);
       const endMs = performance.now() + slice.durationMs;
-      let next = this.#findNextEvent(state, nowMs, endMs);
+      let next = this.#findNextEvent(state, logTimeMs, endMs);
       while (typeof next !== 'string') {
         yield next.event;
         cursor.position = next.position;
         if (signal.aborted) return;
-        next = performance.now() > endMs ? 'out-of-time' : this.#findNextEvent(state, nowMs, endMs);
+        next = performance.now() > endMs ? 'out-of-time' : this.#findNextEvent(state, logTimeMs, endMs);
       }
       wait = next === 'caught-up' ? this.#scheduler.waitForEvents() : this.#scheduler.waitForSlice();
     }
@@ -151,10 +157,11 @@ export class Subscriptions {
    */
   #findNextEvent(
     { authorizer, filter, cursor }: SubscriptionState,
-    nowMs: number,
+    logTimeMs: number,
     endMs: number,
   ): { readonly event: PublishedEvent; readonly position: EventPosition } | 'caught-up' | 'out-of-time' {
     const { host, source } = this.#dependencies;
+    const nowMs = logTimeMs - host.time.offsetMs;
     const permissions = authorizer.authorize(nowMs);
     for (const block of iterateEventBlocksAfter(host.state(clusterMounts.event), cursor.position, host)) {
       const { index, events } = block;
@@ -169,7 +176,8 @@ export class Subscriptions {
           authorizer.allowsEvent(permissions, event, origin)
         ) {
           // The token may have expired between the last reading of the clock and the event.
-          if (block.timeMs > nowMs) authorizer.authorize(block.timeMs);
+          const eventMs = block.timeMs - block.rewoundMs;
+          if (eventMs > nowMs) authorizer.authorize(eventMs);
           const context = { source, namespace: origin.path, rollback: host.rollback };
           return { event: toPublishedEvent(event, block, at + 1, context), position };
         }
@@ -181,7 +189,7 @@ export class Subscriptions {
   }
 
   /**
-   * Returns the cached cluster time, and periodically refreshes it with a linearizable read. That read also ensures that this
+   * Returns the cached log time, and periodically refreshes it with a linearizable read. That read also ensures that this
    * node sees recent token revocations.
    */
   async #readClock(): Promise<number> {
@@ -189,9 +197,9 @@ export class Subscriptions {
     requireState();
     if (performance.now() - this.#clock.confirmedAtMs >= subscriberAuthCheckIntervalMs) {
       const nowMs = await host.confirmRead(performance.now() + subscriberAuthCheckTimeoutMs);
-      this.#clock = { nowMs, confirmedAtMs: performance.now() };
+      this.#clock = { logTimeMs: nowMs + host.time.offsetMs, confirmedAtMs: performance.now() };
     }
-    return this.#clock.nowMs;
+    return this.#clock.logTimeMs;
   }
 }
 
@@ -223,7 +231,7 @@ function identifySubscriber(host: StateReader, token: Token): Subscriber {
 interface SubscriptionState {
   readonly authorizer: SubscriptionAuthorizer;
   readonly filter: SubscriptionFilter;
-  readonly nowMs: number;
+  readonly logTimeMs: number;
   readonly cursor: { position: EventPosition };
   readonly signal: AbortSignal;
 }

@@ -54,7 +54,7 @@ export class SourceVaultUseRecorder {
     const fact = forwardingFacts.encode({ type: 'sourceVaultUsed', ...use });
     const facts = [{ mount: clusterMounts.forwarding, factVersion: this.#host.factVersion, fact }];
     await this.#host
-      .recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs)
+      .recordFacts({ facts, expects: [], decidedMs: use.timeMs }, performance.now() + requestDeadlineMs)
       .catch((cause: unknown) => {
         if (!(cause instanceof LockstepError) || cause.code !== 'outcome-unknown') throw cause;
         throw new LockstepError('unavailable', 'the use of the source Vault could not be recorded; try again', {

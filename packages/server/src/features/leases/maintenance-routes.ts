@@ -1,3 +1,4 @@
+import { readTimedRecord } from '@lockstep/contract/cluster-time';
 import { type Call, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { booleanField, textField, refuseNulls } from '@lockstep/contract/fields';
@@ -144,9 +145,9 @@ async function listFailedRevocations(host: StateReader, scope: Scope, limit: num
   const state = host.state(internalMountId);
   const keys = await state.keys({ prefix: `${jobRetryStoragePrefix}${scope.mounts.lease}/`, limit });
   return keys.flatMap((key) => {
-    const stored = state.get(key);
+    const stored = readTimedRecord(state, key, jobDeferredCodec.decode, ['atMs']);
     if (stored === undefined) return [];
-    const { key: leaseKey, cause, attempts, atMs, firstMs } = jobDeferredCodec.decode(stored);
+    const { key: leaseKey, cause, attempts, atMs, firstMs } = stored;
     return [
       {
         lease_id: leaseKey.slice(leasePrefix.length),

@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
-import { listLeaseIds, readCurrentLease } from '@lockstep/engine-system/leases/read-leases';
+import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
 import type { StateReader } from '../../request/host-interfaces.ts';
 import { listTokenLeasesInFolder, findTokenByLeaseId } from './token-leases.ts';
 import type { LeaseCall } from './lease-routes.ts';
@@ -10,7 +10,7 @@ import { getCallScope } from '../../request/scope.ts';
 /** Returns a lease. Throws `invalid-input`, with the message that Vault clients expect, if it does not exist. */
 export function requireLease(host: StateReader, call: LeaseCall, id: string): Lease {
   if (id === '') throw new LockstepError('invalid-input', 'lease_id must be specified');
-  const lease = readCurrentLease(host.state(getCallScope(call).mounts.lease), id, host.time);
+  const lease = readLease(host.state(getCallScope(call).mounts.lease), id);
   if (lease === undefined) throw new LockstepError('invalid-input', 'invalid lease');
   return lease;
 }

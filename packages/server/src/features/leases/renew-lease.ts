@@ -14,8 +14,6 @@ import type { LeaseCall } from './lease-routes.ts';
 import { requireLease } from './read-routes.ts';
 import { findTokenByLeaseId } from './token-leases.ts';
 import { getCallScope, getRoutingState } from '../../request/scope.ts';
-import { sumRewindsSinceWrite } from '@lockstep/contract/cluster-time';
-import { leaseKey } from '@lockstep/engine-system/leases/keys';
 
 /**
  * Renews a credential in the external system, then records the lease's new expiry. This order ensures that the lease
@@ -68,7 +66,6 @@ async function renew(host: EngineRunner, reads: ReadSet, options: Renewal): Prom
     expiresMs,
     renewedMs: call.now,
     payload: grant.payload,
-    rewoundMs: sumRewindsSinceWrite(host.time, host.state(mounts.lease), leaseKey(lease.id)),
   });
   const engineFacts = (decision.facts ?? []).map((fact) => ({ mount: mount.view.id, factVersion, fact }));
   await host.recordFacts(

@@ -3,7 +3,7 @@ import { findTenant } from './find-tenant.ts';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type TimeMs, MountId } from '@lockstep/contract/ids';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
-import { readCurrentLease } from '@lockstep/engine-system/leases/read-leases';
+import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { revokeCredential } from '../leases/revoke-credential.ts';
 import {
   jobDeadlineMs,
@@ -158,9 +158,7 @@ export class ScheduledJobWorker {
     const { key } = due;
     const isLease = isLeaseMount(due.mount);
     if (isLease && this.#leaseBatcher.has(key)) return true;
-    const lease = isLease
-      ? readCurrentLease(host.state(due.mount), key.slice(leasePrefix.length), host.time)
-      : undefined;
+    const lease = isLease ? readLease(host.state(due.mount), key.slice(leasePrefix.length)) : undefined;
     // The lease ended while the index was being read. Deleting a lease also cancels its job.
     if (isLease && lease === undefined && getJobRunTime(host.state(internalMountId), due) === undefined) return true;
     // A paused lease must not take the place of another in its queue.
@@ -231,7 +229,7 @@ export class ScheduledJobWorker {
     now: TimeMs,
   ): { readonly lease: Lease | undefined; readonly leaseUnchanged: TransactionExpectation } {
     const state = this.#host.state(mount);
-    const lease = readCurrentLease(state, key.slice(leasePrefix.length), this.#host.time);
+    const lease = readLease(state, key.slice(leasePrefix.length));
     return {
       lease: lease !== undefined && (lease.isRevoking || lease.expiresMs <= now) ? lease : undefined,
       leaseUnchanged: { kind: 'unchanged', mount, key, version: state.version(key) },

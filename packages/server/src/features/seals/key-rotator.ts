@@ -60,7 +60,8 @@ export class KeyRotator {
     if (state.state === 'sealed' || consensus.status().raft.role !== 'leader') return false;
     const createdMs = state.keyring.versions().at(-1)?.createdMs ?? wallMs();
     return isKeyRotationDue(state.configuration.rotation, {
-      ageMs: wallMs() - createdMs,
+      // A key that a wrong clock dated in the future must not wait for that date.
+      ageMs: Math.abs(wallMs() - createdMs),
       operations: countKeyEncryptions(this.#deps),
     });
   }

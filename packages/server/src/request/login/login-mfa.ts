@@ -113,7 +113,7 @@ function checkPasscodes(
 ): MfaOutcome {
   const mount = getCallScope(call).mounts.identity;
   const secrets = readMfaSecrets(host.state(mount), entityId);
-  const rollbackMs = host.rollback.timeMs;
+  const rollbackMs = Math.max(host.rollback.timeMs, host.time.rewinds.at(-1)?.toMs ?? 0);
   const { facts, failure } = checkMfaPasscodes(constraints, {
     passcodes,
     secrets,

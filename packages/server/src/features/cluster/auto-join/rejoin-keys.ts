@@ -2,6 +2,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import type { PeerMessageCipher } from '@lockstep/core/port';
+import { recoveryHistoryStorageKey } from '@lockstep/engine-system/keys';
 import { readRecoveries } from '../../../apply/recoveries.ts';
 import { type AutoJoinKeys, deriveAutoJoinKeys } from './protocol.ts';
 import { rejoinWindowMs } from '../limits.ts';
@@ -20,6 +21,7 @@ export function deriveRejoinKeys(cipher: Pick<PeerMessageCipher, 'mac'> | undefi
 /** Throws `denied` unless a recent promotion excluded a member of the promoted region with this API address. */
 export function requireMayRejoin({ state, now }: Pick<Call, 'state' | 'now'>, address: string): void {
   const recovery = readRecoveries(state).at(-1);
-  if (recovery?.rejoiningAddresses.includes(address) !== true || now > recovery.atMs + rejoinWindowMs)
+  const windowMs = rejoinWindowMs - state.rewoundMs(recoveryHistoryStorageKey);
+  if (recovery?.rejoiningAddresses.includes(address) !== true || now > recovery.atMs + windowMs)
     throw new LockstepError('denied', `no recent promotion has excluded ${address}: the node needs an invitation`);
 }

@@ -62,7 +62,7 @@ export async function deliverPendingWebhookEvents(
   const isOutOfTime = elapsedMs() >= webhookProgressSaveIntervalMs;
   const fact = webhookFacts.encode({ type: 'webhookAdvanced', name, progress });
   const facts = [{ mount, factVersion: host.factVersion, fact }];
-  await host.recordFacts({ facts, expects }, performance.now() + requestDeadlineMs);
+  await host.recordFacts({ facts, expects, decidedMs: now }, performance.now() + requestDeadlineMs);
   return isOutOfTime;
 }
 

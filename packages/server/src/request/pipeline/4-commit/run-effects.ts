@@ -82,7 +82,7 @@ export async function runEffectSteps(
       await host.recordFacts(changes, deadline).then(context.onLeaseCancelled, () => undefined);
       throw decision.refusal ?? new Error(`an effect of ${mount} cancelled its lease without a refusal`);
     }
-    const results = await host.recordFacts({ facts, expects }, context.deadline);
+    const results = await host.recordFacts({ facts, expects, decidedMs: context.call.now }, context.deadline);
     if (decision.refusal !== undefined) throw decision.refusal;
     reply = typeof decision.reply === 'function' ? decision.reply(results) : decision.reply;
   }
