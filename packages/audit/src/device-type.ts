@@ -3,7 +3,7 @@ import type { Fields, FieldValues } from '@lockstep/contract/fields';
 import { parseFields } from '@lockstep/contract/fields';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { DeletedAuditFile } from './file/rotated-files.ts';
-import type { AuditRotationRules } from './file/rotation.ts';
+import type { AuditRotationRules, FileRotatorOptions } from './file/rotation.ts';
 
 /** Destination of an audit device. The node's configuration restricts which destinations the API may enable. */
 export type AuditDeviceDestination =
@@ -15,6 +15,7 @@ export type AuditDeviceDestination =
 
 export interface AuditDeviceDependencies {
   readonly wallMs: () => number;
+  readonly stableMs?: FileRotatorOptions['stableMs'];
   /** Rotation rules for file devices. If undefined, the file grows until an external tool rotates it. */
   readonly rotation: AuditRotationRules | undefined;
   /** Called when background work, such as rotation or compression, fails. */

@@ -146,6 +146,7 @@ class FileWriter implements AuditDeviceWriter {
    * better than lost lines.
    */
   async #rotateIfDue(bytes: number): Promise<void> {
+    this.#rotation?.resumeCleanup();
     if (this.#rotation?.isDue(this.#target, bytes) !== true) return;
     await this.#rotate().catch((error: unknown) => this.#rotation?.recordFailure(error));
   }

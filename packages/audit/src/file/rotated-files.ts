@@ -24,6 +24,8 @@ export interface DeletedAuditFile {
 
 interface CleanupOptions {
   readonly wallMs: number;
+  /** The time against which `keepMs` is measured. */
+  readonly stableMs: number;
   readonly signal: AbortSignal;
   readonly onDeleted?: ((file: DeletedAuditFile) => void) | undefined;
 }
@@ -38,12 +40,11 @@ export async function listFilesNewestFirst(path: string): Promise<readonly strin
   return [path, ...(await listRotatedFiles(path)).toReversed().map(({ stamp: timestamp }) => `${path}.${timestamp}`)];
 }
 
-/** Returns an unused name for a rotated file, such as `audit.log.20260301T120000000Z`. */
+/** Returns an unused name for a rotated file, such as `audit.log.20260301T120000000Z`. It sorts last, even if the clock went back. */
 export async function chooseRotatedFileName(path: string, wallMs: number): Promise<string> {
-  const taken = new Set((await listRotatedFiles(path)).map(({ stamp: timestamp }) => timestamp));
-  let ms = wallMs;
-  while (taken.has(formatTimestamp(ms))) ms++;
-  return `${path}.${formatTimestamp(ms)}`;
+  const newest = (await listRotatedFiles(path)).at(-1);
+  const afterMs = newest === undefined ? 0 : parseTimestamp(newest.stamp) + 1;
+  return `${path}.${formatTimestamp(afterMs > wallMs ? afterMs : wallMs)}`;
 }
 
 /**
@@ -53,7 +54,7 @@ export async function chooseRotatedFileName(path: string, wallMs: number): Promi
 export async function cleanUpRotatedFiles(
   path: string,
   rules: AuditRetentionRules,
-  { wallMs, signal, onDeleted }: CleanupOptions,
+  { wallMs, stableMs, signal, onDeleted }: CleanupOptions,
 ): Promise<void> {
   const folder = dirname(path);
   await rm(getTemporaryPath(path), { force: true });
@@ -63,8 +64,14 @@ export async function cleanUpRotatedFiles(
   const expired: DeletedAuditFile[] = [];
   let totalBytes = 0;
   for (const [index, file] of newestFirst.entries()) {
-    for (const name of file.names) totalBytes += (await stat(join(folder, name))).size;
-    const limit = findExceededLimit(rules, { index, totalBytes, stamp: file.stamp }, wallMs);
+    let rotatedMs = parseTimestamp(file.stamp);
+    for (const name of file.names) {
+      const { size, mtimeMs } = await stat(join(folder, name));
+      totalBytes += size;
+      // After a wrong clock, names stay in the future and give only the order.
+      if (rotatedMs > wallMs) rotatedMs = mtimeMs;
+    }
+    const limit = findExceededLimit(rules, { index, totalBytes, ageMs: stableMs - rotatedMs }) ?? expired[0]?.limit;
     if (limit === undefined) retained.push(file);
     else expired.unshift(...file.names.map((name) => ({ name, limit })));
   }
@@ -87,11 +94,10 @@ export async function cleanUpRotatedFiles(
  */
 function findExceededLimit(
   { keepFiles = Infinity, keepMs, keepBytes = Infinity }: AuditRetentionRules,
-  file: { readonly index: number; readonly totalBytes: number; readonly stamp: string },
-  wallMs: number,
+  file: { readonly index: number; readonly totalBytes: number; readonly ageMs: number },
 ): DeletedAuditFile['limit'] | undefined {
   if (file.index >= keepFiles) return 'keep_files';
-  if (keepMs !== undefined && file.stamp < formatTimestamp(wallMs - keepMs)) return 'keep_for';
+  if (keepMs !== undefined && file.ageMs > keepMs) return 'keep_for';
   return file.index > 0 && file.totalBytes > keepBytes ? 'max_total_bytes' : undefined;
 }
 
@@ -136,6 +142,11 @@ async function listRotatedFiles(path: string): Promise<readonly RotatedFile[]> {
   return [...byStamp]
     .map(([timestamp, names]) => ({ stamp: timestamp, names }))
     .toSorted((a, b) => (a.stamp < b.stamp ? -1 : 1));
+}
+
+/** Returns NaN if the digits are not a date. */
+function parseTimestamp(stamp: string): number {
+  return Date.parse(stamp.replace(/^(.{4})(..)(..T..)(..)(..)/, '$1-$2-$3:$4:$5.'));
 }
 
 function formatTimestamp(ms: number): string {

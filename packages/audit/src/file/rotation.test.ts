@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
@@ -120,6 +120,28 @@ test('deletes rotated files by count and age, and ignores unrelated files', asyn
   const byNumber = await openFileWriter(file, { rotation: rules({ keepFiles: 2 }) });
   await expect.poll(names).toEqual(left.filter((name) => name !== rotatedName(3)));
   await byNumber.close();
+});
+
+test('keeps files and their order under a wrong clock, and deletes them by age after a rewind', async () => {
+  const [trueMs, keepMs] = [nowMs, 3_600_000];
+  let stableMs: number | undefined;
+  const rotation = { ...rules({ keepMs }), stableMs: () => stableMs };
+  for (const errorMs of [0, 1e11, 0]) {
+    nowMs = trueMs + errorMs;
+    writeFileSync(file, String(errorMs));
+    utimesSync(file, new Date(nowMs), new Date(nowMs));
+    const rotator = new FileRotator(file, rotation, rotation);
+    await rotator.rotate(statSync(file).ino, async () => undefined);
+    await rotator.close();
+    stableMs = trueMs;
+  }
+  expect(contents()).toEqual(['0', '100000000000', '0']);
+  [nowMs, stableMs] = [trueMs + 2 * keepMs, undefined];
+  const writer = await openFileWriter(file, { rotation });
+  stableMs = nowMs;
+  await writer.write('one\n');
+  await expect.poll(names).toEqual(['audit.log']);
+  await writer.close();
 });
 
 test('deletes the oldest files above the size limit, but never the newest', async () => {

@@ -20,6 +20,8 @@ export interface AuditRotationRules extends AuditRetentionRules {
 
 export interface FileRotatorOptions {
   readonly wallMs: () => number;
+  /** Returns the time against which `keepMs` is measured, or undefined while it is unknown. Defaults to `wallMs`. */
+  readonly stableMs?: (() => number | undefined) | undefined;
   /** Called if rotation, compression or deletion fails. No lines are lost, and the operation is retried later. */
   readonly onFailure: (error: unknown) => void;
   readonly onDeleted?: ((file: DeletedAuditFile) => void) | undefined;
@@ -31,9 +33,10 @@ export class FileRotator {
   readonly #rules: AuditRotationRules;
   readonly #options: FileRotatorOptions;
   readonly #closing = new AbortController();
-  #retryMs = 0;
+  #failedMs = Number.NEGATIVE_INFINITY;
   #cleanup: Promise<void> | undefined;
   #isCleanupQueued = false;
+  #awaitsStableTime = false;
 
   constructor(path: string, rules: AuditRotationRules, options: FileRotatorOptions) {
     this.#path = path;
@@ -45,9 +48,9 @@ export class FileRotator {
   /** Returns whether the file must be rotated before appending `addedBytes`. An empty file is never rotated. */
   isDue(file: { readonly bytes: number; readonly sinceMs: number }, addedBytes: number): boolean {
     const nowMs = this.#options.wallMs();
-    if (file.bytes === 0 || nowMs < this.#retryMs) return false;
+    if (file.bytes === 0 || Math.abs(nowMs - this.#failedMs) < fileRotationRetryDelayMs) return false;
     const { maxBytes, maxAgeMs } = this.#rules;
-    return file.bytes + addedBytes > maxBytes || (maxAgeMs !== undefined && nowMs - file.sinceMs >= maxAgeMs);
+    return file.bytes + addedBytes > maxBytes || (maxAgeMs !== undefined && Math.abs(nowMs - file.sinceMs) >= maxAgeMs);
   }
 
   /**
@@ -71,8 +74,13 @@ export class FileRotator {
   }
 
   recordFailure(error: unknown): void {
-    this.#retryMs = this.#options.wallMs() + fileRotationRetryDelayMs;
+    this.#failedMs = this.#options.wallMs();
     this.#options.onFailure(error);
+  }
+
+  /** Repeats a cleanup that could not apply `keepMs`, once the stable time is known. */
+  resumeCleanup(): void {
+    if (this.#awaitsStableTime && this.#options.stableMs?.() !== undefined) this.startCleanup();
   }
 
   /** Starts cleaning up rotated files in the background. At most one cleanup runs at a time. */
@@ -82,8 +90,11 @@ export class FileRotator {
       return;
     }
     const { signal } = this.#closing;
-    const { wallMs, onDeleted } = this.#options;
-    this.#cleanup = cleanUpRotatedFiles(this.#path, this.#rules, { wallMs: wallMs(), signal, onDeleted })
+    const { wallMs, stableMs: readStableMs = wallMs, onDeleted } = this.#options;
+    const stableMs = readStableMs();
+    this.#awaitsStableTime = stableMs === undefined && this.#rules.keepMs !== undefined;
+    const times = { wallMs: wallMs(), stableMs: stableMs ?? 0 };
+    this.#cleanup = cleanUpRotatedFiles(this.#path, this.#rules, { ...times, signal, onDeleted })
       .catch((error: unknown) => {
         if (!signal.aborted) this.#options.onFailure(error);
       })

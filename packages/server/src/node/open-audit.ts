@@ -9,7 +9,7 @@ import { setTimer } from './open-consensus.ts';
 import type { SealController } from '../apply/seal-controller.ts';
 import { RequestAuditor } from '../request/audit/request-auditor.ts';
 import type { Host } from '../request/host.ts';
-import { rootNamespaceMounts } from '@lockstep/storage/mounts';
+import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { createAuditDeviceRoutes } from '../features/audit/device-routes.ts';
 import { AuditChainHeadPublisher } from '../features/audit/head-publisher.ts';
@@ -20,6 +20,8 @@ import { NodeAuditSearcher } from '../features/audit/node-search.ts';
 import { prepareAuditDevice } from '../features/audit/prepare-device.ts';
 import { AuditSpaceMonitor } from '../features/audit/space-monitor.ts';
 import type { WorkerPool } from '../offload/worker-pool.ts';
+import { LockstepError } from '@lockstep/contract/errors';
+import { listTimeGaps, sumTimeGaps } from '../apply/cluster-time.ts';
 
 /** Measurements of this node's audit files. */
 export interface AuditFileStatus {
@@ -55,7 +57,9 @@ export async function openAudit(options: {
   const auditState = state.mountState(rootNamespaceMounts.audit);
   const enabled = (): ReturnType<typeof readAuditDevices> | undefined =>
     isReadable() ? readAuditDevices(auditState) : undefined;
-  const devices = await openNodeAuditDevices(config.audit, { bounds: config.auditBounds, enabled, log, wallMs });
+  const bounds = config.auditBounds;
+  const stableMs = (): number | undefined => (isReadable() ? readStableMs(state, wallMs()) : undefined);
+  const devices = await openNodeAuditDevices(config.audit, { bounds, enabled, log, wallMs, stableMs });
   const shownHeaders = (): ReturnType<typeof readAuditedHeaders> =>
     isReadable() ? readAuditedHeaders(auditState) : [];
   const audit = new RequestAuditor({ lines: devices, sealController, auditedHeaders: shownHeaders });
@@ -83,6 +87,16 @@ export async function openAudit(options: {
       opened.defer(() => publisher.close());
     },
   };
+}
+
+function readStableMs(state: StateDb, wallMs: number): number | undefined {
+  try {
+    return wallMs - sumTimeGaps(listTimeGaps(state.mountState(internalMountId), wallMs));
+  } catch (error) {
+    // An unreadable state must not fail an audit write.
+    if (error instanceof LockstepError) return undefined;
+    throw error;
+  }
 }
 
 function listAuditDirectories({ audit, auditBounds }: Pick<NodeConfig, 'audit' | 'auditBounds'>): readonly string[] {

@@ -22,6 +22,8 @@ export interface NodeAuditDevicesOptions {
   readonly enabled: () => readonly DeviceRecord[] | undefined;
   readonly log: Logger;
   readonly wallMs: () => number;
+  /** Returns the wall clock minus the gaps of the cluster time, or undefined while the state is unreadable. */
+  readonly stableMs?: () => number | undefined;
 }
 
 interface EnabledDevice {
@@ -197,16 +199,16 @@ export class NodeAuditDevices {
 /** Opens audit devices from their configuration. */
 class DeviceOpener {
   deletedFileCount = 0;
-  readonly #options: Pick<NodeAuditDevicesOptions, 'log' | 'wallMs'>;
+  readonly #options: Pick<NodeAuditDevicesOptions, 'log' | 'wallMs' | 'stableMs'>;
   readonly #failures: AuditDeviceFailureLogger;
 
-  constructor(options: Pick<NodeAuditDevicesOptions, 'log' | 'wallMs'>) {
+  constructor(options: Pick<NodeAuditDevicesOptions, 'log' | 'wallMs' | 'stableMs'>) {
     this.#options = options;
     this.#failures = new AuditDeviceFailureLogger(options.log, () => performance.now());
   }
 
   async open(config: AuditDeviceConfig): Promise<AuditDevice> {
-    const { log, wallMs } = this.#options;
+    const { log, wallMs, stableMs } = this.#options;
     const { name = 'file', rotation } = config;
     const { writer: prepared, form, prefix } = prepareAuditDevice(config);
     const onFailure = (error: unknown): void =>
@@ -217,7 +219,7 @@ class DeviceOpener {
       // Ignore the error here, because `AuditTrail` reports its own write failures.
       trail.record('response', formatDeletion(name, file)).catch(() => undefined);
     };
-    const writer = await prepared.open({ wallMs, rotation, onFailure, onDeleted });
+    const writer = await prepared.open({ wallMs, stableMs, rotation, onFailure, onDeleted });
     const trail = new AuditTrail({
       writer,
       prefix,
