@@ -22,11 +22,6 @@ export interface ClusterTime {
 /** The longest time between two of the leader's checkpoints that counts as elapsed at once. */
 export const ignoredTimeGapMsMax: number = 30 * 60_000;
 
-/** See `ReadableState.rewoundMs`. */
-export function getRewoundMs(call: { readonly state: ReadableState }, key: string): number {
-  return call.state.rewoundMs(key);
-}
-
 /** Returns the log time of a call. See {@link ClusterTime.offsetMs}. */
 export function getLogTimeMs(call: {
   readonly now: number;

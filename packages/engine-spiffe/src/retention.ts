@@ -1,5 +1,4 @@
 // Keeps the issuers that have left the trust bundle, and returns to them if the cluster time was wrong.
-import { getRewoundMs } from '@lockstep/contract/cluster-time';
 import type { Call } from '@lockstep/contract/engine';
 import { type CaClock, isMisdated, planCaDeletion } from '@lockstep/x509/ca-time';
 import type { Config, Issuer } from './facts.generated.ts';
@@ -59,7 +58,7 @@ export function selectValidIssuers(call: Call, slots: IssuerSlots): IssuerSlots 
     (issuer) => isValid(call, issuer) && !isCompromised(issuer) && issuer.caKey.reveal().length > 0,
   );
   const best = usable.findLast(({ distributedMs }) => distributedMs <= call.now) ?? usable[0];
-  const isEarly = slots.active.distributedMs > call.now && getRewoundMs(call, issuersKey) > 0;
+  const isEarly = slots.active.distributedMs > call.now && call.state.rewoundMs(issuersKey) > 0;
   if (best !== undefined && (isEarly || !isValid(call, slots.active)))
     return assign(best, usable[usable.indexOf(best) + 1]);
   return slots.next !== undefined && isMisdatedIssuer(call, slots.next) ? assign(slots.active, undefined) : slots;

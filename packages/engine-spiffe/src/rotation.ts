@@ -1,7 +1,6 @@
 // Replaces the mount's issuer on the schedule of `x509/rotation-schedule.ts`. One fact holds all issuers, so a step is either
 // recorded whole or repeated.
 import { isDeepStrictEqual } from 'node:util';
-import { getRewoundMs } from '@lockstep/contract/cluster-time';
 import type { ParentFact } from '@lockstep/contract/delegation';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { createRotationGauge, type EngineGauge } from '@lockstep/contract/engine-gauge';
@@ -111,7 +110,7 @@ export function buildIssuersFact(
     ...(config.parent !== '' || isAwaitingReporters ? [checkMs] : []),
     ...dueTimesMs,
     // A request must not postpone the timer that follows a rewind.
-    ...(step === undefined && getRewoundMs(call, issuersKey) > 0 ? [call.now] : []),
+    ...(step === undefined && call.state.rewoundMs(issuersKey) > 0 ? [call.now] : []),
   ];
   // The sequence follows the log time, so that it does not repeat after a restore.
   const isUnchanged = before !== undefined && isDeepStrictEqual(listPublicKeys(before), listPublicKeys(slots));

@@ -1,7 +1,7 @@
 // Verifiers report the sequence number of the trust bundle that they hold, so that a rotation can wait for them. The PKI and SPIFFE
 // engines store the reports in the same way.
 import { hash } from 'node:crypto';
-import { getRewoundMs, shiftTimeBack } from '@lockstep/contract/cluster-time';
+import { shiftTimeBack } from '@lockstep/contract/cluster-time';
 import { encodeCounter, readCounter } from '@lockstep/contract/counter';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { assert, fieldError, LockstepError } from '@lockstep/contract/errors';
@@ -41,7 +41,7 @@ function findReport(state: Pick<ReadableState, 'get'>, key: string): BundleRepor
 /** Like {@link findReport}, with a time that can be compared with `call.now`. */
 function findRewoundReport(call: Call, key: string): BundleReport | undefined {
   const report = findReport(call.state, key);
-  return report && { ...report, timeMs: shiftTimeBack(report.timeMs, getRewoundMs(call, key)) };
+  return report && { ...report, timeMs: shiftTimeBack(report.timeMs, call.state.rewoundMs(key)) };
 }
 
 export const reporterFields = refuseNulls({

@@ -1,6 +1,5 @@
 // Background scan that emits events for certificates that are about to expire. Each pass reads only the certificates
 // that entered the warning period since the previous pass.
-import { getRewoundMs } from '@lockstep/contract/cluster-time';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import type { EngineEvent } from '@lockstep/contract/engine-event';
 import type { ReadableState } from '@lockstep/contract/state';
@@ -32,7 +31,8 @@ import type { ExpiryScan, PkiFact } from '../facts.generated.ts';
 export async function scanExpiringCertificates(call: Call): Promise<Decision<PkiFact>> {
   const { state, now } = call;
   // After a rewind, the scan starts again, because the wrong time made it skip certificates.
-  const restart = getRewoundMs(call, expiryScanStorageKey) > 0 ? { untilSeconds: 0, cursor: '', issuersDueMs: 0 } : {};
+  const restart =
+    call.state.rewoundMs(expiryScanStorageKey) > 0 ? { untilSeconds: 0, cursor: '', issuersDueMs: 0 } : {};
   const before = { ...readExpiryScanState(state), ...restart };
   if (before.dueMs === 0) return { reply: {} };
   const scan = getCurrentPass(before, Math.floor(now / 1000));

@@ -1,4 +1,3 @@
-import { getRewoundMs } from '@lockstep/contract/cluster-time';
 import type { DelegatedRequest, ParentFact } from '@lockstep/contract/delegation';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import type { EngineEvent } from '@lockstep/contract/engine-event';
@@ -148,7 +147,7 @@ export class RotationDraft {
     const isChanged =
       deleted.length > 0 ||
       expired.length > 0 ||
-      getRewoundMs(this.call, rotationStorageKey) > 0 ||
+      this.call.state.rewoundMs(rotationStorageKey) > 0 ||
       this.#facts.some(({ type }) => type === 'issuerAdded' || type === 'issuerUpdated');
     const chains = isChanged ? await buildIssuerDeletionFacts(this.call, [...chained, ...deleted], deleted) : [];
     return {

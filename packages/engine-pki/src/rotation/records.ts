@@ -1,4 +1,4 @@
-import { getRewoundMs, shiftTimeBack } from '@lockstep/contract/cluster-time';
+import { shiftTimeBack } from '@lockstep/contract/cluster-time';
 import type { Call } from '@lockstep/contract/engine';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { isMisdated } from '@lockstep/x509/ca-time';
@@ -22,7 +22,7 @@ export function readRotationState(state: Pick<ReadableState, 'get'>): RotationSt
 /** Like {@link readRotationState}, but each grace period keeps the remaining time that it had before a rewind. */
 export function readRewoundRotationState(call: Call): RotationState {
   const stored = readRotationState(call.state);
-  const rewoundMs = getRewoundMs(call, rotationStorageKey);
+  const rewoundMs = call.state.rewoundMs(rotationStorageKey);
   const taints = stored.taints.map((taint) =>
     taint.stage === 'replaced' ? { ...taint, revokeAtMs: shiftTimeBack(taint.revokeAtMs, rewoundMs) } : taint,
   );
