@@ -84,11 +84,6 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'clock-and-chance',
-    path: 'packages/client/src/rotation/managed-svid.ts',
-    because: 'a certificate expires at a wall-clock time',
-  },
-  {
-    rule: 'clock-and-chance',
     path: 'packages/client/src/rotation/managed-certificate.ts',
     because: 'a certificate expires at a wall-clock time',
   },

@@ -412,7 +412,7 @@ describe('the agent', () => {
     machine.clockOffsetMs = -5 * 3_600_000;
     await machine.start({ orders: { spiffe, token: false } });
     await machine.waitUntilReady('orders');
-    for (const minutes of [34, -60]) {
+    for (const minutes of [6, 34, -60]) {
       const key = machine.read('orders/svid.key');
       machine.clockOffsetMs += minutes * 60_000;
       await machine.waitFor(() => machine.read('orders/svid.key') !== key);

@@ -259,3 +259,18 @@ test('an SVID serves mutual TLS, and follows the roots of its trust domain', asy
     ca !== lasting.tlsOptions().ca && new X509Certificate(cert).checkIssued(new X509Certificate(ca));
   await expect.poll(() => isReplaced(), patience).toBe(true);
 });
+
+test('replaces a certificate that is dated in the future', async () => {
+  await enableRoot('future');
+  const [not_before, not_after] = [0, 2_000].map((ms) => new Date(Date.now() + 9 * 3_600_000 + ms).toISOString());
+  const role = { allow_any_name: true, key_type: 'ec' };
+  await cluster.write('future/roles/web', { ...role, not_before: not_before ?? '', not_after: not_after ?? '' });
+  await using resources = new AsyncDisposableStack();
+  const certificate = resources.adopt(await manageCertificate(cluster.admin, { ...request, mount: 'future' }), (one) =>
+    one.close(),
+  );
+  await cluster.write('future/roles/web', { ...role, ttl: '1h' });
+  await expect
+    .poll(() => new X509Certificate(certificate.tlsOptions().cert).validFromDate < new Date(), patience)
+    .toBe(true);
+});

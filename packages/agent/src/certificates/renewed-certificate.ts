@@ -1,4 +1,4 @@
-import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
+import { computeUsableLifetimeMs, type RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { Secret } from '@lockstep/contract/secret';
 import { parseUntrustedCertificates } from '@lockstep/x509/untrusted-key';
 import type { WatchChanges } from '../sources/source.ts';
@@ -168,8 +168,7 @@ export class RenewedCertificate {
     if (issued.expiresMs <= nowMs)
       throw new Error("the new certificate has already expired; check this machine's clock");
     const [leaf] = parseUntrustedCertificates(issued.chain, 'certificate');
-    // A clock that is behind would make the lifetime appear longer than it is.
-    const lifetimeMs = issued.expiresMs - Math.max(nowMs, Date.parse(leaf?.validFrom ?? ''));
+    const lifetimeMs = computeUsableLifetimeMs(Date.parse(leaf?.validFrom ?? ''), issued.expiresMs, nowMs);
     return {
       ...issued,
       jwtKeyIds,

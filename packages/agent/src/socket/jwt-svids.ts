@@ -1,5 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
+import { computeUsableLifetimeMs } from '@lockstep/client/rotation/refresh-loop';
 import type { Secret } from '@lockstep/contract/secret';
 import { createLocalJWKSet, decodeJwt, decodeProtectedHeader, jwtVerify } from 'jose';
 import { StatusError, toStatus } from '../grpc-methods.ts';
@@ -13,6 +14,7 @@ interface CachedSvid {
   readonly token: Secret;
   readonly spiffeId: string | undefined;
   readonly keyId: string | undefined;
+  readonly receivedAtMs: number;
   readonly renewAtMs: number;
   readonly expiresMs: number;
 }
@@ -47,7 +49,7 @@ export class JwtSvidCache {
     const keys = listJwtKeys(identity.bundles.get(getTrustDomain(identity.spiffeId)));
     if (cached?.spiffeId !== identity.spiffeId || !keys.some(({ kid }) => kid === cached.keyId))
       return await this.#renew(key, audience);
-    if (this.#now() < cached.renewAtMs) return cached.token;
+    if (cached.receivedAtMs <= this.#now() && this.#now() < cached.renewAtMs) return cached.token;
     const renewal = this.#renew(key, audience);
     const renewed = await Promise.race([
       renewal.catch(() => undefined),
@@ -68,11 +70,13 @@ export class JwtSvidCache {
   }
 
   #store(key: string, token: Secret): Secret {
-    const { sub: spiffeId, exp = 0 } = decodeJwt(token.revealText());
+    const { sub: spiffeId, iat = 0, exp = 0 } = decodeJwt(token.revealText());
     const keyId = decodeProtectedHeader(token.revealText()).kid;
     const expiresMs = exp * 1_000;
+    const receivedAtMs = this.#now();
+    const renewAtMs = receivedAtMs + computeUsableLifetimeMs(iat * 1_000, expiresMs, receivedAtMs) / 2;
     this.#cached.delete(key);
-    this.#cached.set(key, { token, spiffeId, keyId, expiresMs, renewAtMs: (this.#now() + expiresMs) / 2 });
+    this.#cached.set(key, { token, spiffeId, keyId, expiresMs, receivedAtMs, renewAtMs });
     const [oldest = ''] = this.#cached.keys();
     if (this.#cached.size > jwtAudienceSetsMax) this.#cached.delete(oldest);
     return token;

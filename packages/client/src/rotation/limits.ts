@@ -28,3 +28,8 @@ export const poolTestQueryTimeoutMs = 10_000;
 export const poolTestQueryRetryDelaysMs: readonly number[] = [100, 400, 1_500];
 /** Delay before a lease is checked after the database rejected its account. Limits the checks to one a second. */
 export const leaseCheckDelayAfterAuthErrorMs = 1_000;
+/**
+ * Approximate time after which a credential that is dated further in the future is renewed. It also bounds the requests of a machine
+ * whose own clock is behind.
+ */
+export const misdatedRenewalDelayMs = 300_000;

@@ -2,7 +2,7 @@ import { Agent, type AgentOptions } from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SecureContextOptions, Server } from 'node:tls';
 import { type ChannelCredentials, experimental, type ServerCredentials, type VerifyOptions } from '@grpc/grpc-js';
-import type { CertificateRequest, Client } from '../client.ts';
+import type { CertificateRequest, Client, JsonObject } from '../client.ts';
 import { requireApplied } from '../request-error.ts';
 import { createGrpcCertificateProvider } from './grpc-provider.ts';
 import { refreshIntervalMsDefault, renewalDelayMsMin, caRefreshesPerCertLifetimeMin } from './limits.ts';
@@ -12,9 +12,17 @@ import {
   pickRenewalDelayMs,
   RefreshLoop,
   reportError,
+  computeUsableLifetimeMs,
 } from './refresh-loop.ts';
 import { getStringListField, requireText, rethrowWithMessagePrefix } from './responses.ts';
-import { computeFingerprint, findRoot, isSelfSigned, readMountTrust, readTrustBundle } from './trust-bundle.ts';
+import {
+  computeFingerprint,
+  findRoot,
+  isSelfSigned,
+  readMountTrust,
+  readTrustBundle,
+  readNotBeforeMs,
+} from './trust-bundle.ts';
 
 export interface ManagedCertificateOptions extends CertificateRequest, BackgroundOptions {
   /** PKI mounts whose root certificates are trusted. Defaults to the issuing mount. */
@@ -60,19 +68,24 @@ export async function manageCertificate(
     issue: async (callOptions) => {
       const data = requireApplied(await client.request('write', `${mount}/issue/${role}`, fields, callOptions));
       const intermediates = getStringListField(data, 'ca_chain').filter((pem) => !isSelfSigned(pem));
-      const expiresMs = Number(data['expiration']) * 1_000;
-      const lifetimeMs = expiresMs - Date.now();
       return {
         cert: `${[requireText(data, 'certificate'), ...intermediates].join('\n')}\n`,
         key: requireText(data, 'private_key'),
         issuer: requireText(data, 'issuing_ca'),
-        expiresMs,
-        lifetimeMs,
-        renewAtMs: Date.now() + pickRenewalDelayMs(lifetimeMs),
+        ...planRenewal(data),
       };
     },
   };
   return await startManagedCertificate(source);
+}
+
+/** Returns the times of the certificate in a response that has just arrived. */
+export function planRenewal(data: JsonObject): Omit<Identity, 'cert' | 'key' | 'issuer'> {
+  const receivedAtMs = Date.now();
+  const expiresMs = Number(data['expiration']) * 1_000;
+  const startMs = readNotBeforeMs(requireText(data, 'certificate'));
+  const lifetimeMs = computeUsableLifetimeMs(startMs, expiresMs, receivedAtMs);
+  return { receivedAtMs, expiresMs, lifetimeMs, renewAtMs: receivedAtMs + pickRenewalDelayMs(lifetimeMs) };
 }
 
 /** Obtains the first trust bundle and certificate from `source`. */
@@ -103,6 +116,7 @@ interface Identity {
   readonly cert: string;
   readonly key: string;
   readonly issuer: string;
+  readonly receivedAtMs: number;
   readonly expiresMs: number;
   readonly lifetimeMs: number;
   readonly renewAtMs: number;
@@ -195,7 +209,7 @@ export class ManagedCertificate {
 
   async #renew(signal: AbortSignal): Promise<number> {
     // Timer delays are capped, so the timer of a long-lived certificate may fire before its renewal is due.
-    if (Date.now() < this.#identity.renewAtMs && !this.#isCompromised()) return this.#identity.renewAtMs - Date.now();
+    if (Date.now() < this.#identity.renewAtMs && !this.#isUnusable()) return this.#identity.renewAtMs - Date.now();
     const next = await this.#source.issue({ signal });
     if (next.issuer !== this.#identity.issuer || findRoot(next.cert, this.#trustBundle) !== this.#root) {
       await this.#refreshTrust(signal);
@@ -223,13 +237,15 @@ export class ManagedCertificate {
     return this.#root !== undefined && !this.#trustBundle.includes(this.#root);
   }
 
-  #isCompromised(): boolean {
+  #isUnusable(): boolean {
+    // The clock was set back, so the certificate may be dated in the future.
+    if (Date.now() < this.#identity.receivedAtMs) return true;
     return this.#hasLostRoot() || this.#source.isTainted?.(this.#identity.issuer) === true;
   }
 
   async #followTrust(signal: AbortSignal): Promise<number> {
     await this.#refreshTrust(signal);
-    if (this.#isCompromised()) this.#renewal.wake();
+    if (this.#isUnusable()) this.#renewal.wake();
     return this.#getTrustRefreshIntervalMs();
   }
 

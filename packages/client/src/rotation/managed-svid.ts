@@ -1,8 +1,13 @@
 import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import type { Client } from '../client.ts';
 import { RequestError, requireApplied } from '../request-error.ts';
-import { type CertificateSource, type ManagedCertificate, startManagedCertificate } from './managed-certificate.ts';
-import { type BackgroundOptions, pickRenewalDelayMs } from './refresh-loop.ts';
+import {
+  type CertificateSource,
+  type ManagedCertificate,
+  startManagedCertificate,
+  planRenewal,
+} from './managed-certificate.ts';
+import type { BackgroundOptions } from './refresh-loop.ts';
 import { requireText } from './responses.ts';
 
 export interface ManagedSvidOptions extends BackgroundOptions {
@@ -52,10 +57,7 @@ export async function manageSvid(
         await client.request('write', path, request, { ...callOptions, idempotencyKeys: 'none' }),
       );
       const cert = `${requireText(data, 'certificate')}\n`;
-      const expiresMs = Number(data['expiration']) * 1_000;
-      const lifetimeMs = expiresMs - Date.now();
-      const renewAtMs = Date.now() + pickRenewalDelayMs(lifetimeMs);
-      return { cert, key: privateKey, issuer: new X509Certificate(cert).issuer, expiresMs, lifetimeMs, renewAtMs };
+      return { cert, key: privateKey, issuer: new X509Certificate(cert).issuer, ...planRenewal(data) };
     },
   };
   return await startManagedCertificate(source);

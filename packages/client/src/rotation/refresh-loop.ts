@@ -6,6 +6,7 @@ import {
   retryDelayMsInitial,
   retryDelayMsMax,
   timerDelayMsMax,
+  misdatedRenewalDelayMs,
 } from './limits.ts';
 
 export interface BackgroundOptions {
@@ -101,6 +102,15 @@ export class RefreshLoop {
 /** Returns the delay before renewing a credential that is valid for `ttlMs`: about half of it, with jitter. */
 export function pickRenewalDelayMs(ttlMs: number): number {
   return Math.max(renewalDelayMsMin, ttlMs * pickBetween(renewalTtlFractionMin, renewalTtlFractionMax));
+}
+
+/**
+ * Returns the lifetime from which to plan a new credential's renewal. It is short if the credential is dated in the future, so
+ * that it is replaced soon after the issuer's clock is corrected. Times are in milliseconds since the Unix epoch.
+ */
+export function computeUsableLifetimeMs(startMs: number, expiresMs: number, nowMs: number): number {
+  const lifetimeMs = expiresMs - Math.max(nowMs, startMs);
+  return startMs > nowMs + misdatedRenewalDelayMs ? Math.min(lifetimeMs, 2 * misdatedRenewalDelayMs) : lifetimeMs;
 }
 
 /** Passes a background failure to `onError`. Never throws, even if `onError` does. */

@@ -66,6 +66,8 @@ async function readIssuerRoots(client: Requester, mount: string, options: CallOp
 export const computeFingerprint = (pem: string): string =>
   createHash('sha256').update(new X509Certificate(pem).raw).digest('hex');
 
+export const readNotBeforeMs = (pem: string): number => Date.parse(new X509Certificate(pem).validFrom);
+
 /** Returns the root in `bundle` that is nearest to the leaf of `chain`, if any. All values are PEM. */
 export function findRoot(chain: string, bundle: string): string | undefined {
   const roots = splitCertificates(bundle).map((pem) => ({ pem, root: new X509Certificate(pem) }));
