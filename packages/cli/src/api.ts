@@ -333,9 +333,9 @@ export function isObject(value: unknown): value is JsonObject {
 }
 
 /** Sends a list request. Returns undefined for an empty list, for which a node responds with 404. */
-export async function listIfAny(api: ApiClient, path: string): Promise<NodeResponse | undefined> {
+export async function listIfAny(api: ApiClient, path: string, query?: JsonObject): Promise<NodeResponse | undefined> {
   try {
-    return await api.call('list', path);
+    return await api.call('list', path, query);
   } catch (error) {
     if (error instanceof CliEmptyResultError) return undefined;
     throw error;

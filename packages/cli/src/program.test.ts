@@ -98,6 +98,26 @@ test("uses the last value of a repeated option in Vault's commands, and prefers 
   expect((await lockstep('read -ns=short -namespace=long a')).err).toContain('Namespace: short/');
 });
 
+test('pki misdated reads every page of each PKI mount, and revokes only the leaves that the server has selected', async () => {
+  respond = ({ path, data }) => {
+    if (path === 'sys/mounts') return reply({ 'a/': { type: 'pki' }, 'b/': { type: 'pki' }, 'kv/': { type: 'kv' } });
+    if (path === 'b/revoke') return reply({ state: 'revoked' });
+    if (path.startsWith('a/')) return error('not-found');
+    const key_info = { '0a': { is_ca: true }, '0b': { is_ca: false } };
+    if (!path.startsWith('b/')) return reply({ key_info });
+    return reply({ misdated: true, ...(data['after'] === '09' ? { key_info } : { key_info: {}, next_after: '09' }) });
+  };
+  expect(await lockstep('pki misdated')).toMatchObject({
+    out: expect.stringMatching(/^b +0b .*false$/m),
+    last: { operation: 'list' },
+  });
+  expect(JSON.parse((await lockstep('pki misdated -revoke -format=json')).out)).toMatchObject([
+    { mount: 'b', serial_number: '0a', revoked: false },
+    { mount: 'b', serial_number: '0b', revoked: true },
+  ]);
+  expect(await lockstep('pki misdated -mount=vault -revoke')).toMatchObject({ code: 1, last: { operation: 'list' } });
+});
+
 describe('usage errors exit with 1 and send no request', () => {
   test.each<[string, string]>([
     ['nonsense', "unknown command 'nonsense'"],

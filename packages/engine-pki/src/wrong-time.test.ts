@@ -153,3 +153,22 @@ test('a taint without a grace period leaves no cross certificate that a rewind c
   await root.request('write', 'rotation/taint', { issuer_ref: id, grace_period: 0 });
   expect(await listIds(root, 'issuers')).toHaveLength(2);
 });
+
+test.each(errorsMs)(
+  'lists the certificates that were issued under an error of %i ms, until they are revoked',
+  async (ms) => {
+    const { space, root } = await openRoot();
+    const list = async (after: unknown = '') =>
+      (await root.request('list', 'certs/detailed', { misdated: true, role: 'web', limit: 1, after })).data;
+    await issueLeaf(root);
+    await space.jump(ms);
+    const serials = [(await issueLeaf(root)).serial, (await issueLeaf(root)).serial].toSorted();
+    await space.rewind(ms);
+    await space.pass(45_000);
+    await issueLeaf(root);
+    const first = await list();
+    expect([first?.['keys'], (await list(first?.['next_after']))?.['keys']].flat()).toEqual(serials);
+    for (const serial_number of serials) await root.request('write', 'revoke', { serial_number });
+    await expect(list()).rejects.toMatchObject({ code: 'not-found' });
+  },
+);

@@ -5,6 +5,7 @@ import { command, type SessionFactory } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
 import { printResponse, printKeys } from '../output.ts';
 import { buildPkiRotationCommand } from './ca-rotation.ts';
+import { buildMisdatedCommand } from './pki-misdated.ts';
 
 interface PkiOptions {
   readonly mount: string;
@@ -34,6 +35,7 @@ export function buildPkiCommand(connect: SessionFactory): Command {
     )
     .addCommand(listCommand(connect, { name: 'list', summary: 'list serial numbers', path: 'certs' }))
     .addCommand(revoke(connect))
+    .addCommand(buildMisdatedCommand(connect))
     .addCommand(pemCommand(connect, { name: 'crl', summary: 'print the revocation list (PEM)', path: 'crl/pem' }))
     .addCommand(pemCommand(connect, { name: 'ca', summary: 'print the CA certificate (PEM)', path: 'ca/pem' }))
     .addCommand(

@@ -3,9 +3,10 @@
 import type { Call } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { parseDuration } from '@lockstep/contract/duration';
-import { type FieldSpec, textField, type FieldValues } from '@lockstep/contract/fields';
+import { type FieldSpec, textField, type FieldValues, booleanField } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
 import { parseIpAddress, formatIpAddress } from '@lockstep/x509/general-names';
+import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { findIssuer } from '../issuers/load-issuer.ts';
 import {
   certificateStorageKey,
@@ -33,6 +34,10 @@ export const certificateSearchFields = {
     'match certificates that expire before this time (RFC 3339) or duration from now, such as 24h',
   ),
   expires_after: text(64, 'match certificates that expire after this time (RFC 3339) or duration from now'),
+  misdated: booleanField({
+    default: false,
+    description: 'match unexpired, unrevoked certificates that were not yet valid when the cluster time was set back',
+  }),
 };
 
 /** A parsed search query. Times are in Unix seconds. */
@@ -66,16 +71,27 @@ export async function* searchCertificates(
 ): AsyncGenerator<CertificateSearchCandidate> {
   const { state } = call;
   const query = parseQuery(call, values);
+  if (values.misdated && call.cluster.time().rewinds.length === 0) return;
   const last = after === '' ? undefined : findCertificate(state, after);
   if (after !== '' && last === undefined && !isUnfiltered(query))
     throw fieldError('after', 'must be the serial of a certificate that is still stored');
   for await (const serial of scanSerials(state, query, last === undefined ? undefined : { serial: after, ...last })) {
     const certificate = findCertificate(state, serial);
-    yield {
-      serial,
-      certificate: certificate !== undefined && matchesQuery(certificate, query) ? certificate : undefined,
-    };
+    const isMatch =
+      certificate !== undefined &&
+      matchesQuery(certificate, query) &&
+      (!values.misdated || wasMisdated(call, serial, certificate));
+    yield { serial, certificate: isMatch ? certificate : undefined };
   }
+}
+
+/** Reports whether a certificate was stored before a rewind, and begins in the period that the rewind removed. */
+function wasMisdated({ state, cluster }: Call, serial: string, { certificate, revokedAtMs }: Certificate): boolean {
+  const written = state.version(certificateStorageKey(serial));
+  const rewinds = cluster.time().rewinds.filter(({ version }) => written <= version);
+  if (rewinds.length === 0 || revokedAtMs !== undefined) return false;
+  const { notBeforeMs } = parseCertificate(certificate, 'certificate');
+  return rewinds.some(({ fromMs, toMs }) => toMs < notBeforeMs && notBeforeMs <= fromMs);
 }
 
 function parseQuery(call: Call, values: CertificateSearchParams): SearchQuery {
@@ -95,7 +111,10 @@ function parseQuery(call: Call, values: CertificateSearchParams): SearchQuery {
       values.expires_before === ''
         ? Number.MAX_SAFE_INTEGER
         : parseTimeBound(call, 'expires_before', values.expires_before),
-    after: values.expires_after === '' ? 0 : parseTimeBound(call, 'expires_after', values.expires_after),
+    after: Math.max(
+      values.expires_after === '' ? 0 : parseTimeBound(call, 'expires_after', values.expires_after),
+      values.misdated ? Math.floor(call.now / 1000) : 0,
+    ),
   };
 }
 

@@ -42,6 +42,7 @@ describe('the detailed certificate list', () => {
       common_name: 'a.example.com',
       issuer: 'CN=Trial Root',
       issuer_id: pki.root['issuer_id'],
+      is_ca: false,
       key_type: 'ec',
       key_bits: 256,
       not_before: x509.validFromDate.toISOString().replace('.000', ''),

@@ -54,7 +54,13 @@ export async function listCertificateDetails(call: Call, page: DetailedValues): 
     if (certificate !== undefined) found.push([last, formatDetails(certificate)]);
   }
   if (found.length === 0 && !isTruncated) throw new LockstepError('not-found', '');
-  const data = { keys: found.map(([serial]) => serial), key_info: Object.fromEntries(found) };
+  const data = {
+    keys: found.map(([serial]) => serial),
+    key_info: Object.fromEntries(found),
+    ...(isTruncated ? { next_after: last } : {}),
+    // This shows a client that the filter was applied, before it revokes the results.
+    ...(page.misdated ? { misdated: true } : {}),
+  };
   return { reply: isTruncated ? { data, warnings: [formatTruncationWarning(found.length, last)] } : { data } };
 }
 
@@ -65,6 +71,7 @@ function formatDetails({ certificate, issuerId, revokedAtMs, names, role }: Cert
     common_name: getCommonName(parsed.subject, field),
     issuer: formatDistinguishedName(parsed.issuer, field),
     issuer_id: issuerId,
+    is_ca: parsed.isAuthority,
     key_type: parsed.publicKey.type,
     key_bits: parsed.publicKey.bits,
     not_before: formatIsoTime(parsed.notBeforeMs),

@@ -69,6 +69,15 @@ describe('openssl', () => {
     expect(revoked).toContain('OCSP Nonce');
   });
 
+  test('sees no revocation time in the future after a rewind', async () => {
+    const leaf = await issue(mount, { common_name: 'a.example.com' });
+    mount.jump(1e11);
+    await mount.request('write', 'revoke', { serial_number: leaf['serial_number'] });
+    mount.rewind(1e11);
+    const [, time = ''] = /Revocation Time: (.*)/.exec(await queryWithOpenssl(leaf)) ?? [];
+    expect(Date.parse(time)).toBeLessThanOrEqual(mount.nowMs());
+  });
+
   test.each(['rsa', 'ec', 'ed25519'])('accepts responses signed with a key of type %s', async (key_type) => {
     const freshMount = await createTestPkiMount({ root: { key_type, ttl: '700h' }, startMs: Date.now() });
     const leaf = await issue(freshMount, { common_name: 'a.example.com' });
