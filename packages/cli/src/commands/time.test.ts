@@ -52,6 +52,8 @@ describe('a wrong clock', { timeout: 120_000 }, () => {
     for (const token of [...earlier, short]) expect(await cluster.accepts(token)).toBe(false);
     const live = [...misdated, ...(await createBoth())];
     for (const token of live) expect(await cluster.accepts(token)).toBe(true);
+    expect(await cluster.run('pki misdated -revoke')).toMatch(/^pki .* false +true$/m);
+    expect(await cluster.run('pki misdated')).not.toMatch(/ false +false$/m);
     await cluster.run('token renew -increment=20m', misdated[0]);
     expect(Number(await cluster.run(`write -field=ttl sys/leases/lookup lease_id=${lease}`)) / 1_200).toBeCloseTo(1, 0);
 
