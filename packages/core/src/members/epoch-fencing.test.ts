@@ -1,6 +1,6 @@
-import { NodeId } from '@lockstep/contract/ids';
+import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
-import type { EpochProof, PeerEvents } from '../peers/peers.ts';
+import type { EpochProof, PeerEvents, PeerMessage } from '../peers/peers.ts';
 import { TestStateMachine } from '../test-nodes.fixture.ts';
 import { issueEpochProof } from './epoch-fencing.ts';
 import { getTestIncarnation, startTestCluster } from './test-members.fixture.ts';
@@ -14,6 +14,7 @@ function startNode({
   epoch = 0,
   isSealed = false,
   isJoining = false,
+  isCorrupt = false,
   epochProof = undefined as EpochProof | undefined,
 } = {}) {
   const nodes = startTestCluster(3);
@@ -21,11 +22,15 @@ function startNode({
   const { image, machine } = nodes.crash(1);
   const membership = { ...rest, memberList: { ...memberList, epoch } };
   machine.isSealed = isSealed;
+  machine.isStateCorrupt = isCorrupt;
   let events: PeerEvents | undefined;
   const { node } = nodes.start(n1, [n1, n2, n3], {
     ...(isJoining ? { isJoining } : { machine, image: { ...image, membership } }),
     incarnation: getTestIncarnation(1),
     epochProof,
+    pullSnapshot: (_from, _id, _offset, { onChunk, onEnd }) => ({
+      cancel: nodes.time.after(1, () => onChunk(Buffer.from('[]'), 0, 2, () => onEnd(undefined))),
+    }),
     peers: (given) => {
       events = given;
       return { send: () => undefined, setPeers: () => undefined, close: async () => undefined };
@@ -38,6 +43,22 @@ function startNode({
     present: (proof: EpochProof, at = n2) => {
       events?.onEpochProof?.(at, proof);
       nodes.time.pass(0);
+    },
+    /** Offers a snapshot as node 2, which leads without the cluster's keys. Returns whether it was installed. */
+    offerSnapshot: (offeredEpoch: number) => {
+      const header = { from: n2, to: n1, term: Term(9) };
+      const offered = { ...rest, memberList: { ...memberList, epoch: offeredEpoch } };
+      const meta = { id: 'offered', index: LogIndex(99), term: header.term, membership: offered };
+      const position = { prevIndex: meta.index, prevTerm: meta.term, commit: meta.index };
+      const offer: PeerMessage = isCorrupt
+        ? { kind: 'state-offer', from: n2, meta }
+        : { kind: 'raft', message: { type: 'snapshot', ...header, meta } };
+      events?.onMessages(n2, [
+        { kind: 'raft', message: { type: 'append', ...header, ...position, entries: [] } },
+        offer,
+      ]);
+      nodes.time.pass(100);
+      return machine.installed === meta;
     },
     unseal: () => {
       machine.isSealed = false;
@@ -91,4 +112,15 @@ test('a recovered disk reports its epoch to peers and clients only after it is u
 test('a member keeps the proof that it issued before a restore replaced the keys', () => {
   const epochProof = { epoch: 1, mac: 'abcd' };
   expect(startNode({ epoch: 1, epochProof }).getProof()).toEqual(epochProof);
+});
+
+test.each([false, true])('a forged snapshot obtains no proof from a sealed member (corrupt: %s)', (isCorrupt) => {
+  const { node, offerSnapshot, unseal, getProof } = startNode({ epoch: 1, isSealed: true, isCorrupt });
+  const installed = [2, 0, 1].filter(offerSnapshot);
+  unseal();
+  expect([getProof(), node.epoch(), installed]).toEqual([prove(1), 1, [1]]);
+});
+
+test.each([false, true])('a node withholds the proof that an abandoned promotion left (joining: %s)', (isJoining) => {
+  expect(startNode({ isJoining, epochProof: prove(1) }).getProof()).toBeUndefined();
 });

@@ -32,7 +32,8 @@ export class EpochFencing {
 
   /** The proof of the newest epoch that this node has known while it was unsealed. */
   get proof(): EpochProof | undefined {
-    return this.#proof;
+    // A former node in this data directory may have stored the proof of an abandoned recovery, which would fence this cluster.
+    return (this.#proof?.epoch ?? 0) > this.#options.membership.newestEpoch ? undefined : this.#proof;
   }
 
   /** Handles an unverified proof from the address of peer `at`. */

@@ -2,7 +2,7 @@ import type { LogIndex, NodeId } from '@lockstep/contract/ids';
 import type { EntryApplier } from '../state/apply-feed.ts';
 import type { StateMachine } from '../port.ts';
 import type { Raft } from '../raft/raft.ts';
-import type { Message, SnapshotMeta } from '../raft/types.ts';
+import type { Membership, Message, SnapshotMeta } from '../raft/types.ts';
 import type { SnapshotDownload } from './snapshot-pull.ts';
 
 type SnapshotMessage = Extract<Message, { type: 'snapshot' }>;
@@ -18,6 +18,7 @@ export interface SnapshotInstallerOptions {
   readonly core: Raft;
   readonly machine: StateMachine;
   readonly feed: EntryApplier;
+  readonly membership: () => Membership;
   readonly pull: SnapshotPuller;
   readonly log: (event: string, fields: Readonly<Record<string, number>>) => void;
   readonly enter: (run: () => void) => void;
@@ -48,6 +49,8 @@ type InstallState =
  */
 export class SnapshotInstaller {
   readonly #options: SnapshotInstallerOptions;
+  /** Peers whose snapshot of another epoch has been logged. */
+  readonly #forgers = new Set<NodeId>();
   #install: InstallState = { step: 'none' };
   installedCount = 0;
 
@@ -71,6 +74,7 @@ export class SnapshotInstaller {
     // Refuse the snapshot if the state machine does not implement `installedSnapshot`. Crash recovery needs that
     // method.
     if (machine.installedSnapshot === undefined) return log('snapshot-refused', { index: meta.index, from });
+    if (!this.#checkEpoch(from, meta)) return;
     if (this.isBusy) return this.#deferOffer(message);
     if (feed.applied >= meta.index) return this.#handleInstalled(meta, true);
     const download = this.#options.pull({ from, meta }, (ok) => this.#handlePulled(meta, ok));
@@ -87,7 +91,8 @@ export class SnapshotInstaller {
    */
   replaceState(offer: { readonly from: NodeId; readonly meta: SnapshotMeta }, done: (ok: boolean) => void): void {
     const { pull, feed, machine, enter } = this.#options;
-    const { meta } = offer;
+    const { from, meta } = offer;
+    if (!this.#checkEpoch(from, meta)) return done(false);
     const { cancel } = pull(offer, (hasAll) => {
       if (this.#install.step !== 'replacing' || this.#install.cancel !== cancel) return;
       if (!hasAll) {
@@ -127,6 +132,19 @@ export class SnapshotInstaller {
   close(): void {
     if (this.#install.step === 'pulling' || this.#install.step === 'replacing') this.#install.cancel();
     this.#install = { step: 'none' };
+  }
+
+  /**
+   * Returns false for a snapshot that would change the epoch of a node that has joined. A recovery excludes all nodes but its own, so
+   * such a snapshot is forged. The node would issue a proof of that epoch, and fence its cluster.
+   */
+  #checkEpoch(from: NodeId, meta: SnapshotMeta): boolean {
+    const { core, membership, log } = this.#options;
+    const epoch = meta.membership.memberList?.epoch ?? 0;
+    if (core.lastIndex === 0 || epoch === (membership().memberList?.epoch ?? 0)) return true;
+    if (!this.#forgers.has(from)) log('snapshot-refused', { index: meta.index, from, epoch });
+    this.#forgers.add(from);
+    return false;
   }
 
   /**
