@@ -255,3 +255,14 @@ test.each([200, 403, 404])('discards status %i from an earlier epoch, and tries 
     status === 200 ? { kind: 'unknown' } : { kind: 'refused', code: 'unavailable' },
   );
 });
+
+test('reconnects if a load balancer has routed its connection to an earlier epoch', async () => {
+  let staleSocket: unknown;
+  const balancer = await startServer((...exchange) => {
+    staleSocket ??= exchange[1].socket;
+    if (exchange[1].socket === staleSocket) json(503, { errors: [] }, { 'X-Lockstep-Epoch': 'c:0' })(...exchange);
+    else json(200, envelope, { 'X-Lockstep-Epoch': 'c:1' })(...exchange);
+  });
+  const client = createClient([balancer], { epochs: new EpochTracker({ saved: 'c:1' }), attemptsMax: 2 });
+  expect(await client.request('read', 'a')).toMatchObject({ kind: 'applied' });
+});

@@ -63,8 +63,10 @@ export function openHttpClient(options: HttpClientOptions): Client {
     const backoff = Object.keys(node.agent.freeSockets).length > 0 ? undefined : backoffs[attemptContext.address];
     const response = await (backoff?.run(exchange, attemptContext.signal) ?? exchange());
     const result = parseResponse<Data>(response, node, request);
-    const isCurrent = response.kind !== 'response' || attemptContext.epochs.accept(response.headers[epochHeader]);
-    return isCurrent ? result : discardStaleResult(result, node.address.text);
+    if (response.kind !== 'response' || attemptContext.epochs.accept(response.headers[epochHeader])) return result;
+    // Retries would keep the connection alive. DNS or a load balancer may route a new one to the promoted region.
+    for (const socket of Object.values(node.agent.freeSockets).flat()) socket?.destroy();
+    return discardStaleResult(result, node.address.text);
   };
   return {
     request: (operation, path, data, requestOptions = {}) =>
