@@ -14,6 +14,25 @@ import { RegionCluster } from './region-cluster.fixture.ts';
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 600_000 });
 let cluster: RegionCluster;
 
+const caLifetimeSeconds = 20;
+const spiffe = {
+  trust_domain: 'example.org',
+  key_lifetime: caLifetimeSeconds / 2,
+  bundle_refresh_hint: '1s',
+  jwt_signing_algorithm: 'ES256',
+};
+const caWrites = {
+  'sys/mounts/pki': { type: 'pki' },
+  'sys/mounts/standalone': { type: 'spiffe' },
+  'sys/mounts/child': { type: 'spiffe' },
+  'pki/root/generate/internal': { common_name: 'Root', key_type: 'ec', ttl: '240h' },
+  'pki/delegations/child': { mount: 'child', common_name: 'Workloads', max_ttl: caLifetimeSeconds },
+  'standalone/config': spiffe,
+  'child/config': { ...spiffe, parent: 'pki' },
+  'standalone/role/web': { template: '/web', ttl: '2s' },
+  'child/role/web': { template: '/web', ttl: '2s' },
+};
+
 const getOptions = (name: string, listener: 'address' | 'grpcAddress'): ClientOptions => ({
   addresses: [cluster.getNode(name)[listener]],
   caFile: cluster.caFile,
@@ -36,8 +55,12 @@ beforeAll(async () => {
     subscribe_event_types = ["*"]
   }`;
   await requestOrThrow(cluster.openClient('east'), ['write', 'sys/policies/acl/admin', { policy }]);
+  for (const [path, data] of Object.entries(caWrites))
+    await requestOrThrow(cluster.openClient('east'), ['write', path, data]);
   await write('west', 'secret/data/app', 'leaked');
   cluster.network.cut(['peer']);
+  const expiredMs = Date.now() + 1_000 * caLifetimeSeconds;
+  await cluster.waitUntil("the standby's SPIFFE CAs to expire", () => Date.now() > expiredMs);
   await cluster.run('lockstep region promote -f /etc/lockstep/cluster.yaml -yes-primary-is-stopped');
   for (const node of cluster.listNodes('west'))
     await cluster.waitUntil(
@@ -48,6 +71,18 @@ beforeAll(async () => {
 });
 
 afterAll(() => cluster[Symbol.asyncDispose]());
+
+test.each(['standalone', 'child'])(
+  'the promoted region replaces a %s CA whose rotation it has missed',
+  async (mount) => {
+    const client = cluster.openClient('west', { fallbackAddresses: [] });
+    const mint = (): Promise<unknown> => client.request('write', `${mount}/role/web/mintjwt`, { audience: 'api' });
+    await expect.poll(mint, { timeout: 30_000 }).toMatchObject({ kind: 'applied' });
+    // The events of further rotations would reach the subscriptions below.
+    for (const region of ['east', 'west'])
+      await requestOrThrow(cluster.openClient(region, { fallbackAddresses: [] }), ['delete', `sys/mounts/${mount}`]);
+  },
+);
 
 test.each([
   { listener: 'address', open: openHttpClient, path: 'secret/data/app' },
