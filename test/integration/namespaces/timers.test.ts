@@ -7,7 +7,7 @@ import { findDeferral } from '@lockstep/server/apply/job-delays';
 import type { Host } from '@lockstep/server/request/host';
 import { createTestTrustDomain, signTestSvid } from '@lockstep/spiffe/trust-domain.fixture';
 import { internalMountId } from '@lockstep/storage/mounts';
-import { type DueJob, listDueJobs } from '@lockstep/storage/schedule-index';
+import { type DueJob, jobRetryStorageKey, listDueJobs } from '@lockstep/storage/schedule-index';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
 import { observeHost, Session } from './tenants.fixture.ts';
@@ -125,7 +125,7 @@ test('a rate quota forbids CAs that rotate within seconds', async () => {
   await tenant.write('spiffe/config', { ...hourly, bundle_refresh_hint: '1m' });
 });
 
-test('a rotation and an orphan scan whose database is unreachable are retried with backoff', async () => {
+test('a rotation and an orphan scan whose database is unreachable are retried with backoff until it is deleted', async () => {
   const tenant = await createTenant('failing');
   await tenant.write('sys/mounts/db', { type: 'database' });
   await tenant.write('db/config/main', {
@@ -141,4 +141,6 @@ test('a rotation and an orphan scan whose database is unreachable are retried wi
   for (const job of jobs)
     await expect.poll(() => findDeferral(host.state(internalMountId), job)?.attempts, patience).toBeGreaterThan(1);
   expect(await tenant.read('warnings', 'db/config/main')).toEqual([expect.stringContaining('may not connect')]);
+  await node.call('DELETE', 'failing/db/config/main', { token: node.rootToken });
+  expect(jobs.filter((job) => host.state(internalMountId).get(jobRetryStorageKey(job)))).toEqual([]);
 });

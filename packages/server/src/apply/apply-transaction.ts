@@ -2,6 +2,7 @@ import type { FactApplyContext, Engine } from '@lockstep/contract/engine';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import type { MountId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
+import type { WritableState } from '@lockstep/contract/state';
 import { UnknownFactError } from '@lockstep/contract/wire';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import { applyHostFact } from './apply-host-fact.ts';
@@ -14,7 +15,8 @@ import { updateNamespaceUsage } from './namespace-usage.ts';
 import { OutdatedBuildError } from './outdated-build.ts';
 import { rejectOutdatedFact } from './outdated-data.ts';
 import type { LogEntryWriteBuffer } from '@lockstep/storage/state-db';
-import type { TransactionExpectation, Transaction } from './transaction.ts';
+import { jobRetryStorageKey } from '@lockstep/storage/schedule-index';
+import type { FactRecord, TransactionExpectation, Transaction } from './transaction.ts';
 import { markNamespaceIfCleanupDue } from './namespace-mounts.ts';
 import { timeRewindMsMin } from '../limits.ts';
 
@@ -86,7 +88,7 @@ export function applyTransaction(
     }
     try {
       const at = { index, timeMs, factVersion: record.factVersion };
-      results.push(engine.apply(writer.mount(record.mount), record.fact, at));
+      results.push(engine.apply(getStateForFact(writer, record), record.fact, at));
       markNamespaceIfCleanupDue(writer, record.mount);
       // A write to the system mount may have raised the fact version. Check that this build supports that
       // version.
@@ -104,6 +106,21 @@ export function applyTransaction(
     }
   }
   return completeTransaction(writer, transaction, { results, events }, timeMs);
+}
+
+/** Returns the state of a fact's mount. From fact version 6, canceling a timer also deletes its retry record. */
+function getStateForFact(writer: LogEntryWriteBuffer, { mount, factVersion }: FactRecord): WritableState {
+  const state = writer.mount(mount);
+  if (factVersion < 6) return state;
+  return {
+    ...state,
+    wake: (key, atMs) => {
+      state.wake(key, atMs);
+      if (atMs !== undefined) return;
+      const [host, retryKey] = [writer.mount(internalMountId), jobRetryStorageKey({ mount, key })];
+      if (host.get(retryKey) !== undefined) host.delete(retryKey);
+    },
+  };
 }
 
 /** Updates the usage of namespaces and the idempotency record, and then commits or rolls back the open transaction. */
