@@ -20,7 +20,7 @@ export interface ClusterView {
    * Returns the SPIFFE bundle, as JSON, that the secrets mount at `mountPath` in the call's namespace holds for a trust domain.
    * The decision depends on the bundle being unchanged.
    */
-  readonly findTrustBundle: (mountPath: string, trustDomain: string) => string | undefined;
+  readonly findTrustBundle: (mountPath: string, trustDomain: string) => Promise<string | undefined>;
   /** Reports whether the call's namespace has a child namespace with this name, ignoring case. */
   readonly hasChildNamespace: (name: string) => boolean;
   /** Returns whether `id` is an entity or a group of an ancestor of the call's namespace, or undefined if it is neither. */

@@ -627,9 +627,7 @@ export interface EngineSpec<Fact> extends SecretDeclarations {
   /** Decodes a fact for display. {@link defineEngine} sets it. */
   readonly decodeFact?: (bytes: Uint8Array) => unknown;
   /** Returns the SPIFFE bundle that a mount holds for a trust domain, as JSON. See `ClusterView.findTrustBundle`. */
-  readonly findTrustBundle?:
-    | ((state: ReadableState, trustDomain: string, nowMs: number) => string | undefined)
-    | undefined;
+  readonly findTrustBundle?: ((call: Call, trustDomain: string) => Promise<string | undefined>) | undefined;
   /**
    * True if the engine implements `revoke` but never changes an external system. After a snapshot restore, Lockstep
    * pauses the effects and scheduled jobs of engines that implement `revoke`. This flag exempts the engine from that

@@ -3,7 +3,6 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, ignoreEmpty, refuseNulls, textField } from '@lockstep/contract/fields';
-import type { ReadableState } from '@lockstep/contract/state';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import {
   bundleProfiles,
@@ -86,7 +85,7 @@ export async function readBundleMap(call: Call): Promise<Decision<SpiffeFact>> {
 }
 
 /** Returns the mount's own bundle or a federated one as JSON, for the SPIFFE auth method. */
-export function findTrustBundle(state: ReadableState, trustDomain: string, nowMs: number): string | undefined {
-  if (trustDomain === findConfig(state)?.trustDomain) return JSON.stringify(formatLoginBundle(state, nowMs));
-  return findSource(state, trustDomain)?.bundle || undefined;
+export async function findTrustBundle(call: Call, trustDomain: string): Promise<string | undefined> {
+  if (trustDomain === findConfig(call.state)?.trustDomain) return JSON.stringify(await formatLoginBundle(call));
+  return findSource(call.state, trustDomain)?.bundle || undefined;
 }

@@ -140,6 +140,24 @@ export async function followParent(
   };
 }
 
+/** Returns `issuers` without those whose certificate or signer the parent has revoked. The timer may not have seen that yet. */
+export async function omitRevokedIssuers(
+  call: Call,
+  config: Config,
+  issuers: readonly Issuer[],
+): Promise<readonly Issuer[]> {
+  if (config.parent === '') return issuers;
+  const data = { certificates: issuers.map(({ certificate }) => toBase64(certificate)) };
+  try {
+    const { revoked } = await read(call, config, { path: 'delegation/revoked', data });
+    return issuers.filter(({ certificate }) => !revoked.includes(toBase64(certificate)));
+  } catch (error) {
+    // The parent mount no longer exists.
+    if (error instanceof LockstepError && error.code === 'failed-precondition') return issuers;
+    throw error;
+  }
+}
+
 /** Has the parent revoke the certificates of `issuers`, and returns its facts. */
 export async function revokeAtParent(
   call: Call,

@@ -11,7 +11,7 @@ import { describeDelay, planRotation, type RotationPlan } from '@lockstep/x509/r
 import { formatSerial } from '@lockstep/x509/serials';
 import { type Config, type Issuer, issuerSetCodec, issuersCheckedCodec, type SpiffeFact } from './facts.generated.ts';
 import { listFailingFederations } from './federation-records.ts';
-import { parseIssuerCertificate } from './issuer.ts';
+import { generateIssuer, parseIssuerCertificate, roundDownToSecond } from './issuer.ts';
 import { issuersCheckedKey, issuersKey } from './keys.ts';
 import { parentCheckSecondsMax, refreshIntervalsBeforeUse } from './limits.ts';
 import { createIssuer, followParent, revokeAtParent } from './parent.ts';
@@ -33,8 +33,8 @@ export async function rotateIssuers(call: Call): Promise<Decision<SpiffeFact>> {
   let slots = restoreRetainedIssuers(call, before);
   let problem = '';
   const noteProblem = (error: unknown): undefined => {
-    if (config.parent === '' || !(error instanceof LockstepError)) throw error;
-    problem ||= error.message;
+    const message = describeRefusal(config, error);
+    problem ||= message;
     return undefined;
   };
   const followed = config.parent === '' ? undefined : await followParent(call, config, slots).catch(noteProblem);
@@ -123,29 +123,49 @@ const listPublicKeys = (slots: IssuerSlots): readonly string[] => [
   ...listIssuers(slots).map(({ jwtKeyId }) => jwtKeyId),
 ];
 
-/** Replaces all issuers with a new one at once. Without a parent, every SVID that was minted before stops verifying. */
+/**
+ * Replaces all issuers with a new one at once. Without a parent, every SVID that was minted before stops verifying. The old keys
+ * are withdrawn even if the parent refuses to sign or to revoke.
+ */
 export async function taintIssuers(call: Call): Promise<Decision<SpiffeFact>> {
   const config = requireConfig(call.state);
   const before = requireIssuers(call.state);
-  const { issuer, parentRoots, parentFacts } = await createIssuer(call, config);
-  const warnings = [
-    `The old CAs are revoked in "${config.parent}", and logins with the profile local refuse them, but other SPIFFE verifiers ignore CRLs. To end their trust in the old CAs, taint the parent's root too.`,
-  ];
+  const tainted = [...before.retained, ...listIssuers(before)];
+  const warnings: string[] = [];
+  let problem = '';
+  const { issuer, parentRoots, parentFacts } = await createIssuer(call, config).catch(async (error: unknown) => {
+    problem = describeRefusal(config, error);
+    warnings.push(`The mount cannot mint until "${config.parent}" signs a new CA: ${problem}.`);
+    // A mount always has an active issuer. This one has new keys and has already ended, so the timer replaces it.
+    const ended = {
+      ...(await generateIssuer(call, config)),
+      chain: before.active.chain,
+      endMs: roundDownToSecond(call.now),
+    };
+    return { issuer: ended, parentRoots: before.parentRoots, parentFacts: [] };
+  });
+  const revocations = await revokeAtParent(call, config, tainted).catch((error: unknown) => {
+    const serials = tainted.map(getIssuerName).join(', ');
+    warnings.push(
+      `Revoke ${serials} in "${config.parent}", which refused to do so: ${describeRefusal(config, error)}.`,
+    );
+    return [];
+  });
+  warnings.push(
+    "Logins with the profile local refuse the old CAs, but other SPIFFE verifiers ignore the parent's CRL. To end their trust in the old CAs, taint the parent's root too.",
+  );
+  const slots = { active: issuer, next: undefined, retired: [], retained: [], parentRoots, problem };
   return {
-    facts: [
-      buildIssuersFact(
-        call,
-        config,
-        { active: issuer, next: undefined, retired: [], retained: [], parentRoots },
-        before,
-      ),
-    ],
-    parentFacts: [
-      ...parentFacts,
-      ...(await revokeAtParent(call, config, [...before.retained, ...listIssuers(before)])),
-    ],
+    facts: [buildIssuersFact(call, config, slots, before)],
+    parentFacts: [...parentFacts, ...revocations],
     reply: { data: { active_issuer: getIssuerName(issuer) }, ...(config.parent === '' ? {} : { warnings }) },
   };
+}
+
+/** Returns the message of an error that the parent may have caused, and throws any other. */
+function describeRefusal({ parent }: Config, error: unknown): string {
+  if (parent === '' || !(error instanceof LockstepError)) throw error;
+  return error.message;
 }
 
 export async function readRotation(call: Call): Promise<Decision<SpiffeFact>> {

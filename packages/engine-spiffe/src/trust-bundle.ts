@@ -3,7 +3,7 @@ import type { Call, Decision, Reply } from '@lockstep/contract/engine';
 import type { EngineEvent } from '@lockstep/contract/engine-event';
 import type { FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
+import { memoizeParser } from '@lockstep/contract/state';
 import { formatBundle, formatJwk, parseRoot, type TrustBundle } from '@lockstep/spiffe/bundle';
 import { type bundleReportFields, writeBundleReport } from '@lockstep/x509/bundle-reports';
 import { toSequence } from '@lockstep/x509/ca-time';
@@ -11,6 +11,7 @@ import { encodePem } from '@lockstep/x509/pem';
 import { loadStoredPublicKey } from '@lockstep/x509/stored-key';
 import { getIssuerUrl } from './config.ts';
 import type { Issuer, SpiffeFact } from './facts.generated.ts';
+import { omitRevokedIssuers } from './parent.ts';
 import { findConfig, type Issuers, listIssuers, listRoots, requireConfig, requireIssuers } from './records.ts';
 
 const loadRoot = memoizeParser((der) => parseRoot(der, 'issuer'));
@@ -51,8 +52,9 @@ export function formatOwnBundle(call: Pick<Call, 'state' | 'cluster'>): JsonObje
  * Returns the bundle for logins to this cluster. Its anchors are the mount's own CAs, also below a parent: the parent's roots
  * would still vouch for a tainted CA, and for whatever else their keys have signed.
  */
-export function formatLoginBundle(state: ReadableState, nowMs: number): JsonObject {
-  const issuers = listIssuers(requireIssuers(state)).filter(({ endMs }) => endMs > nowMs);
+export async function formatLoginBundle(call: Call): Promise<JsonObject> {
+  const unexpired = listIssuers(requireIssuers(call.state)).filter(({ endMs }) => endMs > call.now);
+  const issuers = await omitRevokedIssuers(call, requireConfig(call.state), unexpired);
   return formatBundle({
     roots: issuers.map(({ certificate }) => loadRoot(certificate)),
     jwtKeys: issuers.map(loadJwtKey),

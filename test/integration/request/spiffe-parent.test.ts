@@ -205,3 +205,31 @@ test('drops a retired issuer that the parent revokes', async () => {
   await pass(1);
   expect((await child.request('list', 'issuers')).data?.['keys']).not.toContain(serial);
 });
+
+test('taint withdraws the keys although the parent cannot sign, and minting resumes when it can', async () => {
+  const { parent, child, pass } = await openMounts({}, false);
+  await configure(child);
+  const serial = (await child.request('read', 'rotation')).data?.['active_issuer'];
+  const readKeys = async () => String((await child.request('read', '.well-known/keys')).raw?.body);
+  const [{ kid }] = JSON.parse(await readKeys()).keys;
+  await parent.request('write', 'issuer/default', { usage: 'crl-signing' });
+  expect((await child.request('write', 'rotation/taint')).warnings?.[0]).toContain('cannot mint');
+  expect(await readKeys()).not.toContain(kid);
+  expect((await parent.request('list', 'certs/revoked')).data?.['keys']).toEqual([serial]);
+  await expect(mint(child)).rejects.toMatchObject({ code: 'unavailable' });
+  await pass(1);
+  expect(await readProblem(child)).toContain('may not issue');
+  await parent.request('write', 'issuer/default', { usage: 'crl-signing,issuing-certificates' });
+  await pass(1);
+  const { chain, roots } = await mint(child);
+  expect(isValid(child, chain, roots)).toBe(true);
+  expect((await child.request('list', 'issuers')).data?.['keys']).toHaveLength(1);
+});
+
+test('taint names the CAs that the parent refuses to revoke', async () => {
+  const { parent, child } = await openMounts();
+  await configure(child);
+  const serial = (await child.request('read', 'rotation')).data?.['active_issuer'] as string;
+  await parent.request('delete', 'delegations/spiffe');
+  expect((await child.request('write', 'rotation/taint')).warnings).toContainEqual(expect.stringContaining(serial));
+});

@@ -1,5 +1,5 @@
 // The SPIFFE engine and auth method together, in a namespace of a real node.
-import { generateKeyPairSync } from 'node:crypto';
+import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { Agent, request } from 'node:https';
 import type { TLSSocket } from 'node:tls';
@@ -167,14 +167,19 @@ test('neither a TLS session nor an open connection outlasts the bundle that acce
   connected.destroy();
 });
 
+/** Creates a namespace with a SPIFFE mount below a PKI mount, and a login for it. */
+async function createChildMount(name: string): Promise<void> {
+  await write(`sys/namespaces/${name}`);
+  for (const type of ['pki', 'spiffe']) await write(`${name}/sys/mounts/${type}`, { type });
+  await write(`${name}/pki/root/generate/internal`, { common_name: 'Root', key_type: 'ec', ttl: '144h' });
+  await write(`${name}/pki/delegations/a`, { mount: 'spiffe', common_name: 'Workloads', max_ttl: '48h' });
+  await write(`${name}/spiffe/config`, { trust_domain: 'example.org', parent: 'pki', jwt_signing_algorithm: 'ES256' });
+  await write(`${name}/spiffe/role/web`, { template: '/web' });
+  await enableLogin(`${name}/`, 'spiffe', 'example.org');
+}
+
 test("below a parent, only the mount's own CAs log in, and a taint ends that at once", async () => {
-  await write('sys/namespaces/fleet');
-  for (const type of ['pki', 'spiffe']) await write(`fleet/sys/mounts/${type}`, { type });
-  await write('fleet/pki/root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '144h' });
-  await write('fleet/pki/delegations/a', { mount: 'spiffe', common_name: 'Workloads', max_ttl: '48h' });
-  await write('fleet/spiffe/config', { trust_domain: 'example.org', parent: 'pki', jwt_signing_algorithm: 'ES256' });
-  await write('fleet/spiffe/role/web', { template: '/web' });
-  await enableLogin('fleet/', 'spiffe', 'example.org');
+  await createChildMount('fleet');
   const mint = () => write('fleet/spiffe/role/web/mintx509', { public_key: publicKey });
   const logInWith = (svid: { readonly [name: string]: string }) =>
     logIn(createAgent(svid['certificate'], svid['private_key']), 'fleet/auth/spiffe');
@@ -188,4 +193,22 @@ test("below a parent, only the mount's own CAs log in, and a taint ends that at 
   await write('fleet/pki/roles/any', { key_type: 'ec', require_cn: false, allowed_uri_sans: '*', ttl: '1h' });
   const signedByParent = await write('fleet/pki/issue/any', { uri_sans: 'spiffe://example.org/web' });
   expect(await logInWith(signedByParent)).toMatchObject({ status: 400 });
+});
+
+test.each<[string, (serial: string) => readonly [string, { readonly [name: string]: string }]]>([
+  ['revoked', (serial_number) => ['pki/revoke', { serial_number }]],
+  ['root-revoked', () => ['pki/issuer/default/revoke', {}]],
+  ['root-tainted', () => ['pki/rotation/taint', { issuer_ref: 'default', grace_period: '0' }]],
+  ['tainted', () => ['spiffe/rotation/taint', {}]],
+])('a CA that is %s stops logging in at once, also without its delegation', async (name, buildRequest) => {
+  await createChildMount(name);
+  await write(`${name}/pki/config/rotation`, { enabled: true, ttl: '144h' });
+  const { certificate = '' } = await write(`${name}/spiffe/role/web/mintx509`, { public_key: publicKey });
+  const logInAgain = () => logIn(createAgent(certificate), `${name}/auth/spiffe`);
+  await node.call('DELETE', `${name}/pki/delegations/a`, { token: node.rootToken });
+  expect(await logInAgain()).toMatchObject({ status: 200 });
+  const { serialNumber } = new X509Certificate(certificate.slice(certificate.lastIndexOf('-----BEGIN')));
+  const [path, fields] = buildRequest(serialNumber.replace(/..\B/g, '$&:'));
+  await write(`${name}/${path}`, fields);
+  expect(await logInAgain()).toMatchObject({ status: 400 });
 });

@@ -68,7 +68,7 @@ export async function writeConfig(
   const source = await updateBundleSource(call, trustDomain, kept, { ...fields, profile });
   const config = { trustDomain, audiences: fields.audience ?? before?.audiences ?? [], source, mount };
   // The secrets mount may be configured later, as when a cluster file is applied.
-  const isMissing = mount !== '' && call.cluster.findTrustBundle(mount, trustDomain) === undefined;
+  const isMissing = mount !== '' && (await call.cluster.findTrustBundle(mount, trustDomain)) === undefined;
   const warnings = [`Logins fail until a SPIFFE secrets mount at "${mount}" has a bundle for ${trustDomain}.`];
   return { facts: [{ type: 'configWritten', ...config }], reply: isMissing ? { warnings } : {} };
 }
@@ -92,8 +92,8 @@ export async function refreshBundle(call: Call): Promise<Decision<SpiffeauthFact
 const getBundleCache = memoizeParser((): { text?: string; bundle?: TrustBundle } => ({}));
 
 /** Returns the current bundle of the trust domain, or undefined if there is none yet. */
-export function findBundle(call: Call, { mount, trustDomain, source }: Config): TrustBundle | undefined {
-  const text = mount === '' ? source?.bundle : call.cluster.findTrustBundle(mount, trustDomain);
+export async function findBundle(call: Call, { mount, trustDomain, source }: Config): Promise<TrustBundle | undefined> {
+  const text = mount === '' ? source?.bundle : await call.cluster.findTrustBundle(mount, trustDomain);
   const stored = call.state.get(configStorageKey);
   if (text === undefined || text === '' || stored === undefined) return undefined;
   const cache = getBundleCache(stored);

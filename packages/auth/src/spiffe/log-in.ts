@@ -62,7 +62,7 @@ async function verifySvid(call: Call, { type, jwt: given }: FieldValues<typeof l
       `the request has no SVID of type ${type}; send a JWT-SVID in jwt, or an X.509-SVID as the TLS client certificate`,
     );
   const config = findConfig(call.state);
-  const bundle = config === undefined ? undefined : findBundle(call, config);
+  const bundle = config === undefined ? undefined : await findBundle(call, config);
   if (config === undefined || bundle === undefined)
     throw createLoginError('the mount has no trust bundle; read its config');
   const required = { trustDomain: config.trustDomain, bundle, nowMs: call.now };
@@ -90,7 +90,7 @@ export async function renewLogin(call: Call, { payload }: IssuedLeaseOrToken): P
   const [config, role, id] = [findConfig(call.state), spiffeRoles.find(call.state, name), parseSpiffeId(uri)];
   if (role === undefined || id === undefined || id.trustDomain !== config?.trustDomain || !isAllowed(role, id))
     throw new LockstepError('failed-precondition', `role "${name}" no longer accepts ${uri}; log in again`);
-  const { roots = [], jwtKeys = [] } = findBundle(call, config) ?? {};
+  const { roots = [], jwtKeys = [] } = (await findBundle(call, config)) ?? {};
   if (![...roots, ...jwtKeys].some(({ key }) => hashKey(key) === keyHash))
     throw new LockstepError(
       'failed-precondition',

@@ -11,7 +11,7 @@ import { certificateCodec, type Delegation, type PkiFact } from '../facts.genera
 import { formatIsoTime } from '../iso-time.ts';
 import { buildCaExtensions, buildCaSubjectAndSans } from '../issuers/ca-certificate.ts';
 import { findParentIssuers, type IssuerEntry, loadIssuers } from '../issuers/issuer-chains.ts';
-import { findIssuer, requireSigningIssuer } from '../issuers/load-issuer.ts';
+import { findIssuer, findIssuerById, requireSigningIssuer } from '../issuers/load-issuer.ts';
 import { buildCaRevocationFact } from '../issuers/revoke-issuer.ts';
 import { inheritPathLength, signIntermediate } from '../issuers/sign-intermediate.ts';
 import { findAnchoredIds, isRoot, listTrustAnchors } from '../issuers/trust-anchors.ts';
@@ -45,13 +45,15 @@ export async function handleChildRequest(
   call: Call,
   { path, data, child }: DelegatedRequest & { readonly child: string },
 ): Promise<Decision<PkiFact>> {
+  const { certificates, ttl, csr, certificate } = parseFields(requestFields, data).values;
+  // Revocations are public, and must reach a child whose delegation was deleted.
+  if (path === 'delegation/revoked') return { reply: { data: { revoked: await selectRevoked(call, certificates) } } };
   const delegation = (await findDelegation(call.state, child))?.delegation;
   if (delegation === undefined)
     throw new LockstepError(
       'failed-precondition',
       `the parent has no delegation for this mount; write one at ${call.mount.path}delegations/NAME`,
     );
-  const { certificates, ttl, csr, certificate } = parseFields(requestFields, data).values;
   switch (path) {
     case 'delegation/terms':
       return { reply: { data: describeTerms(call, delegation) } };
@@ -137,6 +139,23 @@ async function describeIssuers(call: Call, certificates: readonly string[]): Pro
     ),
     revocable: examined.filter(({ revokerId }) => revokerId !== undefined).map(({ text }) => text),
   };
+}
+
+/**
+ * Returns the certificates that are revoked, or whose signer is. Each SPIFFE login asks, so signatures are verified only if the
+ * record of a certificate or of its issuer shows a revocation.
+ */
+async function selectRevoked(call: Call, certificates: readonly string[]): Promise<readonly string[]> {
+  const candidates = certificates.filter((text) => {
+    const { serial } = parseCertificate(Buffer.from(text, 'base64'), 'certificate');
+    const bytes = call.state.get(certificateStorageKey(serial));
+    if (bytes === undefined) return false;
+    const { revokedAtMs, issuerId } = certificateCodec.decode(bytes);
+    return (revokedAtMs ?? findIssuerById(call.state, issuerId)?.record.revokedAtMs) !== undefined;
+  });
+  if (candidates.length === 0) return [];
+  const { trustEndsMs } = await describeIssuers(call, candidates);
+  return candidates.filter((text) => (trustEndsMs[text] ?? Infinity) <= call.now);
 }
 
 interface ChildCertificate {

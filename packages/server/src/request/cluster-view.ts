@@ -9,7 +9,7 @@ import { findChildIgnoringCase } from '@lockstep/engine-system/namespaces/read-n
 import { readEntity, readGroup } from '@lockstep/auth/identity/read-identity';
 import { findDeferral, getStandbyCheckKey } from '../apply/job-delays.ts';
 import { findEngine } from '../apply/mount-engines.ts';
-import type { StateReader } from './host-interfaces.ts';
+import type { EngineRunner, StateReader } from './host-interfaces.ts';
 import type { ReplicatedLog } from './replicated-log.ts';
 import { listRateQuotas, type Scope } from './scope.ts';
 import { requireStandby, type StandbyWaiter } from './standby/await-standby.ts';
@@ -17,8 +17,8 @@ import { listTimeGaps, sumTimeGaps } from '../apply/cluster-time.ts';
 
 /** Returns the read-only cluster information that engines may access. */
 export function createClusterView(
-  host: StandbyWaiter & Pick<StateReader, 'rollback' | 'time'>,
-  { scope, mount: mountId }: { readonly scope: Scope; readonly mount: MountId },
+  host: StandbyWaiter & Pick<StateReader, 'rollback' | 'time'> & Pick<EngineRunner, 'createInternalCall'>,
+  { scope, mount: mountId, signal }: { readonly scope: Scope; readonly mount: MountId; readonly signal: AbortSignal },
   log: Pick<ReplicatedLog, 'listMembers'>,
   now: TimeMs,
 ): ClusterView {
@@ -49,11 +49,11 @@ export function createClusterView(
       );
       return found === undefined ? undefined : { path: found.path, kind: found.kind };
     },
-    findTrustBundle: (mountPath, trustDomain) => {
+    findTrustBundle: async (mountPath, trustDomain) => {
       const path = mountPath.replace(/\/$/, '');
       const mount = findMountByPath(host.state(scope.mounts.system), path);
       if (mount?.view.path !== `${path}/`) return undefined;
-      return findEngine(mount)?.findTrustBundle?.(host.state(mount.view.id), trustDomain, now);
+      return await findEngine(mount)?.findTrustBundle?.(host.createInternalCall(mount.view, now, signal), trustDomain);
     },
     hasChildNamespace: (name) =>
       findChildIgnoringCase(host.state(clusterMounts.namespace), scope.id, name) !== undefined,

@@ -258,7 +258,7 @@ export class Host implements Authorizer, EngineRunner {
       namespace: scope,
       cluster: createClusterView(
         this,
-        { scope, mount: options.mount.view.id },
+        { scope, mount: options.mount.view.id, signal },
         this.#options.replicatedLog,
         options.now,
       ),
