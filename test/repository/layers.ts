@@ -114,6 +114,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'storage',
     'dev-cluster',
     'test',
+    'x509/trust-warning',
     'x509/untrusted-key',
     'yaml',
   ],

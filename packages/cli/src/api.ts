@@ -52,6 +52,8 @@ export interface ApiClient {
   /** The namespace of the requests, such as `team/web/`. Empty for the root namespace. */
   readonly namespace: string;
   readonly call: (operation: Operation, path: string, data?: JsonObject) => Promise<NodeResponse>;
+  /** Reports a warning of a response that the command does not print. */
+  readonly warn: (warning: string) => void;
   /** Streams a response body in chunks and returns its size in bytes. */
   readonly download: (
     path: string,
@@ -90,6 +92,7 @@ export function createApiClient(settings: ClientSettings): ApiClient {
     hasToken: current.token !== undefined,
     namespace: current.namespace,
     call: async (operation, path, data) => await call({ node, settings: current }, operation, path, data ?? {}),
+    warn: current.onWarning,
     download: async (path, onChunk, query = {}) =>
       await downloadFrom({ node, settings: current }, buildRequestTarget(path, query), onChunk),
     upload: async (path, body) => await uploadTo({ node, settings: current }, path, body),
@@ -293,7 +296,7 @@ function parseResponse(
   const isEnveloped = body !== undefined && 'request_id' in body;
   const warnings = Array.isArray(body?.['warnings']) ? body['warnings'].map(String) : [];
   const isAboutStandby = (warning: string): boolean => warning.startsWith(standbyWarningPrefix);
-  for (const warning of warnings.filter(isAboutStandby)) settings.onStandbyWarning(warning);
+  for (const warning of warnings.filter(isAboutStandby)) settings.onWarning(warning);
   return {
     status: result.status,
     body,

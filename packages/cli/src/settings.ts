@@ -41,8 +41,8 @@ export interface ClientSettings {
   readonly wrapTtl: string | undefined;
   /** If set, the first request is printed in this form instead of being sent, and the command ends. */
   readonly preview: 'curl' | 'policy' | undefined;
-  /** Receives each warning that the standby region has not confirmed a write, so that no command can drop it. */
-  readonly onStandbyWarning: (warning: string) => void;
+  /** Receives the warnings that no command may drop, such as that the standby region has not confirmed a write. */
+  readonly onWarning: (warning: string) => void;
 }
 
 /** What a command prints. For YAML, it prints JSON, which `program.ts` converts. */
@@ -57,7 +57,7 @@ export function resolveClientSettings(options: GlobalOptions, terminal: Terminal
   const fromEnvironment = (name: string): string | undefined => environmentValue(environment, name);
   const printed = new Set<string>();
   return restrictTokenToAddress({
-    onStandbyWarning: (warning) => {
+    onWarning: (warning) => {
       if (!printed.has(warning)) terminal.printError(`WARNING! ${warning}\n`);
       printed.add(warning);
     },

@@ -101,7 +101,7 @@ export class PolledBundle {
       sendRequest(client, { operation: 'read', path: `${mount}/${path}` }, { signal: this.#stopped.signal });
     const { bundle, hintMs = Infinity } = await (kind === 'pki' ? readPkiBundle(read) : readSpiffeBundle(read, kind));
     if (bundle.roots.length === 0)
-      throw new Error(`${mount} has no valid root certificate; import the root of its issuer`);
+      throw new Error(`${mount} has no valid root certificate; import the root of its issuer with the sudo capability`);
     this.intervalMs = Math.min(this.#intervalMsMax, hintMs);
     if (this.current !== undefined && JSON.stringify(bundle) === JSON.stringify(this.current)) return this.current;
     this.current = bundle;

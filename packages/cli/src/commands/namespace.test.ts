@@ -244,3 +244,17 @@ test('plan creates a missing mount, and rejects an invalid mount path', async ()
   expect((await lockstep('plan', { file: 'mounts: { absent: { type: kv } }' })).out).toContain('sys/mounts/absent');
   expect((await lockstep('plan', { file: 'mounts: { "a*b": { type: kv } }' })).err).toContain('mount path may contain');
 });
+
+test("apply warns that an intermediate CA's root is not trusted if the token lacks sudo", async () => {
+  await succeed('namespace create issuing');
+  const policy = 'path "*" { capabilities = ["create", "read", "update", "list"] }';
+  const mounts = { ca: { type: 'pki' }, pki: { type: 'pki' } };
+  await succeed('apply -ns=issuing', { file: JSON.stringify({ mounts, policies: { writer: policy } }) });
+  const VAULT_TOKEN = await succeed('token create -ns=issuing -policy=writer -field=token');
+  const pki = {
+    ca: { common_name: 'Root', key_type: 'ec', ttl: '48h' },
+    pki: { common_name: 'Issuing', key_type: 'ec', ttl: '24h', issuer: 'ca' },
+  };
+  const result = await lockstep('apply -ns=issuing', { VAULT_TOKEN, file: JSON.stringify({ mounts, pki }) });
+  expect(result).toMatchObject({ code: 0, err: expect.stringMatching(/issuing\/pki: .*trust bundle.*sudo/) });
+});

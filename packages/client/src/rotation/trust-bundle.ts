@@ -32,7 +32,7 @@ export async function readTrustBundle(
     for (const pem of (await read(client, mount, options)).roots) roots.add(`${pem.trim()}\n`);
   if (roots.size === 0)
     throw new Error(
-      `no issuer in ${mounts.join(', ')} has a valid root certificate; import the root, or name its mount in trustMounts`,
+      `no issuer in ${mounts.join(', ')} has a valid root certificate; import the root with the sudo capability, or name its mount in trustMounts`,
     );
   return [...roots].sort().join('');
 }

@@ -7,6 +7,7 @@ import { importPrivateKey, isPrivateKey } from '@lockstep/x509/import-key';
 import { type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { type PemBlock, parsePemBlocks } from '@lockstep/x509/pem';
 import { isSameKey, type PublicKey } from '@lockstep/x509/public-key';
+import { untrustedRootWarning } from '@lockstep/x509/trust-warning';
 import { aliasField } from '@lockstep/contract/canonical';
 import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { generateUuid } from '@lockstep/contract/uuid';
@@ -153,9 +154,6 @@ async function importBlocks(
     ),
   };
 }
-
-const untrustedRootWarning =
-  'the root is not in the trust bundle; to add it, repeat the request with the sudo capability';
 
 /** Links imported keys to the issuers that had none, and trusts the roots in `trustedIds`. Other entries keep their identity. */
 async function updateExistingIssuers(

@@ -1,4 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
+import { untrustedRootWarning } from '@lockstep/x509/trust-warning';
 import type { ApiClient } from '../../api.ts';
 import { CliError } from '../../failure.ts';
 import { formatValue } from '../../output.ts';
@@ -28,7 +29,8 @@ export const caResourceHandler: ResourceHandler = {
 
 /** Imports the signed certificate and makes it the mount's default issuer. */
 async function installCertificate(api: ApiClient, path: string, certificate: string): Promise<void> {
-  const { data } = await api.call('write', `${path}/intermediate/set-signed`, { certificate });
+  const { data, warnings } = await api.call('write', `${path}/intermediate/set-signed`, { certificate });
+  if (warnings.includes(untrustedRootWarning)) api.warn(`${api.namespace}${path}: ${untrustedRootWarning}`);
   const [issuerId] = Array.isArray(data?.['imported_issuers']) ? data['imported_issuers'] : [];
   if (issuerId !== undefined) await api.call('write', `${path}/config/issuers`, { default: issuerId });
 }

@@ -161,5 +161,5 @@ async function generateCa(
   const [issuer = ''] = asStringArray(imported.data['imported_issuers']);
   await post(`${mount}/config/issuers`, { default: issuer });
   if (issuer_name !== undefined) await post(`${mount}/issuer/${issuer}`, { issuer_name });
-  return signed.warnings;
+  return [...new Set([...signed.warnings, ...imported.warnings])];
 }
