@@ -13,7 +13,7 @@ import { prepareClusterInitialization } from '@lockstep/server/node/initialize-c
 import { createLogger } from '@lockstep/server/telemetry/log';
 import { Metrics } from '@lockstep/server/telemetry/metrics/metrics';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { computePasscode, getAt } from '../../support/login-mfa.fixture.ts';
 import {
   openRecordReplayNode,
@@ -22,6 +22,7 @@ import {
   waitForCondition,
 } from '../../support/recorded-node.fixture.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
+import { maintainClusterTime } from '@lockstep/server/features/time/maintain-time';
 
 // The node's clock moves only when a test advances it, and the tests run the leader's background work themselves.
 const folder = createTemporaryFolder('lockstep-backpressure-');
@@ -55,6 +56,9 @@ beforeAll(async () => {
   const onFault = (error: unknown): void => void faults.push(error);
   jobs = new ScheduledJobWorker({ host: node.host, log, shouldRun: () => true, onFault, onRemoved });
 });
+
+// Without checkpoints, the time that the tests skip would add up to a gap, and the PKI tidy would wait.
+beforeEach(async () => void (await maintainClusterTime(node.host, performance.now() + 10_000)));
 
 afterAll(async () => {
   await jobs.close();

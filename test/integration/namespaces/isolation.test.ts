@@ -18,7 +18,7 @@ import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { readScope, rootScope } from '@lockstep/server/request/scope';
 import { readTokenRecord } from '@lockstep/auth/token/lookup';
 import { getAt } from '../../support/login-mfa.fixture.ts';
-import type { RealNode } from '../../support/real-node.fixture.ts';
+import { type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 import { startGrpcTestNode } from '../listeners/grpc-node.fixture.ts';
 import { observeHost, Session } from './tenants.fixture.ts';
 
@@ -222,6 +222,9 @@ test("every route treats another namespace's ids like unknown ids, and changes n
         return `${shape.replace(/explain [\w-]+/, '')}\n${JSON.stringify(body)}`;
       });
     }
+    // The attacker's own child namespaces are deleted in the background. One must not vanish between two compared requests.
+    if (describeEndpoint(endpoint).startsWith('delete sys/namespaces/'))
+      await waitUntil(async () => (await attacker.call('GET', 'sys/namespaces?list=true')).status === 404);
     if (kinds.length > 0 || !isBuiltIn(endpoint)) continue;
     const session = route.path === 'revoke-self' ? await attacker.createToken({}) : attacker;
     expect(

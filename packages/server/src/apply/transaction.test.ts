@@ -13,6 +13,7 @@ const transaction: Transaction = {
   facts: [{ mount, factVersion: 1, fact: Buffer.from([1, 2, 3]) }],
   idempotency: { key: 'once/x', reply: '{"data":{}}', isFromResult: false, supersedesVersion: 9 },
   restoredIndex: 2 ** 41,
+  decidedMs: 2 ** 42,
 };
 
 test('a transaction survives an encoding round trip', () => {
