@@ -64,6 +64,13 @@ describe('log time', () => {
     expect(Math.abs(Number(measureLogTimeOffset(nodes)) - 30_000)).toBeLessThanOrEqual(100);
   });
 
+  test('does not add the offset of a rewind to readings from before the correction of the clocks', () => {
+    const nodes = startCluster({ 1: year, 2: year, 3: year });
+    nodes.aheadMs.clear();
+    for (const { machine } of nodes.nodes) Object.assign(machine, { timeOffsetMs: () => year });
+    expect(Math.abs(Number(measureLogTimeOffset(nodes)) - year)).toBeLessThanOrEqual(100);
+  });
+
   test('ignores a jump of all clocks, also after a change of leader', () => {
     const nodes = startCluster();
     nodes.get(1).node.propose(Buffer.from('write'), () => undefined);

@@ -44,6 +44,7 @@ export class MemberClockTracker {
   #lastId = 0;
   #lastPollMs = Number.NEGATIVE_INFINITY;
   #term: Term | undefined;
+  #timeOffsetMs: number | undefined;
   #isKnown = false;
   #isSkewed = false;
   #wasSkewed = false;
@@ -58,7 +59,7 @@ export class MemberClockTracker {
     this.#wallClock.read();
   }
 
-  /** Polls the voters' clocks after an election and every `clockPollIntervalMs`. Call once per loop iteration. */
+  /** Polls the voters' clocks after an election or a rewind, and every `clockPollIntervalMs`. Call once per loop iteration. */
   maybePoll(): void {
     const { core, clock } = this.#options;
     if (core.role !== 'leader') {
@@ -66,7 +67,7 @@ export class MemberClockTracker {
       return;
     }
     const nowMs = clock.nowMs();
-    if (this.#term !== core.term) this.#begin(core.term);
+    if (this.#hasOutdatedReadings()) this.#begin(core.term);
     else if (nowMs - this.#lastPollMs < clockPollIntervalMs) return;
     this.#checkSkew();
     for (const [id, sentMs] of this.#pollSentMs)
@@ -98,7 +99,7 @@ export class MemberClockTracker {
    * timestamp log entries.
    */
   isKnown(): boolean {
-    if (this.#term !== this.#options.core.term) return false;
+    if (this.#hasOutdatedReadings()) return false;
     const { id } = this.#options;
     this.#isKnown ||= tallyVotes(this.#voters(), (node) => node === id || this.#readings.has(node)) === 'won';
     return this.#isKnown;
@@ -125,8 +126,15 @@ export class MemberClockTracker {
     return this.#term === undefined ? 0 : Math.round(this.#wallMs() - this.nowMs());
   }
 
+  /** A reading from before a rewind may still have the error, to which the new offset would then be added. */
+  #hasOutdatedReadings(): boolean {
+    const { core, machine } = this.#options;
+    return this.#term !== core.term || this.#timeOffsetMs !== machine.timeOffsetMs?.();
+  }
+
   #begin(term: Term): void {
     this.#term = term;
+    this.#timeOffsetMs = this.#options.machine.timeOffsetMs?.();
     this.#isKnown = false;
     this.#wasSkewed = false;
     this.#readings.clear();

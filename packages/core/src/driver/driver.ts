@@ -255,7 +255,9 @@ export class Driver {
   }
 
   #newTimestampSource(): RaftLogTimestampSource {
-    return new RaftLogTimestampSource(() => this.#clocks.nowMs(), this.#options.machine, this.#options.clock);
+    // A read that began before a rewind can end before the new readings arrive. The clocks must not advance its time.
+    const medianMs = (): number => (this.core.role === 'leader' && !this.#clocks.isKnown() ? 0 : this.#clocks.nowMs());
+    return new RaftLogTimestampSource(medianMs, this.#options.machine, this.#options.clock);
   }
 
   #newDiskMonitor(): DiskHealthMonitor {
