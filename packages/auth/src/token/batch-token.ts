@@ -1,7 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import { type IssuedToken, issuedTokenCodec } from './facts.generated.ts';
-import { batchTokenLengthMax } from './limits.ts';
+import { batchTokenLeadMsMax, batchTokenLengthMax } from './limits.ts';
 import { lookupToken, type Token } from './lookup.ts';
 import type { TokenEngineHost } from './token-host.ts';
 import { shiftTokenBack } from './token-record.ts';
@@ -35,8 +35,8 @@ export function sealBatchToken(host: Pick<TokenEngineHost, 'sealToken' | 'timeOf
 }
 
 /**
- * Decrypts a batch token. Returns undefined if the token was not issued by this cluster, has expired or has an invalid
- * parent.
+ * Decrypts a batch token. Returns undefined if the token was not issued by this cluster, has expired, is dated in the
+ * future or has an invalid parent.
  */
 export function openBatchToken(
   host: Pick<TokenEngineHost, 'openToken' | 'timeOffsetMs'>,
@@ -52,7 +52,7 @@ export function openBatchToken(
   const opened = host.openToken(Buffer.from(text.subarray(batchTokenPrefix.length).toString('latin1'), 'base64url'));
   if (opened === undefined) return undefined;
   const issued = shiftTokenBack(toToken(issuedTokenCodec.decode(opened)), host.timeOffsetMs());
-  if (nowMs >= issued.expiresMs) return undefined;
+  if (nowMs >= issued.expiresMs || issued.createdMs > nowMs + batchTokenLeadMsMax) return undefined;
   const isOrphaned = issued.parentId !== '' && !isParentAlive(state, issued, nowMs);
   return isOrphaned ? undefined : issued;
 }

@@ -22,6 +22,11 @@ export const displayNameLengthMax = 128;
 export const tokenUsesMax: number = 2 ** 31 - 1;
 /** Maximum length of a batch token, which embeds its encrypted record, including policies and metadata. */
 export const batchTokenLengthMax: number = 8 * 1024;
+/**
+ * How far in the future a batch token may be dated, which allows for the clocks of different leaders. A later date comes
+ * from a wrong time or a rewind that this cluster does not know, because it was rebuilt from an older snapshot.
+ */
+export const batchTokenLeadMsMax: number = 5 * 60_000;
 /** Maximum length of a token role name. */
 export const roleNameLengthMax = 128;
 /** Maximum roles per list response. */
