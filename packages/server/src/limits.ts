@@ -390,5 +390,8 @@ export const timeGapsMax = 64;
 /** Smallest error for which the cluster time is set back. A smaller one ends by itself within two minutes. */
 export const timeRewindMsMin = 10_000;
 
+/** Earliest time to which the cluster time is set back. It precedes every build, so an earlier clock has lost its setting. */
+export const timeRewindTargetMsMin: number = Date.UTC(2025, 0);
+
 /** Number of timers that one cleanup round examines after a rewind. */
 export const timersExaminedPerRoundMax = 500;

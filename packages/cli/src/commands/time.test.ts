@@ -18,6 +18,9 @@ describe('a wrong clock', { timeout: 120_000 }, () => {
     const token = await createToken(cluster, '-ttl=1h');
     cluster.setClocks(9 * hourMs);
     expect(await cluster.accepts(token)).toBe(true);
+    // The listener reads a large body only if the token is valid.
+    const body = { value: 'x'.repeat(100_000) };
+    expect((await cluster.first.call('PUT', 'cubbyhole/large', { token, body })).status).toBe(204);
     await cluster.waitForValidCertificate(await readRoot(cluster));
     expect((await cluster.tryRun('doctor')).out).toMatch(/the cluster time .* behind the voters' clocks/);
     expect(cluster.first.logged).toContain('clock-stepped');
@@ -87,9 +90,25 @@ describe('a wrong clock', { timeout: 120_000 }, () => {
     expect(await cluster.accepts(misdated)).toBe(false);
   });
 
-  test("cannot be imposed on the cluster from one voter's machine", async () => {
+  test('of 100 years does not bring back a secret ID whose use a restore has lost', async () => {
+    await using cluster = await openClockCluster(1);
+    await cluster.run('auth enable approle');
+    await cluster.run('write auth/approle/role/web role_id=web secret_id_num_uses=1');
+    const secretId = await cluster.run('write -f -field=secret_id auth/approle/role/web/secret-id');
+    const login = `write auth/approle/login role_id=web secret_id=${secretId}`;
+    const file = `${cluster.directory}/unused`;
+    for (const line of [`snapshot save ${file}`, login, `snapshot restore ${file}`]) await cluster.run(line);
+    await restartWithError(cluster, 100 * yearMs);
+    cluster.setClocks(0);
+    await cluster.rewind();
+    expect((await cluster.tryRun(login)).err).toContain('invalid');
+  });
+
+  test("cannot be imposed on the cluster from one voter's machine, or by clocks that were reset", async () => {
     await using cluster = await openClockCluster(3);
     cluster.first.clockErrorMs = -yearMs;
     expect(await cluster.rewind()).toContain('Nothing was changed');
+    cluster.setClocks(hourMs - Date.now());
+    await expect(cluster.rewind()).rejects.toThrow("the voters' clocks show 1970-01-01");
   });
 });

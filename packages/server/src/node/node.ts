@@ -95,7 +95,8 @@ export function createTokenChecker(node: NodeContext): TokenChecker {
     isAlive: (token) => {
       try {
         requireNodeCanServeReads(node);
-        return authenticatesConnection(host, token, node.wallMs()) || host.features.externalTokens.wasValid(token);
+        const nowMs = host.estimateNowMs(node.wallMs());
+        return authenticatesConnection(host, token, nowMs) || host.features.externalTokens.wasValid(token);
       } catch (error) {
         if (error instanceof LockstepError) return false;
         throw error;

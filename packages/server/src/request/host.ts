@@ -47,7 +47,6 @@ import type { LoginFailureLog } from './login/login-failures.ts';
 import { getTenantId, readScope } from './scope.ts';
 import { readTimeRewinds } from '../apply/cluster-time.ts';
 import type { TimeRewinds } from '@lockstep/contract/log.generated';
-import { shiftTimeBack } from '@lockstep/contract/cluster-time';
 
 export interface HostOptions {
   readonly state: Pick<StateDb, 'mountState' | 'restored'>;
@@ -92,6 +91,8 @@ export class Host implements Authorizer, EngineRunner {
   readonly #options: HostOptions;
   readonly #outbound: OutboundAccess;
   readonly #tracking = new AsyncLocalStorage<{ reads: ReadSet | undefined } | undefined>();
+  /** Log time minus monotonic time, at the last confirmed read. */
+  #logTimeBaseMs: number | undefined;
 
   constructor(options: HostOptions) {
     this.audit = options.audit;
@@ -136,9 +137,8 @@ export class Host implements Authorizer, EngineRunner {
     // Not tracked: a restore invalidates transactions through `restoredIndex`, and a recovery restarts the node.
     const { state } = this.#options;
     const rollback = readLastRestoreOrRecovery(state.mountState(internalMountId), state.restored);
-    return rollback.index === 0
-      ? rollback
-      : { ...rollback, timeMs: shiftTimeBack(rollback.timeMs, this.time.offsetMs) };
+    // `shiftTimeBack` stops a record's time at 1. Such a record must still count as older than the rollback.
+    return rollback.index === 0 ? rollback : { ...rollback, timeMs: Math.max(2, rollback.timeMs - this.time.offsetMs) };
   }
 
   get time(): TimeRewinds {
@@ -157,7 +157,13 @@ export class Host implements Authorizer, EngineRunner {
 
   async confirmRead(deadline: number): Promise<TimeMs> {
     const logTimeMs = await this.#withoutTracking(() => this.#options.replicatedLog.confirmRead(deadline));
+    this.#logTimeBaseMs = logTimeMs - performance.now();
     return TimeMs(logTimeMs - this.time.offsetMs);
+  }
+
+  /** Extrapolates the cluster time from the last confirmed read, or returns `wallMs` without one. Never use it to grant access. */
+  estimateNowMs(wallMs: number): number {
+    return this.#logTimeBaseMs === undefined ? wallMs : this.#logTimeBaseMs + performance.now() - this.time.offsetMs;
   }
 
   record(

@@ -4,7 +4,7 @@ import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { booleanField, refuseNulls } from '@lockstep/contract/fields';
 import { internalMountId } from '@lockstep/storage/mounts';
 import { rewindsStorageKey } from '@lockstep/storage/time-rewinds';
-import { requestDeadlineMs, timeRewindMsMin } from '../../limits.ts';
+import { requestDeadlineMs, timeRewindMsMin, timeRewindTargetMsMin } from '../../limits.ts';
 import type { LogWriter } from '../../request/host-interfaces.ts';
 import { createNodeRouteFactory, type NodeRoute } from '../../request/node-route.ts';
 import type { Logger } from '../../telemetry/log.ts';
@@ -39,15 +39,20 @@ export const rewindRoute: NodeRoute<RewindContext> = createNodeRouteFactory<Rewi
 /**
  * Returns how far the cluster time must go back, or 0 if it is not ahead of the clocks.
  *
- * @throws {LockstepError} `failed-precondition` without a majority of the clocks, or before the upgrade is finished.
+ * @throws {LockstepError} `failed-precondition` without a majority of plausible clocks, or before the upgrade is finished.
  */
-export function planRewindMs(host: Pick<LogWriter, 'factVersion'>, { leadMs }: ClockSurvey): number {
+export function planRewindMs(host: Pick<LogWriter, 'factVersion'>, { nowMs, leadMs }: ClockSurvey): number {
   if (leadMs === undefined)
     throw new LockstepError(
       'failed-precondition',
       'setting the time back needs the clocks of a majority of the voters; start, unseal or upgrade the others',
     );
   if (leadMs < timeRewindMsMin) return 0;
+  if (nowMs - leadMs < timeRewindTargetMsMin)
+    throw new LockstepError(
+      'failed-precondition',
+      `the voters' clocks show ${new Date(nowMs - leadMs).toISOString()}, which is before this program was built; correct them`,
+    );
   requireFactVersion(host, 6, 'setting the time back');
   return leadMs;
 }

@@ -117,7 +117,8 @@ export class RequestWorker {
       callers: {
         isAlive: (token) =>
           validTokens.has(token) ||
-          this.#findHost((host) => authenticatesConnection(host, token, this.#wallMs())) !== undefined,
+          this.#findHost((host) => authenticatesConnection(host, token, host.estimateNowMs(this.#wallMs()))) !==
+            undefined,
         catchUp: async (token, address) => {
           if (await channel.call('checkToken', { token: token.revealText(), address })) validTokens.add(token);
         },

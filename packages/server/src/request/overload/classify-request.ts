@@ -26,12 +26,12 @@ export interface RequestClass {
 export function classifyRequest(
   host: Host | undefined,
   request: ApiRequest,
-  nowMs: number,
+  wallMs: number,
   nodeRoute?: NodeRouteDescription,
 ): RequestClass {
   const isPriority = nodeRoute?.isPriority === true;
   try {
-    const token = host && request.token && findValidToken(host, request.token, nowMs);
+    const token = host && request.token && findValidToken(host, request.token, host.estimateNowMs(wallMs));
     if (host !== undefined && token !== undefined && !isPublicWrappingToken(token)) {
       const home = readScope(host, getTokenNamespace(token));
       return {
