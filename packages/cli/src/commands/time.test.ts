@@ -104,6 +104,24 @@ describe('a wrong clock', { timeout: 120_000 }, () => {
     expect((await cluster.tryRun(login)).err).toContain('invalid');
   });
 
+  test('stays corrected on a node that misses the rewind and installs a Raft snapshot', async () => {
+    await using cluster = await openClockCluster(3);
+    await restartWithError(cluster, 9 * hourMs);
+    cluster.setClocks(0);
+    const [running, late] = [cluster.nodes.slice(0, 2), cluster.nodes[2]!];
+    await late.stop();
+    await waitUntil(async () => (await cluster.tryRun('secrets list')).code === 0);
+    await cluster.rewind();
+    for (const node of running) expect((await node.call('PUT', 'sys/storage/raft/compact')).status).toBe(200);
+    await cluster.restart([late]);
+    expect(late.logged).toContain('snapshot-installed');
+    // Apply sets the creation time, so the node would diverge if it lacked the offset.
+    await cluster.run('secrets enable -path=app kv-v2');
+    const created = await cluster.run('kv put -field=created_time app/a b=c');
+    expect(Math.abs(Date.parse(created) - Date.now())).toBeLessThan(hourMs);
+    expect((await late.call('GET', 'app/metadata/a')).body['data']).toMatchObject({ created_time: created });
+  });
+
   test("cannot be imposed on the cluster from one voter's machine, or by clocks that were reset", async () => {
     await using cluster = await openClockCluster(3);
     cluster.first.clockErrorMs = -yearMs;
