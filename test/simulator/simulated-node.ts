@@ -13,7 +13,7 @@ import type { MembershipOutcome, MembershipRequest, ProposeOutcome, ReadOutcome 
 import { createStateMachineDisk, SimulatedStateMachine, type StateMachineDisk } from './machine.ts';
 import { SimulatedCrashError } from './simulated-crash-error.ts';
 import { SimulatedDisk } from './simulated-disk.ts';
-import { startSimulatedRaftDriver } from './start-driver.ts';
+import { startSimulatedRaftDriver, wallStartMs } from './start-driver.ts';
 import { InvariantViolation } from './violation.ts';
 import type { InstrumentationHooks } from './instrumentation.ts';
 import type { SimulatedNodeOptions, PausableEventKind, SimulationContext } from './simulation-context.ts';
@@ -245,7 +245,8 @@ export class SimulatedNode {
   }
 
   #startDriver(run: number, log: MemoryLog, machine: SimulatedStateMachine): ConsensusNode {
-    this.#context.onClockTrusted(this.#wallOffsetMs);
+    let isPlausible = false;
+    let previousOffsetMs = Number.NEGATIVE_INFINITY;
     return startSimulatedRaftDriver({
       node: { id: this.id, members: this.#contacts, isJoining: this.isJoining, incarnation: this.incarnation },
       context: this.#context,
@@ -253,7 +254,10 @@ export class SimulatedNode {
       machine,
       hooks: this.#createHooks(run),
       wallOffsetMs: () => {
-        if (machine.lastTimeMs() === 0) this.#context.onClockTrusted(this.#wallOffsetMs);
+        const appliedMs = machine.lastTimeMs();
+        isPlausible ||= appliedMs > 0 && wallStartMs + this.#context.scheduler.nowMs + previousOffsetMs >= appliedMs;
+        previousOffsetMs = this.#wallOffsetMs;
+        if (!isPlausible) this.#context.onClockTrusted(this.#wallOffsetMs);
         return this.#wallOffsetMs;
       },
       freeSpace: () => this.freeSpace,

@@ -79,9 +79,18 @@ test('follows a backward step and its correction at once', () => {
   expect(machine.run(0, 0)).toBe(0);
 });
 
-test('measures a step from the log time if the node has started with a clock in 1970', () => {
+test('accepts the first correction of a clock that was in 1970 at the start, but no later step', () => {
   const machine = new Machine(-startMs);
-  machine.appliedMs -= hour;
+  machine.appliedMs -= day;
+  expect(machine.run(-startMs, minute)).toBe(-startMs);
+  expect(machine.run(0, 0)).toBe(0);
+  expect(machine.run(day, 0)).toBe(0);
+});
+
+test('measures a step from the log time after the clock has been in 1970 for long', () => {
+  const machine = new Machine();
+  machine.run(-startMs, hour);
+  expect(machine.run(0, 0)).toBe(-startMs);
   expect(machine.run(0, 5 * minute)).toBe(0);
 });
 

@@ -19,6 +19,8 @@ export class WallClockFilter {
   #readAtMs: number;
   #suspendedMs: number;
   #timeOffsetMs = 0;
+  /** False until the node has read the log and has had a time that is not before it. Until then, it can judge no step. */
+  #isPlausible = false;
   /** A difference that is not accepted yet, and the monotonic time since which it has lasted. */
   #step: { readonly baseMs: number; readonly sinceMs: number } | undefined;
 
@@ -41,6 +43,7 @@ export class WallClockFilter {
     // An operator who sets the time back confirms a backward step. The wrong time then explains no later step.
     if (timeOffsetMs !== this.#timeOffsetMs) this.#baseMs = Math.min(this.#baseMs, baseMs);
     this.#timeOffsetMs = timeOffsetMs;
+    this.#isPlausible ||= machine.lastTimeMs() > 0 && this.#baseMs >= this.#getLogBaseMs(nowMs) - clockStepMsMin;
     if (Math.abs(baseMs - this.#baseMs) > clockStepMsMin) this.#examineStep(baseMs, nowMs);
     const aheadMs = baseMs - this.#baseMs;
     if (Math.abs(aheadMs) > clockStepMsMin) return Math.min(wallMs, this.#baseMs + nowMs);
@@ -70,13 +73,16 @@ export class WallClockFilter {
     this.#suspendedMs = suspendedMs;
   }
 
+  /** Returns the difference between the last applied entry's cluster time and the monotonic clock. */
+  #getLogBaseMs(nowMs: number): number {
+    return this.#options.machine.lastTimeMs() - this.#timeOffsetMs - nowMs;
+  }
+
   /** Returns how long a step must last. A backward step waits too, so that its correction is not a new forward step. */
   #getDelayMs(baseMs: number, nowMs: number): number {
-    const appliedMs = this.#options.machine.lastTimeMs();
-    // A node that has not read the log yet has no better evidence than a node that starts.
-    if (appliedMs === 0) return 0;
+    if (!this.#isPlausible) return 0;
     if (baseMs < this.#baseMs) return clockStepDelayMsMin;
-    const unexplainedMs = baseMs - Math.max(this.#baseMs, appliedMs - this.#timeOffsetMs - nowMs);
+    const unexplainedMs = baseMs - Math.max(this.#baseMs, this.#getLogBaseMs(nowMs));
     if (unexplainedMs <= clockStepMsMin) return 0;
     return Math.max(clockStepDelayMsMin, Math.round(unexplainedMs * clockStepDelayRatio));
   }
