@@ -82,7 +82,9 @@ function validateRequest(call: Call, fields: RoleRequest, before: AwsRole | unde
   // A role ID selects an entity and its policies, and a unique ID selects a principal that the ACL has not seen.
   const isImport = (fields.imported_role_id ?? '') !== '' || (fields.imported_principal_ids ?? []).length > 0;
   if (isImport && call.caller?.hasSudo !== true)
-    throw new LockstepError('denied', 'imported_role_id and imported_principal_ids require the sudo capability');
+    throw new LockstepError('denied', 'imported_role_id and imported_principal_ids require the sudo capability', {
+      subcode: 'policy',
+    });
 }
 
 /** Returns a warning for an ARN that Vault accepts, although it admits no principal. */

@@ -257,4 +257,6 @@ test("apply warns that an intermediate CA's root is not trusted if the token lac
   };
   const result = await lockstep('apply -ns=issuing', { VAULT_TOKEN, file: JSON.stringify({ mounts, pki }) });
   expect(result).toMatchObject({ code: 0, err: expect.stringMatching(/issuing\/pki: .*trust bundle.*sudo/) });
+  expect((await lockstep('pki trust-bundle -ns=issuing')).err).toMatch(/trust bundle is empty.*sudo/);
+  expect((await lockstep('pki trust-bundle -ns=issuing -mount=ca')).err).toBe('');
 });

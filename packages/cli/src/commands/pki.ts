@@ -43,6 +43,8 @@ export function buildPkiCommand(connect: SessionFactory): Command {
         name: 'trust-bundle',
         summary: 'print the roots to trust (PEM)',
         path: 'trust-bundle/pem',
+        emptyWarning:
+          'the trust bundle is empty; generate a root, or write one to issuers/import/cert with the sudo capability',
       }),
     )
     .addCommand(buildPkiRotationCommand(connect));
@@ -196,9 +198,14 @@ function listCommand(connect: SessionFactory, { name, summary, path }: FixedPath
   });
 }
 
-function pemCommand(connect: SessionFactory, { name, summary, path }: FixedPathCommandSpec): Command {
+function pemCommand(
+  connect: SessionFactory,
+  { name, summary, path, emptyWarning }: FixedPathCommandSpec & { readonly emptyWarning?: string },
+): Command {
   return pkiSubcommand(name, summary).action(async (options: PkiOptions, self: Command) => {
     const { api, format, terminal } = connect(self);
-    printResponse(terminal, await api.call('read', `${options.mount}/${path}`), { format, done: '' });
+    const response = await api.call('read', `${options.mount}/${path}`);
+    if (response.raw === undefined && emptyWarning !== undefined) api.warn(emptyWarning);
+    printResponse(terminal, response, { format, done: '' });
   });
 }

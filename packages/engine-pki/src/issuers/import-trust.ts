@@ -11,7 +11,8 @@ import { listTrustAnchors } from './trust-anchors.ts';
 /** Returns the trust that an import gives its roots. `isRequested` is the field `trust_roots`. */
 export function selectImportTrust({ caller }: Call, isRequested: boolean | undefined): 'operator' | 'none' {
   const hasSudo = caller?.hasSudo === true;
-  if (isRequested === true && !hasSudo) throw new LockstepError('denied', 'trust_roots requires the sudo capability');
+  if (isRequested === true && !hasSudo)
+    throw new LockstepError('denied', 'trust_roots requires the sudo capability', { subcode: 'policy' });
   return (isRequested ?? hasSudo) ? 'operator' : 'none';
 }
 

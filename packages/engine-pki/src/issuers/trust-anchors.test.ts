@@ -47,7 +47,10 @@ test.each([
   await space.pass(60_000);
   expect([await readRoots(root), await readRoots(child)]).toEqual([before, before]);
   expect(warnings).toContainEqual(expect.stringContaining('sudo'));
-  await expect(write(root, path, { ...request, trust_roots: true })).rejects.toMatchObject({ code: 'denied' });
+  await expect(write(root, path, { ...request, trust_roots: true })).rejects.toMatchObject({
+    code: 'denied',
+    subcode: 'policy',
+  });
   space.caller = harnessCaller;
   await write(root, path, { ...request, trust_roots: false });
   expect(await readRoots(root)).toEqual(before);

@@ -58,6 +58,7 @@ export async function writeRotationSettings(call: Call, values: RotationConfigPa
     throw new LockstepError(
       'denied',
       'changing parent requires the sudo capability, because the mount then trusts its roots',
+      { subcode: 'policy' },
     );
   draft.record({ type: 'rotationConfigured', ...config });
   const errors = await advanceRotation(draft);

@@ -31,7 +31,10 @@ export async function forceDeletion(
   record: Namespace,
 ): Promise<Decision<NamespaceFact>> {
   if (call.caller?.hasSudo !== true)
-    throw new LockstepError('denied', 'permission denied', { hint: 'a forced deletion needs the sudo capability' });
+    throw new LockstepError('denied', 'permission denied', {
+      subcode: 'policy',
+      hint: 'a forced deletion needs the sudo capability',
+    });
   if (record.deletion === undefined)
     throw new LockstepError(
       'failed-precondition',
