@@ -41,6 +41,11 @@ describe('a wrong clock', { timeout: 120_000 }, () => {
     const short = await createToken(cluster, '-ttl=1s');
     await waitUntil(async () => !(await cluster.accepts(short)));
     expect((await cluster.tryRun('doctor')).out).toMatch(/ahead of the voters' clocks[^]*lockstep time rewind/);
+    expect((await cluster.tryRun('doctor', short)).out).toMatch(/cluster time was not checked.*\n.*doctor -f/);
+    for (const token of [short, ''])
+      expect((await cluster.tryRun(`doctor -config=${cluster.first.files.configFile}`, token)).out).toContain(
+        "ahead of the voters' clocks",
+      );
     await waitUntil(async () =>
       /^lockstep_cluster_time_lead_seconds 1261\d{5}\b/m.test((await cluster.first.call('GET', 'sys/metrics')).text),
     );

@@ -41,14 +41,24 @@ export function buildTimeCommand(terminal: Terminal): Command {
 async function rewind(options: RewindOptions, terminal: Terminal): Promise<void> {
   const isJson = resolveOutputFormat(options, terminal) === 'json';
   const { dryRun: isDryRun = false } = options;
-  const { api, config } = await connectToLocalNode(options, terminal);
-  const { withProofFile } = await import('@lockstep/server/features/seals/break-glass');
-  const { data = {} } = await withProofFile(config.dataDirectory, (key) =>
-    api.call('write', 'sys/time/rewind', { key, dry_run: isDryRun }),
-  );
+  const data = await requestRewind(options, terminal);
   terminal.print(
     isJson ? formatJson(data) : `${formatClocks(data)}\n${formatOutcome(Number(data['rewind_seconds']), isDryRun)}`,
   );
+}
+
+/**
+ * Calls `sys/time/rewind` on this machine's node, without a token, and returns the response's data.
+ *
+ * @throws {LockstepError} if the node's configuration is unreadable, or its data directory is not writable.
+ */
+export async function requestRewind(options: RewindOptions, terminal: Terminal): Promise<JsonObject> {
+  const { api, config } = await connectToLocalNode(options, terminal);
+  const { withProofFile } = await import('@lockstep/server/features/seals/break-glass');
+  const { data = {} } = await withProofFile(config.dataDirectory, (key) =>
+    api.call('write', 'sys/time/rewind', { key, dry_run: options.dryRun ?? false }),
+  );
+  return data;
 }
 
 function formatClocks(data: JsonObject): string {

@@ -8,14 +8,20 @@ import { type DoctorFinding, createProblemFinding, createWarningFinding } from '
 import { diagnoseCertificate, diagnoseNode, type NodeProbeResult, probeNode } from './node.ts';
 import { checkRegions } from './regions.ts';
 import { checkAuthorities } from './rotation.ts';
+import { checkTimeWithoutToken } from './time.ts';
 
 /**
  * Runs the cluster checks through the node or load balancer at `api.address`. Starts with `sys/health`, which works even
  * without a token or a quorum.
  *
  * @param addresses - The nodes to probe directly if the cluster cannot report on them.
+ * @param readLocalTime - Compares the cluster time with the clocks through this machine's node, if the token is refused.
  */
-export async function checkCluster(api: ApiClient, addresses: readonly string[]): Promise<readonly DoctorFinding[]> {
+export async function checkCluster(
+  api: ApiClient,
+  addresses: readonly string[],
+  readLocalTime?: () => Promise<JsonObject>,
+): Promise<readonly DoctorFinding[]> {
   const entry = await probeNode(api, { name: 'the node', address: api.address });
   const probeDirectly = async (): Promise<readonly DoctorFinding[]> => {
     const others = [...new Set(addresses)].filter((address) => address !== api.address.replace(/\/$/, ''));
@@ -45,7 +51,8 @@ export async function checkCluster(api: ApiClient, addresses: readonly string[])
     if (!(error instanceof CliError)) throw error;
     const fix = error.hint ?? 'run lockstep status on each node; docs/operations/recovery.md covers a lost quorum';
     const failed = createProblemFinding(`the cluster can't be checked: ${error.message.replaceAll(/\s+/g, ' ')}`, fix);
-    return [...(nodeFindings ?? (await probeDirectly())).filter(({ level }) => level !== 'ok'), failed];
+    const time = error.status === 403 && nodeFindings === undefined ? await checkTimeWithoutToken(readLocalTime) : [];
+    return [...(nodeFindings ?? (await probeDirectly())).filter(({ level }) => level !== 'ok'), failed, ...time];
   }
 }
 

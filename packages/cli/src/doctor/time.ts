@@ -1,7 +1,9 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { formatGoDuration } from '@lockstep/contract/duration';
+import { LockstepError } from '@lockstep/contract/errors';
+import { CliError } from '../failure.ts';
 import { formatValue } from '../output.ts';
-import { createOkFinding, createProblemFinding, type DoctorFinding } from './finding.ts';
+import { createOkFinding, createProblemFinding, createWarningFinding, type DoctorFinding } from './finding.ts';
 
 /** The smallest difference that `lockstep time rewind` corrects, and that a node treats as a clock step. */
 const leadSecondsMin = 10;
@@ -30,4 +32,20 @@ export function diagnoseClusterTime(time: JsonObject = {}): readonly DoctorFindi
       ? ''
       : `; after a gap, keys and certificates that expired since ${formatValue(stableTime)} are not deleted yet`;
   return [createOkFinding(`the cluster time agrees with the voters' clocks${gap}`)];
+}
+
+/** Checks the cluster time after the token was refused, because a wrong time may be the reason. */
+export async function checkTimeWithoutToken(
+  readLocalTime: (() => Promise<JsonObject>) | undefined,
+): Promise<readonly DoctorFinding[]> {
+  const subject = 'the cluster time was not checked';
+  const fix =
+    "run lockstep doctor -f CLUSTER_FILE on a node's machine, as the node's user   (docs/operations/clock.md)";
+  if (readLocalTime === undefined) return [createWarningFinding(`${subject}; a wrong time can expire all tokens`, fix)];
+  try {
+    return diagnoseClusterTime(await readLocalTime());
+  } catch (error) {
+    if (!(error instanceof CliError || error instanceof LockstepError)) throw error;
+    return [createWarningFinding(`${subject}: ${error.message.replaceAll(/\s+/g, ' ')}`, fix)];
+  }
 }
