@@ -58,7 +58,7 @@ beforeAll(async () => {
 });
 
 // Without checkpoints, the time that the tests skip would add up to a gap, and the PKI tidy would wait.
-beforeEach(async () => void (await maintainClusterTime(node.host, performance.now() + 10_000)));
+beforeEach(async () => void (await maintainClusterTime(node.host, log, performance.now() + 10_000)));
 
 afterAll(async () => {
   await jobs.close();

@@ -36,6 +36,7 @@ describe('a wrong clock', { timeout: 120_000 }, () => {
     const earlier = await createBoth();
     await restartWithError(cluster, 4 * yearMs);
     const misdated = await createBoth();
+    await waitUntil(async () => cluster.first.logged.includes('time-gap'));
     const lease = JSON.parse(await cluster.run('write -format=json pki/issue/web common_name=a ttl=20m')).lease_id;
     cluster.setClocks(0);
     const short = await createToken(cluster, '-ttl=1s');

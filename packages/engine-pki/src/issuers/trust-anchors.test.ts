@@ -86,6 +86,17 @@ test('rotation does not adopt a successor below a root that is not trusted', asy
   expect(await readRoots(mount)).toEqual([offline.root]);
 });
 
+test('the status of a rotation warns until the trust bundle has a root', async () => {
+  const space = new TestNamespace();
+  space.caller = withoutSudo;
+  const { mount } = await mountIntermediate(space);
+  await write(mount, 'config/rotation', { enabled: true, ttl: '18d', parent: 'external' });
+  expect((await mount.request('read', 'rotation')).warnings).toEqual([expect.stringContaining('bundle is empty')]);
+  space.caller = harnessCaller;
+  await write(mount, 'issuers/import/cert', { pem_bundle: offline.root });
+  expect((await mount.request('read', 'rotation')).warnings).toBeUndefined();
+});
+
 test('a mount with issuers takes the roots of another parent only with sudo', async () => {
   const space = new TestNamespace();
   const { mount } = await mountIntermediate(space);

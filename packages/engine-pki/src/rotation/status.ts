@@ -9,7 +9,7 @@ import { allowListHasWildcard, getAcmeConfig } from '../acme/acme-config.ts';
 import type { PkiFact, RotationConfig } from '../facts.generated.ts';
 import { formatIsoTime } from '../iso-time.ts';
 import { buildReplyWithWarnings } from '../issuers/ca-certificate.ts';
-import { isRoot } from '../issuers/trust-anchors.ts';
+import { isRoot, listTrustAnchors } from '../issuers/trust-anchors.ts';
 import { loadRotationDraft, type RotationDraft } from './draft.ts';
 import { getLifetime, getRequiredSequence, planNextStep } from './plan.ts';
 import { readRotationConfig, readRotationState } from './records.ts';
@@ -70,7 +70,12 @@ async function describeNextStep(draft: RotationDraft, stage: Stage): Promise<Jso
 }
 
 /** Returns what could fail after a rotation, although rotation itself can proceed. */
-export async function getRotationWarnings({ call, config, current }: RotationDraft): Promise<readonly string[]> {
+export async function getRotationWarnings({
+  call,
+  config,
+  current,
+  issuers,
+}: RotationDraft): Promise<readonly string[]> {
   if (!config.isEnabled) return [];
   const { pinned } = await findUnfitRoles(call, config.ttlSeconds);
   const acme = getAcmeConfig(call.state);
@@ -88,9 +93,11 @@ export async function getRotationWarnings({ call, config, current }: RotationDra
       ? ['allowed_issuers in config/acme lists issuers, so ACME may fail after a rotation; set it to "*"']
       : []),
     ...(hasPathLimit ? [pathLengthWarning] : []),
+    ...(current !== undefined && (await listTrustAnchors(issuers)).length === 0 ? [emptyBundleWarning] : []),
   ];
 }
 
+const emptyBundleWarning = 'the trust bundle is empty; write the root to issuers/import/cert with the sudo capability';
 const pathLengthWarning =
   'the root has a max_path_length, which a chain with a cross certificate may exceed; every verifier must fetch trust-bundle before each activation';
 

@@ -28,7 +28,7 @@ export function startLeaderJobs(
   const sweeper = new ExpirySweeper({
     shouldRun: isDue,
     sweep: async (deadline) => {
-      const timers = await maintainClusterTime(host, deadline);
+      const timers = await maintainClusterTime(host, log, deadline);
       const swept = await sweepExpiredRecords(host, deadline, cursor, onRemoved);
       if (swept.keys > 0) log.named('storage').debug('expired-records-deleted', { keys: swept.keys });
       return timers === 0 ? swept : { keys: swept.keys + timers, isMore: true };

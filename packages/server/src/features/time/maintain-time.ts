@@ -5,6 +5,8 @@ import { timeCheckpointIntervalMs, timersExaminedPerRoundMax } from '../../limit
 import type { EngineRunner } from '../../request/host-interfaces.ts';
 import { findEngineForScheduledJob } from '../../request/resolve-mount.ts';
 import { toHostFactRecord } from '../cleanup/sweep-mounts.ts';
+import { ignoredTimeGapMsMax } from '@lockstep/contract/cluster-time';
+import type { Logger } from '../../telemetry/log.ts';
 
 /**
  * Records a checkpoint of the cluster time if one is due, and wakes one batch of calendar timers after a rewind. The leader
@@ -12,11 +14,14 @@ import { toHostFactRecord } from '../cleanup/sweep-mounts.ts';
  *
  * @returns The number of timers that it examined. Call it again at once unless that is 0.
  */
-export async function maintainClusterTime(host: EngineRunner, deadline: number): Promise<number> {
+export async function maintainClusterTime(host: EngineRunner, log: Logger, deadline: number): Promise<number> {
   const now = await host.confirmRead(deadline);
   if (host.factVersion < 6) return 0;
-  if (now >= (readTimeCheckpoint(host.state(internalMountId))?.atMs ?? 0) + timeCheckpointIntervalMs)
+  const lastMs = readTimeCheckpoint(host.state(internalMountId))?.atMs;
+  if (lastMs === undefined || now >= lastMs + timeCheckpointIntervalMs)
     await host.recordFacts({ facts: [toHostFactRecord(host, { type: 'timeCheckpointed' })], expects: [] }, deadline);
+  if (lastMs !== undefined && now - lastMs > ignoredTimeGapMsMax)
+    log.warn('time-gap', { from: new Date(lastMs).toISOString(), to: new Date(now).toISOString() });
   return await wakeCalendarTimers(host, deadline);
 }
 
