@@ -324,3 +324,10 @@ test('routes that expose or change the cluster are refused in a namespace, even 
         .toEqual(['operation only available in root namespace']);
   }
 });
+
+test('a malformed request with a namespace header is refused and audited', async () => {
+  const headers = { 'X-Vault-Namespace': 'a', 'X-Vault-Token': attacker.token };
+  const response = await fetch(`${node.files.http}/v1/secret/malformed`, { method: 'POST', headers, body: '{' });
+  expect(response.status).toBe(400);
+  expect(node.audited).toContain('secret/malformed');
+});

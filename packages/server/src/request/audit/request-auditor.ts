@@ -200,9 +200,13 @@ export class RequestAuditor {
   /** Writes the single audit line of a request that a listener rejected. */
   async recordListenerRejection({ refusal, ...request }: RejectedRequest): Promise<void> {
     if (!this.#unauthenticated.tryAcquire(request.remoteAddress)) return;
-    const { requestId: id, operation = 'unknown', token } = request;
+    const { requestId: id, operation = 'unknown', token, path, transport, remoteAddress, remotePort } = request;
+    // A listener passes further members, such as an unresolved namespace header, so each one is copied by name.
     const audited: AuditedRequest = {
-      ...request,
+      path,
+      transport,
+      remoteAddress,
+      remotePort,
       id,
       operation,
       token: token?.reveal(),
