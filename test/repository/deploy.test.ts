@@ -327,6 +327,7 @@ it.each(['deploy/monitoring/alerts.yaml', 'deploy/monitoring/dashboard.json'])(
       [
         'packages/server/src/telemetry/metrics',
         'packages/server/src/features/regions',
+        'packages/server/src/features/time',
         'packages/server/src/features/usage',
         'packages/engine-pki/src/rotation',
         'packages/engine-spiffe/src',

@@ -16,7 +16,7 @@ export interface ClockSurvey {
   readonly rewindsVersion: number;
   /** The voters that responded, each with the lead of the cluster time over its clock. */
   readonly clocks: readonly { readonly name: string; readonly leadMs: number }[];
-  /** The greatest lead that a majority of the voters confirms. Undefined if no majority responded. */
+  /** The greatest lead, or lag if negative, that a majority of the voters confirms. Undefined if no majority responded. */
   readonly leadMs: number | undefined;
 }
 
@@ -56,9 +56,16 @@ export function defineClockSurvey(
       stableMs: nowMs - sumTimeGaps(listTimeGaps(state, nowMs)),
       rewindsVersion: state.version(rewindsStorageKey),
       clocks,
-      leadMs: clocks.map(({ leadMs }) => leadMs).sort((a, b) => b - a)[membership.voters.length >> 1],
+      leadMs: findConfirmedLeadMs(clocks, membership.voters.length),
     };
   };
+}
+
+function findConfirmedLeadMs(clocks: ClockSurvey['clocks'], voterCount: number): number | undefined {
+  const leads = clocks.map(({ leadMs }) => leadMs).sort((a, b) => a - b);
+  const [atMostMs, atLeastMs] = [leads[voterCount >> 1], leads.toReversed()[voterCount >> 1]];
+  if (atMostMs === undefined || atLeastMs === undefined) return undefined;
+  return atLeastMs > 0 ? atLeastMs : Math.min(atMostMs, 0);
 }
 
 export function formatClockSurvey({ nowMs, stableMs, clocks, leadMs }: ClockSurvey): JsonObject {
