@@ -25,7 +25,8 @@ const nullableFields: Exceptions = {
   'Vault Enterprise has the field':
     /(?:spiffe\/config (?!mount|parent)\w+|spiffe\/role\/\{name\} (?!dns_names|allowed_workloads)\w+|spiffe\/login (?:role|type))$/,
   'a protocol defines the request, which stores no setting': /(?:acme\/\S+|callback|cluster\/(?:admit|gather)) \w+$/,
-  'the key is checked before the fields, and the request stores no setting': /(?:break-glass|regions\/promote) \w+$/,
+  'the key is checked before the fields, and the request stores no setting':
+    /(?:break-glass|regions\/promote|time\/rewind) \w+$/,
   'the name stands for the whole body': /(?:\{path\} (?:value|secret)|wrap values|details|cel\/\S+ request)$/,
 };
 
