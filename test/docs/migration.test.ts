@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { type OpenBaoDevServer, startOpenBaoDevServer } from '../support/source-vault.fixture.ts';
+import { type ReferenceServer, startOpenBaoIfInstalled } from '../support/reference-server.ts';
 import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
@@ -12,11 +12,11 @@ import { repositoryRoot } from '../../scripts/source-tree.ts';
 // Runs the commands of docs/operations/migration.md while an application keeps using its Vault token.
 const timeoutMs = 300_000;
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-moving-'));
-let source: OpenBaoDevServer | undefined;
+let source: ReferenceServer | undefined;
 let node: RealNode;
 
 beforeAll(async () => {
-  [source, node] = await Promise.all([startOpenBaoDevServer(), openRealNode()]);
+  [source, node] = await Promise.all([startOpenBaoIfInstalled(), openRealNode()]);
 }, timeoutMs);
 afterAll(async () => {
   await Promise.all([source?.close(), node.close()]);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { expect, onTestFinished, test } from 'vitest';
-import { startOpenBaoDevServer } from '../support/source-vault.fixture.ts';
+import { startOpenBaoIfInstalled } from '../support/reference-server.ts';
 import { openRealNode } from '../support/real-node.fixture.ts';
 import { controlPlaneTimeoutMs, startControlPlane } from './control-plane.fixture.ts';
 
@@ -17,7 +17,7 @@ const roles = {
 };
 
 test('imported roles accept the same tokens as in OpenBao', { timeout: controlPlaneTimeoutMs }, async ({ skip }) => {
-  const [plane, bao, node] = await Promise.all([startControlPlane(), startOpenBaoDevServer(), openRealNode()]);
+  const [plane, bao, node] = await Promise.all([startControlPlane(), startOpenBaoIfInstalled(), openRealNode()]);
   onTestFinished(async () => {
     await Promise.all([plane?.close(), bao?.close(), node.close()]);
   });

@@ -1,4 +1,3 @@
-import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
 import type { LoadResult } from '../load.ts';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
@@ -9,7 +8,7 @@ import { buildLoadTestPlotSeries } from './page.ts';
 import { basePorts, type RunningBenchmarkCluster } from '@lockstep/test/support/targets/running-target';
 import { getBatchSize, getOpenBaoScenario, type Scenario } from './scenarios.ts';
 import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
-import { startOpenBao } from '@lockstep/test/support/targets/start-openbao';
+import { startReferenceServer } from '@lockstep/test/support/reference-server';
 import { type LoadSummary, summarizeLoadResult } from './summary.ts';
 
 export interface ClusterComparisonOptions {
@@ -26,6 +25,7 @@ export interface ClusterComparisonOptions {
     | { readonly program: string };
 }
 
+type ComparedCluster = Omit<RunningBenchmarkCluster, 'killLeader'>;
 type Report = (line: string) => void;
 
 /**
@@ -36,7 +36,7 @@ export async function runClusterComparison(
   report: Report,
 ): Promise<BenchmarkOutput> {
   const folder = createTemporaryFolder('lockstep-bench-');
-  const targets: RunningBenchmarkCluster[] = [];
+  const targets: ComparedCluster[] = [];
   try {
     const first = { directory: `${folder.path}/lockstep`, nodes: options.nodes, basePort: basePorts.first };
     targets.push(await startLockstep(first, report));
@@ -75,7 +75,7 @@ type RoundOptions = Pick<ClusterComparisonOptions, 'scenarios' | 'seconds' | 'ro
 
 /** Sets up the scenarios on two running clusters, and measures the clusters in turn. */
 export async function compareClusters(
-  targets: readonly RunningBenchmarkCluster[],
+  targets: readonly ComparedCluster[],
   options: RoundOptions,
   report: Report,
 ): Promise<readonly Comparison[]> {
@@ -106,14 +106,14 @@ async function startOther(
   options: ClusterComparisonOptions,
   directory: string,
   report: Report,
-): Promise<RunningBenchmarkCluster> {
+): Promise<ComparedCluster> {
   const clusterOptions = { directory, nodes: options.nodes, basePort: basePorts.second };
   const { other } = options;
-  if ('bao' in other)
-    return await startOpenBao(
-      { ...clusterOptions, bao: other.bao, authority: await createDevCa({ nowMs: Date.now() }) },
-      report,
-    );
+  if ('bao' in other) {
+    report(`starting ${options.nodes} nodes of OpenBao`);
+    const bao = await startReferenceServer({ program: other.bao, raftNodes: options.nodes, tls: true, audit: true });
+    return { name: 'OpenBao', addresses: bao.addresses, ca: bao.ca, token: bao.rootToken, stop: bao.close };
+  }
   const name = 'program' in other ? 'other checkout' : other.nodeArguments.join(' ');
   return { ...(await startLockstep({ ...clusterOptions, ...other }, report)), name };
 }
@@ -130,10 +130,7 @@ const warmUpMs = 5_000;
 
 async function compare(
   scenario: Scenario,
-  {
-    targets,
-    clients,
-  }: { readonly targets: readonly RunningBenchmarkCluster[]; readonly clients: readonly LoadClientPool[] },
+  { targets, clients }: { readonly targets: readonly ComparedCluster[]; readonly clients: readonly LoadClientPool[] },
   { seconds, rounds, report }: RoundOptions & { readonly report: Report },
 ): Promise<Comparison> {
   const results: LoadResult[][] = targets.map(() => []);
@@ -159,7 +156,7 @@ async function compare(
 /** Compares certificates instead of requests, for scenarios that return several in each response. */
 function compareCertificateRates(
   { scenario, results }: Comparison,
-  targets: readonly RunningBenchmarkCluster[],
+  targets: readonly ComparedCluster[],
   batchSizes: readonly number[],
   report: Report,
 ): object {

@@ -10,7 +10,6 @@ import {
   type ScenarioOptions,
 } from './bench-scenario.ts';
 import { benchClusterSize } from './bench-cluster-size.ts';
-import { findOpenBaoExecutable } from '@lockstep/test/support/targets/find-bao';
 import { renderHtmlReport } from './page.ts';
 import { getDefaultLoad, httpOnlyScenarios, type Scenario, scenarios } from './scenarios.ts';
 import type { BenchmarkTarget } from '@lockstep/test/support/targets/target';
@@ -154,7 +153,7 @@ function parseComparisonTarget(args: BenchmarkArgs): ClusterComparisonOptions['o
   const kind = args.oneOf('word', ['bao', 'options', 'checkout']);
   switch (kind) {
     case 'bao':
-      return { bao: findOpenBaoExecutable(args.has('bao') ? args.text('bao', '') : undefined) };
+      return { bao: args.text('bao', 'bao') };
     case 'options': {
       if (!args.has('node-options'))
         throw new UsageError('missing option, for example --node-options "--max-semi-space-size=64"');

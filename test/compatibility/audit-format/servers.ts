@@ -1,16 +1,13 @@
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { join } from 'node:path';
 import { startProvider } from '@lockstep/auth/jwt/provider.fixture';
 import { startLdapServer } from '@lockstep/auth/ldap/slapd.fixture';
-import { certificate, privateKey } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
-import { registerExitCleanup } from '../../support/exit-cleanup.ts';
-import { startDevServer } from '../../support/source-vault.fixture.ts';
+import { startReferenceServer } from '../../support/reference-server.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { startFakeJwtIssuer } from '../differential/issuer.ts';
 import type { AuditedServerOptions } from './audited-server.ts';
@@ -33,26 +30,10 @@ export async function startReference(
   cleanup: AsyncDisposableStack,
   name: 'Vault' | 'OpenBao',
 ): Promise<AuditedServerOptions> {
-  const { path } = cleanup.adopt(createTemporaryFolder('lockstep-audit-reference-'), ({ remove }) => remove());
-  const [ports] = await pickPorts(1, nextBasePort());
-  const auditFile = join(path, 'audit.log');
-  const config = `listener "tcp" {
-    address = "127.0.0.1:${ports?.http}"
-    cluster_address = "127.0.0.1:${ports?.peer}"
-    tls_cert_file = "${path}/certificate"
-    tls_key_file = "${path}/key"
-  }
-  ${name === 'OpenBao' ? `audit "file" "file" { options { file_path = "${auditFile}" } }` : ''}`;
-  for (const [file, content] of Object.entries({ certificate, key: privateKey, 'config.hcl': config }))
-    writeFileSync(join(path, file), content);
-  const command = name === 'Vault' ? 'vault' : 'bao';
-  const server = await startDevServer(command, [`-config=${path}/config.hcl`]);
-  if (server === undefined) throw new Error(`\`${command}\` is not on the PATH; see .ci/install-tools`);
-  cleanup.defer(registerExitCleanup(() => server.process.kill('SIGKILL')));
-  cleanup.defer(server.close);
-  if (name === 'Vault')
-    await server.call('POST', 'sys/audit/file', { type: 'file', options: { file_path: auditFile } });
-  return { name, address: `https://127.0.0.1:${ports?.http}`, ca: certificate, rootToken: server.rootToken, auditFile };
+  const program = name === 'Vault' ? 'vault' : 'bao';
+  const { address, ca, rootToken, auditFile, close } = await startReferenceServer({ program, tls: true, audit: true });
+  cleanup.defer(close);
+  return { name, address, ca, rootToken, auditFile };
 }
 
 export async function startIdentityProviders(cleanup: AsyncDisposableStack): Promise<IdentityProviders> {

@@ -1,10 +1,8 @@
 // Sends the same AWS logins to Lockstep and HashiCorp Vault, from Vault's CLI, Lockstep's CLI and hvac, and compares the
 // results. Then imports Vault's mount. moto verifies the signatures. OpenBao has no built-in AWS method.
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
-import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
 import { findMotoServerCommand } from '@lockstep/seal/aws-kms/moto.fixture';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
 import {
@@ -14,7 +12,8 @@ import {
   otherAccountId,
   startAwsAccounts,
 } from '../../support/aws-accounts.fixture.ts';
-import { openRealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { openRealNode } from '../../support/real-node.fixture.ts';
+import { startReferenceServer } from '../../support/reference-server.ts';
 import {
   clientInstallDirectory,
   installClient,
@@ -38,29 +37,12 @@ const environment = { PATH: process.env['PATH'], HOME: clientInstallDirectory, A
 await using cleanup = new AsyncDisposableStack();
 const aws = cleanup.adopt(await startAwsAccounts(motoCommand), ({ close }) => close());
 const node = cleanup.adopt(await openRealNode(), (opened) => opened.close());
-const listen = `127.0.0.1:${(await pickPorts(1, nextBasePort()))[0]?.http}`;
-const serverArguments = [
-  'server',
-  '-dev',
-  '-dev-no-store-token',
-  '-dev-root-token-id=root',
-  `-dev-listen-address=${listen}`,
-];
-cleanup.adopt(
-  spawn(vaultProgram, serverArguments, { stdio: 'ignore', env: environment }),
-  (child) => void child.kill('SIGKILL'),
-);
-const vault: Server = { address: `http://${listen}`, token: 'root' };
+const reference = cleanup.adopt(await startReferenceServer({ program: vaultProgram }), ({ close }) => close());
+const vault: Server = { address: reference.address, token: reference.rootToken };
 const lockstep: Server = { address: node.files.http, token: node.rootToken };
 
 const send = (server: Server, method: string, path: string, body?: { readonly [name: string]: unknown }) =>
   sendAdminRequest({ ...server, caFile: '', method, path, ...(body === undefined ? {} : { body }) });
-await waitUntil(() =>
-  send(vault, 'GET', 'sys/mounts/secret').then(
-    ({ status }) => status === 200,
-    () => false,
-  ),
-);
 
 async function configure(server: Server, mount: string): Promise<void> {
   const bind = (arn: string) => ({ bound_iam_principal_arn: arn, token_policies: 'web', token_ttl: '1h' });

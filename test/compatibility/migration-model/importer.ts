@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
 import type { RealNode } from '../../support/real-node.fixture.ts';
-import type { OpenBaoDevServer } from '../../support/source-vault.fixture.ts';
+import type { ReferenceServer } from '../../support/reference-server.ts';
 
 export interface Servers {
-  readonly source: OpenBaoDevServer;
+  readonly source: ReferenceServer;
   readonly node: RealNode;
 }
 

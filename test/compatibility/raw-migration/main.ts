@@ -24,7 +24,7 @@ import * as logins from '../../support/migration/login-scenarios.fixture.ts';
 import { type MountScenario, VaultApi } from '../../support/migration/mount-scenario.fixture.ts';
 import { clientInstallDirectory, installClient, vaultInstallation } from '../clients/runner/install.ts';
 import { fillRotatingPki } from './rotating-pki.ts';
-import { startStoredVault, type StoredVault } from './stored-vault.ts';
+import { type ReferenceServer, startReferenceServer } from '../../support/reference-server.ts';
 
 /** Pause between a client's rounds, which leaves CPU time for the import. */
 const pauseMs = 500;
@@ -42,10 +42,10 @@ console.log(`${programs.length} passed, 0 failed`);
 
 async function migrate(program: string): Promise<void> {
   await using resources = new AsyncDisposableStack();
-  const source = await startStoredVault(program);
-  resources.defer(source.stop);
+  const source = await startReferenceServer({ program, raftNodes: 1, config: { raw_storage_endpoint: true } });
+  resources.defer(source.close);
   const scenarios = await fill(new VaultApi([source.address], source.rootToken), resources);
-  console.log(`== filled ${program} ${source.version}: ${scenarios.map(({ path }) => path).join(', ')}`);
+  console.log(`== filled ${source.version}: ${scenarios.map(({ path }) => path).join(', ')}`);
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-raw-migration-'));
   resources.defer(() => rmSync(directory, { recursive: true }));
   const options = { directory, nodes: 3, basePort: nextBasePort(), plainHttp: true };
@@ -68,7 +68,7 @@ async function migrate(program: string): Promise<void> {
     // Clients have used up secret IDs here that the source still has.
     await run('--raw');
   });
-  await source.stop();
+  await source.close();
   await api.request('DELETE', 'sys/forwarding');
   for (const { verify } of scenarios) await verify(api);
   const files = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.log'));
@@ -131,7 +131,7 @@ async function underLoad(
 
 /** Runs `lockstep import vault` through a proxy that kills it at `killPoint`. Without one, it must succeed. */
 async function runImporter(
-  { source, cluster }: { readonly source: StoredVault; readonly cluster: DevCluster },
+  { source, cluster }: { readonly source: ReferenceServer; readonly cluster: DevCluster },
   args: string,
   killPoint: KillPoint | undefined,
 ): Promise<void> {

@@ -1,7 +1,6 @@
 // npm run test:system -- read-back: checks that each field reads back as in OpenBao or Vault, whatever was written.
 import { parseArgs } from 'node:util';
-import { startDevServer } from '../../support/source-vault.fixture.ts';
-import { registerExitCleanup } from '../../support/exit-cleanup.ts';
+import { startReferenceServer } from '../../support/reference-server.ts';
 import { type DifferentialTestServers, withServers } from '../differential/servers.ts';
 import type { Server } from '../differential/session.ts';
 import { type Fixture, engineMounts, groupByFixture } from '../route-probes/fixtures.ts';
@@ -81,16 +80,13 @@ async function compareRoutes(
   selected: RegExp,
   onResult: typeof report,
 ): Promise<void> {
-  const vault = await startDevServer('vault');
-  if (vault === undefined) throw new Error('`vault` is not on the PATH; see .ci/install-tools');
-  const kill = registerExitCleanup(() => vault.process.kill('SIGKILL'));
+  const vault = await startReferenceServer({ program: 'vault' });
   try {
     await withServers(nodeArguments, async (servers) => {
       await compareServers({ ...servers, vault: { ...vault, agent: servers.openBao.agent } }, selected, onResult);
     });
   } finally {
     await vault.close();
-    kill();
   }
 }
 

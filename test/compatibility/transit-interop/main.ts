@@ -1,13 +1,10 @@
 // `npm run test:system -- transit-interop [BAO]` checks that Lockstep and OpenBao accept each other's transit keys,
 // ciphertexts and signatures.
 import { ok } from 'node:assert/strict';
-import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { AdminClient } from '../../support/targets/admin-client.ts';
-import { findOpenBaoExecutable } from '../../support/targets/find-bao.ts';
-import type { RunningBenchmarkCluster } from '../../support/targets/running-target.ts';
+import { startReferenceServer } from '../../support/reference-server.ts';
 import { startLockstep } from '../../support/targets/start-lockstep.ts';
-import { startOpenBao } from '../../support/targets/start-openbao.ts';
 import { type InteropCheck, generateInteropChecks, transitKeyKinds, createKeyOnBothServers } from './checks.ts';
 
 const basePort = 15_500;
@@ -70,21 +67,17 @@ async function checkNoLogWrites(ours: AdminClient): Promise<void> {
   }
 }
 
-const bao = findOpenBaoExecutable(process.argv[2]);
 const folder = createTemporaryFolder('lockstep-transit-');
-const targets: RunningBenchmarkCluster[] = [];
+const stops: (() => Promise<void>)[] = [];
 try {
   const ours = await startLockstep({ directory: `${folder.path}/lockstep`, nodes: 1, basePort }, console.log);
-  targets.push(ours);
-  const ca = await createDevCa({ nowMs: Date.now() });
-  const theirs = await startOpenBao(
-    { bao, authority: ca, directory: `${folder.path}/bao`, nodes: 1, basePort: basePort + 100 },
-    console.log,
-  );
-  targets.push(theirs);
-  await compare(await AdminClient.open(ours), await AdminClient.open(theirs));
+  stops.push(ours.stop);
+  const theirs = await startReferenceServer({ program: process.argv[2] ?? 'bao', raftNodes: 1, tls: true });
+  stops.push(theirs.close);
+  const target = { ...theirs, name: 'OpenBao', token: theirs.rootToken };
+  await compare(await AdminClient.open(ours), await AdminClient.open(target));
 } finally {
-  await Promise.all(targets.map((target) => target.stop()));
+  await Promise.all(stops.map((stop) => stop()));
   folder.remove();
 }
 console.log(`${counts.passed} passed, ${counts.failed} failed`);

@@ -4,13 +4,13 @@ import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { buildConsoleHeaders, startConsoleSession } from '../../support/console-session.fixture.ts';
 import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
-import { type OpenBaoDevServer, startOpenBaoDevServer } from '../../support/source-vault.fixture.ts';
+import { type ReferenceServer, startOpenBaoIfInstalled } from '../../support/reference-server.ts';
 
 // Tests token revocation and restrictions when a Lockstep node forwards requests to a real OpenBao server.
 vi.setConfig({ testTimeout: 60_000, hookTimeout: 120_000 });
 type Server = 'local' | 'old';
 type Body = { readonly [name: string]: unknown };
-let old: OpenBaoDevServer | undefined;
+let old: ReferenceServer | undefined;
 let node: RealNode;
 let roles = 0;
 
@@ -20,7 +20,7 @@ async function call(server: Server, method: string, path: string, body?: Body): 
 }
 
 beforeAll(async () => {
-  [old, node] = await Promise.all([startOpenBaoDevServer(), openRealNode()]);
+  [old, node] = await Promise.all([startOpenBaoIfInstalled(), openRealNode()]);
   for (const server of ['local', 'old'] as const)
     for (const [name, capabilities] of Object.entries({ admin: '"read", "update", "sudo"', plain: '"update"' }))
       await call(server, 'PUT', `sys/policies/acl/${name}`, {

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
-import { type OpenBaoDevServer, startOpenBaoDevServer } from '@lockstep/test/support/source-vault.fixture';
+import { type ReferenceServer, startOpenBaoIfInstalled } from '@lockstep/test/support/reference-server';
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from '../program.ts';
@@ -15,11 +15,11 @@ const roles = 20;
 const withinMs = 300_000 + secrets * 60;
 
 const home = mkdtempSync(join(tmpdir(), 'lockstep-import-'));
-let old: OpenBaoDevServer | undefined;
+let old: ReferenceServer | undefined;
 let node: RealNode;
 
 beforeAll(async () => {
-  [old, node] = await Promise.all([startOpenBaoDevServer(), openRealNode()]);
+  [old, node] = await Promise.all([startOpenBaoIfInstalled(), openRealNode()]);
   if (old !== undefined) await seedSource(old);
 }, withinMs);
 afterAll(async () => {
@@ -27,7 +27,7 @@ afterAll(async () => {
   rmSync(home, { recursive: true });
 });
 
-async function seedSource({ call }: OpenBaoDevServer): Promise<void> {
+async function seedSource({ call }: ReferenceServer): Promise<void> {
   for (let at = 0; at < secrets; at += 10)
     await Promise.all(
       Array.from({ length: Math.min(10, secrets - at) }, (_, more) =>

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { getAt } from '@lockstep/test/support/login-mfa.fixture';
-import { type OpenBaoDevServer, startOpenBaoDevServer } from '@lockstep/test/support/source-vault.fixture';
+import { type ReferenceServer, startOpenBaoIfInstalled } from '@lockstep/test/support/reference-server';
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { run } from '../program.ts';
@@ -10,11 +10,11 @@ import { run } from '../program.ts';
 // Imports the namespaces of a real OpenBao into a real node.
 const home = mkdtempSync(join(tmpdir(), 'lockstep-import-namespaces-'));
 const secretsFile = join(home, 'secrets.yaml');
-let old: OpenBaoDevServer | undefined;
+let old: ReferenceServer | undefined;
 let node: RealNode;
 
 beforeAll(async () => {
-  [old, node] = await Promise.all([startOpenBaoDevServer(), openRealNode()]);
+  [old, node] = await Promise.all([startOpenBaoIfInstalled(), openRealNode()]);
   if (old === undefined) return;
   const { call } = old;
   await call('POST', 'sys/namespaces/shop', { custom_metadata: { owner: 'ann' } });

@@ -1,11 +1,11 @@
 import { tmpdir } from 'node:os';
-import type { OpenBaoDevServer } from '@lockstep/test/support/source-vault.fixture';
+import type { ReferenceServer } from '@lockstep/test/support/reference-server';
 import { run } from '../program.ts';
 import type { ImportFinding } from './report.ts';
 
 /** Runs `lockstep import`. `text` has a line for each finding, with its kind, path and reason, or else the error. */
 export async function runImportCommand(
-  source: OpenBaoDevServer | undefined,
+  source: ReferenceServer | undefined,
   cluster: { readonly address: string; readonly token: string },
   args: string,
 ): Promise<{ readonly code: number; readonly text: string }> {

@@ -1,18 +1,18 @@
 // Repeats an import after the source Vault has moved, renamed or removed something that contains other objects.
 import { VaultApi } from '@lockstep/test/support/migration/mount-scenario.fixture';
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
-import { type OpenBaoDevServer, startOpenBaoDevServer } from '@lockstep/test/support/source-vault.fixture';
+import { type ReferenceServer, startOpenBaoIfInstalled } from '@lockstep/test/support/reference-server';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { runImportCommand } from './run-import.fixture.ts';
 
 vi.setConfig({ testTimeout: 180_000, hookTimeout: 120_000 });
-let old: OpenBaoDevServer | undefined;
+let old: ReferenceServer | undefined;
 let node: RealNode;
 let source: VaultApi;
 let cluster: VaultApi;
 
 beforeAll(async () => {
-  [old, node] = await Promise.all([startOpenBaoDevServer(), openRealNode()]);
+  [old, node] = await Promise.all([startOpenBaoIfInstalled(), openRealNode()]);
   if (old === undefined) return;
   source = new VaultApi([old.address], old.rootToken);
   cluster = new VaultApi([node.files.http], node.rootToken);

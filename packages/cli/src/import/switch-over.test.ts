@@ -1,7 +1,7 @@
 import { parseAddress } from '@lockstep/client/addresses';
 import type { JsonObject } from '@lockstep/client/client';
 import { openHttpNodeConnectionPool } from '@lockstep/client/http-exchange';
-import { type OpenBaoDevServer, startOpenBaoDevServer } from '@lockstep/test/support/source-vault.fixture';
+import { type ReferenceServer, startOpenBaoIfInstalled } from '@lockstep/test/support/reference-server';
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { importIdentity } from './identity.ts';
@@ -16,14 +16,14 @@ import { switchOverMount } from './switch-over.ts';
 // Tests migrating a mount from a real OpenBao to a real node. Clients write at the worst moment: after the final copy,
 // but before the node takes over the mount.
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
-let old: OpenBaoDevServer | undefined;
+let old: ReferenceServer | undefined;
 let node: RealNode;
 let source: MigrationClient;
 let target: MigrationClient;
 let client: MigrationClient;
 
 beforeAll(async () => {
-  [old, node] = await Promise.all([startOpenBaoDevServer(), openRealNode()]);
+  [old, node] = await Promise.all([startOpenBaoIfInstalled(), openRealNode()]);
   if (old === undefined) return;
   const connect = (address: string, token: string, headers = {}): MigrationClient =>
     createMigrationClient({

@@ -4,7 +4,7 @@ import { openHttpNodeConnectionPool } from '@lockstep/client/http-exchange';
 import * as engines from '@lockstep/test/support/migration/engine-scenarios.fixture';
 import * as logins from '@lockstep/test/support/migration/login-scenarios.fixture';
 import { VaultApi } from '@lockstep/test/support/migration/mount-scenario.fixture';
-import { type OpenBaoDevServer, startOpenBaoDevServer } from '@lockstep/test/support/source-vault.fixture';
+import { type ReferenceServer, startOpenBaoIfInstalled } from '@lockstep/test/support/reference-server';
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { importIdentity } from '../identity.ts';
@@ -18,7 +18,7 @@ import { type ImportFinding, ImportReport } from '../report.ts';
 import { switchOverMount } from '../switch-over.ts';
 
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
-let old: OpenBaoDevServer | undefined;
+let old: ReferenceServer | undefined;
 let node: RealNode;
 let postgresql: Awaited<ReturnType<typeof engines.startPostgresql>>;
 let from: MigrationClient;
@@ -29,7 +29,7 @@ let cluster: VaultApi;
 beforeAll(async () => {
   // Start PostgreSQL before the node, because its setup blocks the event loop.
   postgresql = await engines.startPostgresql();
-  [old, node] = await Promise.all([startOpenBaoDevServer(), openRealNode()]);
+  [old, node] = await Promise.all([startOpenBaoIfInstalled(), openRealNode()]);
   if (old === undefined) return;
   const connect = (address: string, token: string, headers = {}): MigrationClient =>
     createMigrationClient({
