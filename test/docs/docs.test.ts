@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { allowedImports } from '../repository/layers.ts';
 import { listFilesByExtension, repositoryRoot } from '../../scripts/source-tree.ts';
@@ -62,6 +62,11 @@ it('docs/README.md links to every page', () => {
     (page) => !page.startsWith('docs/reference/api/') && !index.includes(`](${page.slice('docs/'.length)})`),
   );
   expect(unlisted).toEqual(['docs/README.md']);
+});
+
+it('every package has a README', () => {
+  const readmes = listFilesByExtension(['package.json'], ['packages']).map((path) => join(dirname(path), 'README.md'));
+  expect(readmes.filter((path) => !pathExists(path))).toEqual([]);
 });
 
 describe('ARCHITECTURE.md', () => {
