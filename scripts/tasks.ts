@@ -123,7 +123,7 @@ export const generatorTasks: Tasks = {
   protos: { file: 'scripts/generate-protos.ts', summary: 'Update the files that are generated from protos/' },
   'api-docs': {
     file: vitest,
-    args: ['run', 'test/docs/api-page.test.ts', '--update'],
+    args: ['run', 'test/docs/api-page.integration.test.ts', '--update'],
     summary: 'Update the API reference, and the public routes in SECURITY.md',
   },
   'cli-docs': {
@@ -133,7 +133,7 @@ export const generatorTasks: Tasks = {
   },
   'config-docs': {
     file: vitest,
-    args: ['run', 'test/docs/configuration-page.test.ts', '--update'],
+    args: ['run', 'test/docs/configuration-page.unit.test.ts', '--update'],
     summary: 'Update docs/reference/configuration.md from the configuration schema',
   },
   'openbao-fields': {

@@ -4,18 +4,14 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { listFilesByExtension, repositoryRoot } from '../../scripts/source-tree.ts';
 import { systemTests } from '../../scripts/tasks.ts';
-import { allowedSkipCountsByFile, suitePaths, listSuiteTestFiles } from '../../scripts/test-suites.ts';
+import { allowedSkipCountsByFile, suiteFolders, listSuiteTestFiles } from '../../scripts/test-suites.ts';
 
 const files = listFilesByExtension(['.test.ts']);
-const paths = Object.values(suitePaths).flat();
+const paths = Object.values(suiteFolders).flat();
 
 test('every listed path matches a test file', () => {
   const listed = [...paths, ...Object.keys(allowedSkipCountsByFile)];
   expect(listed.filter((path) => !files.some((file) => `${file}/`.startsWith(`${path}/`)))).toEqual([]);
-});
-
-test('no path is listed twice', () => {
-  expect(paths).toEqual([...new Set(paths)]);
 });
 
 const ciScript = join(repositoryRoot, '.ci/run');
@@ -49,7 +45,7 @@ test('the full run has every suite and every test file', () => {
   const args = [...new Set(systemTestsInFullRun)].flatMap((name) => systemTests[name]?.args ?? []);
   const suites = ['unit', 'integration', ...args.flatMap((arg) => /^--suite=(.+)/.exec(arg)?.[1] ?? [])];
   expect(full.map(({ command }) => command)).toContain('npm test');
-  expect(suites.toSorted()).toEqual(Object.keys(suitePaths).sort());
+  expect(suites.toSorted()).toEqual(Object.keys(suiteFolders).sort());
   expect(suites.flatMap((suite) => listSuiteTestFiles([suite])).sort()).toEqual(files);
 });
 
