@@ -1,5 +1,6 @@
 import { tmpdir } from 'node:os';
 import type { BenchmarkArgs } from '@lockstep/test/support/benchmark-args';
+import { aimsBenchmark } from './aims.ts';
 import { fleetBenchmark } from './fleet/bench-fleet.ts';
 import { layersBenchmark } from './layers/bench-layers.ts';
 import { benchLeases } from './leases/bench-leases.ts';
@@ -29,6 +30,7 @@ const nodesMax = 9;
 export const benchmarks: { readonly [name: string]: Benchmark } = {
   ...vaultApiBenchmarks,
   ...scaleBenchmarks,
+  aims: aimsBenchmark,
   fleet: fleetBenchmark,
   layers: layersBenchmark,
   leases: {

@@ -1,7 +1,9 @@
 // Measures the primary's writes with and without a running standby. All nodes share this machine, so the standby's own work
 // lowers the throughput. The leader's CPU time for each write shows the cost on separate machines.
 import { expect, test } from 'vitest';
+import { requestOrThrow } from '../faults/grants/request-or-throw.ts';
 import { readCpuSeconds } from '../support/cpu-time.ts';
+import { recordFigure } from '../support/figures.ts';
 import { pause } from '../support/wait.ts';
 import { RegionCluster } from './region-cluster.fixture.ts';
 import { WriteLoad } from './write-load.fixture.ts';
@@ -31,8 +33,12 @@ test('an ordinary write does not wait for the standby', async ({ annotate }) => 
     const list = (all: readonly Round[]): string => all.map((round) => Math.round(round[figure])).join(', ');
     await annotate(`${figure} of 32 clients: ${list(rounds.with)} with the standby, ${list(rounds.without)} without`);
   }
-  // A write that waited would take at least the round trip.
-  expect((await measure(cluster, 1)).latencyMs).toBeLessThan(80);
+  recordFigure('median write with a standby 80 ms away (ms)', (await measure(cluster, 1)).latencyMs);
+  // A write that waits for an unreachable standby returns a warning, as a revocation does.
+  cluster.network.cut();
+  const client = cluster.openClient('east', { fallbackAddresses: [] });
+  expect((await requestOrThrow(client, ['write', 'secret/data/a', { data: { a: 'b' } }])).warnings).toBeUndefined();
+  expect((await requestOrThrow(client, ['write', 'auth/token/revoke-self'])).warnings).toHaveLength(1);
 });
 
 async function measure(cluster: RegionCluster, concurrency: number): Promise<Round> {

@@ -8,12 +8,6 @@ export function readCpuSeconds(pid: number): number | undefined {
   return readStatSeconds(`/proc/${pid}/stat`);
 }
 
-/** Returns the calling thread's user and system CPU time. */
-export function readOwnThreadCpuMs(): number {
-  const { user, system } = process.threadCpuUsage();
-  return (user + system) / 1000;
-}
-
 /** Name of V8's sampling thread, which exists only during profiling. */
 const profilerThreadName = 'v8:ProfEvntProc';
 

@@ -38,6 +38,21 @@ it('succeeds if one device writes the line, and reports the failure of the other
   expect(failures[0]).toMatch(/audit file \/dev\/full can't be written/);
 });
 
+it('does not wait for a hung device', async () => {
+  const done = Promise.withResolvers<undefined>();
+  const hang = (): Promise<undefined> => done.promise;
+  const writer = { kind: 'socket', write: hang, reopen: hang, close: hang };
+  const trail = new AuditTrail({ writer, wallMs: () => 0, run: 'hung', onFailure: () => undefined });
+  const devices = new AuditBroker([
+    { name: 'hung', form: defaultLineFormat, trail },
+    await openDevice(join(folder, 'a.log')),
+  ]);
+  await devices.record('request', () => '"n":1');
+  expect(devices.failures).toEqual({ request: 0, response: 0 });
+  done.resolve(undefined);
+  await devices.close();
+});
+
 it('rejects the request and withholds the response if every device fails', async () => {
   const devices = new AuditBroker([await openDevice('/dev/full'), await openDevice('/dev/full')]);
   await expect(devices.record('request', () => '"n":1')).rejects.toMatchObject({ code: 'unavailable' });

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { AddressSelector } from './address-selector.ts';
 import { type RequestAttemptResult, RequestRetrier, type RequestAttemptParams } from './attempts.ts';
 import type { ClientOptions, ErrorCode, Operation } from './client.ts';
-import { regionReturnDelayMsMax } from './limits.ts';
+import { regionReturnDelayMsMax, requestBackoffMsInitial } from './limits.ts';
 
 const refused = (code: ErrorCode): RequestAttemptResult<string> => ({ kind: 'refused', code, message: code });
 const lost: RequestAttemptResult<string> = { kind: 'unknown', message: 'lost' };
@@ -102,10 +102,11 @@ describe('retry limits and outcomes', () => {
   });
 
   test('applies the deadline to all attempts and backoff delays', async () => {
-    const start = performance.now();
-    const { outcome } = await run('write', [refused('no-leader')], { deadlineMs: 120, attemptsMax: 1000 });
+    const { outcome, sent } = await run('write', [refused('no-leader')], { deadlineMs: 120, attemptsMax: 1000 });
     expect(outcome).toMatchObject({ kind: 'refused', code: 'no-leader' });
-    expect(performance.now() - start).toBeLessThan(1000);
+    // Each round of three attempts is followed by a delay, and the deadline has room for only a few delays.
+    expect(sent.length).toBeLessThanOrEqual(3 * (1 + 120 / (requestBackoffMsInitial / 2)));
+    expect(Math.max(...sent.map(({ timeoutMs }) => timeoutMs))).toBeLessThanOrEqual(120);
     expect((await run('write', [applied], { deadlineMs: 0 })).outcome).toMatchObject({
       kind: 'refused',
       code: 'unavailable',

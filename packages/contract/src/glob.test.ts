@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { globCharactersComparedMax, matchesGlob, requireGlobCostWithinLimit } from './glob.ts';
+import { readOwnThreadCpuMs } from './cpu-time.fixture.ts';
 
 test('accepts input at the matching cost limit and rejects input above it', () => {
   const texts = ['a'.repeat(globCharactersComparedMax / 2 - 1)];
@@ -27,8 +28,8 @@ describe('matchesGlob', () => {
     [`*${'ab'.repeat(50_000)}b*`, 'ab'],
   ])('runs in linear time: %.9s…', (glob, piece) => {
     const long = piece.repeat(200_000);
-    const start = performance.now();
+    const start = readOwnThreadCpuMs();
     expect(matchesGlob(glob, long)).toBe(false);
-    expect(performance.now() - start).toBeLessThan(1_000);
+    expect(readOwnThreadCpuMs() - start).toBeLessThan(1_000);
   });
 });

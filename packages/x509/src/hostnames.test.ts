@@ -1,3 +1,4 @@
+import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { normalizeHostname, parseHostOrEmail } from './hostnames.ts';
@@ -55,9 +56,9 @@ describe('normalizeHostname', () => {
   });
 
   test('processes a malicious 4096-character name quickly', () => {
-    const start = performance.now();
+    const start = readOwnThreadCpuMs();
     for (const text of ['a-'.repeat(2048), `${'a'.repeat(60)}-`.repeat(60), 'é'.repeat(4096)]) normalizeHostname(text);
-    expect(performance.now() - start).toBeLessThan(500);
+    expect(readOwnThreadCpuMs() - start).toBeLessThan(500);
   });
 });
 

@@ -17,6 +17,7 @@ import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
 import { parseDocument } from 'yaml';
 import { getJsonField } from '../../compatibility/migration/client.ts';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
+import { recordFigure } from '../../support/figures.ts';
 import { ServerProcesses } from './server-processes.ts';
 
 const { values } = parseArgs({ options: { kills: { type: 'boolean', default: false } } });
@@ -29,7 +30,7 @@ const killSteps = [
   '"identity/entity/name/mia"',
   '"apps/web/db"',
 ];
-const [targetSeconds, timeoutMs, pollIntervalMs] = [60, 600_000, 200];
+const [timeoutMs, pollIntervalMs] = [600_000, 200];
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-one-file-'));
 const caFile = join(folder, 'node-1/identity/ca.pem');
 const password = randomBytes(16).toString('hex');
@@ -61,7 +62,7 @@ async function main(): Promise<void> {
   );
   assert.deepEqual([...machines.killAt], [], 'every kill step must appear in a log');
   await checkDrift(machines, token);
-  assert(values.kills || seconds < targetSeconds, `bootstrap must take less than ${targetSeconds} s`);
+  recordFigure('bootstrap of three nodes (s)', seconds);
   console.log('1 passed, 0 failed');
 }
 

@@ -4,7 +4,7 @@ import { parseEnvFile } from '@lockstep/agent/format/env-file';
 import { FormatError } from '@lockstep/agent/format/variables';
 import { StatusError } from '@lockstep/agent/grpc-methods';
 import { MappingError, parseMappings } from '@lockstep/agent/run/mappings';
-import { readOwnThreadCpuMs } from '../../support/cpu-time.ts';
+import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';
 import { FuzzGenerator } from './fuzz-generator.ts';
 import { stallCpuMsMax } from './run-expensive.ts';
 import type { FuzzOptions, FuzzOutcome } from './run-fuzz.ts';

@@ -10,7 +10,7 @@ import { startWorkload } from '@lockstep/agent/workload/workload';
 import type { JsonObject } from '@lockstep/client';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { buildSlowDsaPrivateKey } from '@lockstep/x509/hostile-keys.fixture';
-import { readOwnThreadCpuMs } from '../../support/cpu-time.ts';
+import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { pollUntil } from '../../support/wait.ts';
 import { stallCpuMsMax } from './run-expensive.ts';

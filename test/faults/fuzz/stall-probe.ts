@@ -2,7 +2,7 @@
 // wall time, this measure does not grow while the node waits for a busy processor.
 import { writeSync } from 'node:fs';
 import { isMainThread } from 'node:worker_threads';
-import { readOwnThreadCpuMs } from '../../support/cpu-time.ts';
+import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';
 
 const sampleEveryMs = 2;
 const loggedCpuMsMin = 20;

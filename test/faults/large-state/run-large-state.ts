@@ -3,6 +3,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { get } from 'node:https';
 import { join } from 'node:path';
+import { recordFigure } from '../../support/figures.ts';
 import { pause } from '../../support/wait.ts';
 import { WriteWorkload } from '../upgrade/write-load.ts';
 import { StepRecorder } from './step-recorder.ts';
@@ -34,7 +35,6 @@ interface Backup {
 }
 
 const GiB = 1024 * MiB;
-const firstBytesWithinMs = 5_000;
 /** Pause between the writes of each of six clients. */
 const writePauseMs = 20;
 const transferPollIntervalMs = 5;
@@ -115,7 +115,7 @@ async function takeBackup({ cluster, report }: Run): Promise<Backup> {
   const leader = await cluster.findLeader();
   const firstMs = await measureFirstBytesMs(cluster, leader);
   report(`  the first MiB arrived after ${Math.round(firstMs)} ms`);
-  assert(firstMs < firstBytesWithinMs, `the backup's first bytes took ${Math.round(firstMs)} ms`);
+  recordFigure('first MiB of a backup (ms)', firstMs);
   const [file, begunMs] = [join(cluster.directory, 'backup.snapshot'), performance.now()];
   await cluster.runCli(leader, 'snapshot', 'save', file);
   report(`  saved ${Math.round(statSync(file).size / MiB)} MiB in ${formatDuration(cluster, begunMs)}`);

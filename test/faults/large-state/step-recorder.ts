@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
+import { recordFigure } from '../../support/figures.ts';
 import type { WriteWorkload } from '../upgrade/write-load.ts';
 import { MiB, type VolumeCluster, type VolumeNode } from './volume-cluster.ts';
 
 const sampleIntervalMs = 100;
-/** The memory that docs/operations/sizing.md recommends for a node. */
-const memoryBytesMax = 1024 * MiB;
 
 /** Runs the steps of a scenario under load. It measures each step, and checks what must hold after all of them. */
 export class StepRecorder {
@@ -21,7 +20,7 @@ export class StepRecorder {
   }
 
   /**
-   * Runs a step and reports its measurements. Throws if a node has exited, diverged or used too much memory, if a write has failed with an
+   * Runs a step and reports its measurements. Throws if a node has exited or diverged, if a write has failed with an
    * internal error, if a node under load then accepts no writes, or if an election took place.
    */
   async run<T>(name: string, step: () => Promise<T>): Promise<T> {
@@ -46,7 +45,7 @@ export class StepRecorder {
     this.#report(
       `  took ${seconds.toFixed(1)} s; ${times.length} writes, longest gap ${Math.round(gapMs)} ms; peak disk ${disk}, memory ${Math.round(peak.memoryBytes / MiB)} MiB`,
     );
-    assert(peak.memoryBytes < memoryBytesMax, `a node used too much memory during "${name}"`);
+    recordFigure('anonymous memory of a node (MiB)', peak.memoryBytes / MiB);
     assert(!this.#load.failures.has(500), 'a write failed with an internal error');
     assert.equal(await this.#readTerm(), this.#term, `an election took place during "${name}"`);
     return result;

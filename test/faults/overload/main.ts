@@ -13,7 +13,7 @@ const usage = `usage: npm run test:system -- overload [--seconds 30] [--connecti
   --seconds 30         duration of the overload in each mode
   --connections MODE   only one mode: reused (opened in advance), growing (more when none is idle) or new (one per request)
 
-Run it on an otherwise idle Linux machine, because it compares rates.
+It needs Linux. \`npm run bench -- aims overload\` compares the goodput and latency with their aims.
 `;
 
 try {

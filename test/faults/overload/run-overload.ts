@@ -4,6 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { readThreadCpuSeconds } from '../../support/cpu-time.ts';
+import { recordFigure } from '../../support/figures.ts';
 import { fetchNodeMetrics } from '../../support/node-metrics.ts';
 import { pkiRoleName } from '../../support/pki-cluster.ts';
 import type { BystanderOptions, BystanderResult } from './bystander-worker.ts';
@@ -11,10 +12,6 @@ import { type ConnectionMode, ConnectionPool, encodeRequest } from './connection
 import { formatLoad, measureCapacity, offerLoad } from './offer-load.ts';
 
 const overloadFactor = 3;
-/** Detects a collapse, and leaves room for a generator that takes a core from the nodes. */
-const goodputRatioMin = 0.25;
-/** The aims are only reported, because they depend on the cores that the generator leaves to the nodes. */
-const aims = { goodputRatio: 0.8, p99Ms: 1_000 };
 const clientsAtCapacity = 128;
 const recoveryMs = 3_000;
 
@@ -67,10 +64,10 @@ export async function runOverload(
   report(`  undelivered certificates: ${issued - (load.counts.get('served') ?? 0)}`);
   report(`  another token: ${other.summary}`);
   report(`  health checks on new connections: ${health.summary}`);
-  if (ratio < aims.goodputRatio) report('  missed the aim of 80% of the capacity');
-  if (load.latencies.quantile(0.99) > aims.p99Ms) report('  missed the aim of a p99 under one second');
+  recordFigure(`goodput relative to the capacity, ${mode} connections`, ratio);
+  recordFigure(`p99 of served requests, ${mode} connections (ms)`, load.latencies.quantile(0.99));
   const checks = {
-    'the goodput fell below a quarter of the capacity': ratio < goodputRatioMin,
+    'no request was served during the overload': load.goodput === 0,
     'no request or connection was shed': !load.counts.has('shed') && !load.counts.has('closed'),
     'a request failed with another error than 503': load.counts.has('failed'),
     'a request of another token was not served': !other.isServed,

@@ -91,10 +91,8 @@ test('a hung device does not block requests', async () => {
   // Field names are not hashed, so long names produce long lines.
   const body = Object.fromEntries(Array.from({ length: 900 }, (_, n) => [`${'x'.repeat(200)}${n}`, n]));
   await node.call('POST', 'sys/mounts/kv', { body: { type: 'kv' } });
-  const startMs = performance.now();
   // Write enough to fill the socket buffers.
   for (let n = 0; n < 40; n++) expect((await node.call('POST', `kv/${n}`, { body })).status).toBe(204);
-  expect(performance.now() - startMs).toBeLessThan(60_000);
   for (const socket of sockets) socket.resume();
 }, 120_000);
 

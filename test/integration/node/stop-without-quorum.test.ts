@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { startWebhookReceiver } from '../events/receiver.fixture.ts';
-import { requestDeadlineMs, backgroundWorkShutdownTimeoutMs, shutdownTimeoutMs } from '@lockstep/server/limits';
+import { requestDeadlineMs } from '@lockstep/server/limits';
 import { RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 
 // This test blocks the write by removing the quorum. Sealing the node during the write would have the same effect.
@@ -34,9 +34,8 @@ test('a stopping node responds to a write that cannot reach a quorum', { timeout
   const response = await fetched.promise;
   await stopFollowers();
   response.end(JSON.stringify({ keys: [generateKeyPairSync('ed25519').publicKey.export({ format: 'jwk' })] }));
-  const started = performance.now();
+  // A write that waited for its deadline would lose its connection when the listener's grace period ends.
   const [{ status }] = await Promise.all([written, leader.stop()]);
-  expect(performance.now() - started).toBeLessThan(shutdownTimeoutMs - backgroundWorkShutdownTimeoutMs);
   // The status is 503 if the leader noticed the loss of quorum before it appended the write.
   expect([409, 503]).toContain(status);
 });

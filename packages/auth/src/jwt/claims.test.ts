@@ -1,3 +1,4 @@
+import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';
 import { describe, expect, test } from 'vitest';
 import type { JsonObject } from '@lockstep/contract/json';
 import { requireBoundClaims } from './claims.ts';
@@ -13,11 +14,11 @@ describe('bound claim matching stays fast for large inputs', () => {
   const claimed = Array.from({ length: 8_000 }, () => 'a');
 
   test.each([true, false])('with globs: %s', (matchesGlobs) => {
-    const start = performance.now();
+    const start = readOwnThreadCpuMs();
     expect(() => requireBoundClaims(buildRole({ groups: allowed }, matchesGlobs), { groups: claimed })).toThrow(
       /groups/,
     );
-    expect(performance.now() - start).toBeLessThan(1_000);
+    expect(readOwnThreadCpuMs() - start).toBeLessThan(1_000);
   });
 });
 

@@ -1,5 +1,6 @@
 import '@lockstep/x509/reflect.fixture';
 import { X509Certificate } from 'node:crypto';
+import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';
 import { encodeCounter } from '@lockstep/contract/counter';
 import type { EngineHarness } from '@lockstep/contract/try-engine';
 import { hasOpenssl, runOpenssl } from '@lockstep/x509/csr.fixture';
@@ -220,9 +221,9 @@ describe('a CRL', () => {
   test('handles a thousand revocations', async () => {
     const all: string[] = [];
     for (let i = 0; i < 1000; i++) all.push(await issueAndRevoke(mount));
-    const start = performance.now();
+    const start = readOwnThreadCpuMs();
     const body = (await mount.request('read', 'crl')).raw?.body;
-    const first = performance.now() - start;
+    const first = readOwnThreadCpuMs() - start;
     expect(serials(new x509.X509Crl(Buffer.from(body ?? [])))).toEqual(all.sort());
     await issueAndRevoke(mount);
     expect((await fetchCrl(mount)).entries).toHaveLength(1001);
