@@ -403,3 +403,15 @@ describe('a restore', () => {
     expect(node.state.restored).toMatchObject({ index });
   });
 });
+
+test('a limited-use token is spent by a restore in the millisecond of its creation', async () => {
+  const { node, ask, save, restore } = await open();
+  // The node's wall clock stands still, ahead of the recorded log.
+  node.clock.advance(5_000);
+  const { auth } = await ask({ operation: 'write', path: 'auth/token/create', data: { num_uses: 2 } });
+  const lookUp = { operation: 'read', path: 'auth/token/lookup-self', token: auth!.clientToken } as const;
+  const file = await save();
+  await node.send(lookUp);
+  await restore(file);
+  await expect(node.send(lookUp)).rejects.toThrow('permission denied');
+});

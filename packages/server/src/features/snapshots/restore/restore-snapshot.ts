@@ -298,7 +298,8 @@ export class SnapshotRestorer {
     request: RestoreRequest,
   ): Promise<{ readonly timeMs: number; readonly timeOffsetMs: number }> {
     const { nowMs, offsetMs } = await this.#deps.readTime();
-    const clusterTimeMs = Math.max(saved.logTimeMs, nowMs - ((await request.measureRewindMs?.()) ?? 0));
+    // The restore must be later than every record in the snapshot, or a limited-use credential would count as newer.
+    const clusterTimeMs = Math.max(saved.logTimeMs + 1, nowMs - ((await request.measureRewindMs?.()) ?? 0));
     const timeOffsetMs = Math.max(saved.timeOffsetMs, nowMs + offsetMs - clusterTimeMs);
     return { timeMs: clusterTimeMs + timeOffsetMs, timeOffsetMs };
   }
