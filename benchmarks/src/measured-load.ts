@@ -1,4 +1,4 @@
-import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import { readCpuSeconds, readThreadCpuSeconds } from '@lockstep/test/support/cpu-time';
 import type { LoadResult } from './load.ts';
 import { fetchNodeMetrics } from '@lockstep/test/support/node-metrics';
@@ -14,7 +14,7 @@ export interface LoadMeasurement {
 
 /** Runs a load and measures the CPU time of each process, and each node's log entries and fsyncs. */
 export async function measureLoad(
-  cluster: DevCluster,
+  cluster: TestCluster,
   load: () => Promise<LoadResult>,
   options: { readonly profileInto: string | undefined },
 ): Promise<LoadMeasurement> {
@@ -81,7 +81,7 @@ function attributeCpuTime(options: {
 
 type Counters = ReadonlyMap<string, number>;
 
-async function readCounters(cluster: DevCluster): Promise<readonly Counters[]> {
+async function readCounters(cluster: TestCluster): Promise<readonly Counters[]> {
   return await Promise.all(cluster.nodes.map((node) => fetchNodeMetrics(cluster, node)));
 }
 

@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import type { Client, JsonObject } from '@lockstep/client/client';
-import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { nextBasePort } from '../support/cluster/ports.ts';
+import { TestCluster } from '../support/cluster/test-cluster.ts';
 import { type DevPostgresql, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { expect, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import {
@@ -67,7 +67,7 @@ test('no connection fails while everything rotates, and no lease is left', { tim
 
 interface StoryParts {
   readonly folder: string;
-  readonly cluster: DevCluster;
+  readonly cluster: TestCluster;
   readonly root: Client;
   readonly postgresql: DevPostgresql;
 }
@@ -94,15 +94,12 @@ class Story {
     const postgresql = await startDevPostgresql(nextBasePort());
     if ('missing' in postgresql) throw new Error(`cannot start PostgreSQL: ${postgresql.missing}`);
     resources.defer(postgresql.stop);
-    const config = { directory: join(folder, 'cluster'), nodes: 3, basePort: nextBasePort(), plainHttp: false };
-    const cluster = resources.adopt(await DevCluster.start(config, { report: () => undefined }), (one) => one.stop());
+    const config = { directory: join(folder, 'cluster'), nodes: 3, hasTls: true, hasKv: true };
+    const cluster = resources.adopt(await TestCluster.start(config), (one) => one.stop());
     const root = resources.adopt(openFailoverClient(cluster, cluster.nodes, 'http'), (one) => one.close());
     for (const [path, data] of listSetupWrites(postgresql)) await requestOrThrow(root, ['write', path, data]);
     const addresses = cluster.nodes.map(({ http }) => http);
-    writeFileSync(
-      join(folder, 'agent.yaml'),
-      JSON.stringify(buildAgentConfig(addresses, cluster.files.caFile, postgresql)),
-    );
+    writeFileSync(join(folder, 'agent.yaml'), JSON.stringify(buildAgentConfig(addresses, cluster.caFile, postgresql)));
     writeFileSync(join(folder, 'secret-id'), secretId);
     const story = resources.adopt(new Story({ folder, cluster, root, postgresql }), (one) => one.#stopPrograms());
     await story.#startAgent();
@@ -155,8 +152,8 @@ class Story {
     this.#log.push(`${new Date().toISOString()} killing ${leader.name}`);
     await leader.process.kill();
     await cluster.waitForLeader();
-    leader.process.start();
-    await cluster.waitUntilReady(leader);
+    await leader.open();
+    await leader.waitUntilReady();
   }
 
   async restartAgent(signal: NodeJS.Signals): Promise<void> {

@@ -9,7 +9,8 @@ import { Secret } from '@lockstep/contract/secret';
 import { createConformanceChecks } from '@lockstep/database-plugin/conformance';
 import { openPlugin, type PluginDatabaseKind } from '@lockstep/database-plugin/open-plugin';
 import { type RedisTestServer, startRedis } from '@lockstep/engine-database/test-servers/redis.fixture';
-import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from '../docs/page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
@@ -20,14 +21,14 @@ const timeoutMs = 240_000;
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-vault-plugins-'));
 let redis: RedisTestServer | undefined;
 let kind: PluginDatabaseKind | undefined;
-let node: RealNode | undefined;
+let node: TestNode | undefined;
 
 beforeAll(async () => {
   if (program === undefined) return;
   redis = await startRedis();
   const sha256 = createHash('sha256').update(readFileSync(program)).digest('hex');
   kind = openPlugin({ name: 'vault-redis', path: program, sha256 });
-  node = await openRealNode({ change: (config) => ({ ...config, pluginDirectory: join(folder, 'plugins') }) });
+  node = await startTestNode({ change: (config) => ({ ...config, pluginDirectory: join(folder, 'plugins') }) });
 }, timeoutMs);
 afterAll(async () => {
   await kind?.close();

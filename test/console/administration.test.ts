@@ -3,12 +3,13 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type DevPostgresql, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../support/cluster/ports.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 import pg from 'pg';
 import type { Browser, BrowserContext, Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
-import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
 import { runWithClusterFile } from './apply-cluster-file.ts';
 import {
   type ConsolePage,
@@ -23,7 +24,7 @@ const executable = findChromium();
 const timeoutMs = 30_000;
 const documentation = readFileSync(join(repositoryRoot, 'docs/operations/cluster-file.md'), 'utf8');
 const adminPolicy = /admin: \|\n +(.*)/.exec(documentation)![1]!;
-let node: RealNode;
+let node: TestNode;
 let browser: Browser;
 let context: BrowserContext;
 let session: ConsolePage;
@@ -38,12 +39,12 @@ async function call(method: string, path: string, body?: { readonly [name: strin
 beforeAll(async () => {
   if (executable === undefined) return;
   const starting = startDevPostgresql(nextBasePort());
-  [node, browser] = await Promise.all([openRealNode(), openBrowser(executable)]);
+  [node, browser] = await Promise.all([startTestNode(), openBrowser(executable)]);
   await call('POST', 'sys/policies/acl/admin', { policy: adminPolicy });
   const { auth } = await call('POST', 'auth/token/create', { policies: ['admin'] });
   context = await browser.newContext({ locale: 'en-GB', permissions: ['clipboard-read', 'clipboard-write'] });
   context.setDefaultTimeout(timeoutMs);
-  session = await openConsolePage(context, node.files.http);
+  session = await openConsolePage(context, node.http);
   await logIn(session.page, auth.client_token);
   const started = await starting;
   if (!('missing' in started)) database = started;
@@ -318,7 +319,7 @@ describe('pages', () => {
     await row(/^OK.*1 of 1 node healthy/);
     await row(/^OK.*No lease is stuck/);
     await row(/^AttentionLast snapshotNone from the current nodes/);
-    await fetch(`${node.files.http}/v1/sys/storage/raft/snapshot`, {
+    await fetch(`${node.http}/v1/sys/storage/raft/snapshot`, {
       headers: { 'X-Vault-Token': node.rootToken },
     }).then((response) => response.bytes());
     await follow(page, 'Tools');
@@ -400,7 +401,7 @@ describe('namespaces', () => {
   });
 
   browserTest('let a tenant administrator get a certificate and a database user', async () => {
-    const { page, errors } = await openSeparateConsolePage(browser, node.files.http);
+    const { page, errors } = await openSeparateConsolePage(browser, node.http);
     await page.getByRole('tab', { name: 'User name' }).click();
     await page.getByRole('textbox', { name: 'User name' }).fill('tess');
     await fill(page, { Password: 'made-up', Namespace: 'shop' });

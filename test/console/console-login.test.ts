@@ -1,9 +1,9 @@
 import { testClient, startProvider, type TestProvider } from '@lockstep/auth/jwt/provider.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../support/cluster/ports.ts';
+import { TestNode } from '../support/cluster/test-node.ts';
 import { computePasscode, getAt } from '../support/login-mfa.fixture.ts';
-import { RealNode } from '../support/real-node.fixture.ts';
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -22,7 +22,7 @@ import {
 // Tests the console's initialization, unseal, OIDC login and MFA screens.
 const executable = findChromium();
 const timeoutMs = 120_000;
-let node: RealNode;
+let node: TestNode;
 let provider: TestProvider | undefined;
 let browser: Browser;
 let session: ConsolePage;
@@ -36,12 +36,12 @@ beforeAll(async () => {
     basePort: nextBasePort(),
     plainHttp: true,
   });
-  node = new RealNode(files, { change: (config) => ({ ...config, seals: [] }) });
+  node = new TestNode(files, { change: (config) => ({ ...config, seals: [] }) });
   await node.open();
   browser = await openBrowser(executable);
   const context = await browser.newContext({ ignoreHTTPSErrors: true, locale: 'en-GB' });
   context.setDefaultTimeout(timeoutMs);
-  session = await openConsolePage(context, node.files.http);
+  session = await openConsolePage(context, node.http);
 }, 300_000);
 afterAll(async () => {
   await browser?.close();
@@ -82,7 +82,7 @@ browserTest('unseals with valid key shares and rejects a malformed share', async
 });
 
 browserTest('logs in with OIDC in a popup window', async (page) => {
-  const redirectUri = `${new URL(node.files.http).origin}/ui/vault/auth/oidc/oidc/callback`;
+  const redirectUri = `${new URL(node.http).origin}/ui/vault/auth/oidc/oidc/callback`;
   provider = await startProvider({}, [redirectUri]);
   const write = async (path: string, body: { readonly [name: string]: unknown }): Promise<void> =>
     expect((await node.call('POST', path, { body })).status, path).toBeLessThan(300);
@@ -101,7 +101,7 @@ browserTest('logs in with OIDC in a popup window', async (page) => {
   });
   // Simulate callbacks from an unrelated login in another window.
   const other = await page.context().newPage();
-  await other.goto(`${node.files.http}/ui/`);
+  await other.goto(`${node.http}/ui/`);
   await other.evaluate(
     "void setInterval(() => new BroadcastChannel('lockstep-login').postMessage('?error=other&state=other'), 20)",
   );
@@ -132,7 +132,7 @@ browserTest('sends a password to the namespace of a link only after the user cho
   };
   const parameters = 'namespace=shop&with=staff&method=ldap&mount=staff';
   const listed = page.waitForResponse('**/sys/internal/ui/mounts');
-  await page.goto(`${node.files.http}/ui/?${parameters}#/home?${parameters}`);
+  await page.goto(`${node.http}/ui/?${parameters}#/home?${parameters}`);
   await listed;
   await page.getByRole('tab', { name: 'User name' }).click();
   expect(await submitPassword()).toEqual([undefined, '/v1/auth/userpass/login/sam']);
@@ -145,7 +145,7 @@ browserTest('sends a password to the namespace of a link only after the user cho
   await page.reload();
   await page.getByRole('button', { name: 'Namespace shop' }).waitFor();
   await logOut(page);
-  await page.goto(`${node.files.http}/ui/`);
+  await page.goto(`${node.http}/ui/`);
 });
 
 browserTest('enrolls a user in login MFA, and asks for the code at the next login', async (page) => {
@@ -218,7 +218,7 @@ async function fillFolder(folder: string, count: number): Promise<void> {
   const write = async (): Promise<void> => {
     for (const name of names) {
       // Use fetch because it reuses connections. Opening a connection per request would take minutes.
-      const response = await fetch(`${node.files.http}/v1/${folder}/${name}`, {
+      const response = await fetch(`${node.http}/v1/${folder}/${name}`, {
         method: 'POST',
         headers: { 'X-Vault-Token': node.rootToken },
         body: JSON.stringify({ data: { key: name } }),

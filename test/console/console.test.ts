@@ -1,9 +1,10 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { nextBasePort } from '../support/cluster/ports.ts';
+import { TestCluster } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 import { type DevPostgresql, enableDatabaseEngine, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import type { Browser, BrowserContext, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import {
@@ -19,22 +20,19 @@ import { seedCluster } from './seed-cluster.ts';
 
 // Tests the console in a real browser against real nodes. Elements are located by their visible text and role.
 const executable = findChromium();
-let cluster: DevCluster;
+let cluster: TestCluster;
 let browser: Browser;
 let context: BrowserContext;
 let folder = '';
 let session: ConsolePage;
-let consoleNode: DevNode;
+let consoleNode: TestNode;
 let database: DevPostgresql | undefined;
 const timeoutMs = 120_000;
 
 beforeAll(async () => {
   if (executable === undefined) return;
   folder = mkdtempSync(join(tmpdir(), 'lockstep-console-'));
-  cluster = await DevCluster.start(
-    { directory: folder, nodes: 3, basePort: nextBasePort(), plainHttp: false },
-    { report: () => undefined },
-  );
+  cluster = await TestCluster.start({ directory: folder, nodes: 3, hasTls: true, hasKv: true });
   await seedCluster(cluster);
   const started = await startDevPostgresql(nextBasePort());
   // The database test is skipped if PostgreSQL cannot start, for example because of directory permissions.
@@ -127,7 +125,7 @@ describe('secrets', () => {
         await page.getByRole('dialog').getByLabel(label, { exact: true }).fill(value);
       await page.getByRole('button', { name: 'Save' }).click();
       await page.getByRole('dialog').waitFor({ state: 'detached' });
-      const { body } = await cluster.call(consoleNode, 'GET', 'secret/metadata/web/cdn-token');
+      const { body } = await consoleNode.call('GET', 'secret/metadata/web/cdn-token');
       return body['data'];
     };
     expect(await save({ 'Max versions': '5' })).toMatchObject({ max_versions: 5, custom_metadata: { owner: 'shop' } });
@@ -139,7 +137,7 @@ describe('secrets', () => {
   browserTest('are protected from concurrent edits by check-and-set', async (page) => {
     await open(page, '#/secrets/secret/orders/db?edit=yes');
     await page.getByLabel('Value of user').fill('mine');
-    await cluster.call(consoleNode, 'POST', 'secret/data/orders/db', { data: { user: 'theirs' } });
+    await consoleNode.call('POST', 'secret/data/orders/db', { body: { data: { user: 'theirs' } } });
     await page.getByRole('button', { name: 'Save as version 4' }).click();
     await page
       .getByRole('alert')
@@ -149,8 +147,10 @@ describe('secrets', () => {
 
   browserTest('are escaped if their names or values contain HTML', async (page) => {
     const name = '<img src=x onerror=alert(1)>';
-    await cluster.call(consoleNode, 'POST', `team/data/${encodeURIComponent(name)}`, {
-      data: { '<script>alert(1)</script>': '<b>bold</b>' },
+    await consoleNode.call('POST', `team/data/${encodeURIComponent(name)}`, {
+      body: {
+        data: { '<script>alert(1)</script>': '<b>bold</b>' },
+      },
     });
     await open(page, '#/secrets/team/');
     await page.getByRole('link', { name }).click();
@@ -162,12 +162,12 @@ describe('secrets', () => {
 
 describe('secret page', () => {
   const readMetadata = async (name: string): Promise<string> =>
-    (await cluster.call(consoleNode, 'GET', `secret/metadata/${name}`)).text;
+    (await consoleNode.call('GET', `secret/metadata/${name}`)).text;
 
   browserTest('keeps the secret when Delete is clicked on an already deleted version', async (page) => {
     for (const key of ['first', 'second'])
-      await cluster.call(consoleNode, 'POST', 'secret/data/kept', { data: { key } });
-    await cluster.call(consoleNode, 'POST', 'secret/delete/kept', { versions: [1] });
+      await consoleNode.call('POST', 'secret/data/kept', { body: { data: { key } } });
+    await consoleNode.call('POST', 'secret/delete/kept', { body: { versions: [1] } });
     await open(page, '#/secrets/secret/kept?version=1');
     await page.getByText('Version 1 is deleted').waitFor();
     await page.getByRole('button', { name: 'Delete', exact: true }).click();
@@ -196,10 +196,12 @@ describe('secret page', () => {
 
   browserTest('allows editing without access to metadata or token lookup', async () => {
     const policy = 'path "secret/data/orders/*" { capabilities = ["read", "update"] }';
-    await cluster.call(consoleNode, 'POST', 'sys/policies/acl/clerk', { policy });
-    const created = await cluster.call(consoleNode, 'POST', 'auth/token/create', {
-      policies: ['clerk'],
-      no_default_policy: true,
+    await consoleNode.call('POST', 'sys/policies/acl/clerk', { body: { policy } });
+    const created = await consoleNode.call('POST', 'auth/token/create', {
+      body: {
+        policies: ['clerk'],
+        no_default_policy: true,
+      },
     });
     const token = /"client_token":"([^"]+)"/.exec(created.text)?.[1] ?? '';
     const { page } = await openConsolePage(context, consoleNode.http);
@@ -215,7 +217,7 @@ describe('secret page', () => {
 
 describe('folders', () => {
   browserTest('show a message when empty', async (page) => {
-    await cluster.call(consoleNode, 'POST', 'sys/mounts/nothing', { type: 'kv', options: { version: '2' } });
+    await consoleNode.call('POST', 'sys/mounts/nothing', { body: { type: 'kv', options: { version: '2' } } });
     await open(page, '#/secrets/nothing/');
     await page.getByText('This folder is empty').waitFor();
   });
@@ -234,7 +236,7 @@ describe('other pages', () => {
   });
 
   browserTest('searches the audit log', async (page) => {
-    await cluster.call(consoleNode, 'GET', 'secret/data/monitoring/pagerduty');
+    await consoleNode.call('GET', 'secret/data/monitoring/pagerduty');
     await open(page, '#/audit');
     await page.getByLabel('Path').fill('secret/data/monitoring/*');
     await page.getByLabel('Operation').selectOption('read');
@@ -270,7 +272,7 @@ describe('other pages', () => {
   });
 
   browserTest("shows a mount's issuers and the next step of their rotation", async (page) => {
-    const write = (path: string, body = {}): Promise<unknown> => cluster.call(consoleNode, 'POST', path, body);
+    const write = (path: string, body = {}): Promise<unknown> => consoleNode.call('POST', path, { body });
     await write('sys/mounts/rotating', { type: 'pki' });
     await write('rotating/root/generate/internal', {
       common_name: 'Root',
@@ -288,11 +290,11 @@ describe('other pages', () => {
     await page.getByText('The next CA will be activated on').waitFor();
     await page.getByRole('row', { name: /first .* default/ }).waitFor();
     for (const name of ['next', 'chain only']) await page.getByRole('cell', { name, exact: true }).waitFor();
-    await cluster.call(consoleNode, 'DELETE', 'sys/mounts/rotating');
+    await consoleNode.call('DELETE', 'sys/mounts/rotating');
   });
 
   browserTest("shows a SPIFFE mount's issuers, and a federation that fails", async (page) => {
-    const write = (path: string, body = {}): Promise<unknown> => cluster.call(consoleNode, 'POST', path, body);
+    const write = (path: string, body = {}): Promise<unknown> => consoleNode.call('POST', path, { body });
     await write('sys/mounts/fleet', { type: 'spiffe' });
     await open(page, '#/engines/fleet/-issuers');
     await page.getByRole('link', { name: 'Set the trust domain' }).waitFor();
@@ -300,7 +302,7 @@ describe('other pages', () => {
     await write('fleet/config', { key_lifetime: '30h' });
     await write('fleet/federation/partner.example', { endpoint_url: 'https://127.0.0.1:1/', defer_bundle_fetch: true });
     await expect
-      .poll(async () => (await cluster.call(consoleNode, 'GET', 'fleet/rotation')).text, { timeout: 20_000 })
+      .poll(async () => (await consoleNode.call('GET', 'fleet/rotation')).text, { timeout: 20_000 })
       .toContain('partner.example');
     await open(page, '#/home');
     await page.getByText('fleet/ cannot fetch the bundle of partner.example').waitFor();
@@ -308,7 +310,7 @@ describe('other pages', () => {
     await page.getByRole('link', { name: 'Issuers' }).click();
     await page.getByText('The bundle of partner.example has never been fetched').waitFor();
     for (const name of ['active', 'prepared']) await page.getByRole('cell', { name, exact: true }).waitFor();
-    await cluster.call(consoleNode, 'DELETE', 'sys/mounts/fleet');
+    await consoleNode.call('DELETE', 'sys/mounts/fleet');
   });
 
   browserTest('explains access and rejects an invalid policy', async (page) => {
@@ -332,15 +334,15 @@ describe('cluster failures', () => {
     await page.getByText('2 of 3 voters are reachable').waitFor();
     await open(page, '#/secrets/secret/billing/stripe');
     await waitForHeading(page, 'stripe');
-    leader.process.start({ nodeArguments: cluster.nodeArguments });
-    await cluster.waitUntilReady(leader);
+    await leader.open();
+    await leader.waitUntilReady();
   });
 
   browserTest('reports an unreachable node and reconnects', async (page) => {
     await consoleNode.process.kill();
     await page.getByText('this node is unreachable').waitFor();
-    consoleNode.process.start({ nodeArguments: cluster.nodeArguments });
-    await cluster.waitUntilReady(consoleNode);
+    await consoleNode.open();
+    await consoleNode.waitUntilReady();
     await page.getByText('this node is unreachable').waitFor({ state: 'detached' });
     await open(page, '#/secrets/secret/orders/queue');
     await waitForHeading(page, 'queue');
@@ -361,7 +363,7 @@ describe('session', () => {
     await page.getByText('You do not have access to this value').waitFor();
     await open(page, '#/secrets/secret/web/cdn-token');
     await waitForHeading(page, 'cdn-token');
-    await cluster.call(consoleNode, 'POST', 'sys/leases/revoke-prefix/auth/userpass', {});
+    await consoleNode.call('POST', 'sys/leases/revoke-prefix/auth/userpass', { body: {} });
     await open(page, '#/access');
     await page.getByText('Your session has expired or was revoked. Log in again.').waitFor();
     await page.close();

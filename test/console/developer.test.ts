@@ -6,7 +6,8 @@ import { promisify } from 'node:util';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
-import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 import {
   findChromium,
   logIn,
@@ -18,7 +19,7 @@ import {
 } from './browser.ts';
 
 const executable = findChromium();
-let node: RealNode;
+let node: TestNode;
 let browser: Browser;
 
 async function write(path: string, body: { readonly [name: string]: unknown } = {}) {
@@ -29,7 +30,7 @@ async function write(path: string, body: { readonly [name: string]: unknown } = 
 
 beforeAll(async () => {
   if (executable === undefined) return;
-  [node, browser] = await Promise.all([openRealNode({ hasTls: true }), openBrowser(executable)]);
+  [node, browser] = await Promise.all([startTestNode({ hasTls: true }), openBrowser(executable)]);
   const documented = /```hcl\n# web.hcl\n([^`]*)/.exec(
     readFileSync(join(repositoryRoot, 'docs/auth/policies.md'), 'utf8'),
   );
@@ -50,7 +51,7 @@ afterAll(async () => {
 function browserTest(name: string, test: (page: Page) => Promise<void>): void {
   it(name, { timeout: 180_000 }, async (context) => {
     if (executable === undefined) context.skip('chromium is not installed');
-    const { page, errors } = await openSeparateConsolePage(browser, node.files.http);
+    const { page, errors } = await openSeparateConsolePage(browser, node.http);
     await test(page);
     await page.context().close();
     expect(errors).toEqual([]);
@@ -90,7 +91,7 @@ describe('a narrow policy', () => {
     const token = (await write('auth/userpass/login/ada', { password: 'pw' })).auth.client_token;
     const env = {
       PATH: process.env['PATH'],
-      LOCKSTEP_ADDR: node.files.http,
+      LOCKSTEP_ADDR: node.http,
       LOCKSTEP_CACERT: node.caFile,
       LOCKSTEP_TOKEN: token,
     };
@@ -161,7 +162,7 @@ describe('session', () => {
     expect(cookies).toMatchObject([{ httpOnly: true, secure: true, sameSite: 'Strict', expires: -1 }]);
     expect(await page.evaluate("fetch('/v1/auth/token/lookup-self').then(({ status }) => status)")).toBe(403);
 
-    const { page: tab } = await openConsolePage(page.context(), node.files.http);
+    const { page: tab } = await openConsolePage(page.context(), node.http);
     await waitForUser(tab, 'ada');
     await logOut(tab);
     await page.getByRole('heading', { name: /^Log in to/ }).waitFor();

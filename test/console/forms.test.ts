@@ -16,7 +16,8 @@ import {
 import { type Field, listResourceTypes, readMountDocument, type ResourceType } from '@lockstep/console/forms/schema';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { listMountTypes } from '../support/mount-types.fixture.ts';
-import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 import { runWithClusterFile } from './apply-cluster-file.ts';
 
 const engines = listMountTypes('secret');
@@ -63,7 +64,7 @@ const samples: { readonly [path: string]: JsonObject } = {
 /** Resources that need a database, generated IDs or a program. Other tests cover aliases and MFA. */
 const unsampled = /static-roles|config\/sts|mfa|alias\/id|cel\/roles|zeroaddress|config\/issuers|pki\/config\/keys/;
 
-let node: RealNode;
+let node: TestNode;
 let types: readonly ResourceType[];
 let resources: readonly ResourceRef[];
 
@@ -80,7 +81,7 @@ const find = (path: string, name = ''): ResourceRef => ({
 const read = async (resource: ResourceRef): Promise<JsonObject> => (await readResource(request, resource))!;
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   for (const type of engines) await request(`sys/mounts/${type}`, { method: 'POST', body: { type } });
   for (const type of methods) await request(`sys/auth/${type}`, { method: 'POST', body: { type } });
   const documents = await Promise.all(mounts.map((mount) => readMountDocument(request, mount)));

@@ -1,8 +1,7 @@
 import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { TestCluster } from '../support/cluster/test-cluster.ts';
 import { expect, test } from 'vitest';
 import { findChromium, logIn, openBrowser, openSeparateConsolePage } from './browser.ts';
 
@@ -10,8 +9,8 @@ test('the cluster page shows each region, and a standby that is lost', { timeout
   const executable = findChromium() ?? skip('chromium is not installed');
   await using resources = new AsyncDisposableStack();
   const directory = resources.use(mkdtempDisposableSync(join(tmpdir(), 'lockstep-console-'))).path;
-  const config = { directory, nodes: 2, basePort: nextBasePort(), plainHttp: false, regions: ['east', 'west'] };
-  const cluster = resources.adopt(await DevCluster.start(config, { report: () => undefined }), (one) => one.stop());
+  const config = { directory, nodes: 2, hasTls: true, hasKv: true, regions: ['east', 'west'] };
+  const cluster = resources.adopt(await TestCluster.start(config), (one) => one.stop());
   const [east, west] = cluster.nodes;
   const browser = resources.adopt(await openBrowser(executable), (one) => one.close());
   const { page, errors } = await openSeparateConsolePage(browser, east?.http ?? '');
@@ -21,7 +20,7 @@ test('the cluster page shows each region, and a standby that is lost', { timeout
   await page.getByRole('row', { name: /^west standby node-2 .* yes$/ }).waitFor();
 
   await west?.process.kill();
-  await cluster.call(await cluster.waitForLeader(), 'POST', 'secret/data/a', { data: { a: 'b' } });
+  await (await cluster.waitForLeader()).call('POST', 'secret/data/a', { body: { data: { a: 'b' } } });
   await page.getByRole('row', { name: /^west standby node-2 unreachable [1-9]\d* entries, [\d.]+ s no/ }).waitFor();
   expect(errors).toEqual([]);
 });

@@ -1,11 +1,12 @@
 // Tests what the console does between a save and the reload that follows it, and where the focus goes after a dialog.
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 import { type ConsolePage, findChromium, logIn, openBrowser, openSeparateConsolePage } from './browser.ts';
 
 const executable = findChromium();
-let node: RealNode;
+let node: TestNode;
 let browser: Browser;
 let session: ConsolePage;
 
@@ -17,8 +18,8 @@ async function call(method: string, path: string, body?: { readonly [name: strin
 
 beforeAll(async () => {
   if (executable === undefined) return;
-  [node, browser] = await Promise.all([openRealNode(), openBrowser(executable)]);
-  session = await openSeparateConsolePage(browser, node.files.http);
+  [node, browser] = await Promise.all([startTestNode(), openBrowser(executable)]);
+  session = await openSeparateConsolePage(browser, node.http);
   await logIn(session.page, node.rootToken);
 }, 300_000);
 afterAll(async () => {

@@ -3,9 +3,9 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { nextBasePort } from '../support/cluster/ports.ts';
+import { TestCluster } from '../support/cluster/test-cluster.ts';
 import { enableDatabaseEngine, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import type { Browser, Page } from 'playwright-core';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { findChromium, logIn, logOut, openBrowser, openConsolePage } from './browser.ts';
@@ -86,10 +86,7 @@ const loadDurationMs = 12_000;
 const executable = findChromium();
 if (executable === undefined) throw new Error('Chromium is not installed; install the Debian package chromium');
 const data = mkdtempSync(join(tmpdir(), 'lockstep-pictures-'));
-const cluster = await DevCluster.start(
-  { directory: data, nodes: 3, basePort: nextBasePort(), plainHttp: false },
-  { report: (line) => console.log(line) },
-);
+const cluster = await TestCluster.start({ directory: data, nodes: 3, hasTls: true, hasKv: true });
 const database = await startDevPostgresql(nextBasePort());
 const browser = await openBrowser(executable);
 try {
@@ -203,8 +200,8 @@ async function generateLoad(page: Page): Promise<void> {
   const until = performance.now() + loadDurationMs;
   const [node] = cluster.nodes;
   while (node !== undefined && performance.now() < until) {
-    await cluster.call(node, 'POST', 'pki/issue/web', { common_name: 'node-1.example.com', ttl: '24h' });
-    await cluster.call(node, 'GET', 'secret/data/orders/db');
+    await node.call('POST', 'pki/issue/web', { body: { common_name: 'node-1.example.com', ttl: '24h' } });
+    await node.call('GET', 'secret/data/orders/db');
   }
   await page.getByText('voters are reachable').waitFor();
 }

@@ -1,20 +1,20 @@
-import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '../support/cluster/test-cluster.ts';
 
 type Body = { readonly [name: string]: unknown };
 
 type Write = (path: string, body: Body) => Promise<void>;
 
-function createWriter(cluster: DevCluster): Write {
+function createWriter(cluster: TestCluster): Write {
   return async (path, body) => {
     const [node] = cluster.nodes;
     if (node === undefined) throw new Error('the cluster has no node');
-    const response = await cluster.call(node, 'POST', path, body);
+    const response = await node.call('POST', path, { body });
     if (response.status >= 300) throw new Error(`${path} returned ${response.status}: ${response.text}`);
   };
 }
 
 /** Writes sample secrets and certificates for console tests and screenshots. */
-export async function seedCluster(cluster: DevCluster): Promise<void> {
+export async function seedCluster(cluster: TestCluster): Promise<void> {
   const write = createWriter(cluster);
   await seedSecrets(write);
   await seedCertificates(write);
@@ -87,7 +87,7 @@ async function seedCertificates(write: Write): Promise<void> {
 }
 
 /** Writes the namespaces, identities and problems that the screenshots show. */
-export async function seedAdministration(cluster: DevCluster): Promise<void> {
+export async function seedAdministration(cluster: TestCluster): Promise<void> {
   const write = createWriter(cluster);
   for (const name of ['billing', 'shop'])
     await write(`sys/namespaces/${name}`, { custom_metadata: { owner: `${name}@example.com` } });
@@ -100,5 +100,5 @@ export async function seedAdministration(cluster: DevCluster): Promise<void> {
   await write('sys/mounts/pki-legacy', { type: 'pki' });
   await write('pki-legacy/root/generate/internal', { common_name: 'Legacy Root', key_type: 'ec', ttl: '500h' });
   const [node] = cluster.nodes;
-  if (node !== undefined) await cluster.call(node, 'POST', 'auth/userpass/login/ada', { password: 'wrong' });
+  if (node !== undefined) await node.call('POST', 'auth/userpass/login/ada', { body: { password: 'wrong' } });
 }

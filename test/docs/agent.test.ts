@@ -4,12 +4,12 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
-import { openRealNode } from '../support/real-node.fixture.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 
 test('every command of docs/delivery/agent.md does what the page says', { timeout: 300_000 }, async () => {
-  const node = await openRealNode();
+  const node = await startTestNode();
   const { path: folder } = createTemporaryFolder('lockstep-docs-');
   onTestFinished(() => node.close());
   await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv-v2' } });
@@ -20,7 +20,7 @@ test('every command of docs/delivery/agent.md does what the page says', { timeou
     PATH: `${folder}:${docCommandEnv.PATH}`,
     HOME: folder,
     COMMAND_LINE: join(repositoryRoot, 'packages/cli/src/main.ts'),
-    LOCKSTEP_ADDR: node.files.http,
+    LOCKSTEP_ADDR: node.http,
     LOCKSTEP_TOKEN: node.rootToken,
   };
   const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs/delivery/agent.md'), 'utf8'));

@@ -2,7 +2,8 @@ import { isObject } from '@lockstep/contract/fields';
 import type { HostFeatures } from '@lockstep/server/request/host-features';
 import { observeHost } from '../integration/namespaces/tenants.fixture.ts';
 import { listMountTypes } from '../support/mount-types.fixture.ts';
-import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -12,12 +13,12 @@ import { renderPublicRoutes } from './public-routes.ts';
 
 // Checks the files that derive from a node's routes. `npm run generate -- api-docs` regenerates them.
 const timeoutMs = 120_000;
-let node: RealNode;
+let node: TestNode;
 let features: HostFeatures;
 
 beforeAll(async () => {
   const observed = observeHost();
-  node = await openRealNode();
+  node = await startTestNode();
   ({ features } = observed.host());
   const enable = async (path: string, type: string): Promise<void> =>
     expect((await node.call('POST', path, { body: { type } })).status, path).toBe(204);

@@ -3,7 +3,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
@@ -12,12 +13,12 @@ import { repositoryRoot } from '../../scripts/source-tree.ts';
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-audit-page-'));
 const devices = join(directory, 'devices');
 const timeoutMs = 180_000;
-let node: RealNode;
+let node: TestNode;
 
 beforeAll(async () => {
   mkdirSync(devices);
   const auditBounds = { directory: devices, addresses: [], allowsPrefix: false, rotation: undefined };
-  node = await openRealNode({ change: (config) => ({ ...config, auditBounds }) });
+  node = await startTestNode({ change: (config) => ({ ...config, auditBounds }) });
 }, timeoutMs);
 
 afterAll(async () => {
@@ -33,7 +34,7 @@ test(
       ...docCommandEnv,
       HOME: directory,
       COMMAND_LINE: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
-      LOCKSTEP_ADDR: node.files.http,
+      LOCKSTEP_ADDR: node.http,
       LOCKSTEP_TOKEN: node.rootToken,
       DEVICES: devices,
       AUDIT: node.auditFile,

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { TestCertificate } from '@lockstep/auth/cert/test-certificate.fixture';
-import { openRealNode } from '../support/real-node.fixture.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
 import { expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
@@ -22,7 +22,7 @@ test('every command of docs/auth/cert.md does what the page says', { timeout: ti
     crlServer.listen(0, '127.0.0.1', resolve);
   });
   const { port } = crlServer.address() as { readonly port: number };
-  const node = await openRealNode({ hasTls: true });
+  const node = await startTestNode({ hasTls: true });
   try {
     const key = web.signer.key.export({ type: 'pkcs8', format: 'pem' });
     const files = { 'ca.pem': ca.pem, 'web.pem': web.pem, 'web.key': key };
@@ -31,8 +31,8 @@ test('every command of docs/auth/cert.md does what the page says', { timeout: ti
       ...docCommandEnv,
       HOME: folder,
       LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
-      LOCKSTEP_ADDR: node.files.http,
-      LOCKSTEP_CACERT: join(dirname(dirname(node.files.configFile)), 'ca.pem'),
+      LOCKSTEP_ADDR: node.http,
+      LOCKSTEP_CACERT: join(dirname(dirname(node.configFile)), 'ca.pem'),
       LOCKSTEP_TOKEN: node.rootToken,
       PUBLISHER: `http://127.0.0.1:${port}`,
     };

@@ -3,16 +3,17 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 import { afterAll, afterEach, beforeEach, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 
 // Runs the commands of each page about certificates against a new node.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-docs-'));
-let node: RealNode;
+let node: TestNode;
 beforeEach(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
 }, 60_000);
 afterEach(() => node.close());
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -29,7 +30,7 @@ test.for([
     ...docCommandEnv,
     HOME: directory,
     COMMAND_LINE: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
-    LOCKSTEP_ADDR: node.files.http,
+    LOCKSTEP_ADDR: node.http,
     LOCKSTEP_TOKEN: node.rootToken,
   };
   const execution = promisify(execFile)('bash', ['-c', `${command}\n${script}`], { cwd: directory, env });

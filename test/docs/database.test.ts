@@ -8,18 +8,19 @@ import {
   databaseTestServers,
 } from '@lockstep/engine-database/test-servers/real-databases.fixture';
 import { createTestCa } from '@lockstep/engine-database/test-servers/test-ca.fixture';
-import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 
 const timeoutMs = 240_000;
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-database-page-'));
-let node: RealNode;
+let node: TestNode;
 let servers: readonly (DatabaseTestServer | undefined)[] = [];
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   servers = await Promise.all(Object.values(databaseTestServers).map((start) => start()));
 }, timeoutMs);
 afterAll(async () => {
@@ -46,7 +47,7 @@ test('every command of docs/engines/database.md does what the page says', { time
     ...docCommandEnv,
     HOME: folder,
     LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages/cli/src/main.ts'),
-    LOCKSTEP_ADDR: node.files.http,
+    LOCKSTEP_ADDR: node.http,
     LOCKSTEP_TOKEN: node.rootToken,
   };
   const shellWrapper = 'lockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }\n';

@@ -6,11 +6,13 @@ import { join } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import { promisify } from 'node:util';
 import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
-import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../support/cluster/ports.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { ServerProcesses } from '../faults/bootstrap/server-processes.ts';
-import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 
 // Runs the break-glass and restore procedures on clusters that start from one file and use a transit seal.
@@ -19,10 +21,10 @@ const timeout = 200_000;
 const passwords = { MIA_PASSWORD: 'change-me-soon', SHOP_PASSWORD: 'shop-password' };
 const login = 'lockstep login -method=userpass username=mia password=$MIA_PASSWORD';
 const started: ServerProcesses[] = [];
-let kms: RealNode;
+let kms: TestNode;
 
 beforeAll(async () => {
-  kms = await openRealNode();
+  kms = await startTestNode();
   await kms.call('POST', 'sys/mounts/transit', { body: { type: 'transit' } });
   await kms.call('POST', 'transit/keys/unseal');
 }, timeout);
@@ -48,7 +50,7 @@ async function createCluster(name: string, resources: string) {
   started.push(servers);
   const seal = {
     type: 'transit',
-    address: kms.files.http,
+    address: kms.http,
     token: kms.rootToken,
     key_name: 'unseal',
     mount_path: 'transit',

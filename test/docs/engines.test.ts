@@ -3,7 +3,8 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
@@ -11,10 +12,10 @@ import { repositoryRoot } from '../../scripts/source-tree.ts';
 // Runs the commands of the engine documentation against one node.
 const timeoutMs = 120_000;
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-engines-'));
-let node: RealNode;
+let node: TestNode;
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
 }, timeoutMs);
 afterAll(async () => {
   await node.close();
@@ -44,7 +45,7 @@ test.for([
       ...docCommandEnv,
       HOME: folder,
       LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
-      LOCKSTEP_ADDR: node.files.http,
+      LOCKSTEP_ADDR: node.http,
       LOCKSTEP_TOKEN: node.rootToken,
     };
     const run = promisify(execFile);

@@ -3,17 +3,18 @@ import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 
 const timeoutMs = 120_000;
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-grpc-'));
-let node: RealNode;
+let node: TestNode;
 
 beforeAll(async () => {
-  node = await openRealNode({
+  node = await startTestNode({
     change: ({ peer, ...config }) => ({
       ...config,
       peer,
@@ -34,10 +35,10 @@ test('every command of docs/reference/grpc.md does what the page says', { timeou
     ...docCommandEnv,
     HOME: folder,
     LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages/cli/src/main.ts'),
-    LOCKSTEP_ADDR: node.files.http,
+    LOCKSTEP_ADDR: node.http,
     LOCKSTEP_TOKEN: node.rootToken,
-    NODE: node.files.grpc.replace('127.0.0.1', 'localhost'),
-    CA: join(dirname(dirname(node.files.configFile)), 'ca.pem'),
+    NODE: node.grpc.replace('127.0.0.1', 'localhost'),
+    CA: join(dirname(dirname(node.configFile)), 'ca.pem'),
     PROTOS: join(repositoryRoot, 'protos'),
   };
   const script =

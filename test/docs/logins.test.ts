@@ -8,7 +8,8 @@ import { testClient, startProvider } from '@lockstep/auth/jwt/provider.fixture';
 import { startLdapServer } from '@lockstep/auth/ldap/slapd.fixture';
 import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
-import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
@@ -17,7 +18,7 @@ import { repositoryRoot } from '../../scripts/source-tree.ts';
 const timeoutMs = 120_000;
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-logins-'));
 const podFiles = join(folder, 'pod');
-let node: RealNode;
+let node: TestNode;
 let closeAll = async (): Promise<void> => {};
 let environment: { readonly [name: string]: string };
 
@@ -42,13 +43,13 @@ beforeAll(async () => {
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
   for (const program of ['xdg-open', 'kubectl']) chmodSync(join(folder, program), 0o755);
   const pod = { KUBERNETES_SERVICE_HOST: hostname, KUBERNETES_SERVICE_PORT: port, LOCKSTEP_POD_FILES: podFiles };
-  node = await openRealNode({ change: (config) => ({ ...config, environment: pod }) });
+  node = await startTestNode({ change: (config) => ({ ...config, environment: pod }) });
   environment = {
     ...docCommandEnv,
     PATH: `${folder}:${docCommandEnv.PATH}`,
     HOME: folder,
     LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
-    LOCKSTEP_ADDR: node.files.http,
+    LOCKSTEP_ADDR: node.http,
     LOCKSTEP_TOKEN: node.rootToken,
     OTHER_CLUSTER: api.url,
     PROVIDER: provider.url,
@@ -154,7 +155,7 @@ test('docs/auth/ldap.md', { timeout: timeoutMs }, async ({ skip }) => {
 
 test('docs/auth/identity.md', { timeout: timeoutMs }, async () => {
   const printed = await run('auth/identity.md');
-  expect(printed).toContain(`"issuer":"${node.files.http}/v1/identity/oidc"`);
+  expect(printed).toContain(`"issuer":"${node.http}/v1/identity/oidc"`);
   expect(printed).toMatch(/^active +true$/m);
   const [, claims = ''] = readFileSync(join(folder, 'signed-token'), 'utf8').split('.');
   const payload = JSON.parse(Buffer.from(claims, 'base64url').toString());

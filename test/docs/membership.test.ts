@@ -3,14 +3,15 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { readStartConfig } from '@lockstep/server/node/config';
-import { type DynamicMembershipTestNode, DynamicMembershipTestCluster } from '../support/dynamic-cluster.fixture.ts';
+import { TestCluster } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 import { startNodeControlServer } from './node-control-server.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 
 // Runs the commands of docs/operations/membership.md on four nodes. The first bootstraps the cluster and later leaves.
-const cluster = new DynamicMembershipTestCluster();
+const cluster = await TestCluster.create({ nodes: 0 });
 const timeoutMs = 300_000;
 const page = readFileSync(join(repositoryRoot, 'docs/operations/membership.md'), 'utf8');
 
@@ -22,7 +23,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close(), timeoutMs);
 
-const getNode = (name: string): DynamicMembershipTestNode =>
+const getNode = (name: string): TestNode =>
   cluster.nodes.find((node) => node.name === name) ?? expect.unreachable(`there is no ${name}`);
 
 const shellStubs = `

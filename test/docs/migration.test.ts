@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type ReferenceServer, startOpenBaoIfInstalled } from '../support/reference-server.ts';
-import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
@@ -13,10 +14,10 @@ import { repositoryRoot } from '../../scripts/source-tree.ts';
 const timeoutMs = 300_000;
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-moving-'));
 let source: ReferenceServer | undefined;
-let node: RealNode;
+let node: TestNode;
 
 beforeAll(async () => {
-  [source, node] = await Promise.all([startOpenBaoIfInstalled(), openRealNode()]);
+  [source, node] = await Promise.all([startOpenBaoIfInstalled(), startTestNode()]);
 }, timeoutMs);
 afterAll(async () => {
   await Promise.all([source?.close(), node.close()]);
@@ -67,7 +68,7 @@ test('the commands of docs/operations/migration.md do not disrupt a running appl
   };
   const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs/operations/migration.md'), 'utf8'))
     .replaceAll('https://vault.example.com:8200', source.address)
-    .replaceAll('https://lockstep.example.com:8200', node.files.http);
+    .replaceAll('https://lockstep.example.com:8200', node.http);
   const env = {
     ...docCommandEnv,
     HOME: folder,
@@ -100,6 +101,6 @@ test('the commands of docs/operations/migration.md do not disrupt a running appl
   expect(login.status, 'the old password must work until its mount is switched').toBe(200);
   const count = await node.call('GET', 'secret/data/app/count');
   expect(count.body['data']).toMatchObject({ data: { count: result.written } });
-  await run(`export LOCKSTEP_ADDR=${node.files.http}\nset -e\n${after}`);
+  await run(`export LOCKSTEP_ADDR=${node.http}\nset -e\n${after}`);
   expect((await node.call('GET', 'secret/data/app/db', { token })).status).toBe(403);
 });

@@ -2,8 +2,9 @@ import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
-import { DynamicMembershipTestCluster } from '../support/dynamic-cluster.fixture.ts';
+import { pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../support/cluster/ports.ts';
+import { TestCluster } from '../support/cluster/test-cluster.ts';
 import { expect, test } from 'vitest';
 import { extractShellScript } from './page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
@@ -37,7 +38,7 @@ test('Prometheus, set up as in docs/operations/monitoring.md, has data for every
   for (const tool of ['prometheus', 'promtool'])
     if (spawnSync(tool, ['--version']).status !== 0) skip(`${tool} is not installed`);
   await using resources = new AsyncDisposableStack();
-  const cluster = resources.adopt(new DynamicMembershipTestCluster(), (nodes) => nodes.close());
+  const cluster = resources.adopt(await TestCluster.create({ nodes: 0 }), (nodes) => nodes.close());
   const node = await cluster.bootstrap('node-1');
   const cwd = cluster.directory;
   copyFileSync(node.caFile, join(cwd, 'ca.pem'));
@@ -48,7 +49,7 @@ test('Prometheus, set up as in docs/operations/monitoring.md, has data for every
   const [hash] = execFileSync('bash', ['-c', script], { cwd, encoding: 'utf8' }).split('\n');
   await node.process.stop();
   node.configure({ metrics_token_sha256: hash, region: 'east', initial_primary_region: 'east' });
-  node.process.start();
+  await node.open();
 
   const [ports] = await pickPorts(1, nextBasePort());
   const address = `127.0.0.1:${ports?.http}`;
@@ -64,7 +65,7 @@ test('Prometheus, set up as in docs/operations/monitoring.md, has data for every
   });
   await node.waitUntilServing();
   await node.call('GET', 'no/such/mount');
-  for (const type of ['pki', 'spiffe']) await node.call('POST', `sys/mounts/${type}`, { type });
+  for (const type of ['pki', 'spiffe']) await node.call('POST', `sys/mounts/${type}`, { body: { type } });
   const findEmptyQueries = async (): Promise<readonly Query[]> => {
     const found = await Promise.all(queries.map((query) => hasData(address, query)));
     return queries.filter((_query, at) => found[at] !== true);

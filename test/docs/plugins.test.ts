@@ -5,7 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type LedgerServer, startLedger } from '@lockstep/database-plugin/example/ledger-server.fixture';
-import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
@@ -14,14 +15,14 @@ import { repositoryRoot } from '../../scripts/source-tree.ts';
 const timeoutMs = 120_000;
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-plugins-'));
 const example = join(repositoryRoot, 'packages/database-plugin/src/example/ledger.ts');
-let node: RealNode;
+let node: TestNode;
 let ledger: LedgerServer;
 
 beforeAll(async () => {
   const sha256 = createHash('sha256').update(readFileSync(example)).digest('hex');
   const databasePlugins = [{ name: 'ledger', path: join(folder, 'ledger', 'plugin.ts'), sha256 }];
   ledger = await startLedger({ username: 'admin', password: 'change-me' });
-  node = await openRealNode({ change: (config) => ({ ...config, databasePlugins }) });
+  node = await startTestNode({ change: (config) => ({ ...config, databasePlugins }) });
 }, timeoutMs);
 afterAll(async () => {
   await node.close();
@@ -38,7 +39,7 @@ test('every command of docs/engines/database-plugins.md does what the page says'
     ...docCommandEnv,
     HOME: folder,
     LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages/cli/src/main.ts'),
-    LOCKSTEP_ADDR: node.files.http,
+    LOCKSTEP_ADDR: node.http,
     LOCKSTEP_TOKEN: node.rootToken,
   };
   const execution = promisify(execFile)('bash', ['-c', shellWrapper + script], {

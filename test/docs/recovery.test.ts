@@ -3,32 +3,33 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { bootstrapCluster } from '@lockstep/server/node/bootstrap/bootstrap-cluster';
-import { type DynamicMembershipTestNode, DynamicMembershipTestCluster } from '../support/dynamic-cluster.fixture.ts';
+import { TestCluster } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 import { startNodeControlServer } from './node-control-server.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 
 // Runs the commands of docs/operations/recovery.md after killing two of three nodes and deleting their data.
-const cluster = new DynamicMembershipTestCluster();
+const cluster = await TestCluster.create({ nodes: 0 });
 const timeoutMs = 240_000;
-let survivor: DynamicMembershipTestNode;
-let replacement: DynamicMembershipTestNode;
+let survivor: TestNode;
+let replacement: TestNode;
 
-async function joinAsVoter(node: DynamicMembershipTestNode, member: DynamicMembershipTestNode): Promise<void> {
+async function joinAsVoter(node: TestNode, member: TestNode): Promise<void> {
   const { token } = await member.data('POST', 'sys/cluster/invite', { note: node.name });
   writeFileSync(join(node.folder, 'join-token'), String(token));
   node.configure({ join_token_file: 'join-token' });
-  node.process.start();
+  await node.open();
   await node.waitUntilServing();
   await member.until(`${node.name} votes`, async () => {
     if ((await listMemberRoles(member)).includes(`${node.name} voter`)) return true;
-    await member.call('POST', 'sys/cluster/promote', { node: node.name });
+    await member.call('POST', 'sys/cluster/promote', { body: { node: node.name } });
     return false;
   });
 }
 
-async function listMemberRoles(node: DynamicMembershipTestNode): Promise<readonly string[]> {
+async function listMemberRoles(node: TestNode): Promise<readonly string[]> {
   const { members } = await node.data('GET', 'sys/cluster/members');
   const all: readonly { readonly name: string; readonly role: string }[] = Array.isArray(members) ? members : [];
   return all.map(({ name, role }) => `${name} ${role}`);
@@ -37,7 +38,7 @@ async function listMemberRoles(node: DynamicMembershipTestNode): Promise<readonl
 beforeAll(async () => {
   survivor = await cluster.createNode('node-1');
   await bootstrapCluster(survivor.configFile, { nowMs: Date.now(), isDryRun: false });
-  survivor.process.start();
+  await survivor.open();
   await survivor.until('it leads', async () => (await survivor.call('GET', 'sys/leader')).body['is_self'] === true);
   cluster.rootToken = String((await survivor.data('PUT', 'sys/init', {}))['root_token']);
   await survivor.waitUntilServing();

@@ -42,7 +42,7 @@ async function run(page: string): Promise<string> {
     ...docCommandEnv,
     HOME: directory,
     COMMAND_LINE: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
-    LOCKSTEP_ADDR: node.files.http,
+    LOCKSTEP_ADDR: node.http,
     LOCKSTEP_TOKEN: node.rootToken,
   };
   const command = 'lockstep() { node "$COMMAND_LINE" "$@"; }';

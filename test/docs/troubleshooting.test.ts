@@ -4,19 +4,19 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
-import { openRealNode } from '../support/real-node.fixture.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 
 test('the commands of docs/operations/troubleshooting.md work', { timeout: 240_000 }, async () => {
-  const node = await openRealNode();
+  const node = await startTestNode();
   onTestFinished(() => node.close());
-  const cwd = dirname(node.files.configFile);
+  const cwd = dirname(node.configFile);
   const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs/operations/troubleshooting.md'), 'utf8'));
   const env = {
     ...docCommandEnv,
     HOME: cwd,
     COMMAND_LINE: join(repositoryRoot, 'packages/cli/src/main.ts'),
-    LOCKSTEP_ADDR: node.files.http,
+    LOCKSTEP_ADDR: node.http,
     LOCKSTEP_TOKEN: node.rootToken,
   };
   const command = 'lockstep() { node "$COMMAND_LINE" "$@"; }';

@@ -4,7 +4,8 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { cliNodeVersionMin } from '../../scripts/package/bundle-cli.ts';
 import { readManifest } from '../../scripts/package/manifests.ts';
-import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 import { bash } from './release.fixture.ts';
 
 const folder = inject('installFolder');
@@ -14,12 +15,12 @@ const oldestNodePackage = `node-${process.platform}-${process.arch}`;
 const code = globSync(join(installed, 'lib/*'))
   .map((file) => readFileSync(file, 'utf8'))
   .join('\n');
-let node: RealNode;
+let node: TestNode;
 
 beforeAll(async () => {
   mkdirSync(cwd);
   await bash(`npm install --prefix . --prefer-offline --no-audit ${oldestNodePackage}@${cliNodeVersionMin}`, cwd);
-  node = await openRealNode({ hasTls: true });
+  node = await startTestNode({ hasTls: true });
   await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv', options: { version: '2' } } });
   await node.call('POST', 'sys/mounts/spiffe', { body: { type: 'spiffe' } });
   await node.call('POST', 'spiffe/config', { body: { trust_domain: 'example.org' } });
@@ -60,7 +61,7 @@ describe.each([
       HOME: cwd,
       AWS_EC2_METADATA_DISABLED: 'true',
       NODE_OPTIONS: '',
-      VAULT_ADDR: node.files.http,
+      VAULT_ADDR: node.http,
       VAULT_CACERT: node.caFile,
       VAULT_TOKEN: node.rootToken,
     });

@@ -6,7 +6,8 @@
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../support/cluster/ports.ts';
 import { parse, parseAllDocuments } from 'yaml';
 
 interface Container {

@@ -4,7 +4,7 @@ import { cpSync, existsSync, globSync, mkdtempSync, readdirSync, readFileSync, w
 import { join, relative } from 'node:path';
 import { startLedger } from '@lockstep/database-plugin/example/ledger-server.fixture';
 import { startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
-import { DynamicMembershipTestCluster } from '../support/dynamic-cluster.fixture.ts';
+import { TestCluster } from '../support/cluster/test-cluster.ts';
 import { beforeAll, describe, expect, inject, test } from 'vitest';
 import { extractShellScript } from '../docs/page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
@@ -31,7 +31,7 @@ describe.each([
 
   test('runs a node with a request worker, gRPC and the console, which exits with 0 on SIGTERM', async () => {
     await using resources = new AsyncDisposableStack();
-    const cluster = resources.adopt(new DynamicMembershipTestCluster(), (nodes) => nodes.close());
+    const cluster = resources.adopt(await TestCluster.create({ nodes: 0 }), (nodes) => nodes.close());
     const node = await cluster.createNode('node-1');
     node.configure({ dev: false, disk: { ballast_bytes: 0 }, request_workers: 1 });
     await bash('lockstep cluster bootstrap --config node.json', node.folder, env);

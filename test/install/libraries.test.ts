@@ -8,7 +8,8 @@ import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import { libraryNodeVersionMin } from '../../scripts/package/build-library.ts';
 import { readManifest } from '../../scripts/package/manifests.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
-import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 
 const project = mkdtempSync(join(tmpdir(), 'lockstep-libraries-'));
 const libraries = ['client', 'database-plugin'];
@@ -17,7 +18,7 @@ const { version: released } = readManifest(repositoryRoot);
 const tarballs = new Map(
   libraries.map((name) => [name, join(inject('installFolder'), `release/lockstep-${name}-${released}.tgz`)]),
 );
-let node: RealNode;
+let node: TestNode;
 
 const read = (path: string): string => readFileSync(join(repositoryRoot, path), 'utf8');
 const tool = (name: string): string => join(repositoryRoot, 'node_modules/.bin', name);
@@ -88,7 +89,7 @@ beforeAll(async () => {
   writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions: { ...compilerOptions, ...output } }));
   await run(tool('tsc'), []);
 
-  node = await openRealNode({ hasTls: true });
+  node = await startTestNode({ hasTls: true });
   await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv', options: { version: '2' } } });
   await node.call('POST', 'sys/mounts/pki', { body: { type: 'pki' } });
   await node.call('POST', 'pki/root/generate/internal', { body: { common_name: 'Root', key_type: 'ec' } });
@@ -116,8 +117,8 @@ test.each([
   [process.versions.node, process.execPath],
 ])("runs the README's example, an ES module and a CommonJS module on Node %s", async (version, executable) => {
   const env = {
-    LOCKSTEP_GRPC_ADDRS: node.files.grpc,
-    VAULT_ADDR: node.files.http,
+    LOCKSTEP_GRPC_ADDRS: node.grpc,
+    VAULT_ADDR: node.http,
     VAULT_CACERT: node.caFile,
     VAULT_TOKEN: node.rootToken,
   };

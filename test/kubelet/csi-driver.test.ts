@@ -18,7 +18,8 @@ import {
   getString,
   startControlPlane,
 } from '../kubernetes/control-plane.fixture.ts';
-import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 import { DriverProcess } from './driver-process.fixture.ts';
 import { findIsolationGap } from './isolation.fixture.ts';
 import { nodeName, startKubelet } from './real-kubelet.fixture.ts';
@@ -32,7 +33,7 @@ const spiffeId = 'spiffe://example.org/ns/shop/sa/orders';
 const attributes = { role: 'orders', files: 'db.env: { from: database/creds/orders, format: env }' };
 const cleanup = new AsyncDisposableStack();
 let plane: ControlPlane;
-let lockstep: RealNode;
+let lockstep: TestNode;
 let database: PostgresqlTestServer;
 let driver: DriverProcess;
 
@@ -47,7 +48,7 @@ beforeAll(async () => {
   cleanup.defer(() => plane.close());
   cleanup.defer(await startKubelet(plane));
   database = cleanup.adopt(await startPostgresql(), (server) => server.stop());
-  lockstep = cleanup.adopt(await openRealNode({ hasTls: true }), (node) => node.close());
+  lockstep = cleanup.adopt(await startTestNode({ hasTls: true }), (node) => node.close());
   driver = cleanup.adopt(new DriverProcess(plane), async (process) => void (await process.stop('SIGKILL')));
   const setup = {
     'sys/auth/kubernetes': { type: 'kubernetes' },
@@ -84,7 +85,7 @@ async function bash(script: string): Promise<string> {
     PATH: `/run/bin:${docCommandEnv.PATH}`,
     HOME: plane.directory,
     KUBECONFIG: plane.kubeconfig,
-    LOCKSTEP_ADDR: lockstep.files.http,
+    LOCKSTEP_ADDR: lockstep.http,
     LOCKSTEP_CACERT: lockstep.caFile,
     LOCKSTEP_TOKEN: lockstep.rootToken,
   };

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { expect, onTestFinished, test } from 'vitest';
 import { startOpenBaoIfInstalled } from '../support/reference-server.ts';
-import { openRealNode } from '../support/real-node.fixture.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
 import { controlPlaneTimeoutMs, startControlPlane } from './control-plane.fixture.ts';
 
 const cli = join(import.meta.dirname, '../../packages/cli/src/main.ts');
@@ -17,7 +17,7 @@ const roles = {
 };
 
 test('imported roles accept the same tokens as in OpenBao', { timeout: controlPlaneTimeoutMs }, async ({ skip }) => {
-  const [plane, bao, node] = await Promise.all([startControlPlane(), startOpenBaoIfInstalled(), openRealNode()]);
+  const [plane, bao, node] = await Promise.all([startControlPlane(), startOpenBaoIfInstalled(), startTestNode()]);
   onTestFinished(async () => {
     await Promise.all([plane?.close(), bao?.close(), node.close()]);
   });
@@ -50,7 +50,7 @@ test('imported roles accept the same tokens as in OpenBao', { timeout: controlPl
         HOME: plane.directory,
         VAULT_ADDR: bao.address,
         VAULT_TOKEN: bao.rootToken,
-        LOCKSTEP_ADDR: node.files.http,
+        LOCKSTEP_ADDR: node.http,
         LOCKSTEP_TOKEN: node.rootToken,
       },
     },
@@ -58,7 +58,7 @@ test('imported roles accept the same tokens as in OpenBao', { timeout: controlPl
 
   const tokens = [secret.token_reviewer_jwt, await plane.createToken('shop', 'web', { audiences: ['vault://issuer'] })];
   const logins = Object.keys(roles).flatMap((role) => tokens.map((jwt) => ({ role, jwt })));
-  for (const address of [bao.address, node.files.http]) {
+  for (const address of [bao.address, node.http]) {
     const request = { address, caFile: '', method: 'POST', path: 'auth/kubernetes/login' };
     const responses = await Promise.all(logins.map((body) => sendAdminRequest({ ...request, body })));
     expect(responses.map(({ status }) => status)).toEqual([200, 200, 403, 200, 200, 200, 403, 403]);

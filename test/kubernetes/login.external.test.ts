@@ -2,7 +2,8 @@
 import { createPublicKey, randomUUID } from 'node:crypto';
 import { rootCertificates } from 'node:tls';
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
-import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 import {
   type ControlPlane,
   controlPlaneTimeoutMs,
@@ -18,7 +19,7 @@ const accountsPath = '/api/v1/namespaces/shop/serviceaccounts';
 const rbacPath = '/apis/rbac.authorization.k8s.io/v1';
 let started: ControlPlane | undefined;
 let plane: ControlPlane;
-let node: RealNode;
+let node: TestNode;
 /**
  * Tokens of three service accounts: one without permissions, one with system:auth-delegator, and one with read access
  * too.
@@ -26,7 +27,7 @@ let node: RealNode;
 let tokens: { readonly web: string; readonly delegator: string; readonly reviewer: string };
 
 beforeAll(async () => {
-  [started, node] = await Promise.all([startControlPlane({ controllers: ['serviceaccount-token'] }), openRealNode()]);
+  [started, node] = await Promise.all([startControlPlane({ controllers: ['serviceaccount-token'] }), startTestNode()]);
   if (started === undefined) return;
   plane = started;
   const labels = { team: 'web', enabled: 'true', version: '1.10' };

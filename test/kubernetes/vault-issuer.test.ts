@@ -5,7 +5,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
-import { openRealNode, type RealNode } from '../support/real-node.fixture.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 import { type ChainSample, verifyChains } from '../support/verify-chains.ts';
 import {
   type ControlPlane,
@@ -23,11 +24,11 @@ const certManagerPath = '/apis/cert-manager.io/v1/namespaces/shop';
 const kubernetesAuth = { kubernetes: { role: 'any-audience', serviceAccountRef: { name: 'issuer' } } };
 let started: ControlPlane | undefined;
 let plane: ControlPlane;
-let node: RealNode;
+let node: TestNode;
 let root: X509Certificate;
 
 beforeAll(async () => {
-  node = await openRealNode({ hasTls: true });
+  node = await startTestNode({ hasTls: true });
   if (['go', 'kubectl'].some((program) => spawnSync(program, ['help']).status !== 0)) return;
   started = await startControlPlane();
   if (started === undefined) return;
@@ -109,7 +110,7 @@ async function write(path: string, body: { readonly [name: string]: unknown }): 
 }
 
 async function createIssuer(name: string, auth: KubernetesObject, path = 'pki/sign/web'): Promise<void> {
-  const vault = { server: node.files.http, caBundle: readFileSync(node.caFile, 'base64'), path, auth };
+  const vault = { server: node.http, caBundle: readFileSync(node.caFile, 'base64'), path, auth };
   await plane.request('POST', `${certManagerPath}/issuers`, {
     apiVersion: 'cert-manager.io/v1',
     kind: 'Issuer',
@@ -205,7 +206,7 @@ async function copyTrustBundle(mount: string): Promise<string> {
     PATH: process.env['PATH'],
     KUBECONFIG: plane.kubeconfig,
     KUBECACHEDIR: plane.directory,
-    LOCKSTEP_ADDR: node.files.http,
+    LOCKSTEP_ADDR: node.http,
     LOCKSTEP_CACERT: node.caFile,
   };
   await promisify(execFile)('sh', ['-ec', script], { cwd: plane.directory, env });

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { AppliedOutcome, Client, JsonObject } from '@lockstep/client/client';
 import { type DevPostgresql, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../support/cluster/ports.ts';
 import pg from 'pg';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';

@@ -3,8 +3,8 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
-import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { TestCluster } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
@@ -14,7 +14,7 @@ import { getAt } from '../support/login-mfa.fixture.ts';
 const timeout = 300_000;
 vi.setConfig({ testTimeout: timeout, hookTimeout: timeout });
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-promote-'));
-let cluster: DevCluster;
+let cluster: TestCluster;
 let database: PostgresqlTestServer;
 /** What the old primary issued, before or after the fork. */
 const old = {
@@ -28,18 +28,23 @@ const old = {
   owner: '',
 };
 
-const getNode = (at: number): DevNode => cluster.nodes[at] ?? expect.unreachable();
+const getNode = (at: number): TestNode => cluster.nodes[at] ?? expect.unreachable();
 const [east, west, latecomer] = [() => getNode(0), () => getNode(1), () => getNode(3)];
-const getDataDirectory = (node: DevNode): string => join(dirname(node.configFile), 'data');
+const getDataDirectory = (node: TestNode): string => join(dirname(node.configFile), 'data');
 const until = (check: () => unknown): Promise<unknown> => vi.waitFor(check, { timeout: timeout / 2, interval: 200 });
 
-async function call(node: DevNode, method: string, path: string, body?: { [name: string]: unknown }): Promise<unknown> {
-  const response = await cluster.call(node, method, path, body);
+async function call(
+  node: TestNode,
+  method: string,
+  path: string,
+  body?: { [name: string]: unknown },
+): Promise<unknown> {
+  const response = await node.call(method, path, { body });
   expect(response.status, response.text).toBeLessThan(300);
   return response.body;
 }
 
-async function post(node: DevNode, path: string, body: { [name: string]: unknown }, field = ''): Promise<string> {
+async function post(node: TestNode, path: string, body: { [name: string]: unknown }, field = ''): Promise<string> {
   return String(getAt(await call(node, 'POST', path, body), field));
 }
 
@@ -52,7 +57,7 @@ interface CliResult {
 function lockstep(line: string): Promise<CliResult> {
   const environment = {
     LOCKSTEP_ADDR: west().http,
-    LOCKSTEP_CACERT: cluster.files.caFile,
+    LOCKSTEP_CACERT: cluster.caFile,
     LOCKSTEP_TOKEN: cluster.rootToken,
   };
   const command = [join(repositoryRoot, 'packages/cli/src/main.ts'), ...line.split(' ')];
@@ -66,18 +71,18 @@ function lockstep(line: string): Promise<CliResult> {
   });
 }
 
-const promote = (node: DevNode, flags: string): Promise<CliResult> =>
+const promote = (node: TestNode, flags: string): Promise<CliResult> =>
   lockstep(`region promote --config ${node.configFile} ${flags}`);
 
 /** Leases a database user with a token of its own, or with the root token. */
 async function leaseUser(
-  node: DevNode,
+  node: TestNode,
   role: string,
   token = cluster.rootToken,
 ): Promise<{ id: string; name: string }> {
   const { body, text } = await sendAdminRequest({
     address: node.http,
-    caFile: cluster.files.caFile,
+    caFile: cluster.caFile,
     token,
     method: 'GET',
     path: `database/creds/${role}`,
@@ -97,8 +102,8 @@ async function countMembers(): Promise<number> {
 beforeAll(async () => {
   database = await startPostgresql();
   const regions = ['east', 'west', 'west', 'west'];
-  const config = { directory, nodes: regions.length, regions, basePort: nextBasePort(), plainHttp: false };
-  cluster = await DevCluster.start(config, { report: () => undefined });
+  const config = { directory, nodes: regions.length, regions, hasTls: true, hasKv: true };
+  cluster = await TestCluster.start(config);
   await post(east(), 'sys/mounts/database', { type: 'database' });
   const connection = { plugin_name: 'postgresql-database-plugin', allowed_roles: '*', ...database.admin };
   await post(east(), 'database/config/main', {
@@ -127,7 +132,7 @@ test('refuses a promotion while the standby hears a leader, or without access to
   const refused = await promote(west(), '-yes-primary-is-stopped');
   expect([refused.code, refused.err]).toEqual([2, expect.stringContaining('hears a leader')]);
   expect((await promote(east(), '-yes-primary-is-stopped')).out).toContain('already the primary');
-  expect((await cluster.call(west(), 'POST', 'sys/regions/promote', { key: 'guess' })).status).toBe(403);
+  expect((await west().call('POST', 'sys/regions/promote', { body: { key: 'guess' } })).status).toBe(403);
 });
 
 test('a node resumes replication if the node for which it voted has given up', async () => {
@@ -193,15 +198,15 @@ test('promotions on two machines recover one node, and the others join again by 
     { epoch: 1, promoted_region: 'west', command: 'lockstep region promote' },
   ]);
   expect(readdirSync(join(getDataDirectory(latecomer()), 'set-aside'))).toEqual([String(latecomer().id)]);
-  expect((await cluster.call(west(), 'GET', 'secret/data/lost')).status).toBe(404);
+  expect((await west().call('GET', 'secret/data/lost')).status).toBe(404);
 });
 
 test('a lost event position is refused, and an index of the old epoch blocks no read', async () => {
   const { err } = await lockstep('events subscribe kv* -after 999999-1');
   expect(err).toMatch(/was lost in a forced recovery.*resume after \d+-0\b/);
   const read = async (epoch: number): Promise<number> => {
-    const index = Buffer.from(`v1:${cluster.files.clusterId}:999999:${epoch}:`).toString('base64');
-    const admin = { address: west().http, caFile: cluster.files.caFile, token: cluster.rootToken };
+    const index = Buffer.from(`v1:${cluster.clusterId}:999999:${epoch}:`).toString('base64');
+    const admin = { address: west().http, caFile: cluster.caFile, token: cluster.rootToken };
     return (
       await sendAdminRequest({ ...admin, method: 'GET', path: 'sys/mounts', headers: { 'X-Vault-Index': index } })
     ).status;
@@ -211,7 +216,7 @@ test('a lost event position is refused, and an index of the old epoch blocks no 
 
 test('new credentials are issued, renewed, revoked and expired at once, but older ones and rotations wait', async () => {
   await until(async () => {
-    const { status } = await cluster.call(west(), 'POST', 'auth/token/lookup', { token: old.owner });
+    const { status } = await west().call('POST', 'auth/token/lookup', { body: { token: old.owner } });
     expect(status).toBe(403);
   });
   const { id, name } = await leaseUser(west(), 'long');
@@ -222,14 +227,14 @@ test('new credentials are issued, renewed, revoked and expired at once, but olde
   for (const user of [await leaseUser(west(), 'long', token), await leaseUser(west(), 'short')])
     await until(async () => expect(await hasUser(user.name)).toBe(false));
   expect([await hasUser(old.renewedUser), await hasUser(old.lostUser)]).toEqual([true, true]);
-  expect((await cluster.call(west(), 'POST', 'database/rotate-root/main')).text).toContain('lease resume');
-  expect((await cluster.call(west(), 'GET', 'sys/metrics')).text).toContain('lockstep_leases_paused 1');
+  expect((await west().call('POST', 'database/rotate-root/main')).text).toContain('lease resume');
+  expect((await west().call('GET', 'sys/metrics')).text).toContain('lockstep_leases_paused 1');
 });
 
 test('a restarted old primary is fenced, and keeps its data', async () => {
   east().process.start();
-  await until(async () => expect((await cluster.call(east(), 'GET', 'sys/health')).status).toBe(530));
-  expect((await cluster.call(east(), 'GET', 'sys/mounts')).text).toContain('lockstep region failback');
+  await until(async () => expect((await east().call('GET', 'sys/health')).status).toBe(530));
+  expect((await east().call('GET', 'sys/mounts')).text).toContain('lockstep region failback');
   const running = await lockstep(`region failback --config ${east().configFile}`);
   expect([running.code, running.err]).toEqual([1, expect.stringContaining('if the node is running, stop it')]);
   await east().process.stop();
@@ -239,8 +244,8 @@ test('a restarted old primary is fenced, and keeps its data', async () => {
 test('failback lists the lost writes without values, and repeats the revocations once', async () => {
   const failBack = (flags: string): Promise<CliResult> =>
     lockstep(`region failback --config ${east().configFile} ${flags}`);
-  const logIn = (): ReturnType<DevCluster['call']> =>
-    cluster.call(west(), 'POST', 'auth/approle/login', { role_id: 'web', secret_id: old.secretId });
+  const logIn = (): ReturnType<TestCluster['call']> =>
+    west().call('POST', 'auth/approle/login', { body: { role_id: 'web', secret_id: old.secretId } });
   const { out, err } = await failBack('-dry-run');
   expect(out, err).toMatch(/secret\/ +secretWritten "lost"/);
   expect(out).toMatch(/mountClosed "(auth\/)?userpass\/"[^]*NOT repeated/);
@@ -250,7 +255,7 @@ test('failback lists the lost writes without values, and repeats the revocations
   for (const count of [5, 0])
     expect(JSON.parse((await failBack('-format=json')).out)).toMatchObject({ repeated_facts: count, rejoins: true });
   expect((await logIn()).status).toBe(400);
-  expect((await cluster.call(west(), 'POST', 'auth/token/lookup', { token: old.token })).status).toBe(403);
+  expect((await west().call('POST', 'auth/token/lookup', { body: { token: old.token } })).status).toBe(403);
   expect(getAt(await call(west(), 'GET', `pki/cert/${old.serial}`), 'data.revocation_time')).toBeGreaterThan(0);
   await post(west(), 'pki/revoke', { serial_number: old.lostSerial });
   await until(async () => expect(await hasUser(old.revokedUser)).toBe(false));

@@ -7,11 +7,12 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Client, ClientOptions, JsonObject } from '@lockstep/client/client';
 import { openHttpClient } from '@lockstep/client/http-client';
-import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../support/cluster/ports.ts';
+import { startTestNode } from '../support/cluster/test-cluster.ts';
 import { docCommandEnv } from '../docs/page-commands.ts';
 import { startNodeControlServer } from '../docs/node-control-server.ts';
 import { requestOrThrow } from '../faults/grants/request-or-throw.ts';
-import { openRealNode } from '../support/real-node.fixture.ts';
 import { requireStringField } from '../support/require-string-field.ts';
 import { pause } from '../support/wait.ts';
 import { RegionNetwork } from './region-network.fixture.ts';
@@ -71,10 +72,10 @@ export class RegionCluster implements AsyncDisposable {
     const { sizes = { east: 3, west: 3 }, roundTripMs = 80, settings } = options;
     const stack = new AsyncDisposableStack();
     try {
-      const kms = stack.adopt(await openRealNode(), (node) => node.close());
+      const kms = stack.adopt(await startTestNode(), (node) => node.close());
       await kms.call('POST', 'sys/mounts/transit', { body: { type: 'transit' } });
       const machines = await listMachines(sizes);
-      const kmsPort = Number(new URL(kms.files.http).port);
+      const kmsPort = Number(new URL(kms.http).port);
       const kmsMachines = Object.keys(sizes).map((region, at) => ({
         name: `${region}-kms`,
         region,

@@ -12,7 +12,7 @@ import type * as realNode from '../support/real-node.fixture.ts';
 const timeoutMs = 300_000;
 const copy = mkdtempSync(join(tmpdir(), 'lockstep-generate-'));
 const changedFiles = new Map<string, readonly string[]>();
-let node: realNode.RealNode;
+let node: realNode.TestNode;
 
 /** Replaces `setup.mjs` in the copy. It creates the links that pnpm would, because pnpm needs a registry. */
 const linkScript = `import { mkdirSync, symlinkSync } from 'node:fs';
@@ -29,7 +29,7 @@ beforeAll(async () => {
   generate('engine', 'greeting');
   generate('auth', 'badge');
   cpSync(join(repositoryRoot, 'scripts/setup.mjs'), join(copy, 'scripts/setup.mjs'));
-  node = await (await importFromCopy<typeof realNode>('test/support/real-node.fixture.ts')).openRealNode();
+  node = await (await importFromCopy<typeof realNode>('test/support/real-node.fixture.ts')).startTestNode();
   await write('sys/mounts/greeting', { type: 'greeting' });
   await write('sys/auth/badge', { type: 'badge' });
 }, timeoutMs);

@@ -59,11 +59,6 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'environment',
-    path: 'packages/dev-cluster/src/free-ports.ts',
-    because: 'test workers read their ID from the environment',
-  },
-  {
-    rule: 'environment',
     path: 'test/simulator/etcd-cases/main.ts',
     because: 'a variable names the folder of the cases, which does not affect a simulation',
   },
@@ -71,11 +66,6 @@ export const tidyExceptions: readonly TidyException[] = [
     rule: 'module-state',
     path: 'packages/server/src/offload/accept-priority.ts',
     because: "the count describes the thread's event loop, which all its listeners and queues share",
-  },
-  {
-    rule: 'module-state',
-    path: 'packages/dev-cluster/src/free-ports.ts',
-    because: 'port allocation is process-wide, so that no port is returned twice',
   },
   {
     rule: 'clock-and-chance',

@@ -6,7 +6,7 @@ import { readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { requireText } from '@lockstep/client/rotation/responses';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../support/cluster/ports.ts';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { docCommandEnv } from '../docs/page-commands.ts';

@@ -4,8 +4,7 @@ import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type JsonObject, openClient, requireApplied } from '@lockstep/client';
-import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { TestCluster } from '../support/cluster/test-cluster.ts';
 import { expect, test } from 'vitest';
 import { type ChainSample, verifyChains } from '../support/verify-chains.ts';
 import { pause } from '../support/wait.ts';
@@ -18,11 +17,11 @@ test('OpenSSL and Java verify every certificate while CAs rotate and leaders are
 }, async ({ annotate }) => {
   await using resources = new AsyncDisposableStack();
   const folder = resources.use(mkdtempDisposableSync(join(tmpdir(), 'lockstep-ca-rotation-'))).path;
-  const config = { directory: join(folder, 'cluster'), nodes: 3, basePort: nextBasePort(), plainHttp: false };
-  const cluster = resources.adopt(await DevCluster.start(config, { report: () => undefined }), (one) => one.stop());
+  const config = { directory: join(folder, 'cluster'), nodes: 3, hasTls: true, hasKv: true };
+  const cluster = resources.adopt(await TestCluster.start(config), (one) => one.stop());
   const options = {
     addresses: cluster.nodes.map(({ grpc }) => grpc),
-    caFile: cluster.files.caFile,
+    caFile: cluster.caFile,
     token: cluster.rootToken,
   };
   const client = resources.adopt(openClient(options), (one) => one.close());
@@ -78,9 +77,9 @@ test('OpenSSL and Java verify every certificate while CAs rotate and leaders are
   );
 });
 
-async function restartLeader(cluster: DevCluster): Promise<void> {
+async function restartLeader(cluster: TestCluster): Promise<void> {
   const leader = await cluster.waitForLeader();
   await leader.process.kill();
-  leader.process.start({ nodeArguments: cluster.nodeArguments });
-  await cluster.waitUntilReady(leader);
+  await leader.open();
+  await leader.waitUntilReady();
 }

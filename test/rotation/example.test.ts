@@ -6,9 +6,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type JsonObject, openClient, requireApplied } from '@lockstep/client';
-import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { nextBasePort } from '../support/cluster/ports.ts';
+import { TestCluster } from '../support/cluster/test-cluster.ts';
 import { enableDatabaseEngine, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
-import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { pickPorts } from '@lockstep/dev-cluster/free-ports';
 import pg from 'pg';
 import { expect, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
@@ -28,8 +29,8 @@ test('the example survives ten lifetimes, a CA rotation and a leader kill', { ti
 }) => {
   await using resources = new AsyncDisposableStack();
   const folder = resources.use(mkdtempDisposableSync(join(tmpdir(), 'lockstep-rotation-'))).path;
-  const config = { directory: join(folder, 'cluster'), nodes: 3, basePort: nextBasePort(), plainHttp: false };
-  const cluster = resources.adopt(await DevCluster.start(config, { report: () => undefined }), (one) => one.stop());
+  const config = { directory: join(folder, 'cluster'), nodes: 3, hasTls: true, hasKv: true };
+  const cluster = resources.adopt(await TestCluster.start(config), (one) => one.stop());
   const postgresql = await startDevPostgresql(nextBasePort());
   if ('missing' in postgresql) throw new Error(postgresql.missing);
   resources.defer(postgresql.stop);

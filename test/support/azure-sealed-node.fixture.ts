@@ -3,10 +3,11 @@ import { type FakeAzure, startFakeAzure } from '@lockstep/seal/azure-key-vault/a
 import { createAzureKeyVaultService } from '@lockstep/seal/azure-key-vault/azure-key-vault';
 import { createEnvelopeSeal } from '@lockstep/seal/envelope-seal';
 import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
-import { openRealNode, type RealNode } from './real-node.fixture.ts';
+import { startTestNode } from './cluster/test-cluster.ts';
+import type { TestNode } from './cluster/test-node.ts';
 
 export interface AzureAutoUnsealNode {
-  readonly node: RealNode;
+  readonly node: TestNode;
   readonly azure: FakeAzure;
   /** Base64-encoded recovery keys. */
   readonly recoveryKeys: readonly string[];
@@ -28,7 +29,7 @@ export async function openAzureAutoUnsealNode(init: {
     open: async ({ random }) =>
       createEnvelopeSeal(await createAzureKeyVaultService({ name: 'azure', ...settings, clientSecret }), random),
   };
-  const node = await openRealNode({
+  const node = await startTestNode({
     change: (config) => ({
       ...config,
       http: { ...config.http, allowsUnauthenticatedGenerateRoot: true },

@@ -1,6 +1,6 @@
 import type { EngineClass } from '@lockstep/contract/engine';
 import * as engines from '@lockstep/server/engines';
-import type { RealNode } from './real-node.fixture.ts';
+import type { TestNode } from './cluster/test-node.ts';
 
 /** Returns the `type` that mounts each registered engine of a class, so that tests cover new engines without a change. */
 export function listMountTypes(engineClass: EngineClass): readonly string[] {
@@ -11,7 +11,7 @@ export function listMountTypes(engineClass: EngineClass): readonly string[] {
 }
 
 /** Mounts every registered engine at the name of its type, and KV version 2 at `secret`. */
-export async function mountEveryEngine(node: RealNode): Promise<void> {
+export async function mountEveryEngine(node: TestNode): Promise<void> {
   const mounts = [
     ...listMountTypes('secret').map((type) => ({ type, path: `sys/mounts/${type === 'kv-v2' ? 'secret' : type}` })),
     ...listMountTypes('auth').map((type) => ({ type, path: `sys/auth/${type}` })),

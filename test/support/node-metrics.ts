@@ -1,14 +1,15 @@
 import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
-import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from './cluster/test-cluster.ts';
+import type { TestNode } from './cluster/test-node.ts';
 
 /** Fetches a node's metrics, keyed by name and labels as in the text format. */
-export async function fetchNodeMetrics(cluster: DevCluster, node: DevNode): Promise<ReadonlyMap<string, number>> {
+export async function fetchNodeMetrics(cluster: TestCluster, node: TestNode): Promise<ReadonlyMap<string, number>> {
   const { text } = await sendAdminRequest({
     address: node.http,
-    caFile: cluster.files.caFile,
+    caFile: cluster.caFile,
     method: 'GET',
     path: 'sys/metrics',
-    token: cluster.files.metricsToken,
+    token: cluster.metricsToken,
   });
   return new Map(
     [...text.matchAll(/^(\w+(?:\{.*\})?) ([\d.e+-]+)$/gm)].map(([, name, value]) => [name ?? '', Number(value)]),

@@ -1,15 +1,16 @@
 import { type Client, type ClientOptions } from '@lockstep/client/client';
 import { openClient } from '@lockstep/client/grpc-client';
 import { openHttpClient } from '@lockstep/client/http-client';
-import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from './cluster/test-cluster.ts';
+import type { TestNode } from './cluster/test-node.ts';
 
 export type Transport = 'grpc' | 'http';
 export const transports: readonly Transport[] = ['grpc', 'http'];
 
 /** Opens a client that connects to a single node. */
 export function openNodeClient(
-  cluster: DevCluster,
-  node: DevNode,
+  cluster: TestCluster,
+  node: TestNode,
   transport: Transport,
   options: Partial<ClientOptions> = {},
 ): Client {
@@ -18,12 +19,12 @@ export function openNodeClient(
 
 /** Opens a client that starts at the first node and fails over to the others. */
 export function openFailoverClient(
-  cluster: DevCluster,
-  nodes: readonly DevNode[],
+  cluster: TestCluster,
+  nodes: readonly TestNode[],
   transport: Transport,
   options: Partial<ClientOptions> = {},
 ): Client {
-  const settings = { caFile: cluster.files.caFile, token: cluster.rootToken, ...options };
+  const settings = { caFile: cluster.caFile, token: cluster.rootToken, ...options };
   return transport === 'grpc'
     ? openClient({ ...settings, addresses: nodes.map((node) => node.grpc) })
     : openHttpClient({ ...settings, addresses: nodes.map((node) => node.http) });
@@ -32,7 +33,7 @@ export function openFailoverClient(
 export const pkiRoleName = 'load';
 
 /** Mounts a PKI engine with a root and a role for P-256 leaves; resolves with the root's certificate. */
-export async function setUpPki(cluster: DevCluster): Promise<string> {
+export async function setUpPki(cluster: TestCluster): Promise<string> {
   const node = await cluster.waitForLeader();
   const client = openNodeClient(cluster, node, 'http');
   const post = async (

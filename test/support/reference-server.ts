@@ -5,7 +5,8 @@ import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { certificate, privateKey } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
-import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from './cluster/ports.ts';
 import { registerExitCleanup } from './exit-cleanup.ts';
 import { pollUntil } from './wait.ts';
 

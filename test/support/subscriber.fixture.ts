@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { WebSocket } from 'ws';
-import type { RealNode } from './real-node.fixture.ts';
+import type { TestNode } from './cluster/test-node.ts';
 
 /** The fields of a received CloudEvent that tests use. */
 export interface ReceivedEvent {
@@ -28,13 +28,13 @@ export interface TestSubscriber {
 
 /** Subscribes over a WebSocket. Rejects with the response's status and body if the upgrade fails. */
 export async function subscribeToEvents(
-  node: Pick<RealNode, 'files' | 'rootToken'> & { readonly namespace?: string },
+  node: Pick<TestNode, 'files' | 'rootToken'> & { readonly namespace?: string },
   types: string,
   token: string = node.rootToken,
   extraQuery = '',
 ): Promise<TestSubscriber> {
   const { namespace = '' } = node;
-  const address = `${node.files.http.replace(/^http/, 'ws')}/v1/${namespace}sys/events/subscribe/${types}?json=true${extraQuery}`;
+  const address = `${node.http.replace(/^http/, 'ws')}/v1/${namespace}sys/events/subscribe/${types}?json=true${extraQuery}`;
   const socket = new WebSocket(address, { headers: { 'X-Vault-Token': token } });
   const events: ReceivedEvent[] = [];
   let end: string | undefined;

@@ -2,9 +2,33 @@ export function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-const pollIntervalMs = 20;
+/** The deadline of every wait in a test. It only detects a hang, so it must hold on a busy machine. */
+export const waitTimeoutMs = 90_000;
+export const pollIntervalMs = 20;
 
-/** Polls until the condition is true. Returns false on timeout. */
+export type Truthy<T> = Exclude<T, false | 0 | '' | null | undefined>;
+
+/**
+ * Polls until `condition` returns a truthy value, and returns that value.
+ *
+ * @param subject - What the test waits for. Defaults to the condition's source text.
+ * @throws The error of `condition`, or an error that names `subject` after `waitTimeoutMs`.
+ */
+export async function waitUntil<T>(condition: () => T | Promise<T>, subject?: string): Promise<Truthy<T>> {
+  const deadlineMs = performance.now() + waitTimeoutMs;
+  // The interval grows, so that a long wait leaves the CPU to the nodes.
+  for (let intervalMs = 5; ; intervalMs = Math.min(1.5 * intervalMs, 100)) {
+    const result: T = await condition();
+    if (isTruthy(result)) return result;
+    if (performance.now() > deadlineMs)
+      throw new Error(`waited ${waitTimeoutMs / 1000} s for: ${subject ?? condition}`);
+    await pause(intervalMs);
+  }
+}
+
+const isTruthy = <T>(value: T): value is Truthy<T> => Boolean(value);
+
+/** Polls for a fault's effect, which need not occur. Returns false after `timeoutMs`. Tests use `waitUntil`. */
 export async function pollUntil(timeoutMs: number, condition: () => boolean | Promise<boolean>): Promise<boolean> {
   const deadline = performance.now() + timeoutMs;
   while (performance.now() < deadline) {

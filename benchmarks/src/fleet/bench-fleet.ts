@@ -1,6 +1,6 @@
 // Measures a cluster under a fleet of agents: a cold start, a changed secret, steady renewal, a killed leader and a taint.
 import type { Client, JsonObject } from '@lockstep/client/client';
-import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import { requestOrThrow } from '@lockstep/test/faults/grants/request-or-throw';
 import { readCpuSeconds } from '@lockstep/test/support/cpu-time';
 import { roundToHundredths } from '@lockstep/test/support/histogram';
@@ -48,8 +48,8 @@ export const fleetBenchmark: Benchmark = {
 async function benchFleet(options: FleetOptions, report: (line: string) => void): Promise<object> {
   await using resources = new AsyncDisposableStack();
   const { path } = resources.adopt(createTemporaryFolder('lockstep-bench-'), (folder) => folder.remove());
-  const config = { directory: path, nodes: 3, basePort: 18_600, plainHttp: false };
-  const cluster = resources.adopt(await DevCluster.start(config, { report }), (one) => one.stop());
+  const config = { directory: path, nodes: 3, hasTls: true, hasKv: true };
+  const cluster = resources.adopt(await TestCluster.start(config), (one) => one.stop());
   const root = resources.adopt(openFailoverClient(cluster, cluster.nodes, 'http'), (one) => one.close());
   const fleet = resources.adopt(new FleetProcesses(options.processes, report), (one) => one.stop());
   const logins = await configureCluster(root, options);
@@ -77,7 +77,7 @@ async function benchFleet(options: FleetOptions, report: (line: string) => void)
 const deadlineMs = 60_000;
 
 interface FleetParts {
-  readonly cluster: DevCluster;
+  readonly cluster: TestCluster;
   readonly root: Client;
   readonly fleet: FleetProcesses;
   readonly options: FleetOptions;
@@ -104,7 +104,7 @@ class FleetPhases {
 
   async start(logins: readonly AgentLogin[]): Promise<object> {
     const { cluster, fleet, options } = this.#parts;
-    const connection = { addresses: cluster.nodes.map(({ http }) => http), caFile: cluster.files.caFile, deadlineMs };
+    const connection = { addresses: cluster.nodes.map(({ http }) => http), caFile: cluster.caFile, deadlineMs };
     const startedMs = performance.now();
     await fleet.start({ connection, workloads: options.workloads, readers: options.readers }, logins);
     return await fleet.timeGoals(Object.values(this.#goals), startedMs);
@@ -202,7 +202,7 @@ async function configureCluster(root: Client, { agents, ttlSeconds }: FleetOptio
 /** Cumulative costs by name, for each running process. */
 type Costs = ReadonlyMap<string, { readonly [name: string]: number }>;
 
-async function readCosts(cluster: DevCluster, fleet: FleetProcesses): Promise<Costs> {
+async function readCosts(cluster: TestCluster, fleet: FleetProcesses): Promise<Costs> {
   const { failures, lapses } = await fleet.count();
   const agentSeconds = fleet.children.reduce((sum, { pid = 0 }) => sum + (readCpuSeconds(pid) ?? 0), 0);
   const costs = new Map<string, { readonly [name: string]: number }>();

@@ -2,7 +2,7 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
 import { nodeJsArguments } from '@lockstep/dev-cluster/runtime-options';
 import { basePorts } from '@lockstep/test/support/targets/running-target';
@@ -72,7 +72,7 @@ async function measureBareServer(measure: Measure): Promise<void> {
 }
 
 interface PreparedCluster {
-  readonly cluster: DevCluster;
+  readonly cluster: TestCluster;
   readonly leader: Pick<Layer, 'target' | 'pids'>;
   readonly follower: Pick<Layer, 'target' | 'pids'>;
   readonly read: RequestFactory;
@@ -106,11 +106,11 @@ async function withCluster(
 }
 
 /** A sealed follower stores and acknowledges entries, but does not apply them. */
-async function sealFollowers(cluster: DevCluster, leader: BenchmarkTarget): Promise<void> {
+async function sealFollowers(cluster: TestCluster, leader: BenchmarkTarget): Promise<void> {
   if ((await cluster.waitForLeader()).http !== leader.addresses[0])
     throw new Error('the leader changed during the measurement; repeat it on an idle machine');
   for (const node of cluster.nodes.filter(({ http }) => http !== leader.addresses[0])) {
-    const { status, text } = await cluster.call(node, 'POST', 'sys/seal');
+    const { status, text } = await node.call('POST', 'sys/seal');
     if (status !== 204) throw new Error(`cannot seal ${node.name}: ${text}`);
   }
 }

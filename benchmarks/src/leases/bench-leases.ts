@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Client } from '@lockstep/client/client';
-import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import { requestOrThrow } from '@lockstep/test/faults/grants/request-or-throw';
 import { Histogram, roundToHundredths } from '@lockstep/test/support/histogram';
 import { readCpuSeconds } from '@lockstep/test/support/cpu-time';
@@ -26,8 +26,8 @@ const policy = 'path "ssh/creds/otp" { capabilities = ["update"] }';
 export async function benchLeases(options: LeaseBenchOptions, report: (line: string) => void): Promise<object> {
   const folder = createTemporaryFolder('lockstep-bench-');
   try {
-    const clusterOptions = { directory: folder.path, nodes: 3, basePort: 18_600, plainHttp: false };
-    const cluster = await DevCluster.start(clusterOptions, { report });
+    const clusterOptions = { directory: folder.path, nodes: 3, hasTls: true, hasKv: true };
+    const cluster = await TestCluster.start(clusterOptions);
     const clients = cluster.nodes.map((node) => openNodeClient(cluster, node, 'grpc'));
     try {
       const [root] = clients;
@@ -55,7 +55,7 @@ export async function benchLeases(options: LeaseBenchOptions, report: (line: str
 
 /** Revokes the token `holder` and waits until its leases are gone, while `probes` send other requests. */
 async function measureRevocation(
-  cluster: DevCluster,
+  cluster: TestCluster,
   options: {
     readonly root: Client;
     readonly holder: string;
@@ -91,7 +91,7 @@ async function measureRevocation(
 }
 
 /** Returns the CPU time and the log's fsyncs so far, summed over all nodes. */
-async function readCosts(cluster: DevCluster): Promise<{ readonly cpuSeconds: number; readonly fsyncs: number }> {
+async function readCosts(cluster: TestCluster): Promise<{ readonly cpuSeconds: number; readonly fsyncs: number }> {
   let [cpuSeconds, fsyncs] = [0, 0];
   for (const node of cluster.nodes) {
     fsyncs += (await fetchNodeMetrics(cluster, node)).get('lockstep_log_syncs_total') ?? Number.NaN;

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { fetchNodeMetrics } from '@lockstep/test/support/node-metrics';
 import { AdminClient } from '@lockstep/test/support/targets/admin-client';
@@ -96,7 +96,7 @@ async function measurePeakRate(target: BenchmarkTarget, requests: RequestFactory
 }
 
 async function takeSamples(
-  cluster: DevCluster,
+  cluster: TestCluster,
   ms: number,
   report: (line: string) => void,
 ): Promise<readonly ChurnSample[]> {
@@ -110,13 +110,13 @@ async function takeSamples(
   return samples;
 }
 
-async function readSample(cluster: DevCluster): Promise<Omit<ChurnSample, 'seconds'>> {
+async function readSample(cluster: TestCluster): Promise<Omit<ChurnSample, 'seconds'>> {
   const leader = await cluster.waitForLeader();
   const metrics = await fetchNodeMetrics(cluster, leader);
   const readAll = (name: string): readonly number[] =>
     [...metrics].filter(([key]) => key.startsWith(`${name}{`)).map(([, value]) => value);
   const countKeys = async (path: string): Promise<number> => {
-    const { status, text } = await cluster.call(leader, 'GET', `${path}?list=true`);
+    const { status, text } = await leader.call('GET', `${path}?list=true`);
     if (status !== 200) throw new Error(`cannot list ${path}: ${text}`);
     const list: { readonly data: { readonly keys: readonly string[] } } = JSON.parse(text);
     return list.data.keys.length;

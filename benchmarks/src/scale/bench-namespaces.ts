@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { AdminClient } from '@lockstep/test/support/targets/admin-client';
 import { basePorts } from '@lockstep/test/support/targets/running-target';
@@ -108,12 +108,12 @@ async function createNamespaces(target: Target, count: number): Promise<readonly
   return tokens;
 }
 
-async function killLeader(cluster: DevCluster): Promise<{ readonly failoverMs: number; readonly startMs: number }> {
+async function killLeader(cluster: TestCluster): Promise<{ readonly failoverMs: number; readonly startMs: number }> {
   const leader = await cluster.waitForLeader();
   const survivor = cluster.nodes.find((node) => node !== leader) ?? leader;
   const killedMs = performance.now();
   await leader.process.kill();
-  while ((await cluster.call(survivor, 'GET', 'n0/kv/data/a').catch(() => undefined))?.status !== 200) {
+  while ((await survivor.call('GET', 'n0/kv/data/a').catch(() => undefined))?.status !== 200) {
     if (performance.now() - killedMs > failoverTimeoutMs) throw new Error('no node took over from the leader');
     await pause(pollIntervalMs);
   }

@@ -1,5 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
+import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { fetchNodeMetrics } from '@lockstep/test/support/node-metrics';
 import { AdminClient } from '@lockstep/test/support/targets/admin-client';
 import type { BenchmarkTarget, VaultRequest } from '@lockstep/test/support/targets/target';
@@ -17,7 +18,7 @@ export interface FillSample {
   readonly anonymous_mib: number;
 }
 
-type Target = BenchmarkTarget & { readonly cluster: DevCluster };
+type Target = BenchmarkTarget & { readonly cluster: TestCluster };
 
 const certificatesPerRequest = 100;
 const recordsPerSample = 50_000;
@@ -72,7 +73,7 @@ interface CatchUpResult {
   readonly peak_anonymous_mib: number;
 }
 
-async function measureCatchUp(cluster: DevCluster, follower: DevNode): Promise<CatchUpResult> {
+async function measureCatchUp(cluster: TestCluster, follower: TestNode): Promise<CatchUpResult> {
   const leader = await cluster.waitForLeader();
   const readTerm = async (): Promise<number> =>
     (await fetchNodeMetrics(cluster, leader)).get('lockstep_raft_term') ?? Number.NaN;
@@ -86,10 +87,10 @@ async function measureCatchUp(cluster: DevCluster, follower: DevNode): Promise<C
 }
 
 /** Starts a stopped node, and returns the milliseconds until it is unsealed and has caught up. */
-export async function restartNode(cluster: DevCluster, node: DevNode): Promise<number> {
+export async function restartNode(cluster: TestCluster, node: TestNode): Promise<number> {
   const startedMs = performance.now();
-  node.process.start({ nodeArguments: cluster.nodeArguments });
-  while ((await cluster.call(node, 'GET', 'sys/health?standbyok=true').catch(() => undefined))?.status !== 200) {
+  await node.open();
+  while ((await node.call('GET', 'sys/health?standbyok=true').catch(() => undefined))?.status !== 200) {
     if (!node.process.isRunning || performance.now() - startedMs > readyTimeoutMs)
       throw new Error(`${node.name} did not become ready; see ${node.logFile}`);
     await pause(pollIntervalMs);

@@ -1,12 +1,12 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 
 /**
  * Returns the largest memory use among the running nodes, in MiB (see proc(5)). `anonymous` is the memory that a node
  * needs. `resident` also counts LevelDB's mapped files, which the kernel can evict.
  */
-export function readLargestNodeMemory(cluster: DevCluster): { readonly anonymous: number; readonly resident: number } {
+export function readLargestNodeMemory(cluster: TestCluster): { readonly anonymous: number; readonly resident: number } {
   const statuses = cluster.nodes.flatMap(({ process: { pid } }) =>
     pid === undefined ? [] : [readFileSync(`/proc/${pid}/status`, 'utf8')],
   );
@@ -16,7 +16,7 @@ export function readLargestNodeMemory(cluster: DevCluster): { readonly anonymous
 }
 
 /** Returns the size of each node's data directory, in MiB. */
-export function readNodeDiskMebibytes(cluster: DevCluster): readonly number[] {
+export function readNodeDiskMebibytes(cluster: TestCluster): readonly number[] {
   return cluster.nodes.map(({ configFile }) => {
     const directory = join(dirname(configFile), 'data');
     const sizes = readdirSync(directory, { recursive: true, encoding: 'utf8' }).map(

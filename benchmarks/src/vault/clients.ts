@@ -69,7 +69,7 @@ function createGrpcSenders(
   const addresses = cluster.nodes.map((node) => node.grpc);
   return addresses.map((_, first) => {
     const inTurn = [...addresses.slice(first), ...addresses.slice(0, first)];
-    const client = openClient({ addresses: inTurn, caFile: cluster.files.caFile, idempotencyKeys: 'none' });
+    const client = openClient({ addresses: inTurn, caFile: cluster.caFile, idempotencyKeys: 'none' });
     return new GrpcSender(client, refusals);
   });
 }

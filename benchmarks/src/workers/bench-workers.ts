@@ -1,7 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import { readCpuSeconds, readThreadCpuSeconds } from '@lockstep/test/support/cpu-time';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { fetchNodeMetrics } from '@lockstep/test/support/node-metrics';
@@ -20,7 +19,7 @@ export interface WorkersBenchmarkOptions {
 }
 
 interface MeasuredNode {
-  readonly cluster: DevCluster;
+  readonly cluster: TestCluster;
   readonly workers: number;
   readonly target: BenchmarkTarget;
 }
@@ -66,18 +65,18 @@ export async function benchRequestWorkers(
 async function startNode(workers: number, started: AsyncDisposableStack): Promise<MeasuredNode> {
   const folder = createTemporaryFolder('lockstep-bench-');
   started.defer(folder.remove);
-  const config = { directory: folder.path, nodes: 1, basePort: nextBasePort(), plainHttp: false };
-  for (const { configFile } of (await openClusterFiles(config)).nodes)
+  const config = { directory: folder.path, nodes: 1, hasTls: true, hasKv: true };
+  for (const { configFile } of (await TestCluster.create(config)).nodes)
     writeFileSync(
       configFile,
       JSON.stringify({ ...JSON.parse(readFileSync(configFile, 'utf8')), request_workers: workers }),
     );
-  const cluster = await DevCluster.start(config, { report: () => undefined });
+  const cluster = await TestCluster.start(config);
   started.defer(() => cluster.stop());
   const node = await cluster.waitForLeader();
   if ((await fetchNodeMetrics(cluster, node)).get('lockstep_request_workers') !== (workers || undefined))
     throw new Error(`the node does not run ${workers} request workers`);
-  const ca = readFileSync(cluster.files.caFile, 'utf8');
+  const ca = readFileSync(cluster.caFile, 'utf8');
   return { cluster, workers, target: { name: 'lockstep', addresses: [node.http], ca, token: cluster.rootToken } };
 }
 

@@ -3,20 +3,21 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
+import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
+import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { createTerminal, runCli } from './run-cli.fixture.ts';
 
 // Tests the global options, and the commands that share this node.
 const home = mkdtempSync(join(tmpdir(), 'lockstep-options-'));
-let node: RealNode;
+let node: TestNode;
 
 const lockstep = async (line: string | readonly string[], token = node.rootToken) =>
   await runCli(
     line,
     createTerminal(home, {
-      VAULT_ADDR: node.files.http,
+      VAULT_ADDR: node.http,
       VAULT_CACERT: node.caFile,
       VAULT_TOKEN: token,
       VAULT_CLIENT_TIMEOUT: '60',
@@ -30,7 +31,7 @@ async function succeed(line: string | readonly string[], token?: string): Promis
 }
 
 beforeAll(async () => {
-  node = await openRealNode({ hasTls: true });
+  node = await startTestNode({ hasTls: true });
   for (const line of [
     'secrets enable -path=team/kv -version=2 kv',
     'secrets enable -path=old kv',

@@ -2,12 +2,13 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '@lockstep/test/support/cluster/ports';
+import { TestNode } from '@lockstep/test/support/cluster/test-node';
+import { waitUntil } from '@lockstep/test/support/wait';
 import type { NodeConfig } from '@lockstep/server/node/config';
 import { readTestConfig } from '@lockstep/server/node/config.fixture';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { haproxyProgram, readDocumentedProxySettings, startHaproxy } from '@lockstep/test/support/haproxy.fixture';
-import { RealNode, waitUntil } from '@lockstep/test/support/real-node.fixture';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { run } from './program.ts';
 
@@ -17,9 +18,9 @@ import { run } from './program.ts';
 const { path: directory, remove } = createTemporaryFolder('lockstep-diagnosis-');
 const resources = new AsyncDisposableStack();
 const patience = { timeout: 60_000, interval: 500 };
-let nodes: readonly RealNode[] = [];
+let nodes: readonly TestNode[] = [];
 let [balancer, rootToken, bundleCount] = ['', '', 0];
-const getNode = (number: number): RealNode => nodes[number - 1] ?? expect.unreachable();
+const getNode = (number: number): TestNode => nodes[number - 1] ?? expect.unreachable();
 
 beforeEach(({ skip }) => {
   if (haproxyProgram === undefined) skip('haproxy is not installed');
@@ -36,7 +37,7 @@ beforeAll(async () => {
     http: { ...config.http, proxy },
     members: config.members.map((member, index) => ({ ...member, apiAddress: `https://127.0.0.${index + 1}:1` })),
   });
-  nodes = cluster.nodes.map((files) => new RealNode({ ...cluster, nodes: [files] }, { change }));
+  nodes = cluster.nodes.map((files) => new TestNode({ ...cluster, nodes: [files] }, { change }));
   resources.defer(async () => void (await Promise.all(nodes.map((node) => node.stop()))));
   await Promise.all(nodes.map((node) => node.open()));
   await waitUntil(async () => {
@@ -106,7 +107,7 @@ async function diagnose(address: string): Promise<{ readonly [name in 'doctor' |
 }
 
 /** Requires the same findings through the load balancer as through each of `serving`, and returns them. */
-async function diagnoseEverywhere(serving: readonly RealNode[]): ReturnType<typeof diagnose> {
+async function diagnoseEverywhere(serving: readonly TestNode[]): ReturnType<typeof diagnose> {
   // Wait until HAProxy's health checks have removed the other nodes.
   const checkEachBackend = async (): Promise<readonly number[]> => {
     const codes = [];
@@ -120,9 +121,9 @@ async function diagnoseEverywhere(serving: readonly RealNode[]): ReturnType<type
 }
 
 const waitForFinding = (text: string): Promise<void> =>
-  expect.poll(async () => (await lockstep(getNode(1).files.http, 'doctor')).out, patience).toContain(text);
+  expect.poll(async () => (await lockstep(getNode(1).http, 'doctor')).out, patience).toContain(text);
 
-async function failLogin(node: RealNode, namespace: string, user: string): Promise<void> {
+async function failLogin(node: TestNode, namespace: string, user: string): Promise<void> {
   await node.call('POST', `${namespace}sys/auth/userpass`, { body: { type: 'userpass' } });
   await node.call('POST', `${namespace}auth/userpass/users/${user}`, { body: { password: 'right' } });
   await node.call('POST', `${namespace}auth/userpass/login/${user}`, { body: { password: 'wrong' } });
@@ -135,7 +136,7 @@ describe('diagnosis through HAProxy alone', { timeout: 180_000 }, () => {
     expect(doctor).toMatch(/^exit 0\n(ok: node-\d serves requests .*\n){3}/);
     expect(doctor).toContain('warning: no snapshot was ever saved from the current nodes');
     expect(bundle).toContain('from 3 of 3 nodes.\n"node":"node-1","node":"node-2","node":"node-3"\n');
-    await lockstep(getNode(2).files.http, `snapshot save ${join(directory, 'first.snapshot')}`);
+    await lockstep(getNode(2).http, `snapshot save ${join(directory, 'first.snapshot')}`);
     expect((await lockstep(balancer, 'doctor')).out).toMatch(/^ok +a snapshot was saved at/m);
   });
 
@@ -163,7 +164,7 @@ describe('diagnosis through HAProxy alone', { timeout: 180_000 }, () => {
     const file = join(directory, 'second.snapshot');
     await lockstep(balancer, `snapshot save ${file}`);
     const leads = await Promise.all(nodes.map(async (node) => (await node.call('GET', 'sys/leader')).body['is_self']));
-    const refused = await lockstep(getNode(leads.indexOf(false) + 1).files.http, `snapshot restore ${file}`);
+    const refused = await lockstep(getNode(leads.indexOf(false) + 1).http, `snapshot restore ${file}`);
     expect(refused.err).toMatch(/did not reach the leader.*Nothing was changed\. Run the command on the leader/s);
     const { code, err } = await lockstep(balancer, `snapshot restore ${file}`);
     expect(code, err).toBe(0);
@@ -219,7 +220,7 @@ describe('diagnosis through HAProxy alone', { timeout: 180_000 }, () => {
     const { code, out, err } = await lockstep(balancer, `doctor -f ${file}`);
     expect(code).toBe(2);
     expect(err).toContain('no local files were checked');
-    expect(out).toContain(`${getNode(2).files.http} is sealed`);
-    for (const number of [1, 3]) expect(out).toContain(`${getNode(number).files.http} does not answer`);
+    expect(out).toContain(`${getNode(2).http} is sealed`);
+    for (const number of [1, 3]) expect(out).toContain(`${getNode(number).http} does not answer`);
   });
 });

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type ClusterFiles, type DevNodeFiles, openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '@lockstep/test/support/cluster/ports';
 import { run } from './program.ts';
 import { createTerminal, runCli } from './run-cli.fixture.ts';
 

@@ -1,26 +1,6 @@
-import { randomInt } from 'node:crypto';
 import { createServer } from 'node:net';
 
 const host = '127.0.0.1';
-
-/**
- * Port ranges for test clusters. They avoid the ephemeral range, where the operating system could reassign a restarting
- * node's port.
- */
-const basePorts = { least: 10_000, ranges: 10, width: 2_000, ofOneCluster: 100 } as const;
-
-let offset = randomInt(basePorts.width - basePorts.ofOneCluster);
-
-/**
- * Returns the first port for a new test cluster. Each test worker has its own range, so that it cannot take a port that
- * is briefly free while another worker's node restarts.
- */
-export function nextBasePort(): number {
-  const { least: min, ranges, width, ofOneCluster: perCluster } = basePorts;
-  const range = Number(process.env['VITEST_POOL_ID'] ?? randomInt(ranges)) % ranges;
-  offset = (offset + perCluster) % (width - perCluster);
-  return min + range * width + offset;
-}
 
 /**
  * Picks consecutive HTTP, peer and gRPC ports for each node, with nodes ten ports apart. Replaces a port that is in use

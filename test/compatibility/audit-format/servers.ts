@@ -4,8 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { startProvider } from '@lockstep/auth/jwt/provider.fixture';
 import { startLdapServer } from '@lockstep/auth/ldap/slapd.fixture';
-import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
 import { startReferenceServer } from '../../support/reference-server.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
@@ -15,13 +14,10 @@ import { awsUserArn, type IdentityProviders } from './requests.ts';
 
 export async function startLockstep(cleanup: AsyncDisposableStack): Promise<AuditedServerOptions> {
   const { path: directory } = cleanup.adopt(createTemporaryFolder('lockstep-audit-format-'), ({ remove }) => remove());
-  const cluster = await DevCluster.start(
-    { directory, nodes: 1, basePort: nextBasePort(), plainHttp: false },
-    { report: () => {} },
-  );
+  const cluster = await TestCluster.start({ directory, nodes: 1, hasTls: true, hasKv: true });
   cleanup.defer(() => cluster.stop());
   const { http: address, auditFile } = await cluster.waitForLeader();
-  const ca = readFileSync(cluster.files.caFile, 'utf8');
+  const ca = readFileSync(cluster.caFile, 'utf8');
   return { name: 'Lockstep', address, ca, rootToken: cluster.rootToken, auditFile };
 }
 

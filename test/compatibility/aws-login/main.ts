@@ -12,7 +12,7 @@ import {
   otherAccountId,
   startAwsAccounts,
 } from '../../support/aws-accounts.fixture.ts';
-import { openRealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { startReferenceServer } from '../../support/reference-server.ts';
 import {
   clientInstallDirectory,
@@ -36,10 +36,10 @@ const environment = { PATH: process.env['PATH'], HOME: clientInstallDirectory, A
 
 await using cleanup = new AsyncDisposableStack();
 const aws = cleanup.adopt(await startAwsAccounts(motoCommand), ({ close }) => close());
-const node = cleanup.adopt(await openRealNode(), (opened) => opened.close());
+const node = cleanup.adopt(await startTestNode(), (opened) => opened.close());
 const reference = cleanup.adopt(await startReferenceServer({ program: vaultProgram }), ({ close }) => close());
 const vault: Server = { address: reference.address, token: reference.rootToken };
-const lockstep: Server = { address: node.files.http, token: node.rootToken };
+const lockstep: Server = { address: node.http, token: node.rootToken };
 
 const send = (server: Server, method: string, path: string, body?: { readonly [name: string]: unknown }) =>
   sendAdminRequest({ ...server, caFile: '', method, path, ...(body === undefined ? {} : { body }) });

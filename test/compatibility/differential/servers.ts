@@ -1,6 +1,5 @@
 import { HttpClient } from '@lockstep/dev-cluster/admin-call';
-import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { startReferenceServer } from '../../support/reference-server.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { type FakeJwtIssuer, startFakeJwtIssuer } from './issuer.ts';
@@ -26,10 +25,7 @@ export async function withServers<T>(
     cleanups.push(openBao.close);
     const folder = createTemporaryFolder('lockstep-differential-');
     cleanups.push(folder.remove);
-    const cluster = await DevCluster.start(
-      { directory: folder.path, nodes: 1, basePort: nextBasePort(), plainHttp: true },
-      { report: () => {}, nodeArguments },
-    );
+    const cluster = await TestCluster.start({ directory: folder.path, nodes: 1, hasKv: true, nodeArguments });
     cleanups.push(async () => await cluster.stop());
     const issuer = await startFakeJwtIssuer(Date.now());
     const agent = new HttpClient();

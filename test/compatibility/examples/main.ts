@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pkiRoleName, setUpPki } from '../../support/pki-cluster.ts';
-import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
 
 /** Timeout per example. The first run downloads gRPC, and compiles it for Go. */
@@ -36,7 +36,7 @@ function run(command: string, args: readonly string[]): Promise<ProgramResult> {
   });
 }
 
-async function runPythonExample(cluster: DevCluster, ca: X509Certificate): Promise<ExampleResult> {
+async function runPythonExample(cluster: TestCluster, ca: X509Certificate): Promise<ExampleResult> {
   const python = await run('python3', ['-c', 'import venv, ensurepip']);
   if (python.status !== 0) return { kind: 'skipped', reason: 'python3 with venv is not installed' };
   const result = await runIssuingExample('python', cluster, ca);
@@ -44,16 +44,16 @@ async function runPythonExample(cluster: DevCluster, ca: X509Certificate): Promi
   return { kind: 'skipped', reason: `cannot install the Python packages: ${result.reason}` };
 }
 
-async function runGoExample(cluster: DevCluster, ca: X509Certificate): Promise<ExampleResult> {
+async function runGoExample(cluster: TestCluster, ca: X509Certificate): Promise<ExampleResult> {
   if ((await run('go', ['version'])).status !== 0) return { kind: 'skipped', reason: 'go is not installed' };
   return await runIssuingExample('go', cluster, ca);
 }
 
 /** Runs an example that issues one certificate through each of two nodes, and verifies the certificates. */
-async function runIssuingExample(name: string, cluster: DevCluster, ca: X509Certificate): Promise<ExampleResult> {
+async function runIssuingExample(name: string, cluster: TestCluster, ca: X509Certificate): Promise<ExampleResult> {
   const nodes = cluster.nodes.slice(0, 2).map((node) => node.grpc);
   const script = join(repositoryRoot, 'examples', name, 'run.sh');
-  const result = await run(script, [cluster.files.caFile, cluster.rootToken, pkiRoleName, ...nodes]);
+  const result = await run(script, [cluster.caFile, cluster.rootToken, pkiRoleName, ...nodes]);
   if (result.status !== 0) return { kind: 'failed', reason: result.stderr.trim().split('\n').at(-1) ?? '' };
   const issued = result.stdout.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
   const verified = issued.filter((pem) => new X509Certificate(pem).verify(ca.publicKey));
@@ -67,8 +67,8 @@ async function runIssuingExample(name: string, cluster: DevCluster, ca: X509Cert
 
 async function main(): Promise<number> {
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-examples-'));
-  const choice = { directory, nodes: 3, basePort: 29_200, plainHttp: false };
-  const cluster = await DevCluster.start(choice, { report: (line) => console.log(line) });
+  const choice = { directory, nodes: 3, hasTls: true, hasKv: true };
+  const cluster = await TestCluster.start(choice);
   try {
     const ca = new X509Certificate(await setUpPki(cluster));
     console.log('running examples/python and examples/go');

@@ -5,12 +5,12 @@ import { createServer, type IncomingMessage, request as sendHttpRequest, type Se
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
-import type { RealNode } from '../../support/real-node.fixture.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import type { ReferenceServer } from '../../support/reference-server.ts';
 
 export interface Servers {
   readonly source: ReferenceServer;
-  readonly node: RealNode;
+  readonly node: TestNode;
 }
 
 export interface ImportResult {
@@ -40,7 +40,7 @@ export async function runImporter(
     if (child.killed) return;
     const { method = '', url = '', headers } = request;
     const reply = await new Promise<IncomingMessage>((resolve, reject) => {
-      sendHttpRequest(`${node.files.http}${url}`, { method, headers }, resolve).on('error', reject).end(body);
+      sendHttpRequest(`${node.http}${url}`, { method, headers }, resolve).on('error', reject).end(body);
     });
     response.writeHead(reply.statusCode ?? 502, reply.headers).end(await buffer(reply));
   };

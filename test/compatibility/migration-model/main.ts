@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { parseArgs } from 'node:util';
 import { generateSeed } from '../../simulator/arguments.ts';
 import { SeededRandom } from '../../simulator/random.ts';
-import { openRealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { startReferenceServer } from '../../support/reference-server.ts';
 import { ContentsModel, createSender, objectNames } from './contents-model.ts';
 import { runImporter, type Servers } from './importer.ts';
@@ -42,7 +42,7 @@ async function runSequence(seed: number): Promise<void> {
   await using resources = new AsyncDisposableStack();
   const source = await startReferenceServer();
   resources.defer(source.close);
-  const node = resources.adopt(await openRealNode(), (opened) => opened.close());
+  const node = resources.adopt(await startTestNode(), (opened) => opened.close());
   const run = await prepare({ source, node }, new SeededRandom(seed));
   console.log(`== seed ${seed}; to repeat it: npm run test:system -- migration-model --seed ${seed} --seeds 1`);
   let switches = 0;

@@ -8,8 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { sendAdminRequest, HttpClient } from '@lockstep/dev-cluster/admin-call';
-import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { type ReferenceServer, startReferenceServer } from '../../support/reference-server.ts';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
 import { getJsonField, MigrationClient } from './client.ts';
@@ -28,10 +27,7 @@ async function main(): Promise<void> {
   await timed(`filled OpenBao with ${secrets} secrets, ${policies} policies and ${roles} roles`, fill(source));
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-moving-'));
   resources.defer(() => rmSync(directory, { recursive: true }));
-  const cluster = await DevCluster.start(
-    { directory, nodes: 3, basePort: nextBasePort(), plainHttp: true },
-    { report: () => {} },
-  );
+  const cluster = await TestCluster.start({ directory, nodes: 3, hasKv: true });
   resources.defer(() => cluster.stop());
   await timed('imported', runCli(source, cluster, 'import vault --parallel 64'));
   await timed('compared every secret, policy and role', compare(source, cluster));
@@ -61,7 +57,7 @@ async function fill({ call }: ReferenceServer): Promise<void> {
  * Verifies the import by reading the same paths from OpenBao and Lockstep. Runs before Lockstep starts forwarding
  * requests to OpenBao.
  */
-async function compare(source: ReferenceServer, cluster: DevCluster): Promise<void> {
+async function compare(source: ReferenceServer, cluster: TestCluster): Promise<void> {
   const { http: address } = await cluster.waitForLeader();
   const read = {
     address,
@@ -85,7 +81,7 @@ async function compare(source: ReferenceServer, cluster: DevCluster): Promise<vo
   await runConcurrently(roles, (n) => assertSame(`auth/approle/role/app-${n}/role-id`, 'role_id'));
 }
 
-async function switchUnderLoad(source: ReferenceServer, cluster: DevCluster): Promise<void> {
+async function switchUnderLoad(source: ReferenceServer, cluster: TestCluster): Promise<void> {
   await runCli(source, cluster, `write sys/forwarding address=${source.address}`);
   await runCli(source, cluster, 'import vault --forward');
   const credentials = {
@@ -116,7 +112,7 @@ async function switchUnderLoad(source: ReferenceServer, cluster: DevCluster): Pr
   assert.deepEqual([...errors.slice(0, 10), ...lost.slice(0, 10)], []);
 }
 
-async function runCli(source: ReferenceServer, cluster: DevCluster, command: string): Promise<void> {
+async function runCli(source: ReferenceServer, cluster: TestCluster, command: string): Promise<void> {
   const env = {
     VAULT_ADDR: source.address,
     VAULT_TOKEN: source.rootToken,

@@ -13,8 +13,7 @@ import { parseArgs } from 'node:util';
 import { startProvider } from '@lockstep/auth/jwt/provider.fixture';
 import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
 import { startLdapServer } from '@lockstep/auth/ldap/slapd.fixture';
-import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
 import { findMotoServerCommand } from '@lockstep/seal/aws-kms/moto.fixture';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
@@ -48,8 +47,8 @@ async function migrate(program: string): Promise<void> {
   console.log(`== filled ${source.version}: ${scenarios.map(({ path }) => path).join(', ')}`);
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-raw-migration-'));
   resources.defer(() => rmSync(directory, { recursive: true }));
-  const options = { directory, nodes: 3, basePort: nextBasePort(), plainHttp: true };
-  const cluster = await DevCluster.start(options, { report: () => {} });
+  const options = { directory, nodes: 3, hasKv: true };
+  const cluster = await TestCluster.start(options);
   resources.defer(() => cluster.stop());
   const api = new VaultApi(
     cluster.nodes.map(({ http }) => http),
@@ -131,7 +130,7 @@ async function underLoad(
 
 /** Runs `lockstep import vault` through a proxy that kills it at `killPoint`. Without one, it must succeed. */
 async function runImporter(
-  { source, cluster }: { readonly source: ReferenceServer; readonly cluster: DevCluster },
+  { source, cluster }: { readonly source: ReferenceServer; readonly cluster: TestCluster },
   args: string,
   killPoint: KillPoint | undefined,
 ): Promise<void> {

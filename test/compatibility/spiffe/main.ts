@@ -6,7 +6,7 @@ import { mkdtempDisposableSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { openRealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { verifyChains } from '../../support/verify-chains.ts';
 import { clientInstallDirectory, createGoInstallation, installClient } from '../clients/runner/install.ts';
 
@@ -38,10 +38,10 @@ const setup = {
 };
 
 await installClient(createGoInstallation('go-spiffe'));
-const node = await openRealNode({ hasTls: true });
+const node = await startTestNode({ hasTls: true });
 const program = join(clientInstallDirectory, 'go-spiffe', 'checks');
 const getOptions = (mount: string): SpawnOptions => ({
-  env: { LOCKSTEP_ADDR: node.files.http, LOCKSTEP_CACERT: node.caFile, LOCKSTEP_TOKEN: node.rootToken, MOUNT: mount },
+  env: { LOCKSTEP_ADDR: node.http, LOCKSTEP_CACERT: node.caFile, LOCKSTEP_TOKEN: node.rootToken, MOUNT: mount },
   timeout: programTimeoutMs,
 });
 try {

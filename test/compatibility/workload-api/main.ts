@@ -4,7 +4,8 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { openAgentContext } from '@lockstep/agent/workload/context';
 import { startWorkload } from '@lockstep/agent/workload/workload';
-import { openRealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { clientInstallDirectory, createGoInstallation, installClient } from '../clients/runner/install.ts';
 import { buildEnvoyConfig } from './envoy-config.ts';
@@ -16,7 +17,7 @@ const mountsByWorkload = { web: 'spiffe', envoy: 'spiffe', partner: 'other', for
 
 await installClient(createGoInstallation('workload-api'));
 await using cleanup = new AsyncDisposableStack();
-const node = cleanup.adopt(await openRealNode(), (opened) => opened.close());
+const node = cleanup.adopt(await startTestNode(), (opened) => opened.close());
 const directory = cleanup.adopt(createTemporaryFolder('lockstep-workloads-'), (folder) => folder.remove()).path;
 await configure();
 await startWorkloads();
@@ -57,7 +58,7 @@ async function configure(): Promise<void> {
 
 async function startWorkloads(): Promise<void> {
   const context = openAgentContext({
-    connection: { addresses: [node.files.http] },
+    connection: { addresses: [node.http] },
     now: Date.now,
     log: (level, message) => level === 'warn' && console.log(message),
   });

@@ -13,7 +13,8 @@ import { type FakeApiServer, startApiServer } from '@lockstep/auth/kubernetes/ap
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
 import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
-import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../../support/cluster/ports.ts';
 import { parseDocument } from 'yaml';
 import { getJsonField } from '../../compatibility/migration/client.ts';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';

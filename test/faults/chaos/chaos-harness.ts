@@ -1,7 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync, statSync } from 'node:fs';
 import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
-import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { exitCodeDiskFailure } from '@lockstep/server/node/exit-codes';
 import { type FaultFile, createFaultFileWithNoFaults, writeFaultFile } from './fault-file.ts';
 import { nodeReadyTimeoutMs, nodeRestartDelayMs } from './limits.ts';
@@ -19,7 +20,7 @@ export interface NodeExit {
 
 /** Controls the cluster and its network during fault injection, and restarts nodes that exit. */
 export class ChaosHarness {
-  readonly cluster: DevCluster;
+  readonly cluster: TestCluster;
   readonly network: PeerNetwork;
   readonly random: () => number;
   readonly smallDisk: ProxiedCluster['smallDisk'];
@@ -43,7 +44,7 @@ export class ChaosHarness {
       node.process.onUnexpectedExit((code, signal) => this.#handleExit(node, signal ?? code ?? 'unknown'));
   }
 
-  get nodes(): readonly DevNode[] {
+  get nodes(): readonly TestNode[] {
     return this.cluster.nodes;
   }
 
@@ -52,37 +53,37 @@ export class ChaosHarness {
     return Math.floor((this.nodes.length - 1) / 2);
   }
 
-  others(node: DevNode): readonly DevNode[] {
+  others(node: TestNode): readonly TestNode[] {
     return this.nodes.filter((other) => other !== node);
   }
 
   /** Marks these exit codes as expected for the node. Pass an empty list when the fault ends. */
-  allowExitCodes(node: DevNode, codes: readonly number[]): void {
+  allowExitCodes(node: TestNode, codes: readonly number[]): void {
     this.#allowedExitCodes.set(node.name, codes);
   }
 
   /** Lets the node crash on corrupt state files without failing the test. Covers LevelDB aborts and failed reads. */
-  allowCorruptionExit(node: DevNode): void {
+  allowCorruptionExit(node: TestNode): void {
     this.#corruptStates.add(node.name);
   }
 
-  countExits(node: DevNode, exitStatus: number | string): number {
+  countExits(node: TestNode, exitStatus: number | string): number {
     return this.exits.filter((exit) => exit.node === node.name && exit.exitStatus === exitStatus).length;
   }
 
-  start(node: DevNode): void {
+  start(node: TestNode): void {
     this.#keepDown.delete(node.name);
-    node.process.start({ nodeArguments: this.cluster.nodeArguments });
+    await node.open();
     const limit = this.#sizeLimits.get(node.name);
     if (limit !== undefined) limitFileSize(node, limit);
   }
 
-  async kill(node: DevNode): Promise<void> {
+  async kill(node: TestNode): Promise<void> {
     this.#keepDown.add(node.name);
     await node.process.kill();
   }
 
-  async stop(node: DevNode): Promise<void> {
+  async stop(node: TestNode): Promise<void> {
     this.#keepDown.add(node.name);
     await node.process.stop();
   }
@@ -91,13 +92,13 @@ export class ChaosHarness {
    * Sets the node's maximum file size, or removes the limit if `bytes` is undefined. The limit persists across
    * restarts.
    */
-  limitFileSizes(node: DevNode, bytes: number | undefined): void {
+  limitFileSizes(node: TestNode, bytes: number | undefined): void {
     if (bytes === undefined) this.#sizeLimits.delete(node.name);
     else this.#sizeLimits.set(node.name, bytes);
     if (node.process.isRunning) limitFileSize(node, bytes);
   }
 
-  setFaults(node: DevNode, faults: Partial<Omit<FaultFile, 'source'>>): void {
+  setFaults(node: TestNode, faults: Partial<Omit<FaultFile, 'source'>>): void {
     const endpoint = listPeerEndpoints(this.cluster.files).find(({ name }) => name === node.name);
     if (endpoint === undefined) throw new Error(`${node.name} has no peer endpoint`);
     writeFaultFile(node.configFile, { ...createFaultFileWithNoFaults(endpoint.source), ...faults });
@@ -107,7 +108,7 @@ export class ChaosHarness {
    * Waits until the node is unsealed and reports itself healthy. Does not require a leader, because another fault may
    * still be active. Throws on timeout.
    */
-  async waitUntilReady(node: DevNode): Promise<void> {
+  async waitUntilReady(node: TestNode): Promise<void> {
     const isReady = await pollUntil(nodeReadyTimeoutMs, async () => {
       if (!node.process.isRunning) return false;
       const response = await this.cluster
@@ -119,24 +120,24 @@ export class ChaosHarness {
   }
 
   /** Returns the value of a metric, or undefined if the node does not respond. */
-  async metric(node: DevNode, name: string): Promise<number | undefined> {
+  async metric(node: TestNode, name: string): Promise<number | undefined> {
     const response = await sendAdminRequest({
       address: node.http,
-      caFile: this.cluster.files.caFile,
+      caFile: this.cluster.caFile,
       method: 'GET',
       path: 'sys/metrics',
-      token: this.cluster.files.metricsToken,
+      token: this.cluster.metricsToken,
     }).catch(() => undefined);
     const found = new RegExp(`^${name} (\\S+)$`, 'm').exec(response?.text ?? '')?.[1];
     return found === undefined ? undefined : Number(found);
   }
 
   /** Returns the node's log from the given byte offset. */
-  logSince(node: DevNode, bytes: number): string {
+  logSince(node: TestNode, bytes: number): string {
     return readFileSync(node.logFile).subarray(bytes).toString();
   }
 
-  logBytes(node: DevNode): number {
+  logBytes(node: TestNode): number {
     return statSync(node.logFile).size;
   }
 
@@ -146,7 +147,7 @@ export class ChaosHarness {
     await Promise.all(this.#restarts);
   }
 
-  #handleExit(node: DevNode, exitStatus: number | string): void {
+  #handleExit(node: TestNode, exitStatus: number | string): void {
     const isCorruption =
       (exitStatus === 'SIGABRT' || exitStatus === exitCodeDiskFailure) && this.#corruptStates.has(node.name);
     const isExpected =
@@ -161,7 +162,7 @@ export class ChaosHarness {
   }
 }
 
-function limitFileSize(node: DevNode, bytes: number | undefined): void {
+function limitFileSize(node: TestNode, bytes: number | undefined): void {
   const limit = `--fsize=${bytes ?? 'unlimited'}:unlimited`;
   const { status, stderr, error } = spawnSync('prlimit', ['--pid', String(node.process.pid), limit], {
     encoding: 'utf8',

@@ -1,4 +1,4 @@
-import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { findLostCertificates } from './read-back.ts';
 import { openNodeClient } from '../../support/pki-cluster.ts';
 import { openRetryingClients } from './retrying-clients.ts';
@@ -20,7 +20,7 @@ const readersPerNode = 16;
  * stopped.
  */
 export async function checkWorkloads(
-  cluster: DevCluster,
+  cluster: TestCluster,
   { registers, certificates, grants }: Workloads,
 ): Promise<WorkloadCheckResult> {
   const violations: string[] = [];

@@ -1,4 +1,4 @@
-import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import type { ChaosHarness } from './chaos-harness.ts';
 import type { Fault, InjectedFault } from './fault.ts';
 import type { ClockFault } from './fault-file.ts';
@@ -43,7 +43,7 @@ async function stepAllClocks(harness: ChaosHarness, byMs: number): Promise<Injec
 async function skewClock(
   harness: ChaosHarness,
   clock: Exclude<ClockFault, { kind: 'accurate' }>,
-  node: DevNode = pickRandom(harness.nodes, harness.random),
+  node: TestNode = pickRandom(harness.nodes, harness.random),
 ): Promise<InjectedFault> {
   harness.setFaults(node, { clock });
   let offsetMs: number | undefined;
@@ -66,8 +66,8 @@ async function skewClock(
 }
 
 /** Returns how far the node's wall clock is ahead of this process's clock. */
-async function readClockOffsetMs(harness: ChaosHarness, node: DevNode): Promise<number | undefined> {
-  const response = await harness.cluster.call(node, 'GET', 'sys/health?standbyok=true').catch(() => undefined);
+async function readClockOffsetMs(harness: ChaosHarness, node: TestNode): Promise<number | undefined> {
+  const response = await node.call('GET', 'sys/health?standbyok=true').catch(() => undefined);
   const seconds = response?.body['server_time_utc'];
   return typeof seconds === 'number' ? seconds * second - Date.now() : undefined;
 }

@@ -1,6 +1,6 @@
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import type { ChaosHarness } from './chaos-harness.ts';
 import type { Fault, InjectedFault } from './fault.ts';
 import { pollUntil, pickRandom } from '../../support/wait.ts';
@@ -65,7 +65,7 @@ async function corruptFile(
 
 async function restore(
   harness: ChaosHarness,
-  node: DevNode,
+  node: TestNode,
   { data, backup }: { readonly data: string; readonly backup: string },
 ): Promise<void> {
   await harness.stop(node);
@@ -75,7 +75,7 @@ async function restore(
   harness.start(node);
 }
 
-async function isReady(harness: ChaosHarness, node: DevNode): Promise<boolean> {
+async function isReady(harness: ChaosHarness, node: TestNode): Promise<boolean> {
   const response = await harness.cluster
     .call(node, 'GET', 'sys/health?standbyok=true&haunhealthycode=200')
     .catch(() => undefined);

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { defaultRaftTimings } from '@lockstep/core/clocks/timings';
 import { hungDiskElectionTimeouts } from '@lockstep/core/limits';
-import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { exitCodeDiskFailure } from '@lockstep/server/node/exit-codes';
 import type { ChaosHarness } from './chaos-harness.ts';
 import type { Fault, InjectedFault } from './fault.ts';
@@ -40,12 +40,12 @@ export const diskFaults: readonly Fault[] = [
 ];
 
 /** Picks the leader with probability 0.5, otherwise a random follower. */
-async function pickNode(harness: ChaosHarness): Promise<DevNode> {
+async function pickNode(harness: ChaosHarness): Promise<TestNode> {
   const leader = await harness.cluster.waitForLeader();
   return harness.random() < 0.5 ? leader : pickRandom(harness.others(leader), harness.random);
 }
 
-function injectFileSizeLimit(harness: ChaosHarness, node: DevNode): InjectedFault {
+function injectFileSizeLimit(harness: ChaosHarness, node: TestNode): InjectedFault {
   harness.allowExitCodes(node, [exitCodeDiskFailure]);
   const before = harness.countExits(node, exitCodeDiskFailure);
   harness.limitFileSizes(node, fullBytes);
@@ -66,7 +66,7 @@ function fillDisk(harness: ChaosHarness): InjectedFault {
   return trackFatalFault(harness, { node, before, logPattern: /"disk":"exhausted"/, end: () => smallDisk.disk.free() });
 }
 
-function injectFailingSync(harness: ChaosHarness, node: DevNode): InjectedFault {
+function injectFailingSync(harness: ChaosHarness, node: TestNode): InjectedFault {
   harness.allowExitCodes(node, [exitCodeDiskFailure]);
   const before = harness.countExits(node, exitCodeDiskFailure);
   harness.setFaults(node, { disk: { kind: 'failing-sync' } });
@@ -74,7 +74,7 @@ function injectFailingSync(harness: ChaosHarness, node: DevNode): InjectedFault 
 }
 
 interface FatalFaultOptions {
-  readonly node: DevNode;
+  readonly node: TestNode;
   readonly before: number;
   readonly end: () => void;
   /** Matches the log line of a node that detects the fault before a write fails. */
@@ -102,7 +102,7 @@ function trackFatalFault(
   };
 }
 
-function injectSlowSync(harness: ChaosHarness, node: DevNode): InjectedFault {
+function injectSlowSync(harness: ChaosHarness, node: TestNode): InjectedFault {
   harness.setFaults(node, { disk: { kind: 'slow-sync', ms: slowMs } });
   let slowest = 0;
   return {
@@ -119,7 +119,7 @@ function injectSlowSync(harness: ChaosHarness, node: DevNode): InjectedFault {
 }
 
 /** Stalls the leader's fsync. The leader must step down on its own. */
-function injectStalledSync(harness: ChaosHarness, node: DevNode): InjectedFault {
+function injectStalledSync(harness: ChaosHarness, node: TestNode): InjectedFault {
   const logged = harness.logBytes(node);
   const sinceMs = performance.now();
   harness.setFaults(node, { disk: { kind: 'stalled-sync' } });
@@ -127,7 +127,7 @@ function injectStalledSync(harness: ChaosHarness, node: DevNode): InjectedFault 
     target: node.name,
     heal: async () => {
       const hasMoved = await pollUntil(hungDiskMs + observeTimeoutMs, async () => {
-        const leader = await harness.cluster.leader();
+        const leader = await harness.cluster.findLeader();
         return leader !== undefined && leader !== node;
       });
       const movedMs = Math.round(performance.now() - sinceMs);

@@ -1,6 +1,6 @@
 import { cpSync, existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import type { ChaosHarness } from './chaos-harness.ts';
 import type { Fault, InjectedFault } from './fault.ts';
 import { corruptDataExitCode } from './corruption-faults.ts';
@@ -60,10 +60,10 @@ async function wipeDisk(harness: ChaosHarness): Promise<InjectedFault> {
 }
 
 interface ExpectedDetection {
-  readonly node: DevNode;
+  readonly node: TestNode;
   readonly logPattern: RegExp;
   /** Nodes whose logs are searched for the pattern. */
-  readonly observers: readonly DevNode[];
+  readonly observers: readonly TestNode[];
 }
 
 /**
@@ -100,7 +100,7 @@ function startAndExpectDetection(
   };
 }
 
-async function pickFollower(harness: ChaosHarness): Promise<Folders & { readonly node: DevNode }> {
+async function pickFollower(harness: ChaosHarness): Promise<Folders & { readonly node: TestNode }> {
   const node = pickRandom(harness.others(await harness.cluster.waitForLeader()), harness.random);
   return { node, ...getFolders(node) };
 }
@@ -111,7 +111,7 @@ interface Folders {
   readonly older: string;
 }
 
-function getFolders(node: DevNode): Folders {
+function getFolders(node: TestNode): Folders {
   const home = dirname(node.configFile);
   return { data: join(home, 'data'), backup: join(home, 'data.kept'), older: join(home, 'data.older') };
 }

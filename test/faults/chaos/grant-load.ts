@@ -1,5 +1,5 @@
 import type { Client } from '@lockstep/client/client';
-import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { revocationMethods, grantRevocableAccess, setUpRevocationFixtures } from '../grants/grant.ts';
 import { type AccessProbeResult, sendAccessProbe, type AccessProbe } from '../grants/access-probe.ts';
 import { singleAttemptClientDeadlineMs } from './limits.ts';
@@ -49,7 +49,7 @@ function ignoreFailure<T>(promise: Promise<T>): Promise<T | undefined> {
   return promise.catch(() => undefined);
 }
 
-export async function setUpAccessRevocationWorkload(cluster: DevCluster): Promise<void> {
+export async function setUpAccessRevocationWorkload(cluster: TestCluster): Promise<void> {
   const clients = openRetryingClients(cluster);
   await setUpRevocationFixtures(pickRandom(clients, () => 0)).finally(() => {
     for (const client of clients) client.close();

@@ -1,4 +1,5 @@
-import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { pause, pickRandom } from '../../support/wait.ts';
 
 /** Fraction of faults that target the leader. The rest target a random node. */
@@ -19,7 +20,7 @@ export interface KillCounts {
 
 /** Kills or pauses random nodes until `isDone` returns true. Each node recovers before the next fault. */
 export async function killOrPauseRandomNodes(
-  cluster: DevCluster,
+  cluster: TestCluster,
   options: {
     readonly isDone: (kills: number) => boolean;
     readonly random: () => number;
@@ -33,7 +34,7 @@ export async function killOrPauseRandomNodes(
   while (!isDone(kills)) {
     await pause(random() * betweenMsMax);
     const leader = await cluster.waitForLeader();
-    const node: DevNode = random() < leaderShare ? leader : pickRandom(cluster.nodes, random);
+    const node: TestNode = random() < leaderShare ? leader : pickRandom(cluster.nodes, random);
     kills++;
     if (node === leader) leaders++;
     const isPaused = random() < pausedShare;
@@ -44,9 +45,9 @@ export async function killOrPauseRandomNodes(
     } else {
       await node.process.kill();
       await pause(random() * deadMsMax);
-      node.process.start({ nodeArguments: cluster.nodeArguments });
+      await node.open();
     }
-    await cluster.waitUntilReady(node);
+    await node.waitUntilReady();
     report(`${kills}: ${node.name} was ${isPaused ? 'halted' : 'killed'}; ${progress()}`);
   }
   return { kills, leaders };

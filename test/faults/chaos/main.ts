@@ -1,7 +1,7 @@
 // `npm run test:system -- chaos` runs node processes under load, injects faults, and verifies every acknowledged
 // result.
 import { parseArgs } from 'node:util';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../../support/cluster/ports.ts';
 import { runDatabaseChaosCommand } from '../database/account-chaos-command.ts';
 import { runLoginChaosCommand } from '../logins/login-chaos-command.ts';
 import { runChaos } from './run-chaos.ts';

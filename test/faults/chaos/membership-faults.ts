@@ -1,5 +1,5 @@
 import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
-import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import type { ChaosHarness } from './chaos-harness.ts';
 import type { Fault, InjectedFault } from './fault.ts';
 import { pollUntil, pause, pickRandom } from '../../support/wait.ts';
@@ -21,7 +21,7 @@ export const membershipFaults: readonly Fault[] = [
   { name: 'demoted, the leader killed meanwhile', inject: async (harness) => await demoteAndKillLeader(harness) },
 ];
 
-async function pickFollower(harness: ChaosHarness): Promise<DevNode> {
+async function pickFollower(harness: ChaosHarness): Promise<TestNode> {
   return pickRandom(harness.others(await harness.cluster.waitForLeader()), harness.random);
 }
 
@@ -48,7 +48,7 @@ function transferRepeatedly(harness: ChaosHarness): InjectedFault {
 }
 
 /** Demotes a voter to learner. Healing promotes it again. */
-async function demote(harness: ChaosHarness, node: DevNode): Promise<InjectedFault> {
+async function demote(harness: ChaosHarness, node: TestNode): Promise<InjectedFault> {
   const isLearner = await ensureRole(harness, node, 'learner');
   return { target: node.name, heal: async () => await promote(harness, node, isLearner) };
 }
@@ -77,7 +77,7 @@ async function demoteAndKillLeader(harness: ChaosHarness): Promise<InjectedFault
   };
 }
 
-async function promote(harness: ChaosHarness, node: DevNode, wasSeen: boolean): Promise<string | undefined> {
+async function promote(harness: ChaosHarness, node: TestNode, wasSeen: boolean): Promise<string | undefined> {
   const isVoter = await ensureRole(harness, node, 'voter');
   if (!isVoter) throw new Error(`${node.name} does not become a voter within ${changeTimeoutMs} ms`);
   return wasSeen ? 'demoted and promoted again' : undefined;
@@ -87,7 +87,7 @@ async function promote(harness: ChaosHarness, node: DevNode, wasSeen: boolean): 
  * Promotes or demotes `node` until it has the given role, sending each request through a random node. Returns false on
  * timeout.
  */
-async function ensureRole(harness: ChaosHarness, node: DevNode, role: 'learner' | 'voter'): Promise<boolean> {
+async function ensureRole(harness: ChaosHarness, node: TestNode, role: 'learner' | 'voter'): Promise<boolean> {
   return await pollUntil(changeTimeoutMs, async () => {
     if ((await getRole(harness, node)) === role) return true;
     await requestChange(harness, pickRandom(harness.nodes, harness.random), role === 'voter' ? 'promote' : 'demote', {
@@ -100,9 +100,9 @@ async function ensureRole(harness: ChaosHarness, node: DevNode, role: 'learner' 
 }
 
 /** Returns the node's role according to the leader, or undefined if the request fails. */
-async function getRole(harness: ChaosHarness, node: DevNode): Promise<string | undefined> {
-  const response = await harness.cluster
-    .call(pickRandom(harness.nodes, harness.random), 'GET', 'sys/cluster/members')
+async function getRole(harness: ChaosHarness, node: TestNode): Promise<string | undefined> {
+  const response = await pickRandom(harness.nodes, harness.random)
+    .call('GET', 'sys/cluster/members')
     .catch(() => undefined);
   const data: unknown = response?.status === 200 ? response.body['data'] : undefined;
   if (typeof data !== 'object' || data === null || !('members' in data) || !Array.isArray(data.members))
@@ -113,9 +113,9 @@ async function getRole(harness: ChaosHarness, node: DevNode): Promise<string | u
 
 async function requestChange(
   harness: ChaosHarness,
-  through: DevNode,
+  through: TestNode,
   action: 'transfer' | 'demote' | 'promote',
   body: { readonly node?: string },
 ): Promise<AdminResponse | undefined> {
-  return await harness.cluster.call(through, 'POST', `sys/cluster/${action}`, { ...body }).catch(() => undefined);
+  return await through.call('POST', `sys/cluster/${action}`, { body: { ...body } }).catch(() => undefined);
 }

@@ -1,4 +1,4 @@
-import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import type { ChaosHarness } from './chaos-harness.ts';
 import type { Fault, InjectedFault } from './fault.ts';
 import type { LinkCondition } from './half-pipe.ts';
@@ -48,7 +48,7 @@ function partitionInTwo(harness: ChaosHarness): InjectedFault {
 }
 
 /** Partitions the cluster into two groups, with one follower connected to both. */
-function partitionWithBridge(harness: ChaosHarness, leader: DevNode): InjectedFault {
+function partitionWithBridge(harness: ChaosHarness, leader: TestNode): InjectedFault {
   const bridgeNode = pickRandom(harness.others(leader), harness.random);
   const rest = shuffle(harness.others(bridgeNode), harness.random);
   const middle = Math.ceil(rest.length / 2);
@@ -70,7 +70,7 @@ function partitionAsRing(harness: ChaosHarness): InjectedFault {
 }
 
 /** Repeatedly cuts and restores one of the leader's links. Links between followers carry too little traffic to test. */
-function flapLink(harness: ChaosHarness, one: DevNode): InjectedFault {
+function flapLink(harness: ChaosHarness, one: TestNode): InjectedFault {
   const other = pickRandom(harness.others(one), harness.random);
   let isDone = false;
   const flap = async (): Promise<void> => {
@@ -147,7 +147,7 @@ function injectPartition(harness: ChaosHarness, target: string, begin: () => voi
   };
 }
 
-function cutLinks(harness: ChaosHarness, some: readonly DevNode[], rest: readonly DevNode[]): void {
+function cutLinks(harness: ChaosHarness, some: readonly TestNode[], rest: readonly TestNode[]): void {
   for (const one of some) {
     for (const other of rest) {
       harness.network.set(one.name, other.name, cut);
@@ -157,7 +157,7 @@ function cutLinks(harness: ChaosHarness, some: readonly DevNode[], rest: readonl
 }
 
 /** Splits the nodes at random into a non-empty minority and a majority. */
-function split(harness: ChaosHarness): readonly [readonly DevNode[], readonly DevNode[]] {
+function split(harness: ChaosHarness): readonly [readonly TestNode[], readonly TestNode[]] {
   const order = shuffle(harness.nodes, harness.random);
   const minority = 1 + Math.floor(harness.random() * harness.minority);
   return [order.slice(0, minority), order.slice(minority)];

@@ -1,4 +1,4 @@
-import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import type { ChaosHarness } from './chaos-harness.ts';
 import type { Fault, InjectedFault } from './fault.ts';
 import { isProcessStopped } from './process-state.ts';
@@ -41,11 +41,11 @@ export const processFaults: readonly Fault[] = [
   { name: 'rolling restart', inject: async (harness) => await restartInTurn(harness) },
 ];
 
-async function pickFollower(harness: ChaosHarness): Promise<DevNode> {
+async function pickFollower(harness: ChaosHarness): Promise<TestNode> {
   return pickRandom(harness.others(await harness.cluster.waitForLeader()), harness.random);
 }
 
-async function killNodes(harness: ChaosHarness, nodes: readonly DevNode[]): Promise<InjectedFault> {
+async function killNodes(harness: ChaosHarness, nodes: readonly TestNode[]): Promise<InjectedFault> {
   const pids = nodes.map((node) => node.process.pid);
   await Promise.all(nodes.map((node) => harness.kill(node)));
   return {
@@ -79,10 +79,10 @@ async function forceSnapshotCatchUp(harness: ChaosHarness): Promise<InjectedFaul
   };
 }
 
-async function compactOthers(harness: ChaosHarness, node: DevNode): Promise<void> {
+async function compactOthers(harness: ChaosHarness, node: TestNode): Promise<void> {
   for (const other of harness.others(node))
     await Promise.race([
-      harness.cluster.call(other, 'POST', 'sys/storage/raft/compact', {}).catch(() => undefined),
+      other.call('POST', 'sys/storage/raft/compact', { body: {} }).catch(() => undefined),
       pause(compactTimeoutMs),
     ]);
 }
@@ -115,7 +115,7 @@ async function injectCrashLoop(
   };
 }
 
-async function pauseNodes(nodes: readonly DevNode[]): Promise<InjectedFault> {
+async function pauseNodes(nodes: readonly TestNode[]): Promise<InjectedFault> {
   for (const node of nodes) node.process.pause();
   const areStopped = await pollUntil(startedWithinMs, () =>
     nodes.every((node) => node.process.pid !== undefined && isProcessStopped(node.process.pid)),
@@ -141,10 +141,10 @@ async function restartInTurn(harness: ChaosHarness): Promise<InjectedFault> {
   return { target: 'all in turn', holdMs: 0, heal: () => Promise.resolve(observed) };
 }
 
-async function waitUntilReady(harness: ChaosHarness, nodes: readonly DevNode[]): Promise<void> {
+async function waitUntilReady(harness: ChaosHarness, nodes: readonly TestNode[]): Promise<void> {
   await Promise.all(nodes.map((node) => harness.waitUntilReady(node)));
 }
 
-function joinNames(nodes: readonly DevNode[]): string {
+function joinNames(nodes: readonly TestNode[]): string {
   return nodes.map(({ name }) => name).join('+');
 }

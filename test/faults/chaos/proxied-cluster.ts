@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type ClusterFiles, openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { registerExitCleanup } from '../../support/exit-cleanup.ts';
 import { createFaultFileWithNoFaults, writeFaultFile } from './fault-file.ts';
 import { PeerNetwork, type PeerEndpoint } from './peer-network.ts';
@@ -9,7 +9,7 @@ import { mountSizeLimitedDisk, type SizeLimitedDisk } from './small-disk.ts';
 
 /** A cluster of real processes whose nodes reach each other only through proxies in this process. */
 export interface ProxiedCluster {
-  readonly cluster: DevCluster;
+  readonly cluster: TestCluster;
   readonly network: PeerNetwork;
   /** The node with a size-limited file system, if one was requested and could be mounted. */
   readonly smallDisk: { readonly node: string; readonly disk: SizeLimitedDisk } | undefined;
@@ -35,8 +35,8 @@ const firstAddress = 11;
 /** Starts a new cluster in which each node has its own loopback address and a proxy in front of its peer port. */
 export async function startProxiedCluster(options: ProxiedClusterOptions): Promise<ProxiedCluster> {
   const { directory, nodes, basePort, random, report } = options;
-  const clusterOptions = { directory, nodes, basePort, plainHttp: false };
-  const files = await openClusterFiles(clusterOptions);
+  const clusterOptions = { directory, nodes, hasTls: true, hasKv: true };
+  const files = await TestCluster.create(clusterOptions);
   const network = await PeerNetwork.open(listPeerEndpoints(files), random);
   writeFaultFiles(files, network);
   const smallDisk = options.hasSmallDisk === true ? mountFirstNodeDisk(files) : undefined;
@@ -45,7 +45,7 @@ export async function startProxiedCluster(options: ProxiedClusterOptions): Promi
     new URL('./node-faults.ts', import.meta.url).href,
     ...(options.nodeArguments ?? []),
   ];
-  const cluster = await DevCluster.start(clusterOptions, { report, nodeArguments }).catch(async (error: unknown) => {
+  const cluster = await TestCluster.start({ ...clusterOptions, nodeArguments }).catch(async (error: unknown) => {
     await network.close();
     smallDisk?.disk.unmount();
     throw error;

@@ -1,5 +1,6 @@
 import type { Client } from '@lockstep/client/client';
-import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { openNodeClient, type Transport, transports } from '../../support/pki-cluster.ts';
 
 /** Certificates per list page. A node needs about 20 ms to read, decrypt and parse one page. */
@@ -18,7 +19,7 @@ const deadlineMs = 60_000;
  * gRPC, and a sample of certificates is also read individually.
  */
 export async function findLostCertificates(
-  cluster: DevCluster,
+  cluster: TestCluster,
   certificates: ReadonlyMap<string, string>,
 ): Promise<readonly string[]> {
   const lost = await Promise.all(cluster.nodes.map((node) => findLostOnNode(cluster, node, certificates)));
@@ -26,8 +27,8 @@ export async function findLostCertificates(
 }
 
 async function findLostOnNode(
-  cluster: DevCluster,
-  node: DevNode,
+  cluster: TestCluster,
+  node: TestNode,
   certificates: ReadonlyMap<string, string>,
 ): Promise<readonly string[]> {
   const clients = transports.map((transport) => ({

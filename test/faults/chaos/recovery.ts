@@ -1,11 +1,11 @@
 import type { Client } from '@lockstep/client/client';
-import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { openNodeClient } from '../../support/pki-cluster.ts';
 import { clusterRecoveryTimeoutMs, singleAttemptClientDeadlineMs } from './limits.ts';
 import { pollUntil } from '../../support/wait.ts';
 
 /** Returns the time until every node has acknowledged a write, or undefined on timeout. */
-export async function measureRecoveryMs(cluster: DevCluster): Promise<number | undefined> {
+export async function measureRecoveryMs(cluster: TestCluster): Promise<number | undefined> {
   const sinceMs = performance.now();
   const options = { deadlineMs: singleAttemptClientDeadlineMs, attemptsMax: 1 };
   const acceptsWrite = async (client: Client, name: string): Promise<boolean> => {

@@ -1,5 +1,5 @@
 import type { Client } from '@lockstep/client/client';
-import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { openNodeClient, transports } from '../../support/pki-cluster.ts';
 import { CertificateWorkload } from './certificate-load.ts';
 import { AccessRevocationWorkload } from './grant-load.ts';
@@ -35,7 +35,7 @@ export class WorkloadRunner {
   #isStopped = false;
 
   constructor(
-    cluster: DevCluster,
+    cluster: TestCluster,
     loads: Workloads,
     options: { readonly random: () => number; readonly thinkTimeMs: number },
   ) {

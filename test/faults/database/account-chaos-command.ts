@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../../support/cluster/ports.ts';
 import { runDatabaseChaos } from './run-account-chaos.ts';
 
 const usage = `usage: npm run test:system -- chaos database [--kills N] [--seed N] [--keep]

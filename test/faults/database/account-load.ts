@@ -4,7 +4,7 @@ import {
   createAuthenticatedClient,
   type LoginConfig,
 } from '@lockstep/client/authenticated-client';
-import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { pause, pickRandom } from '../../support/wait.ts';
 import { openFailoverClient, transports } from '../../support/pki-cluster.ts';
 import type { ExternalDatabase } from './external-database.ts';
@@ -52,7 +52,7 @@ export class DatabaseAccountWorkload {
   readonly #retained: LeasedDatabaseAccount[] = [];
   #isStopped = false;
 
-  constructor(cluster: DevCluster, options: DatabaseAccountWorkloadOptions) {
+  constructor(cluster: TestCluster, options: DatabaseAccountWorkloadOptions) {
     this.#options = options;
     // Each client starts at a different node and fails over to the others.
     this.#clients = cluster.nodes.flatMap((_, first) => {

@@ -6,7 +6,7 @@ import {
   type DatabaseTestServer,
   databaseTestServers,
 } from '@lockstep/engine-database/test-servers/real-databases.fixture';
-import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { ExternalDatabase } from './external-database.ts';
 
 /** A real database server that the chaos test can kill and pause. */
@@ -70,13 +70,13 @@ function toSecret(text: unknown): Secret {
  * Configures each database with a default TTL of `shortTtlSeconds`. Returns an AppRole login that may request accounts.
  */
 export async function enableDatabases(
-  cluster: DevCluster,
+  cluster: TestCluster,
   databases: readonly ChaosDatabase[],
   shortTtlSeconds: number,
 ): Promise<LoginConfig> {
   const node = await cluster.waitForLeader();
   const post = async (path: string, body: { readonly [name: string]: unknown }): Promise<void> => {
-    const response = await cluster.call(node, 'POST', path, body);
+    const response = await node.call('POST', path, { body });
     if (response.status >= 300) throw new Error(`${path} failed with ${response.status}: ${response.text}`);
   };
   await post('sys/mounts/database', { type: 'database' });

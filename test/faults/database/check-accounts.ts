@@ -1,5 +1,5 @@
 import type { Client } from '@lockstep/client/client';
-import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { pollUntil } from '../../support/wait.ts';
 import { openFailoverClient } from '../../support/pki-cluster.ts';
 import type { LeasedDatabaseAccount } from './account-load.ts';
@@ -19,7 +19,7 @@ export interface AccountCheckResult {
 
 /** Compares the database accounts with the cluster's leases, and logs in with each account that has a live lease. */
 export async function checkAccountsMatchLeases(
-  options: { readonly cluster: DevCluster; readonly databases: readonly ExternalDatabase[] },
+  options: { readonly cluster: TestCluster; readonly databases: readonly ExternalDatabase[] },
   accounts: readonly LeasedDatabaseAccount[],
 ): Promise<AccountCheckResult> {
   const client = openFailoverClient(options.cluster, options.cluster.nodes, 'http', { deadlineMs: 30_000 });

@@ -1,4 +1,4 @@
-import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { killOrPauseRandomNodes } from '../chaos/kill-at-random.ts';
 import { workerThinkTimeMs } from '../chaos/limits.ts';
 import { createSeededRandom } from '../../support/random.ts';
@@ -38,8 +38,8 @@ export async function runDatabaseChaos(
   const random = createSeededRandom(options.seed);
   const databases = await startDatabases(report);
   try {
-    const clusterOptions = { directory: folder.path, nodes: 3, basePort, plainHttp: false };
-    const cluster = await DevCluster.start(clusterOptions, { report });
+    const clusterOptions = { directory: folder.path, nodes: 3, hasTls: true, hasKv: true };
+    const cluster = await TestCluster.start(clusterOptions);
     try {
       const login = await enableDatabases(cluster, databases, shortTtlSeconds);
       const load = new DatabaseAccountWorkload(cluster, {

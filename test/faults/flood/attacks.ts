@@ -1,9 +1,9 @@
 import { connect as connectHttp2 } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls, createSecureContext } from 'node:tls';
-import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
-export type NodeAddresses = Pick<DevNode, 'http' | 'grpc' | 'peer'>;
+export type NodeAddresses = Pick<TestNode, 'http' | 'grpc' | 'peer'>;
 
 /** Sends abusive traffic on one unauthenticated connection, and resolves when the connection closes. */
 export type Attack = (node: NodeAddresses) => Promise<void>;

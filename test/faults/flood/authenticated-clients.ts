@@ -1,9 +1,10 @@
 import { sendAdminRequest, HttpClient } from '@lockstep/dev-cluster/admin-call';
-import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 /** Request statistics of one authenticated client. */
 export interface ClientStats {
-  readonly node: DevNode;
+  readonly node: TestNode;
   readonly mode: ConnectionMode;
   succeeded: number;
   refused: number;
@@ -25,7 +26,7 @@ const source = process.platform === 'linux' ? { localAddress: '127.0.0.2' } : {}
 
 /** Writes and reads back secrets on every node, in both connection modes, until `signal` aborts. */
 export async function runAuthenticatedClients(
-  cluster: DevCluster,
+  cluster: TestCluster,
   signal: AbortSignal,
 ): Promise<readonly ClientStats[]> {
   return await Promise.all(
@@ -34,7 +35,7 @@ export async function runAuthenticatedClients(
 }
 
 async function runClient(
-  cluster: DevCluster,
+  cluster: TestCluster,
   client: Pick<ClientStats, 'node' | 'mode'>,
   signal: AbortSignal,
 ): Promise<ClientStats> {
@@ -56,7 +57,7 @@ async function runClient(
 }
 
 async function tryWriteAndRead(
-  cluster: DevCluster,
+  cluster: TestCluster,
   { node, mode }: Pick<ClientStats, 'node' | 'mode'>,
   { turn, ...agent }: { readonly turn: number; readonly agent?: HttpClient },
 ): Promise<string | undefined> {

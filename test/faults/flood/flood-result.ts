@@ -1,11 +1,11 @@
-import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import type { NodeMetricsSample } from './node-watch.ts';
 import type { ClientStats } from './authenticated-clients.ts';
 
 /** Measurements of nodes and authenticated clients during a flood. */
 export interface FloodResult {
   readonly nodes: readonly {
-    readonly node: DevNode;
+    readonly node: TestNode;
     readonly first: NodeMetricsSample;
     readonly last: NodeMetricsSample;
     readonly peakMegabytes: number;

@@ -1,6 +1,6 @@
 // npm run test:system -- flood: checks that unauthenticated clients cannot starve peers or authenticated clients.
 import { parseArgs } from 'node:util';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../../support/cluster/ports.ts';
 import { BenchmarkArgs, UsageError } from '../../support/benchmark-args.ts';
 import { runFlood } from './run-flood.ts';
 

@@ -1,5 +1,6 @@
 import { readFileSync, statSync } from 'node:fs';
-import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { readCpuSeconds } from '../../support/cpu-time.ts';
 import { fetchNodeMetrics } from '../../support/node-metrics.ts';
 
@@ -10,7 +11,7 @@ export interface NodeMetricsSample {
   readonly cpuSeconds: number;
 }
 
-export async function sampleNodeMetrics(cluster: DevCluster, node: DevNode): Promise<NodeMetricsSample> {
+export async function sampleNodeMetrics(cluster: TestCluster, node: TestNode): Promise<NodeMetricsSample> {
   const metrics = await fetchNodeMetrics(cluster, node);
   return {
     term: metrics.get('lockstep_raft_term') ?? 0,
@@ -23,7 +24,7 @@ export async function sampleNodeMetrics(cluster: DevCluster, node: DevNode): Pro
 const pollIntervalMs = 500;
 
 /** Returns the node's peak resident memory, sampled until `signal` aborts. */
-export async function watchPeakMemoryMegabytes(node: DevNode, signal: AbortSignal): Promise<number> {
+export async function watchPeakMemoryMegabytes(node: TestNode, signal: AbortSignal): Promise<number> {
   let peak = 0;
   while (!signal.aborted) {
     peak = Math.max(peak, readRssMegabytes(node));
@@ -33,7 +34,7 @@ export async function watchPeakMemoryMegabytes(node: DevNode, signal: AbortSigna
 }
 
 /** Reads resident memory from /proc. Returns 0 on systems other than Linux. */
-function readRssMegabytes(node: DevNode): number {
+function readRssMegabytes(node: TestNode): number {
   try {
     const status = readFileSync(`/proc/${node.process.pid}/status`, 'utf8');
     return Math.round(Number(/^VmRSS:\s+(\d+) kB$/m.exec(status)?.[1] ?? 0) / 1024);

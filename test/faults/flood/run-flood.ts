@@ -1,4 +1,4 @@
-import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { FloodProcess } from './flood-process.ts';
 import { sampleNodeMetrics, watchPeakMemoryMegabytes } from './node-watch.ts';
@@ -14,8 +14,8 @@ export interface FloodOptions {
 /** Floods every port of a cluster with unauthenticated clients. Returns the failed checks. */
 export async function runFlood(options: FloodOptions, report: (line: string) => void): Promise<readonly string[]> {
   const folder = createTemporaryFolder('lockstep-flood-');
-  const clusterOptions = { directory: folder.path, nodes: 3, basePort: options.basePort, plainHttp: false };
-  const cluster = await DevCluster.start(clusterOptions, { report });
+  const clusterOptions = { directory: folder.path, nodes: 3, hasTls: true, hasKv: true };
+  const cluster = await TestCluster.start(clusterOptions);
   const failures: string[] = [];
   for (const node of cluster.nodes)
     node.process.onUnexpectedExit((code, signal) => failures.push(`${node.name} ended (${signal ?? `exit ${code}`})`));
@@ -35,7 +35,7 @@ export async function runFlood(options: FloodOptions, report: (line: string) => 
 
 /** Runs authenticated clients from the start of the flood until all attackers have been active for `seconds`. */
 async function measureFlood(
-  cluster: DevCluster,
+  cluster: TestCluster,
   { attackers, seconds }: FloodOptions,
   report: (line: string) => void,
 ): Promise<FloodResult> {

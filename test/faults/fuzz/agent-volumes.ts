@@ -8,7 +8,7 @@ import { type AgentContext, openAgentContext } from '@lockstep/agent/workload/co
 import type { Workload } from '@lockstep/agent/workload/options';
 import { startWorkload } from '@lockstep/agent/workload/workload';
 import type { JsonObject } from '@lockstep/client';
-import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { buildSlowDsaPrivateKey } from '@lockstep/x509/hostile-keys.fixture';
 import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
@@ -76,11 +76,11 @@ const scenarios: { readonly [name: string]: Attributes } = {
 /** Delivers expensive volumes as the CSI driver does, but without mounts. Each is followed by an ordinary volume, which must become ready. */
 export async function runExpensiveVolumes(basePort: number, report: (line: string) => void): Promise<FuzzOutcome> {
   const folder = createTemporaryFolder('lockstep-fuzz-');
-  const cluster = await DevCluster.start({ directory: folder.path, nodes: 1, basePort, plainHttp: true }, { report });
+  const cluster = await TestCluster.start({ directory: folder.path, nodes: 1, hasKv: true });
   const failures: string[] = [];
   try {
     const node = await cluster.waitForLeader();
-    for (const [path, data] of Object.entries(setup)) await cluster.call(node, 'POST', path, data);
+    for (const [path, data] of Object.entries(setup)) await node.call('POST', path, { body: data });
     const context = openAgentContext({ connection: { addresses: [node.http] }, now: Date.now, log: () => undefined });
     for (const [name, attributes] of Object.entries(scenarios)) {
       const stopProbe = startStallProbe();

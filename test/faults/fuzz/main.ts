@@ -1,6 +1,6 @@
 // npm run test:system -- fuzz: no input may crash a node or an agent, or block its event loop.
 import { parseArgs } from 'node:util';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../../support/cluster/ports.ts';
 import { BenchmarkArgs, UsageError } from '../../support/benchmark-args.ts';
 import { fuzzAgentParsers } from './agent-parsers.ts';
 import { runExpensiveVolumes } from './agent-volumes.ts';

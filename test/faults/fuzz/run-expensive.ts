@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { isObject } from '@lockstep/contract/fields';
 import { type AdminResponse, sendAdminRequest, HttpClient } from '@lockstep/dev-cluster/admin-call';
-import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { FuzzGenerator } from './fuzz-generator.ts';
 import { generateLargeRequest, engineMountRequests } from './routes.ts';
@@ -21,11 +22,11 @@ export async function runExpensiveRequests(
 ): Promise<FuzzOutcome> {
   const folder = createTemporaryFolder('lockstep-fuzz-');
   const nodeArguments = ['--import', new URL('./stall-probe.ts', import.meta.url).href];
-  const clusterOptions = { directory: folder.path, nodes: 1, basePort, plainHttp: true };
-  const cluster = await DevCluster.start(clusterOptions, { report, nodeArguments });
+  const clusterOptions = { directory: folder.path, nodes: 1, hasKv: true };
+  const cluster = await TestCluster.start({ ...clusterOptions, nodeArguments });
   try {
     const node = await cluster.waitForLeader();
-    for (const { path, data } of engineMountRequests) await cluster.call(node, 'POST', path, data);
+    for (const { path, data } of engineMountRequests) await node.call('POST', path, { body: data });
     const client = new MeasuringClient(node, cluster.rootToken);
     const generated = async (): Promise<void> => {
       const untilMs = performance.now() + seconds * 1000;
@@ -52,12 +53,12 @@ class MeasuringClient implements ScenarioClient {
   readonly failures: string[] = [];
   sent = 0;
   longest = { stallMs: 0, path: '' };
-  readonly #node: DevNode;
+  readonly #node: TestNode;
   readonly #rootToken: string;
   readonly #agent = new HttpClient();
   #logOffset = 0;
 
-  constructor(node: DevNode, rootToken: string) {
+  constructor(node: TestNode, rootToken: string) {
     this.#node = node;
     this.#rootToken = rootToken;
     // Discard the stalls logged during startup.

@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { FuzzGenerator } from './fuzz-generator.ts';
 import { type FuzzExchange, formatFuzzExchange } from './exchange.ts';
@@ -31,17 +32,17 @@ const faultEvents = new Set(['fatal', 'listener-fault', 'request-fault']);
 /** Sends malformed traffic to every port of a cluster. Reports a failure if a node exits or logs an internal error. */
 export async function runFuzz(options: FuzzOptions, report: (line: string) => void): Promise<FuzzOutcome> {
   const folder = createTemporaryFolder('lockstep-fuzz-');
-  const clusterOptions = { directory: folder.path, nodes: options.nodes, basePort: options.basePort, plainHttp: false };
-  const cluster = await DevCluster.start(clusterOptions, { report });
+  const clusterOptions = { directory: folder.path, nodes: options.nodes, hasTls: true, hasKv: true };
+  const cluster = await TestCluster.start(clusterOptions);
   const failures: string[] = [];
   for (const node of cluster.nodes)
     node.process.onUnexpectedExit((code, signal) => failures.push(`${node.name} ended (${signal ?? `exit ${code}`})`));
   try {
     for (const { path, data } of engineMountRequests)
-      await cluster.call(await cluster.waitForLeader(), 'POST', path, data);
+      await (await cluster.waitForLeader()).call('POST', path, { body: data });
     const recent = new Map<number, string>();
     const sent = await sendAll(cluster, options, { failures, recent });
-    for (const node of cluster.nodes) if (node.process.isRunning) await cluster.waitUntilReady(node);
+    for (const node of cluster.nodes) if (node.process.isRunning) await node.waitUntilReady();
     failures.push(...cluster.nodes.flatMap(readInternalErrors));
     if (failures.length > 0) {
       folder.keep();
@@ -57,7 +58,7 @@ export async function runFuzz(options: FuzzOptions, report: (line: string) => vo
 }
 
 async function sendAll(
-  cluster: DevCluster,
+  cluster: TestCluster,
   { seconds, seed, turns }: FuzzOptions,
   { failures, recent }: { readonly failures: readonly string[]; readonly recent: Map<number, string> },
 ): Promise<number> {
@@ -92,7 +93,7 @@ function generateExchange(generator: FuzzGenerator, token: string): FuzzExchange
 }
 
 /** Returns up to ten distinct internal errors from a node's log. */
-export function readInternalErrors(node: DevNode): readonly string[] {
+export function readInternalErrors(node: TestNode): readonly string[] {
   const seen = new Map<string, string>();
   for (const line of readFileSync(node.logFile, 'utf8').split('\n')) {
     const event = /"event":"([a-z-]+)"/.exec(line)?.[1];

@@ -2,11 +2,11 @@ import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
-import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import type { FuzzExchange, FuzzPort } from './exchange.ts';
 
 /** Loads a node's peer key and certificate, simulating an attacker who stole its files. */
-export function loadPeerTlsContext({ configFile }: DevNode): SecureContext {
+export function loadPeerTlsContext({ configFile }: TestNode): SecureContext {
   const read = (name: string): Buffer => readFileSync(join(dirname(configFile), name));
   return createSecureContext({ cert: read('peer.pem'), key: read('peer.key') });
 }
@@ -18,7 +18,7 @@ const exchangeTimeoutMs = 5_000;
 
 /** Sends an exchange to a node. Resolves when the connection closes, regardless of the outcome. */
 export function sendFuzzExchange(
-  node: Pick<DevNode, FuzzPort>,
+  node: Pick<TestNode, FuzzPort>,
   exchange: FuzzExchange,
   member: SecureContext,
 ): Promise<void> {

@@ -217,7 +217,7 @@ async function restore({ cluster, report }: Run, { file }: Backup): Promise<numb
 /** Starts a stopped node, and returns the time until it serves. */
 async function restart(cluster: VolumeCluster, node: VolumeNode): Promise<string> {
   const startedMs = performance.now();
-  node.process.start();
+  await node.open();
   await cluster.waitUntilServing(node);
   return formatSeconds(startedMs);
 }

@@ -94,7 +94,7 @@ async function catchUp(run: Run, node: VolumeNode): Promise<void> {
     return Number(compacted['compacted_index']) > stoppedIndex;
   });
   node.disk.fill(lowFreeBytes);
-  await requireSpaceErrorThenRecovery(run, node, async () => node.process.start());
+  await requireSpaceErrorThenRecovery(run, node, async () => await node.open());
   assert((await cluster.readMetric(node, 'lockstep_raft_snapshots_installed_total')) > 0);
 }
 
@@ -112,7 +112,7 @@ async function restore(run: Run, node: VolumeNode, file: string): Promise<number
   await node.process.stop();
   await runRestore();
   const restoredMs = performance.now();
-  await requireSpaceErrorThenRecovery(run, node, async () => node.process.start());
+  await requireSpaceErrorThenRecovery(run, node, async () => await node.open());
   return restoredMs;
 }
 

@@ -5,11 +5,9 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type AdminResponse, HttpClient, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { bootstrapCluster } from '@lockstep/server/node/bootstrap/bootstrap-cluster';
-import {
-  DynamicMembershipTestCluster,
-  type DynamicMembershipTestNode,
-  type Ports,
-} from '../../support/dynamic-cluster.fixture.ts';
+import type { NodePorts } from '../../support/cluster/ports.ts';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { registerExitCleanup } from '../../support/exit-cleanup.ts';
 import { pause } from '../../support/wait.ts';
 import { mountSizeLimitedDisk, type SizeLimitedDisk } from '../chaos/small-disk.ts';
@@ -31,7 +29,7 @@ export const smallClusterConfig: VolumeClusterOptions['config'] = {
   raft: { election_timeout_ms: 3_000 },
 };
 
-export type VolumeNode = DynamicMembershipTestNode & { readonly disk: SizeLimitedDisk; readonly dataDirectory: string };
+export type VolumeNode = TestNode & { readonly disk: SizeLimitedDisk; readonly dataDirectory: string };
 
 export interface VolumeClusterOptions extends SeedOptions {
   readonly volumeBytes: number;
@@ -58,7 +56,7 @@ export class VolumeCluster {
   readonly nodes: VolumeNode[] = [];
   /** Time limit of each wait. It only detects hangs. */
   readonly timeoutMs: number;
-  readonly #cluster = new DynamicMembershipTestCluster();
+  readonly #cluster = await TestCluster.create({ nodes: 0 });
   readonly #options: VolumeClusterOptions;
   readonly #agent = new HttpClient();
   readonly #exits: string[] = [];
@@ -89,7 +87,7 @@ export class VolumeCluster {
     const kept = cache === undefined ? undefined : join(cache, `${stateBytes / MiB}-mib`);
     const node =
       kept !== undefined && existsSync(join(kept, 'seed.json')) ? await this.#load(kept) : await this.#seed(kept);
-    node.process.start();
+    await node.open();
     await this.waitUntilServing(node);
     return node;
   }
@@ -111,7 +109,7 @@ export class VolumeCluster {
   /** Starts a new node with an invitation, without waiting for it. */
   async invite(node: VolumeNode): Promise<void> {
     const { token } = await (await this.findLeader()).data('POST', 'sys/cluster/invite', {});
-    node.startWithToken(String(token));
+    await node.startWithToken(String(token));
   }
 
   /** Waits until an invited node has caught up, and makes it a voter. */
@@ -211,7 +209,7 @@ export class VolumeCluster {
   async startCorrupted(node: VolumeNode): Promise<void> {
     await corruptFirstSecret(node.dataDirectory, this.records.mount);
     const from = node.logged.length;
-    node.process.start();
+    await node.open();
     await this.waitFor(`${node.name} to detect the corruption`, async () => {
       await this.#readFirstSecret(node);
       return node.logged.includes('"event":"state-corrupt"', from);
@@ -243,7 +241,7 @@ export class VolumeCluster {
   async #seed(kept: string | undefined): Promise<VolumeNode> {
     const node = await this.createNode('node-1');
     await bootstrapCluster(node.configFile, { nowMs: Date.now(), isDryRun: false });
-    node.process.start();
+    await node.open();
     await this.findLeader();
     this.#cluster.rootToken = String((await node.data('PUT', 'sys/init', {}))['root_token']);
     await node.waitUntilServing();

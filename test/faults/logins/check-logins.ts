@@ -1,5 +1,5 @@
 import type { Client } from '@lockstep/client/client';
-import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { pollUntil } from '../../support/wait.ts';
 import { openNodeClient } from '../../support/pki-cluster.ts';
 import { type ExpectedLifetime, serverRequestTimeoutMs, type RequestTimeSpan } from './lifetime.ts';
@@ -23,7 +23,7 @@ export interface LoginCheckResult {
  * client request could have created.
  */
 export async function checkTokenAndLeaseLifetimes(
-  cluster: DevCluster,
+  cluster: TestCluster,
   ledger: LoginLedger,
   report: (line: string) => void,
 ): Promise<LoginCheckResult> {

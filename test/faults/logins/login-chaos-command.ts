@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../../support/cluster/ports.ts';
 import { runLoginChaos } from './run-login-chaos.ts';
 
 const usage = `usage: npm run test:system -- chaos services [--services N] [--per-second N] [--seed N] [--keep]

@@ -1,5 +1,5 @@
 import type { Client, JsonObject, Outcome } from '@lockstep/client/client';
-import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { pause, pickRandom } from '../../support/wait.ts';
 import { openFailoverClient, transports } from '../../support/pki-cluster.ts';
 import {
@@ -39,7 +39,7 @@ export class LoginWorkload {
   readonly #clients: readonly Client[];
   #isDone = false;
 
-  constructor(cluster: DevCluster, options: LoginWorkloadOptions) {
+  constructor(cluster: TestCluster, options: LoginWorkloadOptions) {
     this.#options = options;
     // Each client starts at a different node and fails over to the others.
     this.#clients = cluster.nodes.flatMap((_, first) => {

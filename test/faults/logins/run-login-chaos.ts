@@ -1,4 +1,4 @@
-import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { killOrPauseRandomNodes } from '../chaos/kill-at-random.ts';
 import { openFailoverClient } from '../../support/pki-cluster.ts';
 import { createSeededRandom } from '../../support/random.ts';
@@ -35,8 +35,8 @@ export async function runLoginChaos(
   const { basePort, services, beginPerSecond, seed } = options;
   const random = createSeededRandom(seed);
   try {
-    const clusterOptions = { directory: folder.path, nodes: 3, basePort, plainHttp: false };
-    const cluster = await DevCluster.start(clusterOptions, { report });
+    const clusterOptions = { directory: folder.path, nodes: 3, hasTls: true, hasKv: true };
+    const cluster = await TestCluster.start(clusterOptions);
     try {
       const operator = openFailoverClient(cluster, cluster.nodes, 'grpc');
       const signJwt = await enableAppRoleAndJwtAuth(operator).finally(() => operator.close());

@@ -4,11 +4,12 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { nextBasePort, pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../../support/cluster/ports.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
 import { startNodeControlServer } from '../../docs/node-control-server.ts';
 import { readDocumentedProxySettings, startHaproxy } from '../../support/haproxy.fixture.ts';
-import { openRealNode } from '../../support/real-node.fixture.ts';
 import { Machine } from './machine.ts';
 
 const machineCount = 8;
@@ -51,10 +52,10 @@ export async function startTestInfrastructure(
   resources: AsyncDisposableStack,
 ): Promise<TestInfrastructure> {
   const env = { PATH: '/usr/bin:/bin', HOME: directory, NODE_COMPILE_CACHE: join(directory, 'cache'), ...passwords };
-  const kms = resources.adopt(await openRealNode(), (node) => node.close());
+  const kms = resources.adopt(await startTestNode(), (node) => node.close());
   await kms.call('POST', 'sys/mounts/transit', { body: { type: 'transit' } });
   await kms.call('POST', 'transit/keys/unseal');
-  const transit = { address: kms.files.http, token: kms.rootToken, key_name: 'unseal', mount_path: 'transit' };
+  const transit = { address: kms.http, token: kms.rootToken, key_name: 'unseal', mount_path: 'transit' };
   const machines = (await pickPorts(machineCount, nextBasePort())).map((ports, index) => {
     const name = `node-${index + 1}`;
     return new Machine({ name, folder: join(directory, name), ports, env });

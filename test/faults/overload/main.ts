@@ -1,7 +1,6 @@
 // npm run test:system -- overload: checks that a node sheds load and keeps its leadership at three times its capacity.
 import { parseArgs } from 'node:util';
-import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { BenchmarkArgs, UsageError } from '../../support/benchmark-args.ts';
 import { setUpPki } from '../../support/pki-cluster.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
@@ -39,8 +38,8 @@ async function run(modes: readonly ConnectionMode[], seconds: number): Promise<r
   await using started = new AsyncDisposableStack();
   const folder = createTemporaryFolder('lockstep-overload-');
   started.defer(folder.remove);
-  const options = { directory: folder.path, nodes: 3, basePort: nextBasePort(), plainHttp: false };
-  const cluster = await DevCluster.start(options, { report: console.log });
+  const options = { directory: folder.path, nodes: 3, hasTls: true, hasKv: true };
+  const cluster = await TestCluster.start(options);
   started.defer(() => cluster.stop());
   await setUpPki(cluster);
   const failures: string[] = [];

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
-import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { readThreadCpuSeconds } from '../../support/cpu-time.ts';
 import { recordFigure } from '../../support/figures.ts';
 import { fetchNodeMetrics } from '../../support/node-metrics.ts';
@@ -20,14 +20,14 @@ const recoveryMs = 3_000;
  * own. Returns the failed checks.
  */
 export async function runOverload(
-  cluster: DevCluster,
+  cluster: TestCluster,
   { mode, seconds }: { readonly mode: ConnectionMode; readonly seconds: number },
   report: (line: string) => void,
 ): Promise<readonly string[]> {
   const leader = await cluster.waitForLeader();
-  const created = await cluster.call(leader, 'POST', 'auth/token/create', { policies: ['default'], ttl: '1h' });
+  const created = await leader.call('POST', 'auth/token/create', { body: { policies: ['default'], ttl: '1h' } });
   const otherToken: string = JSON.parse(created.text).auth.client_token;
-  const target = { port: Number(leader.http.split(':').at(-1)), ca: readFileSync(cluster.files.caFile, 'utf8') };
+  const target = { port: Number(leader.http.split(':').at(-1)), ca: readFileSync(cluster.caFile, 'utf8') };
   const pool = new ConnectionPool({ ...target, mode, localAddress: '127.0.0.1' });
   const issue = encodeRequest(`pki/issue/${pkiRoleName}`, cluster.rootToken, { common_name: 'host.test', ttl: '1h' });
   const lookUp = encodeRequest('auth/token/lookup-self', otherToken);

@@ -1,7 +1,7 @@
 // `npm run test:system -- power-cuts` discards unsynced data on all nodes at once and checks that no acknowledged write
 // is lost.
 import { parseArgs } from 'node:util';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../../support/cluster/ports.ts';
 import { writeReport } from '../write-report.ts';
 import { getFsyncShimUnavailableReason } from './compile-shim.ts';
 import { runPowerCuts } from './run-power-cuts.ts';

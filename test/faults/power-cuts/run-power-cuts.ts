@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { checkWorkloads, formatWorkloadReportRows } from '../chaos/check-loads.ts';
 import { clusterRecoveryTimeoutMs } from '../chaos/limits.ts';
 import { setUpAccessRevocationWorkload } from '../chaos/grant-load.ts';
@@ -46,8 +47,8 @@ export async function runPowerCuts(options: PowerCutOptions, report: (line: stri
   if (options.keep) report(`the cluster's folder is ${folder.path}`);
   const { nodes, basePort, seed, sabotage } = options;
   const random = createSeededRandom(seed);
-  const clusterOptions = { directory: join(folder.path, 'cluster'), nodes, basePort, plainHttp: false };
-  const files = await openClusterFiles(clusterOptions);
+  const clusterOptions = { directory: join(folder.path, 'cluster'), nodes, hasTls: true, hasKv: true };
+  const files = await TestCluster.create(clusterOptions);
   const supply = new PowerSupply(files.nodes.map(({ configFile }) => dirname(configFile)));
   process.env['LD_PRELOAD'] = compileFsyncShim(folder.path);
   const builds = {
@@ -55,7 +56,7 @@ export async function runPowerCuts(options: PowerCutOptions, report: (line: stri
     'late-fsync': new URL('./late-fsync.mjs', import.meta.url),
   };
   const nodeArguments = sabotage === undefined ? [] : ['--import', builds[sabotage].href];
-  const cluster = await DevCluster.start(clusterOptions, { report, nodeArguments });
+  const cluster = await TestCluster.start({ ...clusterOptions, nodeArguments });
   try {
     await setUpPki(cluster);
     await setUpAccessRevocationWorkload(cluster);
@@ -79,7 +80,7 @@ export async function runPowerCuts(options: PowerCutOptions, report: (line: stri
 }
 
 interface CutContext {
-  readonly cluster: DevCluster;
+  readonly cluster: TestCluster;
   readonly supply: PowerSupply;
   readonly random: () => number;
   readonly report: (line: string) => void;
@@ -97,7 +98,7 @@ async function cutRepeatedly(
     const names = random() < 0.5 ? 'strict' : 'journaled';
     const isTorn = random() < 0.5;
     const counts = supply.cut({ names, survivingTailFraction: () => (isTorn ? random() : 0) });
-    for (const node of cluster.nodes) node.process.start({ nodeArguments: cluster.nodeArguments });
+    for (const node of cluster.nodes) await node.open();
     const refused = await findStartupFailure(cluster);
     if (refused !== undefined) return `after cut ${cut} (${names}): ${refused}`;
     const ms = await measureRecoveryMs(cluster);
@@ -111,10 +112,10 @@ async function cutRepeatedly(
   return undefined;
 }
 
-async function findStartupFailure(cluster: DevCluster): Promise<string | undefined> {
+async function findStartupFailure(cluster: TestCluster): Promise<string | undefined> {
   const refusals = await Promise.all(
     cluster.nodes.map((node) =>
-      cluster.waitUntilReady(node).then(
+      node.waitUntilReady().then(
         () => undefined,
         () => `${node.name} did not come back: ${readLastLogLine(node)}`,
       ),
@@ -123,7 +124,7 @@ async function findStartupFailure(cluster: DevCluster): Promise<string | undefin
   return refusals.find((one) => one !== undefined);
 }
 
-function readLastLogLine(node: DevNode): string {
+function readLastLogLine(node: TestNode): string {
   return readFileSync(node.logFile, 'utf8').trimEnd().split('\n').at(-1) ?? '';
 }
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { runRevocationTests } from './run-trials.ts';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../../support/cluster/ports.ts';
 
 // Runs 30 trials. `npm run test:system -- revocation` runs 1,000.
 test('denies revoked access on every node, including paused and lagging ones, for every revocation method', async () => {

@@ -1,4 +1,4 @@
-import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { type ProxiedCluster, startProxiedCluster } from '../chaos/proxied-cluster.ts';
 import { revocationMethods, grantRevocableAccess, setUpRevocationFixtures } from '../grants/grant.ts';
 import type { AccessProbe } from '../grants/access-probe.ts';
@@ -122,7 +122,7 @@ async function prepare(proxied: ProxiedCluster): Promise<AccessProbe> {
  */
 function planTrial(
   proxied: ProxiedCluster,
-  { trial, leader, random }: { readonly trial: number; readonly leader: DevNode; readonly random: () => number },
+  { trial, leader, random }: { readonly trial: number; readonly leader: TestNode; readonly random: () => number },
 ): RevocationTestPlan {
   const followers = proxied.cluster.nodes.filter((node) => node !== leader);
   const fault = selectFault(trial);

@@ -1,4 +1,4 @@
-import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import type { ProxiedCluster } from '../chaos/proxied-cluster.ts';
 import { isProcessStopped, countUnreadSocketBytes } from '../chaos/process-state.ts';
 
@@ -7,7 +7,7 @@ export const revocationTestFaults = ['none', 'paused', 'paused leader', 'lagging
 export type RevocationTestFault = (typeof revocationTestFaults)[number];
 
 export interface FaultedNode {
-  readonly node: DevNode;
+  readonly node: TestNode;
   /** Waits until the requests are queued in a paused node's sockets. Resolves immediately for other faults. */
   readonly waitForQueuedRequests: () => Promise<void>;
   readonly release: () => void;
@@ -18,7 +18,7 @@ const timeoutMs = 5_000;
 export async function injectRevocationTestFault(
   proxied: ProxiedCluster,
   kind: RevocationTestFault,
-  node: DevNode,
+  node: TestNode,
 ): Promise<FaultedNode | undefined> {
   switch (kind) {
     case 'none':
@@ -35,7 +35,7 @@ export async function injectRevocationTestFault(
   }
 }
 
-async function pauseNode(node: DevNode): Promise<FaultedNode> {
+async function pauseNode(node: TestNode): Promise<FaultedNode> {
   const { pid } = node.process;
   if (pid === undefined) throw new Error(`${node.name} is not running`);
   node.process.pause();

@@ -1,5 +1,5 @@
 import type { Client } from '@lockstep/client/client';
-import type { DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import type { ProxiedCluster } from '../chaos/proxied-cluster.ts';
 import { grantRevocableAccess } from '../grants/grant.ts';
 import type { AccessProbeResult, AccessProbe } from '../grants/access-probe.ts';
@@ -10,9 +10,9 @@ export interface RevocationTestPlan {
   readonly name: string;
   readonly change: string;
   readonly fault: RevocationTestFault;
-  readonly faultedNode: DevNode;
+  readonly faultedNode: TestNode;
   /** Healthy node through which access is revoked. */
-  readonly revokingNode: DevNode;
+  readonly revokingNode: TestNode;
   /** How long the fault continues after the revocation is acknowledged. */
   readonly releaseAfterMs: number;
 }

@@ -3,15 +3,16 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
 
 /** Checks that the diagnostic commands name a node of the previous build, and that audit search still includes it. */
 export async function diagnoseAcrossBuilds(
-  cluster: DevCluster,
-  { current, previous }: { readonly current: DevNode; readonly previous: DevNode },
+  cluster: TestCluster,
+  { current, previous }: { readonly current: TestNode; readonly previous: TestNode },
 ): Promise<void> {
-  const lockstep = async ({ http }: DevNode, command: string): Promise<string> => {
+  const lockstep = async ({ http }: TestNode, command: string): Promise<string> => {
     const args = [join(repositoryRoot, 'packages/cli/src/main.ts'), ...command.split(' ')];
     const env = { LOCKSTEP_ADDR: http, LOCKSTEP_TOKEN: cluster.rootToken };
     // `doctor` exits with 2 while the restarted node is not yet counted as healthy.
@@ -23,6 +24,6 @@ export async function diagnoseAcrossBuilds(
   assert.match(await lockstep(current, 'auth explain'), new RegExp(`${previous.name} was not searched: .*older build`));
   assert.match(await lockstep(previous, 'auth explain'), new RegExp(`only ${previous.name} was searched`));
   for (const node of [current, previous])
-    assert.match((await cluster.call(node, 'GET', 'sys/audit-query?limit=1')).text, /"failed_nodes":\[\]/);
+    assert.match((await node.call('GET', 'sys/audit-query?limit=1')).text, /"failed_nodes":\[\]/);
   assert.doesNotMatch(readFileSync(previous.logFile, 'utf8'), /audit-search-fault/);
 }

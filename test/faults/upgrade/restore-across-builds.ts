@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 /** Together the secrets need several entries of an archive. */
 const secretCount = 8;
@@ -13,8 +13,8 @@ export async function restoreAcrossBuilds(options: {
   readonly report: (line: string) => void;
 }): Promise<void> {
   const { oldProgram, directory, report } = options;
-  const config = { directory, nodes: 2, basePort: nextBasePort(), plainHttp: true };
-  const cluster = await DevCluster.start(config, { report, program: oldProgram });
+  const config = { directory, nodes: 2, hasKv: true };
+  const cluster = await TestCluster.start({ ...config, program: oldProgram });
   try {
     const [first, second] = cluster.nodes;
     assert(first !== undefined && second !== undefined);
@@ -39,8 +39,8 @@ export async function restoreAcrossBuilds(options: {
 }
 
 async function saveAtNewestVersion(directory: string): Promise<ArrayBuffer> {
-  const config = { directory, nodes: 1, basePort: nextBasePort(), plainHttp: true };
-  const cluster = await DevCluster.start(config, { report: () => undefined });
+  const config = { directory, nodes: 1, hasKv: true };
+  const cluster = await TestCluster.start(config);
   try {
     return await save(cluster, await cluster.waitForLeader());
   } finally {
@@ -48,40 +48,39 @@ async function saveAtNewestVersion(directory: string): Promise<ArrayBuffer> {
   }
 }
 
-async function restart(cluster: DevCluster, node: DevNode, program: string | undefined): Promise<void> {
+async function restart(cluster: TestCluster, node: TestNode, program: string | undefined): Promise<void> {
   await node.process.stop();
-  node.process.start({ program });
-  for (const member of cluster.nodes) await cluster.waitUntilReady(member);
+  await node.open({ program });
+  for (const member of cluster.nodes) await member.waitUntilReady();
 }
 
-async function makeLeader(cluster: DevCluster, node: DevNode): Promise<void> {
+async function makeLeader(cluster: TestCluster, node: TestNode): Promise<void> {
   for (let leader = await cluster.waitForLeader(); leader !== node; leader = await cluster.waitForLeader())
-    assert.equal((await cluster.call(leader, 'POST', 'sys/step-down', {})).status, 204);
+    assert.equal((await leader.call('POST', 'sys/step-down', { body: {} })).status, 204);
 }
 
-async function write(cluster: DevCluster, path: string, value: string): Promise<void> {
+async function write(cluster: TestCluster, path: string, value: string): Promise<void> {
   const leader = await cluster.waitForLeader();
-  assert.equal((await cluster.call(leader, 'POST', `secret/data/${path}`, { data: { value } })).status, 200);
+  assert.equal((await leader.call('POST', `secret/data/${path}`, { body: { data: { value } } })).status, 200);
 }
 
-async function save(cluster: DevCluster, node: DevNode): Promise<ArrayBuffer> {
+async function save(cluster: TestCluster, node: TestNode): Promise<ArrayBuffer> {
   const headers = { 'X-Vault-Token': cluster.rootToken };
   const response = await fetch(`${node.http}/v1/sys/storage/raft/snapshot`, { headers });
   assert.equal(response.status, 200);
   return await response.arrayBuffer();
 }
 
-async function upload(cluster: DevCluster, body: ArrayBuffer, suffix = ''): Promise<Response> {
+async function upload(cluster: TestCluster, body: ArrayBuffer, suffix = ''): Promise<Response> {
   const { http } = await cluster.waitForLeader();
   const headers = { 'X-Vault-Token': cluster.rootToken };
   return await fetch(`${http}/v1/sys/storage/raft/snapshot${suffix}`, { method: 'POST', headers, body });
 }
 
 /** Overwrites a secret, restores the file, and checks that every node has the saved value again. */
-async function restore(cluster: DevCluster, file: ArrayBuffer): Promise<void> {
+async function restore(cluster: TestCluster, file: ArrayBuffer): Promise<void> {
   await write(cluster, 'a', 'later');
   const response = await upload(cluster, file);
   assert.equal(response.status, 200, await response.text());
-  for (const node of cluster.nodes)
-    assert.match((await cluster.call(node, 'GET', 'secret/data/a')).text, /"value":"saved"/);
+  for (const node of cluster.nodes) assert.match((await node.call('GET', 'secret/data/a')).text, /"value":"saved"/);
 }

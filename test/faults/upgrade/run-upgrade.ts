@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
-import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { exitCodeOutdatedBuild } from '@lockstep/server/node/exit-codes';
 import { diagnoseAcrossBuilds } from './diagnose-builds.ts';
 import { exerciseEngines } from './use-engines.ts';
@@ -24,17 +24,14 @@ interface UpgradeOptions {
 }
 
 interface Run extends UpgradeOptions {
-  readonly cluster: DevCluster;
-  readonly load: WriteWorkload<DevNode>;
+  readonly cluster: TestCluster;
+  readonly load: WriteWorkload<TestNode>;
 }
 
 /** Runs the upgrade scenario. Throws if a guarantee in docs/operations/upgrade.md is violated. */
 export async function runUpgrade(options: UpgradeOptions): Promise<void> {
   const { oldProgram: program, directory, report } = options;
-  const cluster = await DevCluster.start(
-    { directory, nodes: 3, basePort: nextBasePort(), plainHttp: true },
-    { report, program },
-  );
+  const cluster = await TestCluster.start({ directory, nodes: 3, hasKv: true, program });
   const load = new WriteWorkload(cluster);
   const run = { ...options, cluster, load };
   try {
@@ -66,7 +63,7 @@ async function upgradeAndDowngrade(run: Run): Promise<void> {
   await exerciseEngines(cluster, { maker: last, user: first });
   assert.equal(await recordsNewFacts(cluster, first), false);
   await load.progress(writesForReports);
-  assert.match((await cluster.call(first, 'POST', 'sys/cluster/upgrade', {})).text, /node-3 .* update it/);
+  assert.match((await first.call('POST', 'sys/cluster/upgrade', { body: {} })).text, /node-3 .* update it/);
   await diagnoseAcrossBuilds(cluster, { current: first, previous: last });
   await replace(run, last, { by: 'stop', build: 'new' });
   report('downgrading');
@@ -75,12 +72,12 @@ async function upgradeAndDowngrade(run: Run): Promise<void> {
 
 async function replace(
   run: Run,
-  node: DevNode,
+  node: TestNode,
   how: { readonly by: 'stop' | 'kill'; readonly build: 'old' | 'new' },
 ): Promise<void> {
   await node.process[how.by]();
-  node.process.start({ program: how.build === 'old' ? run.oldProgram : undefined });
-  await run.cluster.waitUntilReady(node);
+  await node.open({ program: how.build === 'old' ? run.oldProgram : undefined });
+  await node.waitUntilReady();
   await run.load.progress();
   requireHealthy(run.cluster);
   run.report(`${node.name} runs the ${how.build} build`);
@@ -90,7 +87,7 @@ async function replace(
  * Asserts that all nodes are running and that no node's state has diverged. Nodes repair a divergent state
  * automatically, so this searches their logs for past divergence.
  */
-function requireHealthy({ nodes }: DevCluster): void {
+function requireHealthy({ nodes }: TestCluster): void {
   for (const { name, process, logFile } of nodes) {
     const log = readFileSync(logFile, 'utf8');
     assert(process.isRunning, `${name} has stopped: ${log.slice(-1_000)}`);
@@ -99,8 +96,8 @@ function requireHealthy({ nodes }: DevCluster): void {
 }
 
 /** Returns whether a node of the new build accepts a default namespace quota, which requires fact version 6. */
-async function recordsNewFacts(cluster: DevCluster, node: DevNode): Promise<boolean> {
-  const { status, text } = await cluster.call(node, 'POST', 'sys/quotas/namespace-defaults', { max_tokens: 2_000 });
+async function recordsNewFacts(cluster: TestCluster, node: TestNode): Promise<boolean> {
+  const { status, text } = await node.call('POST', 'sys/quotas/namespace-defaults', { body: { max_tokens: 2_000 } });
   if (status < 300) return true;
   assert.match(text, /upgrade finish/);
   return false;
@@ -109,17 +106,17 @@ async function recordsNewFacts(cluster: DevCluster, node: DevNode): Promise<bool
 async function finish({ cluster, load, report }: Run): Promise<void> {
   assert.equal(await recordsNewFacts(cluster, await cluster.waitForLeader()), false);
   await load.progress(writesForReports);
-  const { status, text } = await cluster.call(await cluster.waitForLeader(), 'POST', 'sys/cluster/upgrade', {});
+  const { status, text } = await (await cluster.waitForLeader()).call('POST', 'sys/cluster/upgrade', { body: {} });
   assert.equal(status, 200, text);
   assert.equal(await recordsNewFacts(cluster, await cluster.waitForLeader()), true);
   await exerciseNamespaces(cluster);
   report('the upgrade is finished, and namespaces work');
 }
 
-async function startOutdated(run: Run, node: DevNode): Promise<void> {
+async function startOutdated(run: Run, node: TestNode): Promise<void> {
   await node.process.stop();
   const exited = new Promise((resolve) => node.process.onUnexpectedExit(resolve));
-  node.process.start({ program: run.oldProgram });
+  await node.open({ program: run.oldProgram });
   assert.equal(
     await Promise.race([exited, pause(exitWithinMs, 'still running', { ref: false })]),
     exitCodeOutdatedBuild,
@@ -159,7 +156,7 @@ async function restore(run: Run, snapshot: Snapshot): Promise<void> {
   await load.verify(dropped, 'absent');
 }
 
-async function callSnapshots(cluster: DevCluster, request: RequestInit): Promise<ArrayBuffer> {
+async function callSnapshots(cluster: TestCluster, request: RequestInit): Promise<ArrayBuffer> {
   const { http } = await cluster.waitForLeader();
   const headers = { 'X-Vault-Token': cluster.rootToken };
   const response = await fetch(`${http}/v1/sys/storage/raft/snapshot`, { ...request, headers });

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { DynamicMembershipTestCluster, type DynamicMembershipTestNode } from '../../support/dynamic-cluster.fixture.ts';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 /** Together the secrets need several chunks of a transfer, and several blocks of a view. */
 const secretCount = 12;
@@ -9,7 +10,7 @@ const value = 'x'.repeat(200_000);
 
 /** Checks that joins and repairs work between the two builds, in both directions. */
 export async function transferSnapshots(oldProgram: string, report: (line: string) => void): Promise<void> {
-  const cluster = new DynamicMembershipTestCluster();
+  const cluster = await TestCluster.create({ nodes: 0 });
   try {
     const first = await cluster.bootstrap('node-1', oldProgram);
     await first.data('POST', 'sys/mounts/secret', { type: 'kv' });
@@ -17,7 +18,7 @@ export async function transferSnapshots(oldProgram: string, report: (line: strin
     await joinThenRepair(await cluster.createNode('node-2'), first);
     report('a node of the new build joined and was repaired with snapshots of the old build');
     await first.process.stop();
-    first.process.start();
+    await first.open();
     await first.waitUntilServing();
     await joinThenRepair(await cluster.createNode('node-3', oldProgram), first);
     report('a node of the old build joined and was repaired with snapshots of the new build');
@@ -27,17 +28,17 @@ export async function transferSnapshots(oldProgram: string, report: (line: strin
   }
 }
 
-async function joinThenRepair(node: DynamicMembershipTestNode, member: DynamicMembershipTestNode): Promise<void> {
+async function joinThenRepair(node: TestNode, member: TestNode): Promise<void> {
   await node.joinThrough(member);
   await requireSecrets(node);
   await node.process.stop();
   rmSync(join(node.folder, 'data', 'state'), { recursive: true });
-  node.process.start({ program: node.program });
+  await node.open({ program: node.program });
   await node.until('it is repaired', async () => node.logged.includes('state-refetched'));
   await node.waitUntilServing();
   await requireSecrets(node);
 }
 
-async function requireSecrets(node: DynamicMembershipTestNode): Promise<void> {
+async function requireSecrets(node: TestNode): Promise<void> {
   for (let i = 0; i < secretCount; i++) assert.deepEqual(await node.data('GET', `secret/${i}`), { value });
 }

@@ -1,14 +1,15 @@
 import assert from 'node:assert/strict';
 import { isObject } from '@lockstep/contract/fields';
-import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 type Fields = { readonly [name: string]: unknown };
 type Post = (path: string, body?: Fields) => Promise<Fields>;
 
 /** Creates resources in each engine through one node and uses them through another, which may run a different build. */
 export async function exerciseEngines(
-  cluster: DevCluster,
-  nodes: { readonly maker: DevNode; readonly user: DevNode },
+  cluster: TestCluster,
+  nodes: { readonly maker: TestNode; readonly user: TestNode },
 ): Promise<void> {
   const [make, use] = [postTo(cluster, nodes.maker), postTo(cluster, nodes.user)];
   const at = nodes.maker.name;
@@ -50,9 +51,9 @@ export async function exerciseEngines(
 }
 
 /** Returns a function that POSTs to the node and returns the response's `auth` or `data`, or throws on failure. */
-function postTo(cluster: DevCluster, node: DevNode): Post {
+function postTo(cluster: TestCluster, node: TestNode): Post {
   return async (path, fields = {}) => {
-    const { status, text, body } = await cluster.call(node, 'POST', path, fields);
+    const { status, text, body } = await node.call('POST', path, { body: fields });
     assert(status < 300, `${path} on ${node.name} returns ${status} ${text}`);
     return [body['auth'], body['data']].find(isObject) ?? {};
   };

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { isObject } from '@lockstep/contract/fields';
-import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '../../support/cluster/test-cluster.ts';
 
 /** Creates a namespace with a secret and a token. Asserts that on every node, the token works there and only there. */
-export async function exerciseNamespaces(cluster: DevCluster): Promise<void> {
+export async function exerciseNamespaces(cluster: TestCluster): Promise<void> {
   const leader = await cluster.waitForLeader();
   const write = async (path: string, body: { readonly [name: string]: unknown }): Promise<unknown> => {
-    const response = await cluster.call(leader, 'POST', path, body);
+    const response = await leader.call('POST', path, { body });
     assert(response.status < 300, `${path}: ${response.text}`);
     return response.body['auth'];
   };

@@ -75,7 +75,7 @@ export class WriteWorkload<Target extends WriteTarget = WriteTarget> {
       const wrong = writes.map(({ key }) => key).filter((key) => listed.has(key) !== (expected === 'present'));
       assert(wrong.length === 0, `${wrong.length} writes are not ${expected} on ${node.name}, such as ${wrong[0]}`);
       for (const { key } of expected === 'present' ? sample : []) {
-        const { text } = await this.#cluster.call(node, 'GET', `secret/data/load/${key}`);
+        const { text } = await node.call('GET', `secret/data/load/${key}`);
         assert(text.includes(`"value":"${key}"`), `${node.name} returns ${text} for ${key}`);
       }
     }
@@ -90,7 +90,7 @@ export class WriteWorkload<Target extends WriteTarget = WriteTarget> {
     const keys: string[] = [];
     for (;;) {
       const path = `secret/metadata/load?list=true&limit=${pageSize}&after=${keys.at(-1) ?? ''}`;
-      const { status, text, body } = await this.#cluster.call(node, 'GET', path);
+      const { status, text, body } = await node.call('GET', path);
       if (status === 404) return new Set(keys);
       const page = isObject(body['data']) ? body['data']['keys'] : undefined;
       assert(Array.isArray(page), `${node.name} returns ${status} ${text} for a list`);
@@ -102,8 +102,8 @@ export class WriteWorkload<Target extends WriteTarget = WriteTarget> {
   async #write(node: Target): Promise<void> {
     while (this.#isRunning) {
       const [key, sentMs] = [`key-${this.#sent++}`, performance.now()];
-      const { status } = await this.#cluster
-        .call(node, 'POST', `secret/data/load/${key}`, { data: { value: key } })
+      const { status } = await node
+        .call('POST', `secret/data/load/${key}`, { body: { data: { value: key } } })
         .catch(() => ({ status: 0 }));
       if (status === 200) this.acknowledged.push({ key, node, sentMs, acknowledgedMs: performance.now() });
       else this.failures.set(status, (this.failures.get(status) ?? 0) + 1);

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { loginAdvisories } from './login-advisories.fixture.ts';
 import { pkiAdvisories } from './pki-advisories.fixture.ts';
 import { createAdvisoryTestClient } from './advisory-target.fixture.ts';
@@ -16,12 +16,12 @@ import { unmountAdvisories } from './unmount-advisories.fixture.ts';
 // Regression tests for malformed input and for vulnerabilities published in other secrets stores. Each runs on the
 // leader, on a follower, and after a failover.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-advisories-'));
-let cluster: DevCluster;
+let cluster: TestCluster;
 
 beforeAll(async () => {
   // Use plain HTTP to avoid thousands of TLS handshakes. No test case depends on TLS.
-  const choice = { directory, nodes: 3, basePort: nextBasePort(), plainHttp: true };
-  cluster = await DevCluster.start(choice, { report: () => undefined });
+  const choice = { directory, nodes: 3, hasKv: true };
+  cluster = await TestCluster.start(choice);
   const { requestOk: must } = createAdvisoryTestClient(cluster, await cluster.waitForLeader());
   for (const type of ['approle', 'userpass']) await must('POST', `sys/auth/${type}`, { type });
   await must('POST', 'sys/mounts/ssh', { type: 'ssh' });
@@ -32,12 +32,12 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-async function findFollower(): Promise<DevNode> {
+async function findFollower(): Promise<TestNode> {
   const leader = await cluster.waitForLeader();
   return cluster.nodes.find((node) => node !== leader) ?? expect.unreachable();
 }
 
-async function failOverOnce(): Promise<DevNode> {
+async function failOverOnce(): Promise<TestNode> {
   if (cluster.nodes.every((node) => node.process.isRunning)) await (await cluster.waitForLeader()).process.kill();
   return await cluster.waitForLeader();
 }

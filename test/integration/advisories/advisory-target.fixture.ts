@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { isObject } from '@lockstep/contract/fields';
 import { type AdminResponse, type AdminRequest, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
-import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 type Body = { readonly [name: string]: unknown };
 type RequestOptions = Pick<AdminRequest, 'body' | 'headers' | 'localAddress' | 'withinMs'> & {
@@ -28,7 +29,7 @@ export interface AdvisoryTestCase {
   readonly expected: readonly unknown[];
 }
 
-export function createAdvisoryTestClient(cluster: DevCluster, node: DevNode): AdvisoryTestClient {
+export function createAdvisoryTestClient(cluster: TestCluster, node: TestNode): AdvisoryTestClient {
   const request: AdvisoryTestClient['request'] = async (
     method,
     path,
@@ -37,7 +38,7 @@ export function createAdvisoryTestClient(cluster: DevCluster, node: DevNode): Ad
     const credentials = token === '' ? {} : { token };
     return await sendAdminRequest({
       address: node.http,
-      caFile: cluster.files.caFile,
+      caFile: cluster.caFile,
       method,
       path,
       ...credentials,
@@ -58,8 +59,8 @@ export function createAdvisoryTestClient(cluster: DevCluster, node: DevNode): Ad
       const leader = await cluster.waitForLeader();
       await leader.process.kill();
       return async () => {
-        leader.process.start({ nodeArguments: cluster.nodeArguments });
-        await cluster.waitUntilReady(leader);
+        await leader.open();
+        await leader.waitUntilReady();
       };
     },
   };

@@ -2,24 +2,25 @@ import { type Client, type ClientOptions, type JsonObject, openHttpClient, requi
 import { requireText } from '@lockstep/client/rotation/responses';
 import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
 import pg from 'pg';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 /** A node with TLS, KV version 2 at `secret/`, AppRole, and a PostgreSQL server at `database/`. */
 export class SecretsCluster {
-  readonly node: RealNode;
+  readonly node: TestNode;
   readonly postgresql: PostgresqlTestServer;
   readonly connection: ClientOptions;
   readonly admin: Client;
 
-  private constructor(node: RealNode, postgresql: PostgresqlTestServer) {
+  private constructor(node: TestNode, postgresql: PostgresqlTestServer) {
     this.node = node;
     this.postgresql = postgresql;
-    this.connection = { addresses: [node.files.http], caFile: node.caFile };
+    this.connection = { addresses: [node.http], caFile: node.caFile };
     this.admin = openHttpClient({ ...this.connection, token: node.rootToken });
   }
 
   static async start(): Promise<SecretsCluster> {
-    const cluster = new SecretsCluster(...(await Promise.all([openRealNode({ hasTls: true }), startPostgresql()])));
+    const cluster = new SecretsCluster(...(await Promise.all([startTestNode({ hasTls: true }), startPostgresql()])));
     const { connectionUrl, admin } = cluster.postgresql;
     await cluster.write('sys/mounts/secret', { type: 'kv-v2' });
     await cluster.write('sys/mounts/database', { type: 'database' });

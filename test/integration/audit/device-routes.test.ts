@@ -1,10 +1,11 @@
 import type { JsonObject } from '@lockstep/contract/json';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
-let node: RealNode;
+let node: TestNode;
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
 });
 afterAll(() => node.close());
 

@@ -5,10 +5,11 @@ import { dirname, join } from 'node:path';
 import { verifyAuditTrail } from '@lockstep/audit/verify-trail';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { NodeConfig } from '@lockstep/server/node/config';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 // Tests audit devices enabled through the API, on a node whose configuration allows them.
-let node: RealNode;
+let node: TestNode;
 let directory: string;
 let collector: Server;
 let address: string;
@@ -25,7 +26,7 @@ beforeAll(async () => {
     const auditBounds = { directory, addresses: [address, '127.0.0.1:1'], allowsPrefix: false, rotation: undefined };
     return { ...config, auditBounds };
   };
-  node = await openRealNode({ change: allowApiDevices });
+  node = await startTestNode({ change: allowApiDevices });
 });
 afterAll(async () => {
   await node.close();

@@ -1,12 +1,13 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { type RecordedChainHead, verifyAuditTrail } from '@lockstep/audit/verify-trail';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 // Verifies a node's hash-chained audit files against the latest line hashes (chain heads) stored in the cluster.
-let node: RealNode;
+let node: TestNode;
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   for (let n = 0; n < 20; n++) await node.call('GET', `sys/policies/acl/p${n}`);
 });
 afterAll(() => node.close());

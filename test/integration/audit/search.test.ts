@@ -1,13 +1,14 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
 
 type Match = { readonly [name: string]: string };
 
-let node: RealNode;
+let node: TestNode;
 let root: Session;
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   root = new Session(node, node.rootToken);
 });
 afterAll(() => node.close());

@@ -6,26 +6,26 @@ import { readAuditLines, sortFilesOldestFirst } from '@lockstep/audit/read-trail
 import { type RecordedChainHead, verifyAuditTrail } from '@lockstep/audit/verify-trail';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 // Tests a node process under load, with its audit log on a small dedicated file system.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-trail-'));
 const disk = join(directory, 'audit');
 const timeoutMs = 240_000;
-const clusterOptions = { directory: join(directory, 'cluster'), nodes: 1, basePort: nextBasePort(), plainHttp: true };
+const clusterOptions = { directory: join(directory, 'cluster'), nodes: 1, hasKv: true };
 let isMounted = false;
-let cluster: DevCluster;
+let cluster: TestCluster;
 
 beforeAll(async () => {
   mkdirSync(disk);
   isMounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=64m,mode=700', 'lockstep-tests', disk]).status === 0;
-  for (const { configFile } of (await openClusterFiles(clusterOptions)).nodes) {
+  for (const { configFile } of (await TestCluster.create(clusterOptions)).nodes) {
     const config = JSON.parse(readFileSync(configFile, 'utf8'));
     const audit = [{ type: 'file', path: join(disk, 'audit.log'), rotate: { max_bytes: 1024 * 1024 } }];
     writeFileSync(configFile, JSON.stringify({ ...config, audit }));
   }
-  cluster = await DevCluster.start(clusterOptions, { report: () => undefined });
+  cluster = await TestCluster.start(clusterOptions);
 }, timeoutMs);
 
 afterAll(async () => {
@@ -46,12 +46,12 @@ const data = Object.fromEntries(Array.from({ length: 20 }, (_, n) => [`${'x'.rep
 class LoadGenerator {
   readonly acknowledged: string[] = [];
   refused = 0;
-  readonly #node: DevNode;
+  readonly #node: TestNode;
   #isStopped = false;
   #count = 0;
   readonly #workers: readonly Promise<void>[];
 
-  constructor(node: DevNode) {
+  constructor(node: TestNode) {
     this.#node = node;
     this.#workers = Array.from({ length: 16 }, () => this.#work());
   }
@@ -64,7 +64,7 @@ class LoadGenerator {
   async #work(): Promise<void> {
     while (!this.#isStopped) {
       const path = `secret/data/n${this.#count++}`;
-      const status = await cluster.call(this.#node, 'POST', path, { data }).then(
+      const status = await this.#node.call('POST', path, { body: { data } }).then(
         (response) => response.status,
         () => 0,
       );
@@ -96,12 +96,12 @@ test(
     rmSync(fillerFile);
     await load.waitForWrites(200);
     await node.process.kill();
-    node.process.start();
-    await cluster.waitUntilReady(node);
+    await node.open();
+    await node.waitUntilReady();
     await load.waitForWrites(200);
     await load.stop();
 
-    const { body } = await cluster.call(node, 'GET', 'sys/audit-heads');
+    const { body } = await node.call('GET', 'sys/audit-heads');
     const { heads } = body['data'] as { readonly heads: readonly RecordedChainHead[] };
     await node.process.stop();
     const trail = await sortFilesOldestFirst(files());

@@ -12,13 +12,14 @@ import {
   otherAccountId,
   startAwsAccounts,
 } from '../../support/aws-accounts.fixture.ts';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 // Logs in to a node with requests that the AWS SDK signs and moto verifies.
 const motoCommand = findMotoServerCommand();
 const serverId = 'lockstep.example.com';
 let aws: AwsAccounts;
-let node: RealNode;
+let node: TestNode;
 
 const sign = (credentials: AwsCredentials, role: string) =>
   signAwsLogin(new STSClient({ region: 'eu-central-1', credentials }), { role, serverId });
@@ -32,7 +33,7 @@ describe('AWS login', { timeout: 60_000 }, () => {
   beforeAll(async () => {
     if (motoCommand === undefined) return;
     vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
-    [aws, node] = await Promise.all([startAwsAccounts(motoCommand), openRealNode({ hasTls: true })]);
+    [aws, node] = await Promise.all([startAwsAccounts(motoCommand), startTestNode({ hasTls: true })]);
     await node.call('POST', 'sys/auth/aws', { body: { type: 'aws' } });
     expect((await write('config/client', { ...aws.clientConfig, iam_server_id_header_value: serverId })).status).toBe(
       204,
@@ -57,7 +58,7 @@ describe('AWS login', { timeout: 60_000 }, () => {
     vi.stubEnv('AWS_ACCESS_KEY_ID', aws.homeWeb.accessKeyId);
     vi.stubEnv('AWS_SECRET_ACCESS_KEY', aws.homeWeb.secretAccessKey);
     vi.stubEnv('AWS_SESSION_TOKEN', aws.homeWeb.sessionToken);
-    const connection = { addresses: [node.files.http], caFile: node.caFile };
+    const connection = { addresses: [node.http], caFile: node.caFile };
     const client = openHttpClient(connection);
     const session = openSession(client, { connection, login: { method: 'aws', role: 'web', serverId } });
     onTestFinished(() => {
@@ -117,7 +118,7 @@ describe('AWS login', { timeout: 60_000 }, () => {
   });
 
   test('works over gRPC', async () => {
-    const client = openClient({ addresses: [node.files.grpc], caPem: readFileSync(node.caFile, 'utf8') });
+    const client = openClient({ addresses: [node.grpc], caPem: readFileSync(node.caFile, 'utf8') });
     onTestFinished(() => client.close());
     const { auth } = requireApplied(await client.login.awsLogin(await sign(aws.homeWeb, 'web')));
     expect(auth?.policies).toContain('web');

@@ -1,14 +1,16 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { keysPerExpirySweepMax, leasesPerExpiryBatchMax, revokedTokensPerCleanupMax } from '@lockstep/server/limits';
-import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { FakeExternalSystem, getExternalSystemPlugin } from '../leases/interrupted/external-system.fixture.ts';
 
 const timeoutMs = 120_000;
 const external = new FakeExternalSystem();
-let node: RealNode;
+let node: TestNode;
 
 beforeAll(async () => {
-  node = await openRealNode({ change: (config) => ({ ...config, databasePlugins: [getExternalSystemPlugin()] }) });
+  node = await startTestNode({ change: (config) => ({ ...config, databasePlugins: [getExternalSystemPlugin()] }) });
   const address = await external.start();
   for (const type of ['ssh', 'pki', 'database']) await write(`sys/mounts/${type}`, { type });
   await write('ssh/roles/otp', { key_type: 'otp', default_user: 'web', cidr_list: '127.0.0.0/8' });

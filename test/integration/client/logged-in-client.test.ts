@@ -1,11 +1,13 @@
 import { openHttpClient } from '@lockstep/client/http-client';
 import type { Client, Outcome } from '@lockstep/client/client';
 import { createAuthenticatedClient } from '@lockstep/client/authenticated-client';
-import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
 // Tests that a client with automatic login keeps working when its token nears expiry or is revoked.
-let node: RealNode;
+let node: TestNode;
 let client: Client;
 let logins = 0;
 const login = {
@@ -16,8 +18,8 @@ const login = {
   },
 };
 beforeAll(async () => {
-  node = await openRealNode();
-  client = openHttpClient({ addresses: [node.files.http] });
+  node = await startTestNode();
+  client = openHttpClient({ addresses: [node.http] });
   await node.call('POST', 'sys/auth/userpass', { body: { type: 'userpass' } });
   await node.call('POST', 'auth/userpass/users/web', { body: { password: 'right', token_ttl: '3s' } });
 });

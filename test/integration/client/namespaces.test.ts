@@ -57,7 +57,7 @@ test('logs in to a namespace, renews there, and rotates credentials in its child
   await write('sys/auth/approle', { type: 'approle' });
   await write('auth/approle/role/web', { role_id: 'web', token_policies: 'web', token_ttl: 4 });
   const { secret_id } = await write('auth/approle/role/web/secret-id');
-  const connection = openClient({ addresses: [`http://${cluster.node.files.grpc}`], namespace: 'shop' });
+  const connection = openClient({ addresses: [`http://${cluster.node.grpc}`], namespace: 'shop' });
   onTestFinished(connection.close);
   const login = { path: 'auth/approle/login', data: () => ({ role_id: 'web', secret_id }) };
   const client = createAuthenticatedClient(connection, login);

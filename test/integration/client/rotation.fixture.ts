@@ -7,23 +7,24 @@ import {
   requireApplied,
   type TypedMethods,
 } from '@lockstep/client';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 /** Options for `expect.poll` that allow for a busy machine. */
 export const patience: { readonly timeout: number } = { timeout: 18_000 };
 
 /** A node with AppRole logins, for the tests of the client's rotation functions. */
 export class CredentialRotationFixture {
-  readonly node: RealNode;
+  readonly node: TestNode;
   readonly admin: GrpcClient;
 
-  private constructor(node: RealNode) {
+  private constructor(node: TestNode) {
     this.node = node;
-    this.admin = openClient({ addresses: [`http://${node.files.grpc}`], token: node.rootToken });
+    this.admin = openClient({ addresses: [`http://${node.grpc}`], token: node.rootToken });
   }
 
   static async start(): Promise<CredentialRotationFixture> {
-    const cluster = new CredentialRotationFixture(await openRealNode());
+    const cluster = new CredentialRotationFixture(await startTestNode());
     await cluster.write('sys/auth/approle', { type: 'approle' });
     return cluster;
   }

@@ -7,15 +7,15 @@ import { type GrpcClient, openClient } from '@lockstep/client/grpc-client';
 import { RequestError, requireApplied } from '@lockstep/client/request-error';
 import type { ErrorCode as ServerErrorCode } from '@lockstep/contract/errors';
 import { afterAll, beforeAll, describe, expect, expectTypeOf, onTestFinished, test } from 'vitest';
-import type { RealNode } from '../../support/real-node.fixture.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { startGrpcTestNode } from '../listeners/grpc-node.fixture.ts';
 
-let node: RealNode;
+let node: TestNode;
 let client: GrpcClient;
 
 beforeAll(async () => {
   node = await startGrpcTestNode();
-  client = openClient({ addresses: [node.files.grpc], caFile: node.caFile, token: node.rootToken, deadlineMs: 30_000 });
+  client = openClient({ addresses: [node.grpc], caFile: node.caFile, token: node.rootToken, deadlineMs: 30_000 });
 }, 120_000);
 afterAll(async () => {
   client.close();
@@ -25,7 +25,7 @@ afterAll(async () => {
 const applied = async <Data>(outcome: Promise<Outcome<Data>>): Promise<Data> => requireApplied(await outcome);
 
 function openOtherClient(options: Partial<ClientOptions>): GrpcClient {
-  const opened = openClient({ addresses: [node.files.grpc], caFile: node.caFile, deadlineMs: 30_000, ...options });
+  const opened = openClient({ addresses: [node.grpc], caFile: node.caFile, deadlineMs: 30_000, ...options });
   onTestFinished(() => opened.close());
   return opened;
 }
@@ -305,7 +305,7 @@ describe('typed methods', { timeout: 60_000 }, () => {
   });
 
   test('a method that changes one node needs a client with one address', async () => {
-    const several = openClient({ addresses: [node.files.grpc, node.files.grpc], caFile: node.caFile });
+    const several = openClient({ addresses: [node.grpc, node.grpc], caFile: node.caFile });
     await expect(several.cluster.leave()).rejects.toThrow("only that node's address");
     several.close();
   });
@@ -361,7 +361,7 @@ describe('subscriptions', { timeout: 60_000 }, () => {
   });
 
   test('resumes after the node restarts, and ends when the client closes', async () => {
-    const own = openClient({ addresses: [node.files.grpc], caFile: node.caFile, token: node.rootToken });
+    const own = openClient({ addresses: [node.grpc], caFile: node.caFile, token: node.rootToken });
     const nextPath = await subscribe(own, new AbortController().signal);
     await node.stop();
     await node.start();

@@ -1,17 +1,18 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type DynamicMembershipTestNode, DynamicMembershipTestCluster } from '../../support/dynamic-cluster.fixture.ts';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 // Tests autopilot and its status API against node processes. Dead server cleanup is tested in `core`, because it would
 // take a minute here.
-const cluster = new DynamicMembershipTestCluster();
+const cluster = await TestCluster.create({ nodes: 0 });
 const timeoutMs = 180_000;
 const configuration = 'sys/storage/raft/autopilot/configuration';
 const state = 'sys/storage/raft/autopilot/state';
-let first: DynamicMembershipTestNode;
-let second: DynamicMembershipTestNode;
-let third: DynamicMembershipTestNode;
+let first: TestNode;
+let second: TestNode;
+let third: TestNode;
 
 beforeAll(async () => {
   first = await cluster.bootstrap('node-1');
@@ -30,17 +31,17 @@ interface Server {
   readonly [name: string]: unknown;
 }
 
-async function listServers(node: DynamicMembershipTestNode): Promise<readonly Server[]> {
+async function listServers(node: TestNode): Promise<readonly Server[]> {
   const { servers } = await node.data('GET', state);
   return Object.values(servers as { readonly [id: string]: Server });
 }
 
-async function readAutopilotAuditLines(node: DynamicMembershipTestNode): Promise<readonly string[]> {
+async function readAutopilotAuditLines(node: TestNode): Promise<readonly string[]> {
   const lines = readFileSync(join(node.folder, 'audit.log'), 'utf8').trim().split('\n');
   return lines.filter((line) => line.includes('"display_name":"autopilot"'));
 }
 
-async function readMetric(node: DynamicMembershipTestNode, name: string): Promise<string | undefined> {
+async function readMetric(node: TestNode, name: string): Promise<string | undefined> {
   const { text } = await node.call('GET', 'sys/metrics');
   return new RegExp(`^${name} (.*)$`, 'm').exec(text)?.[1];
 }
@@ -59,7 +60,7 @@ describe('settings', { timeout: timeoutMs }, () => {
   });
 
   test('reject invalid values and name the field', async () => {
-    const refused = await first.call('POST', configuration, { cleanup_dead_servers: true });
+    const refused = await first.call('POST', configuration, { body: { cleanup_dead_servers: true } });
     expect([refused.status, refused.text]).toEqual([
       400,
       expect.stringContaining('min_quorum must be at least 3 when cleanup_dead_servers is set'),
@@ -72,7 +73,7 @@ describe('settings', { timeout: timeoutMs }, () => {
   test('can be changed by `operator raft autopilot set-config` and over gRPC', async () => {
     await first.grpc('ConfigureAutopilot', { server_stabilization_time: '2s' });
     const sent = { last_contact_threshold: '20s', max_trailing_logs: 500, min_quorum: 1 };
-    expect((await first.call('PUT', configuration, sent)).status).toBe(204);
+    expect((await first.call('PUT', configuration, { body: sent })).status).toBe(204);
     expect(await first.data('GET', configuration)).toMatchObject({ ...sent, server_stabilization_time: '2s' });
   });
 });
@@ -99,7 +100,7 @@ describe('a node that joined', { timeout: timeoutMs }, () => {
 
   test('is never promoted if it was invited as a non-voter', async () => {
     const { token } = await first.data('POST', 'sys/cluster/invite', { non_voter: true });
-    third.startWithToken(String(token));
+    await third.startWithToken(String(token));
     await third.waitUntilServing();
     await first.until('node-3 is healthy for longer than the stabilization time', async (node) => {
       const since = (await listServers(node)).find(({ name }) => name === 'node-3')?.stable_since ?? '';

@@ -4,15 +4,15 @@ import { policyFacts } from '@lockstep/policy/facts.generated';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { type ClusterFiles, openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../../support/cluster/ports.ts';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { NodeProcess } from '@lockstep/dev-cluster/node-process';
 import { encodeTransaction } from '@lockstep/server/apply/transaction';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
-import { DynamicMembershipTestCluster } from '../../support/dynamic-cluster.fixture.ts';
 import { NodeImpersonator } from './node-impersonator.fixture.ts';
 
 // A fourth node joins a statically configured three-node cluster with a token, then an original node leaves.
-const cluster = new DynamicMembershipTestCluster();
+const cluster = await TestCluster.create({ nodes: 0 });
 const timeoutMs = 240_000;
 const pollIntervalMs = 50;
 let files: ClusterFiles;
@@ -104,7 +104,7 @@ test('a node joins a statically configured cluster with a token, becomes a voter
   const joiningNode = await cluster.createNode('node-4');
   joiningNode.configure({ seal: { type: 'static', key_file: join(files.directory, 'seal.key') } });
   const { token } = await call(1, 'POST', 'sys/cluster/invite', {});
-  joiningNode.startWithToken(String(token));
+  await joiningNode.startWithToken(String(token));
   await joiningNode.waitUntilServing();
   await joiningNode.waitUntilVoter(joiningNode);
   expect(await call(0, 'POST', 'sys/cluster/leave', { dry_run: true })).toMatchObject({
@@ -118,7 +118,9 @@ test('a node joins a statically configured cluster with a token, becomes a voter
   await originalNodes[1]?.stop();
   await joiningNode.until('it writes', async () => {
     const written = await joiningNode.call('POST', 'sys/policies/acl/written', {
-      policy: 'path "a" { capabilities = ["read"] }',
+      body: {
+        policy: 'path "a" { capabilities = ["read"] }',
+      },
     });
     return written.status === 204;
   });

@@ -1,8 +1,8 @@
 import { afterAll, expect, test } from 'vitest';
-import { DynamicMembershipTestCluster } from '../../support/dynamic-cluster.fixture.ts';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
 
 // One node bootstraps a cluster, two more join by invitation, and the first node leaves.
-const cluster = new DynamicMembershipTestCluster();
+const cluster = await TestCluster.create({ nodes: 0 });
 afterAll(() => cluster.close());
 
 test('a cluster grows from one node to three and keeps serving after the first node leaves', {
@@ -17,7 +17,7 @@ test('a cluster grows from one node to three and keeps serving after the first n
     await node.waitUntilVoter(first);
   }
   expect(await third.listMembers()).toEqual(['node-1 voter', 'node-2 voter', 'node-3 voter']);
-  const left = await first.call('POST', 'sys/cluster/leave', {});
+  const left = await first.call('POST', 'sys/cluster/leave', { body: {} });
   expect([left.status, left.text]).toEqual([200, expect.stringContaining('"after"')]);
   await first.process.stop();
   await second.until('two are left', async () => (await second.listMembers()).length === 2);

@@ -3,13 +3,14 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { decodeJoinToken, encodeJoinToken } from '@lockstep/server/features/cluster/join-token';
 import { failedJoinsPerAddressMax, unusedInvitesMax } from '@lockstep/server/features/cluster/limits';
-import { type DynamicMembershipTestNode, DynamicMembershipTestCluster } from '../../support/dynamic-cluster.fixture.ts';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 // Tests node admission, rejection and dry runs. Each node runs in its own process.
-const cluster = new DynamicMembershipTestCluster();
+const cluster = await TestCluster.create({ nodes: 0 });
 const timeoutMs = 180_000;
-let first: DynamicMembershipTestNode;
-let second: DynamicMembershipTestNode;
+let first: TestNode;
+let second: TestNode;
 
 beforeAll(async () => {
   first = await cluster.bootstrap('node-1');
@@ -29,15 +30,15 @@ async function createInvitation(fields: { readonly [name: string]: unknown } = {
 }
 
 /** Sends a join token to a waiting node over gRPC, and returns the response or the error text. */
-async function sendJoinToken(node: DynamicMembershipTestNode, token: string, isDryRun = false): Promise<unknown> {
+async function sendJoinToken(node: TestNode, token: string, isDryRun = false): Promise<unknown> {
   return await node.grpc('Join', { token, dry_run: isDryRun }, 'anybody').catch((error: unknown) => String(error));
 }
 
 describe('rejects a joining node', { timeout: timeoutMs }, () => {
-  let candidate: DynamicMembershipTestNode;
+  let candidate: TestNode;
   beforeAll(async () => {
     candidate = await cluster.createNode('candidate');
-    candidate.process.start();
+    await candidate.open();
     await candidate.until('it waits', async () =>
       String(await sendJoinToken(candidate, 'none')).includes('join token'),
     );
@@ -74,7 +75,7 @@ describe('rejects a joining node', { timeout: timeoutMs }, () => {
   test('whose token was used by another node', async () => {
     const { token, id } = await createInvitation({ note: 'for node-2' });
     expect(await sendJoinToken(candidate, token, true)).toMatchObject({ dry_run: true, allowed: true });
-    second.startWithToken(token);
+    await second.startWithToken(token);
     await second.waitUntilServing();
     expect(await sendJoinToken(candidate, token)).toContain('the invitation was used by another node: each is for one');
     const { key_info_json: info } = await first.grpc('ListInvites', {});
@@ -87,7 +88,7 @@ describe('rejects a joining node', { timeout: timeoutMs }, () => {
     const claim = { ...bogus, peer_address: 'a:1', api_address: 'https://a:1', grpc_address: 'a:1' };
     const statuses = new Set<number>();
     for (let attempt = 0; attempt <= failedJoinsPerAddressMax; attempt++)
-      statuses.add((await second.call('POST', 'sys/cluster/admit', claim)).status);
+      statuses.add((await second.call('POST', 'sys/cluster/admit', { body: claim })).status);
     expect([...statuses]).toEqual([403, 429]);
     // A valid invitation from the same address is not rate-limited.
     expect(await sendJoinToken(candidate, (await createInvitation()).token, true)).toMatchObject({
@@ -107,7 +108,7 @@ test.each([
   [{ ttl: '604801s' }, 'ttl must be from 1 to 604800 seconds'],
   [{ note: 'x'.repeat(257) }, 'note'],
 ])('rejects an invitation with invalid fields (%#)', async (fields, reason) => {
-  const { status, text } = await first.call('POST', 'sys/cluster/invite', fields);
+  const { status, text } = await first.call('POST', 'sys/cluster/invite', { body: fields });
   expect([status, text]).toEqual([400, expect.stringContaining(reason)]);
 });
 
@@ -133,12 +134,12 @@ test('limits the number of unused invitations', { timeout: timeoutMs }, async ()
   };
   const refusals: string[] = [];
   for (let count = 0; count <= unusedInvitesMax && refusals.length === 0; count++) {
-    const { status, text } = await first.call('POST', 'sys/cluster/invite', {});
+    const { status, text } = await first.call('POST', 'sys/cluster/invite', { body: {} });
     if (status !== 200) refusals.push(text);
   }
   expect(refusals).toEqual([expect.stringContaining(`there are already ${unusedInvitesMax} unused invitations`)]);
   for (const id of await listInviteIds()) await first.data('DELETE', `sys/cluster/invites/${String(id)}`);
-  expect((await first.call('POST', 'sys/cluster/invite', {})).status).toBe(200);
+  expect((await first.call('POST', 'sys/cluster/invite', { body: {} })).status).toBe(200);
 });
 
 describe('membership change planning', { timeout: timeoutMs }, () => {
@@ -166,7 +167,7 @@ describe('membership change planning', { timeout: timeoutMs }, () => {
   });
 
   test('rejects a change that would lose the quorum', async () => {
-    const last = await first.call('POST', 'sys/cluster/leave', {});
+    const last = await first.call('POST', 'sys/cluster/leave', { body: {} });
     expect([last.status, last.text]).toEqual([400, expect.stringContaining('"reason":"last-voter"')]);
     const third = await cluster.createNode('node-3');
     await third.joinThrough(first);
@@ -209,7 +210,7 @@ describe('a node whose disk was wiped', { timeout: timeoutMs }, () => {
     await lost.joinThrough(first);
     await lost.process.stop();
     for (const name of ['log', 'state', 'NODE']) rmSync(join(lost.folder, 'data', name), { recursive: true });
-    lost.process.start();
+    await lost.open();
     expect(await lost.waitForExit()).toBe(65);
     expect(lost.logged).toContain('is incomplete: its log is gone');
     expect(existsSync(join(lost.folder, 'data', 'log', 'CURRENT'))).toBe(false);
@@ -223,12 +224,12 @@ describe('a node whose disk was wiped', { timeout: timeoutMs }, () => {
     const before = readNodeId();
     await lost.process.stop();
     rmSync(join(lost.folder, 'data'), { recursive: true });
-    lost.process.start();
+    await lost.open();
     expect(await lost.waitForExit()).toBe(1);
     expect(lost.logged).toContain('the invitation was used by another node');
     await lost.joinThrough(first);
     expect(readNodeId()).not.toBe(before);
-    const twice = await first.call('POST', 'sys/cluster/remove', { node: 'node-5' });
+    const twice = await first.call('POST', 'sys/cluster/remove', { body: { node: 'node-5' } });
     expect([twice.status, twice.text]).toEqual([400, expect.stringContaining('is the name of 2 members: give the id')]);
     await first.data('POST', 'sys/cluster/remove', { node: String(before) });
     expect((await first.listMembers()).filter((member) => member.startsWith('node-5'))).toEqual(['node-5 learner']);

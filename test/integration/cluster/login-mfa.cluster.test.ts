@@ -1,8 +1,9 @@
 import { afterAll, expect, test } from 'vitest';
-import { DynamicMembershipTestCluster, type DynamicMembershipTestNode } from '../../support/dynamic-cluster.fixture.ts';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { computePasscode, createMfaUser, getAt, type WriteAsRoot } from '../../support/login-mfa.fixture.ts';
 
-const cluster = new DynamicMembershipTestCluster();
+const cluster = await TestCluster.create({ nodes: 0 });
 afterAll(() => cluster.close());
 
 test('pending logins, used codes and lockouts hold on every node and after a leader change', {
@@ -13,9 +14,9 @@ test('pending logins, used codes and lockouts hold on every node and after a lea
   await second.joinThrough(first);
   await first.until(
     'node-2 is a voter',
-    async () => (await first.call('POST', 'sys/cluster/promote', { node: 'node-2' })).status < 300,
+    async () => (await first.call('POST', 'sys/cluster/promote', { body: { node: 'node-2' } })).status < 300,
   );
-  const write: WriteAsRoot = async (path, body) => (await first.call('POST', path, body)).body;
+  const write: WriteAsRoot = async (path, body) => (await first.call('POST', path, { body })).body;
   await write('sys/auth/userpass', { type: 'userpass' });
   const accessor = String(getAt(await first.data('GET', 'sys/auth'), 'userpass/.accessor'));
   const methodId = String(
@@ -25,10 +26,12 @@ test('pending logins, used codes and lockouts hold on every node and after a lea
   await write('identity/mfa/login-enforcement/all', { mfa_method_ids: [methodId], auth_method_types: 'userpass' });
   const begin = async (): Promise<unknown> =>
     getAt(await write('auth/userpass/login/mia', { password: 'pw' }), 'auth.mfa_requirement.mfa_request_id');
-  const validate = async (node: DynamicMembershipTestNode, id: unknown, code: string): Promise<string> => {
+  const validate = async (node: TestNode, id: unknown, code: string): Promise<string> => {
     const { status, text } = await node.call('POST', 'sys/mfa/validate', {
-      mfa_request_id: id,
-      mfa_payload: { [methodId]: [code] },
+      body: {
+        mfa_request_id: id,
+        mfa_payload: { [methodId]: [code] },
+      },
     });
     return status === 200 ? 'token' : text;
   };

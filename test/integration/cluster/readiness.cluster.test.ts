@@ -1,9 +1,9 @@
 import { get } from 'node:https';
 import { afterAll, expect, test } from 'vitest';
-import { DynamicMembershipTestCluster } from '../../support/dynamic-cluster.fixture.ts';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { openTlsSocket } from '../listeners/tls-client.fixture.ts';
 
-const cluster = new DynamicMembershipTestCluster();
+const cluster = await TestCluster.create({ nodes: 0 });
 afterAll(() => cluster.close());
 
 test('a node that waits to join honors uninitcode', { timeout: 180_000 }, async () => {
@@ -15,7 +15,7 @@ test('a node that waits to join honors uninitcode', { timeout: 180_000 }, async 
         resolve(response.resume().statusCode),
       ).on('error', reject);
     });
-  node.process.start();
+  await node.open();
   await node.until('it listens', async () => (await getStatus('')) === 501);
   expect(await getStatus('standbyok=true&sealedcode=204&uninitcode=204')).toBe(204);
   await node.process.kill();
@@ -40,6 +40,6 @@ test('a node is ready only while it has a leader and has caught up', { timeout: 
   expect(await getStatus('standbyok=true&sealedcode=204&uninitcode=204')).toBe(204);
   expect((await second.call('GET', 'sys/seal-status')).status).toBe(200);
 
-  first.process.start();
+  await first.open();
   await second.until('it is ready again', async () => (await getStatus('standbyok=true')) === 200);
 });

@@ -3,7 +3,9 @@ import { readFileSync } from 'node:fs';
 import { withProofFile } from '@lockstep/server/features/seals/break-glass';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { computePasscode, createMfaUser, getAt, type MfaUser } from '../../support/login-mfa.fixture.ts';
-import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { subscribeToEvents, type TestSubscriber } from '../../support/subscriber.fixture.ts';
 import { startWebhookReceiver } from '../events/receiver.fixture.ts';
 
@@ -11,9 +13,9 @@ const hourMs = 3_600_000;
 const errorMs = 4 * 8_760 * hourMs;
 const polling = { timeout: 10_000 };
 const opened = new AsyncDisposableStack();
-let node: RealNode;
+let node: TestNode;
 /** Issues the invitation, which needs TLS, and serves as the source Vault. */
-let tlsNode: RealNode;
+let tlsNode: TestNode;
 let user: MfaUser;
 let events: { readonly token: string; readonly subscriber: TestSubscriber };
 let isRewound = false;
@@ -64,15 +66,15 @@ async function publishEvents(): Promise<void> {
 }
 
 beforeAll(async () => {
-  tlsNode = opened.adopt(await openRealNode({ hasTls: true }), (one) => one.close());
-  node = opened.adopt(await openRealNode(), (one) => one.close());
+  tlsNode = opened.adopt(await startTestNode({ hasTls: true }), (one) => one.close());
+  node = opened.adopt(await startTestNode(), (one) => one.close());
   for (const one of [node, tlsNode]) one.advance(errorMs);
   await lockOutMfaUser();
   await publishEvents();
   await write('sys/cluster/invite', { ttl: '1h' }, tlsNode);
   await write('sys/regions/waiver', { ttl: '1h' });
   await write('sys/forwarding', {
-    address: tlsNode.files.http,
+    address: tlsNode.http,
     ca_cert: readFileSync(tlsNode.caFile, 'utf8'),
     honour_tokens: false,
   });

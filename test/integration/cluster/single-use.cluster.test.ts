@@ -9,8 +9,8 @@ import {
 } from '@lockstep/auth/jwt/provider.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { type AdminRequest, type AdminResponse, HttpClient, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
-import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { acmeMountUrl, exportJwk, generateAccountKey, signJws } from '@lockstep/engine-pki/acme/acme-client.fixture';
 import { getServiceDefinition, loadProtos } from '@lockstep/server/listeners/grpc/protos';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -22,7 +22,7 @@ import { joinWithInvitation } from '../recovery/single-use.fixture.ts';
 type Body = { readonly [name: string]: unknown };
 type Options = Pick<AdminRequest, 'token' | 'body' | 'headers'>;
 /** Tries to spend a credential at a node, and returns whether it was accepted. `side` tells the two requests apart. */
-type Spend<Credential> = (node: DevNode, credential: Credential, side: 0 | 1) => Promise<boolean>;
+type Spend<Credential> = (node: TestNode, credential: Credential, side: 0 | 1) => Promise<boolean>;
 
 /** The nodes of each round. Each request goes to the leader and to both followers. */
 const rounds = [
@@ -35,17 +35,17 @@ const wrapped = { 'X-Vault-Wrap-TTL': '5m' };
 const folder = createTemporaryFolder('lockstep-single-use-');
 const agent = new HttpClient();
 const protos = loadProtos();
-const grpcClients = new Map<DevNode, Client>();
-let cluster: DevCluster;
+const grpcClients = new Map<TestNode, Client>();
+let cluster: TestCluster;
 let provider: TestProvider;
 let methodId: string;
 let mfaAccessor: string;
 let nameCount = 0;
 
-const send = (node: DevNode, method: string, path: string, options: Options = {}): Promise<AdminResponse> =>
+const send = (node: TestNode, method: string, path: string, options: Options = {}): Promise<AdminResponse> =>
   sendAdminRequest({
     address: node.http,
-    caFile: cluster.files.caFile,
+    caFile: cluster.caFile,
     method,
     path,
     agent,
@@ -67,7 +67,7 @@ async function isAccepted(...request: Parameters<typeof send>): Promise<boolean>
   return status < 300;
 }
 
-function isAcceptedOverGrpc(node: DevNode, rpc: string, message: Body, token = ''): Promise<boolean> {
+function isAcceptedOverGrpc(node: TestNode, rpc: string, message: Body, token = ''): Promise<boolean> {
   const [service = '', name = ''] = rpc.split('/');
   const { path, requestSerialize, responseDeserialize } = getServiceDefinition(protos, `lockstep.${service}`)[name]!;
   const metadata = new Metadata();
@@ -103,12 +103,12 @@ function raceEveryPair<Credential>(
 }
 
 beforeAll(async () => {
-  const options = { directory: folder.path, nodes: 3, basePort: nextBasePort(), plainHttp: false };
-  cluster = await DevCluster.start(options, { report: () => undefined });
+  const options = { directory: folder.path, nodes: 3, hasTls: true, hasKv: true };
+  cluster = await TestCluster.start(options);
   provider = await startProvider();
-  const tls = grpcCredentials.createSsl(readFileSync(cluster.files.caFile));
+  const tls = grpcCredentials.createSsl(readFileSync(cluster.caFile));
   for (const node of cluster.nodes) {
-    await cluster.waitUntilReady(node);
+    await node.waitUntilReady();
     grpcClients.set(node, new Client(node.grpc, tls, { 'grpc.ssl_target_name_override': 'localhost' }));
     expect(await isAcceptedOverGrpc(node, 'auth.v1.TokenService/LookupSelf', {}, cluster.rootToken)).toBe(true);
   }
@@ -132,7 +132,7 @@ afterAll(async () => {
 async function enableLogins(): Promise<void> {
   for (const path of ['approle', 'mfa']) await write(`sys/auth/${path}`, { type: 'approle' });
   await write('auth/approle/role/web', { role_id: 'web', secret_id_num_uses: 1 });
-  mfaAccessor = String(getAt((await cluster.call(cluster.nodes[0]!, 'GET', 'sys/auth')).body, 'data.mfa/.accessor'));
+  mfaAccessor = String(getAt((await cluster.nodes[0]!.call('GET', 'sys/auth')).body, 'data.mfa/.accessor'));
   const method = { issuer: 'Acme', period: periodMs / 1_000, qr_size: 0 };
   methodId = await write('identity/mfa/method/totp', method, 'data.method_id');
   await write('identity/mfa/login-enforcement/mfa', { mfa_method_ids: [methodId], auth_method_accessors: mfaAccessor });
@@ -223,7 +223,7 @@ async function createMfaClient() {
   return { body, codes, ids: [await begin(), await begin()] as const };
 }
 
-const validate = (node: DevNode, id: string, code: string): Promise<boolean> =>
+const validate = (node: TestNode, id: string, code: string): Promise<boolean> =>
   isAccepted(node, 'POST', 'sys/mfa/validate', { body: { mfa_request_id: id, mfa_payload: { [methodId]: [code] } } });
 
 raceEveryPair('an MFA passcode', createMfaClient, {
@@ -275,7 +275,7 @@ raceEveryPair(
 
 async function getAcmeNonce(): Promise<string> {
   const url = new URL('/v1/pki/acme/new-nonce', cluster.nodes[0]!.http);
-  const ca = readFileSync(cluster.files.caFile, 'utf8');
+  const ca = readFileSync(cluster.caFile, 'utf8');
   const { headers } = await agent.request(url, {
     method: 'GET',
     ca,
@@ -286,7 +286,7 @@ async function getAcmeNonce(): Promise<string> {
 }
 
 /** Registers a new account key. */
-function registerAcmeAccount(node: DevNode, nonce: string, binding?: Body): Promise<boolean> {
+function registerAcmeAccount(node: TestNode, nonce: string, binding?: Body): Promise<boolean> {
   const key = generateAccountKey();
   const [url, jwk] = [`${acmeMountUrl}/acme/new-account`, exportJwk(key)];
   const macKey = Buffer.from(String(binding?.['key']), 'base64url');
@@ -302,7 +302,7 @@ raceEveryPair('an ACME nonce', getAcmeNonce, { 'new-account': (node, nonce) => r
 raceEveryPair(
   'an ACME external account binding',
   async () => ({
-    binding: (await cluster.call(cluster.nodes[0]!, 'POST', 'pki/acme/new-eab', {})).body['data'] as Body,
+    binding: (await cluster.nodes[0]!.call('POST', 'pki/acme/new-eab', { body: {} })).body['data'] as Body,
     nonces: [await getAcmeNonce(), await getAcmeNonce()] as const,
   }),
   { 'new-account': (node, { binding, nonces }, side) => registerAcmeAccount(node, nonces[side], binding) },
@@ -310,6 +310,6 @@ raceEveryPair(
 
 raceEveryPair('a join invitation', () => write('sys/cluster/invite', {}, 'data.token'), {
   admission: async (node, invitation) =>
-    (await joinWithInvitation({ address: node.http, caFile: cluster.files.caFile }, invitation, 100 + ++nameCount))
-      .status === 200,
+    (await joinWithInvitation({ address: node.http, caFile: cluster.caFile }, invitation, 100 + ++nameCount)).status ===
+    200,
 });

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { fileRotationBytesDefault } from '@lockstep/audit/limits';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../../support/cluster/ports.ts';
 import { type NodeConfig, readConfig } from '@lockstep/server/node/config';
 
 let directory: string;

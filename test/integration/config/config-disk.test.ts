@@ -11,7 +11,7 @@ import {
   diskFullThresholdBytesMin,
   defaultLowDiskWarningBytes,
 } from '@lockstep/server/disk/limits';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../../support/cluster/ports.ts';
 
 let directory: string;
 let file: string;

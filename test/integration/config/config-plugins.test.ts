@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../../support/cluster/ports.ts';
 import { type NodeConfig, readConfig } from '@lockstep/server/node/config';
 
 let directory: string;

@@ -6,20 +6,17 @@ import { readFileSync } from 'node:fs';
 import { isObject } from '@lockstep/contract/fields';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
-import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 // Tests client-visible behavior that spans several components, on one shared three-node cluster.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-callers-'));
 /** Time allowed for two background cleanup runs and one election. */
 const sweepTimeoutMs = 20_000;
-let cluster: DevCluster;
+let cluster: TestCluster;
 
 beforeAll(async () => {
-  cluster = await DevCluster.start(
-    { directory, nodes: 3, basePort: nextBasePort(), plainHttp: false },
-    { report: () => undefined },
-  );
+  cluster = await TestCluster.start({ directory, nodes: 3, hasTls: true, hasKv: true });
   await requestOk('POST', 'sys/mounts/pki', { type: 'pki' });
 }, 60_000);
 
@@ -28,7 +25,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-function anyNode(): DevNode {
+function anyNode(): TestNode {
   return cluster.nodes[1] ?? expect.unreachable();
 }
 
@@ -41,7 +38,7 @@ async function requestAs(
   body?: Body,
 ): Promise<{ status: number; body: Body }> {
   const address = anyNode().http;
-  return await sendAdminRequest({ address, caFile: cluster.files.caFile, method, path, token, ...(body && { body }) });
+  return await sendAdminRequest({ address, caFile: cluster.caFile, method, path, token, ...(body && { body }) });
 }
 
 async function requestOk(method: string, path: string, body?: Body): Promise<Body> {
@@ -54,7 +51,7 @@ async function requestOk(method: string, path: string, body?: Body): Promise<Bod
 function postIdempotent(key: string, path: string, body: Body): Promise<{ status: number; body: string }> {
   return new Promise((resolve, reject) => {
     const headers = { 'X-Vault-Token': cluster.rootToken, 'Idempotency-Key': key };
-    const ca = readFileSync(cluster.files.caFile);
+    const ca = readFileSync(cluster.caFile);
     const sent = request(`${anyNode().http}/v1/${path}`, { method: 'POST', headers, ca, agent: false }, (response) => {
       let text = '';
       response.on('data', (chunk: Buffer) => (text += chunk.toString()));
@@ -141,11 +138,11 @@ test('sweeps expired tokens and the data of disabled mounts', async () => {
   expect((await requestAs(cluster.rootToken, 'GET', 'brief/data/a')).status).toBe(404);
 }, 40_000);
 
-async function countSweptKeys(node: DevNode): Promise<number> {
-  const token = cluster.files.metricsToken;
+async function countSweptKeys(node: TestNode): Promise<number> {
+  const token = cluster.metricsToken;
   const { text } = await sendAdminRequest({
     address: node.http,
-    caFile: cluster.files.caFile,
+    caFile: cluster.caFile,
     method: 'GET',
     path: 'sys/metrics?format=prometheus',
     token,

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../../support/cluster/ports.ts';
 
 // Tests how `lockstep dev` shuts down on Ctrl-C and on startup failure.
 const checkout = fileURLToPath(new URL('../../../', import.meta.url));

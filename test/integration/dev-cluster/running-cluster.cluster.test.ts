@@ -9,22 +9,19 @@ import { passThroughBuffer, receiveMethodPath } from '@lockstep/core/peers/peer-
 import vault from 'node-vault';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { requestBodyBytesMax } from '@lockstep/server/listeners/limits';
-import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 import { recordFigure } from '../../support/figures.ts';
 
 // All tests share one three-node cluster. Order matters, because the last test kills the leader.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-running-'));
-let cluster: DevCluster;
+let cluster: TestCluster;
 let pids: ReadonlyMap<string, number | undefined>;
 let isLeaderKilled = false;
 
 beforeAll(async () => {
-  cluster = await DevCluster.start(
-    { directory, nodes: 3, basePort: nextBasePort(), plainHttp: false },
-    { report: () => undefined },
-  );
+  cluster = await TestCluster.start({ directory, nodes: 3, hasTls: true, hasKv: true });
   pids = new Map(cluster.nodes.map((node) => [node.name, node.process.pid]));
 }, 60_000);
 
@@ -38,15 +35,15 @@ afterEach(async () => {
   for (const node of cluster.nodes) {
     if (isLeaderKilled) return;
     expect(node.process.pid).toBe(pids.get(node.name));
-    const read = await cluster.call(node, 'GET', 'sys/mounts');
+    const read = await node.call('GET', 'sys/mounts');
     expect([node.name, read.status]).toEqual([node.name, 200]);
     recordFigure('memory of a node under hostile requests (MiB)', residentBytes(node.process.pid ?? 0) / 2 ** 20);
   }
-  const written = await cluster.call(anyNode(), 'POST', 'secret/data/after', { data: { all: 'well' } });
+  const written = await anyNode().call('POST', 'secret/data/after', { body: { data: { all: 'well' } } });
   expect(written.status).toBe(200);
 });
 
-function anyNode(): DevNode {
+function anyNode(): TestNode {
   return cluster.nodes[0] ?? expect.unreachable();
 }
 
@@ -65,7 +62,7 @@ function hasCommand(name: string, versionFlag: string): boolean {
 }
 
 /** Returns the reasons for rejected peer connections in a node's log, starting at offset `after`. */
-function readPeerRejections(node: DevNode, after: number): readonly string[] {
+function readPeerRejections(node: TestNode, after: number): readonly string[] {
   const lines = readFileSync(node.logFile, 'utf8').slice(after).split('\n');
   return lines.flatMap((line) => (line.includes('peer-refused') ? [/"reason":"([^"]*)"/.exec(line)?.[1] ?? line] : []));
 }
@@ -87,14 +84,14 @@ function peerTlsOptions(options: ConnectionOptions): ConnectionOptions {
     host: '127.0.0.1',
     servername: 'localhost',
     port: port(anyNode().peer),
-    ca: readFileSync(cluster.files.caFile),
+    ca: readFileSync(cluster.caFile),
     ALPNProtocols: ['h2'],
     checkServerIdentity: () => undefined,
     ...options,
   };
 }
 
-function readPeerCredentials(node: DevNode): { readonly cert: Buffer; readonly key: Buffer } {
+function readPeerCredentials(node: TestNode): { readonly cert: Buffer; readonly key: Buffer } {
   const folder = dirname(node.configFile);
   return { cert: readFileSync(join(folder, 'peer.pem')), key: readFileSync(join(folder, 'peer.key')) };
 }
@@ -148,7 +145,7 @@ describe('peer port', () => {
   test('rejects a malformed frame from a member with a descriptive error', async () => {
     const before = logLength();
     const { cert, key } = readPeerCredentials(cluster.nodes[1] ?? expect.unreachable());
-    const channel = credentials.createSsl(readFileSync(cluster.files.caFile), key, cert, {
+    const channel = credentials.createSsl(readFileSync(cluster.caFile), key, cert, {
       checkServerIdentity: () => undefined,
     });
     const client = new Client(anyNode().peer, channel, { 'grpc.ssl_target_name_override': 'localhost' });
@@ -175,7 +172,7 @@ describe('HTTP listener', () => {
       host: '127.0.0.1',
       servername: 'localhost',
       port: port(anyNode().http),
-      ca: readFileSync(cluster.files.caFile),
+      ca: readFileSync(cluster.caFile),
     });
     const headers = `Host: localhost\r\nX-Vault-Token: ${cluster.rootToken}\r\nConnection: close\r\nContent-Length: ${body.length}\r\n`;
     return await sendAndReadUntilClose(socket, `${head} HTTP/1.1\r\n${headers}\r\n${body}`);
@@ -199,9 +196,9 @@ describe('HTTP listener', () => {
 
   test('replicates a 1 MiB secret to all nodes', async () => {
     const data = { value: 'x'.repeat(2 ** 20 - JSON.stringify({ value: '' }).length) };
-    expect((await cluster.call(anyNode(), 'POST', 'secret/data/large', { data })).status).toBe(200);
+    expect((await anyNode().call('POST', 'secret/data/large', { body: { data } })).status).toBe(200);
     for (const node of cluster.nodes) {
-      const read = await cluster.call(node, 'GET', 'secret/data/large');
+      const read = await node.call('GET', 'secret/data/large');
       expect(read.body['data']).toMatchObject({ data });
     }
   });
@@ -232,16 +229,7 @@ describe('curl', () => {
   const curl = (...args: readonly string[]): { readonly status: number; readonly body: unknown } => {
     const { stdout } = spawnSync(
       'curl',
-      [
-        '-sS',
-        '--cacert',
-        cluster.files.caFile,
-        '-H',
-        `X-Vault-Token: ${cluster.rootToken}`,
-        '-w',
-        '\n%{http_code}',
-        ...args,
-      ],
+      ['-sS', '--cacert', cluster.caFile, '-H', `X-Vault-Token: ${cluster.rootToken}`, '-w', '\n%{http_code}', ...args],
       { encoding: 'utf8' },
     );
     const end = stdout.lastIndexOf('\n');
@@ -272,7 +260,7 @@ describe('curl', () => {
 
 test('lists members on every node in the format that `bao operator members` expects', async () => {
   for (const node of cluster.nodes) {
-    const { status, body } = await cluster.call(node, 'GET', 'sys/ha-status');
+    const { status, body } = await node.call('GET', 'sys/ha-status');
     const nodes = Array.isArray(body['nodes']) ? body['nodes'] : [];
     const addresses = cluster.nodes.map(({ http }) => http);
     expect([status, new Set(nodes.map((member) => member.api_address))]).toEqual([200, new Set(addresses)]);
@@ -285,7 +273,7 @@ test('node-vault writes through one node and reads through the others, over TLS'
     vault({
       endpoint: node.http,
       token: cluster.rootToken,
-      requestOptions: { ca: readFileSync(cluster.files.caFile) },
+      requestOptions: { ca: readFileSync(cluster.caFile) },
     }),
   );
   for (const [index, client] of clients.entries()) {
@@ -301,20 +289,20 @@ test('node-vault writes through one node and reads through the others, over TLS'
   const unauthenticated = vault({
     endpoint: anyNode().http,
     token: 'hvs.unknown',
-    requestOptions: { ca: readFileSync(cluster.files.caFile) },
+    requestOptions: { ca: readFileSync(cluster.caFile) },
   });
   await expect(unauthenticated.read('secret/data/node-vault/0')).rejects.toThrow('permission denied');
 });
 
 test('enforces the use limit of a secret ID under concurrent logins on all nodes', async () => {
   const post = async (path: string, body: { readonly [name: string]: unknown }) =>
-    (await cluster.call(anyNode(), 'POST', path, body)).body['data'] as { readonly [name: string]: unknown };
+    (await anyNode().call('POST', path, { body })).body['data'] as { readonly [name: string]: unknown };
   await post('sys/auth/race', { type: 'approle' });
   await post('auth/race/role/web', { role_id: 'web', secret_id_num_uses: 5 });
   const { secret_id } = await post('auth/race/role/web/secret-id', {});
   const attempts = Array.from({ length: 30 }, (_, index) => {
     const node = cluster.nodes[index % cluster.nodes.length] ?? expect.unreachable();
-    return cluster.call(node, 'POST', 'auth/race/login', { role_id: 'web', secret_id });
+    return node.call('POST', 'auth/race/login', { body: { role_id: 'web', secret_id } });
   });
   const statuses = (await Promise.all(attempts)).map(({ status }) => status);
   expect(statuses.filter((status) => status === 200)).toHaveLength(5);
@@ -324,11 +312,11 @@ test('enforces the use limit of a secret ID under concurrent logins on all nodes
 test('openssl accepts certificates issued from each node, before and after the leader is killed', async (context) => {
   if (!hasCommand('openssl', 'version')) context.skip('there is no openssl command');
   const postOk = async (
-    node: DevNode,
+    node: TestNode,
     path: string,
     body: { readonly [name: string]: unknown },
   ): Promise<IssuedCertificate> => {
-    const response = await cluster.call(node, 'POST', path, body);
+    const response = await node.call('POST', path, { body });
     expect([path, response.status, response.body['errors']]).toEqual([
       path,
       response.text === '' ? 204 : 200,
@@ -343,7 +331,7 @@ test('openssl accepts certificates issued from each node, before and after the l
     await postOk(anyNode(), `pki/roles/${type}`, { allow_any_name: true, key_type: type, max_ttl: '72h' });
   const folder = mkdtempSync(join(directory, 'certificates-'));
   writeFileSync(join(folder, 'ca.pem'), root);
-  const issueAndVerify = async (node: DevNode, type: string, when: string): Promise<void> => {
+  const issueAndVerify = async (node: TestNode, type: string, when: string): Promise<void> => {
     const { certificate } = await postOk(node, `pki/issue/${type}`, { common_name: `${type}.example.com`, ttl: '1h' });
     const file = join(folder, `${node.name}-${type}-${when}.pem`);
     writeFileSync(file, certificate);
@@ -359,8 +347,8 @@ test('openssl accepts certificates issued from each node, before and after the l
   await leader.process.kill();
   const next = await cluster.waitForLeader();
   expect(next.name).not.toBe(leader.name);
-  leader.process.start();
-  await cluster.waitUntilReady(leader);
+  await leader.open();
+  await leader.waitUntilReady();
   for (const node of cluster.nodes) await issueAndVerify(node, 'ec', 'after');
 }, 60_000);
 

@@ -3,17 +3,18 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { DataDirectory } from '@lockstep/server/disk/data-directory';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 // A node with an incomplete data directory must not start with empty state under its old ID. Its error message must
 // explain how to recover.
-let node: RealNode;
+let node: TestNode;
 
 /** A copy of the data directory, taken after initialization. */
 let backupDirectory: string;
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   await node.stop();
   backupDirectory = folder('..', 'whole');
   cpSync(node.config.dataDirectory, backupDirectory, { recursive: true });

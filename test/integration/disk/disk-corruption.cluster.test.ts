@@ -4,50 +4,48 @@ import { dirname, join } from 'node:path';
 import { defaultRaftTimings } from '@lockstep/core/clocks/timings';
 import { Level } from 'level';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { waitUntil } from '../../support/real-node.fixture.ts';
-import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { recordFigure } from '../../support/figures.ts';
 
 // Tests that a three-node cluster stays available, and that nodes repair themselves, when disks stall or lose data.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-disks-'));
 const hook = join(import.meta.dirname, 'hanging-disk.fixture.ts');
 const timeoutMs = 60_000;
-let cluster: DevCluster;
+let cluster: TestCluster;
 
 beforeAll(async () => {
-  cluster = await DevCluster.start(
-    { directory, nodes: 3, basePort: 22_900, plainHttp: true },
-    { report: () => undefined, nodeArguments: ['--import', hook] },
-  );
+  cluster = await TestCluster.start({ directory, nodes: 3, hasKv: true, nodeArguments: ['--import', hook] });
 }, timeoutMs);
 afterAll(async () => {
   await cluster?.stop();
   rmSync(directory, { recursive: true, force: true });
 });
 
-const nodeDirectory = (node: DevNode): string => dirname(node.configFile);
-const readLog = (node: DevNode): string => readFileSync(node.logFile, 'utf8');
-const others = (node: DevNode): readonly DevNode[] => cluster.nodes.filter((other) => other !== node);
-const other = (node: DevNode): DevNode => others(node)[0] ?? expect.unreachable();
+const nodeDirectory = (node: TestNode): string => dirname(node.configFile);
+const readLog = (node: TestNode): string => readFileSync(node.logFile, 'utf8');
+const others = (node: TestNode): readonly TestNode[] => cluster.nodes.filter((other) => other !== node);
+const other = (node: TestNode): TestNode => others(node)[0] ?? expect.unreachable();
 
 let count = 0;
-async function write(node: DevNode): Promise<string> {
+async function write(node: TestNode): Promise<string> {
   const value = `value-${++count}`;
   await waitUntil(
-    async () => (await cluster.call(node, 'POST', 'secret/data/disks', { data: { value } })).status === 200,
+    async () => (await node.call('POST', 'secret/data/disks', { body: { data: { value } } })).status === 200,
   );
   return value;
 }
 
-async function read(node: DevNode): Promise<unknown> {
-  const { status, body } = await cluster.call(node, 'GET', 'secret/data/disks');
+async function read(node: TestNode): Promise<unknown> {
+  const { status, body } = await node.call('GET', 'secret/data/disks');
   if (status !== 200) return status;
   const { data } = body as { data: { data: { value: unknown } } };
   return data.data.value;
 }
 
-async function readMetric(node: DevNode, name: string): Promise<number> {
-  const { text } = await cluster.call(node, 'GET', 'sys/metrics');
+async function readMetric(node: TestNode, name: string): Promise<number> {
+  const { text } = await node.call('GET', 'sys/metrics');
   return Number(new RegExp(`^${name} (\\S+)$`, 'm').exec(text)?.[1]);
 }
 
@@ -62,11 +60,11 @@ test(
     const since = performance.now();
     writeFileSync(join(nodeDirectory(leader), 'HANG'), '');
     // Start a write, because a node detects a stalled disk only while it is writing.
-    const written = cluster
-      .call(leader, 'POST', 'secret/data/hung', { data: { value: 'hung' } })
+    const written = leader
+      .call('POST', 'secret/data/hung', { body: { data: { value: 'hung' } } })
       .catch(() => undefined);
     await waitUntil(async () => {
-      const now = await cluster.leader();
+      const now = await cluster.findLeader();
       return now !== undefined && now !== leader;
     });
     const elapsedMs = performance.now() - since;
@@ -78,7 +76,7 @@ test(
     await waitUntil(() => Promise.resolve(readLog(leader).includes('"event":"disk-recovered"')));
     // A write sent during the stall must be readable if it was acknowledged.
     const outcome = await written;
-    const found = await cluster.call(other(leader), 'GET', 'secret/data/hung');
+    const found = await other(leader).call('GET', 'secret/data/hung');
     if (outcome?.status === 200) expect(found.status).toBe(200);
     expect(await readMetric(leader, 'lockstep_log_disk_stalls_total')).toBeGreaterThan(0);
   },
@@ -89,13 +87,13 @@ test(
  * Stops a node, modifies its data directory and restarts it. Returns the new log output once the node has refetched its
  * state.
  */
-async function restartWithDiskChange(node: DevNode, disk: (data: string) => Promise<void>): Promise<string> {
+async function restartWithDiskChange(node: TestNode, disk: (data: string) => Promise<void>): Promise<string> {
   const before = readLog(node).length;
   await node.process.stop();
   await disk(join(nodeDirectory(node), 'data'));
-  node.process.start({ nodeArguments: cluster.nodeArguments });
+  await node.open();
   await waitUntil(async () => (await readMetric(node, 'lockstep_state_refetched_total').catch(() => 0)) === 1);
-  await cluster.waitUntilReady(node);
+  await node.waitUntilReady();
   return readLog(node).slice(before);
 }
 
@@ -164,11 +162,11 @@ test(
     const older = join(directory, 'older-state');
     await node.process.stop();
     cpSync(join(nodeDirectory(node), 'data', 'state'), older, { recursive: true });
-    node.process.start({ nodeArguments: cluster.nodeArguments });
-    await cluster.waitUntilReady(node);
+    await node.open();
+    await node.waitUntilReady();
     const value = await write(node);
     await waitUntil(async () => (await read(node)) === value);
-    expect((await cluster.call(node, 'POST', 'sys/storage/raft/compact', {})).status).toBeLessThan(300);
+    expect((await node.call('POST', 'sys/storage/raft/compact', { body: {} })).status).toBeLessThan(300);
     const lines = await restartWithDiskChange(node, async (data) => {
       rmSync(join(data, 'state'), { recursive: true });
       cpSync(older, join(data, 'state'), { recursive: true });

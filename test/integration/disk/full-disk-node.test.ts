@@ -3,7 +3,9 @@ import { join } from 'node:path';
 import { ChannelCredentials, Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
-import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { ballastFileName } from '@lockstep/server/disk/ballast';
 import { peerLogPositionFileName } from '@lockstep/server/disk/high-water-mark-file';
 import { quarantineFileName } from '@lockstep/server/disk/quarantine-file';
@@ -12,17 +14,17 @@ const MiB = 1024 * 1024;
 const stopFreeBytes = 256 * MiB;
 const warnFreeBytes = 1024 * MiB;
 const ballastBytes = 3 * MiB + 5;
-let node: RealNode;
+let node: TestNode;
 
 beforeAll(async () => {
   const disk = { stopFreeBytes, warnFreeBytes, ballastBytes };
-  node = await openRealNode({ change: (config) => ({ ...config, disk }) });
+  node = await startTestNode({ change: (config) => ({ ...config, disk }) });
   await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv', options: { version: '2' } } });
   await node.call('POST', 'secret/data/a', { body: { data: { x: '1' } } });
 });
 afterAll(() => node?.close());
 
-const write = (): ReturnType<RealNode['call']> => node.call('POST', 'secret/data/a', { body: { data: { x: '1' } } });
+const write = (): ReturnType<TestNode['call']> => node.call('POST', 'secret/data/a', { body: { data: { x: '1' } } });
 
 /** Sets the free space and waits until the node reports and enforces the given disk level. */
 async function setFreeSpace(freeBytes: number, level: string): Promise<void> {
@@ -38,7 +40,7 @@ async function readMetric(name: string): Promise<number> {
 }
 
 function writeOverGrpc(): Promise<ServiceError | null> {
-  const client = new Client(node.files.grpc, ChannelCredentials.createInsecure());
+  const client = new Client(node.grpc, ChannelCredentials.createInsecure());
   const definition = getServiceDefinition(loadProtos(), 'lockstep.sys.v1.SysService')['Call'] ?? expect.unreachable();
   const metadata = new Metadata();
   metadata.set('authorization', `Bearer ${node.rootToken}`);

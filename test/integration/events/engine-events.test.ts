@@ -1,12 +1,13 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { FakeExternalSystem, getExternalSystemPlugin } from '../leases/interrupted/external-system.fixture.ts';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { type ReceivedEvent, subscribeToEvents } from '../../support/subscriber.fixture.ts';
 
 const externalSystem = new FakeExternalSystem();
-let node: RealNode;
+let node: TestNode;
 beforeAll(async () => {
-  node = await openRealNode({ change: (config) => ({ ...config, databasePlugins: [getExternalSystemPlugin()] }) });
+  node = await startTestNode({ change: (config) => ({ ...config, databasePlugins: [getExternalSystemPlugin()] }) });
   await write('sys/mounts/database', { type: 'database' });
   const connection = { plugin_name: 'outside', address: await externalSystem.start(), allowed_roles: '*' };
   await write('database/config/shop', { ...connection, username: 'a', password: 'b' });

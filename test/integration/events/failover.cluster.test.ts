@@ -2,8 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { startWebhookReceiver } from './receiver.fixture.ts';
 
 const hook = 'sys/events/webhooks/a';
@@ -13,19 +12,17 @@ test('a new leader resumes from the replicated position, with the event that was
   await using opened = new AsyncDisposableStack();
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-webhooks-'));
   opened.defer(() => rmSync(directory, { recursive: true, force: true }));
-  const clusterOptions = { directory, nodes: 3, basePort: nextBasePort(), plainHttp: true };
-  const cluster = await DevCluster.start(clusterOptions, { report: () => undefined });
+  const clusterOptions = { directory, nodes: 3, hasKv: true };
+  const cluster = await TestCluster.start(clusterOptions);
   opened.defer(() => cluster.stop());
   let isResponding = true;
   const receiver = opened.use(await startWebhookReceiver((response) => isResponding && response.end()));
   const node = await cluster.waitForLeader();
   const put = (name: string): Promise<unknown> =>
-    cluster.call(node, 'PUT', `secret/data/${name}`, { data: { a: 'b' } });
-  await cluster.call(node, 'PUT', hook, { ...receiver.fields, timeout: 60 });
+    node.call('PUT', `secret/data/${name}`, { body: { data: { a: 'b' } } });
+  await node.call('PUT', hook, { body: { ...receiver.fields, timeout: 60 } });
   await put('1');
-  await expect
-    .poll(() => cluster.call(node, 'GET', hook), pollOptions)
-    .toMatchObject({ body: { data: { delivered: 1 } } });
+  await expect.poll(() => node.call('GET', hook), pollOptions).toMatchObject({ body: { data: { delivered: 1 } } });
   isResponding = false;
   await put('2');
   await put('3');

@@ -1,5 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { subscriptionsPerClientMax, subscriptionsPerTokenMax } from '@lockstep/server/features/events/limits';
 import { subscribeToEvents } from '../../support/subscriber.fixture.ts';
 
@@ -12,9 +14,9 @@ path "notes/*" {
 }
 path "auth/token/create" { capabilities = ["update"] }`;
 
-let node: RealNode;
+let node: TestNode;
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   await node.call('PUT', 'sys/policies/acl/events', { body: { policy } });
   await node.call('POST', 'sys/mounts/notes', { body: { type: 'kv' } });
   await node.call('POST', 'sys/auth/userpass', { body: { type: 'userpass' } });

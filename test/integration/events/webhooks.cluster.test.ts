@@ -1,7 +1,8 @@
 import { createHmac } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { subscribeToEvents } from '../../support/subscriber.fixture.ts';
 import { webhookResponseBytesMax, webhooksMax } from '@lockstep/server/features/events/webhooks/limits';
 import { eventHistoryBytesMax } from '@lockstep/server/limits';
@@ -10,10 +11,10 @@ import { webhookSigningKey, startWebhookReceiver } from './receiver.fixture.ts';
 const hooks = 'sys/events/webhooks';
 const pollOptions = { timeout: 20_000 };
 const unused = { url: 'http://127.0.0.1:1/', secret: `whsec_${webhookSigningKey.toString('base64')}` };
-let node: RealNode;
+let node: TestNode;
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   await write('sys/mounts/secret', { type: 'kv' });
 });
 afterEach(async () => {
@@ -146,7 +147,7 @@ test("a webhook has its last writer's current policies, also after that token is
 test('a restore ends subscriptions, and pauses webhooks until an operator resumes', async () => {
   await using receiver = await startWebhookReceiver();
   await write(`${hooks}/a`, receiver.fields);
-  const [url, headers] = [`${node.files.http}/v1/sys/storage/raft/snapshot`, { 'X-Vault-Token': node.rootToken }];
+  const [url, headers] = [`${node.http}/v1/sys/storage/raft/snapshot`, { 'X-Vault-Token': node.rootToken }];
   const body = await (await fetch(url, { headers })).arrayBuffer();
   const listener = await subscribeToEvents(node, '*');
   await write('sys/policies/acl/lost', { policy: manage });

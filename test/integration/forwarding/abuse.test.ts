@@ -2,12 +2,13 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 // Tests request forwarding with malicious clients and a hostile source Vault. The fake source Vault accepts every
 // request, so any rejection comes from Lockstep.
 const forwardingToken = 'hvs.forwarding';
-let node: RealNode;
+let node: TestNode;
 let received: IncomingMessage[] = [];
 let respond: (response: ServerResponse) => void;
 const old = createServer((request, response) => {
@@ -22,7 +23,7 @@ const port = (): number => (old.address() as AddressInfo).port;
 
 beforeAll(async () => {
   await once(old.listen(0, '127.0.0.1'), 'listening');
-  node = await openRealNode();
+  node = await startTestNode();
   await node.call('PUT', 'sys/mounts/secret', { body: { type: 'kv' } });
   await node.call('PUT', 'sys/auth/userpass', { body: { type: 'userpass' } });
   await node.call('PUT', 'auth/userpass/users/ann', { body: { password: 'outdated' } });
@@ -135,7 +136,7 @@ test('a redirect is not passed to a client, which would send its token there', a
 
 test('a page from the source Vault runs no script in the origin of the console', async () => {
   respond = (response) => response.writeHead(200, { 'content-type': 'text/html' }).end('<script></script>');
-  const { headers } = await fetch(`${node.files.http}/v1/secret/a`);
+  const { headers } = await fetch(`${node.http}/v1/secret/a`);
   expect(headers.get('content-security-policy')).toContain('sandbox');
 });
 

@@ -3,7 +3,8 @@ import { createServer, get, request as sendRequest } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { buildConsoleHeaders, startConsoleSession } from '../../support/console-session.fixture.ts';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { type ReferenceServer, startOpenBaoIfInstalled } from '../../support/reference-server.ts';
 
 // Tests token revocation and restrictions when a Lockstep node forwards requests to a real OpenBao server.
@@ -11,7 +12,7 @@ vi.setConfig({ testTimeout: 60_000, hookTimeout: 120_000 });
 type Server = 'local' | 'old';
 type Body = { readonly [name: string]: unknown };
 let old: ReferenceServer | undefined;
-let node: RealNode;
+let node: TestNode;
 let roles = 0;
 
 async function call(server: Server, method: string, path: string, body?: Body): Promise<Body> {
@@ -20,7 +21,7 @@ async function call(server: Server, method: string, path: string, body?: Body): 
 }
 
 beforeAll(async () => {
-  [old, node] = await Promise.all([startOpenBaoIfInstalled(), openRealNode()]);
+  [old, node] = await Promise.all([startOpenBaoIfInstalled(), startTestNode()]);
   for (const server of ['local', 'old'] as const)
     for (const [name, capabilities] of Object.entries({ admin: '"read", "update", "sudo"', plain: '"update"' }))
       await call(server, 'PUT', `sys/policies/acl/${name}`, {
@@ -133,7 +134,7 @@ test.for(['admin', 'default', undefined])(
       const isReadable = policy === 'admin' || !token_no_default_policy;
       for (const [localAddress, status] of Object.entries({ '127.0.0.2': 403, '127.0.0.1': isReadable ? 200 : 403 })) {
         const options = { localAddress, agent: false, headers: { 'x-vault-token': token } };
-        const [response] = await once(get(`${node.files.http}/v1/secret/config`, options), 'response');
+        const [response] = await once(get(`${node.http}/v1/secret/config`, options), 'response');
         expect(response.resume().statusCode, localAddress).toBe(status);
       }
     }
@@ -165,7 +166,7 @@ test.each(['revoke-self', 'revoke', 'revoke-orphan'])(
 );
 
 test("the console's session cookie is never sent to the source Vault", async () => {
-  const cookie = await startConsoleSession(node.files.http, (await issue('local')).token);
+  const cookie = await startConsoleSession(node.http, (await issue('local')).token);
   const received: string[] = [];
   await using proxy = createServer((request, response) => {
     received.push(JSON.stringify(request.headers));
@@ -182,7 +183,7 @@ test("the console's session cookie is never sent to the source Vault", async () 
   await call('old', 'PUT', 'legacy/app', { key: 'value' });
   await call('local', 'PUT', 'sys/forwarding/mounts/legacy', {});
   const send = async (method: string, path: string): Promise<number> =>
-    (await fetch(`${node.files.http}/v1/${path}`, { method, headers: buildConsoleHeaders('session', cookie) })).status;
+    (await fetch(`${node.http}/v1/${path}`, { method, headers: buildConsoleHeaders('session', cookie) })).status;
   const paths = ['legacy/app', 'auth/token/lookup-self', 'sys/mounts', 'sys/key-status'];
   const readAll = () => Promise.all(paths.map((path) => send('GET', path)));
   expect(await readAll()).toEqual([200, 200, 200, 200]);

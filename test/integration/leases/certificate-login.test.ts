@@ -1,19 +1,17 @@
 import { Agent, request } from 'node:https';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 // A client with a certificate from a trusted CA logs in through the TLS handshake alone.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-cert-login-'));
-let cluster: DevCluster;
-let node: DevNode;
+let cluster: TestCluster;
+let node: TestNode;
 beforeAll(async () => {
-  cluster = await DevCluster.start(
-    { directory, nodes: 1, basePort: 24_700, plainHttp: false },
-    { report: () => undefined },
-  );
+  cluster = await TestCluster.start({ directory, nodes: 1, hasTls: true, hasKv: true });
   node = await cluster.waitForLeader();
 }, 120_000);
 afterAll(async () => {
@@ -27,7 +25,7 @@ interface Pair {
 }
 
 async function issue(mount: string, commonName: string): Promise<Pair & { readonly issuing_ca: string }> {
-  const { body } = await cluster.call(node, 'POST', `${mount}/issue/client`, { common_name: commonName });
+  const { body } = await node.call('POST', `${mount}/issue/client`, { body: { common_name: commonName } });
   return body['data'] as Pair & { readonly issuing_ca: string };
 }
 
@@ -43,7 +41,7 @@ async function logIn(
       url,
       {
         method: 'POST',
-        ca: readFileSync(cluster.files.caFile),
+        ca: readFileSync(cluster.caFile),
         agent,
         headers,
         ...(presented === undefined ? {} : { cert: presented.certificate, key: presented.private_key }),
@@ -60,7 +58,7 @@ async function logIn(
 
 test('certificate login requires a trusted CA and an allowed name', async () => {
   const post = async (path: string, body: { readonly [name: string]: unknown }): Promise<void> => {
-    const { status, text } = await cluster.call(node, 'POST', path, body);
+    const { status, text } = await node.call('POST', path, { body });
     expect([path, status, text]).toEqual([path, expect.any(Number), expect.not.stringContaining('"errors":["')]);
   };
   for (const mount of ['pki-own', 'pki-foreign']) {
@@ -87,7 +85,7 @@ test('certificate login requires a trusted CA and an allowed name', async () => 
 
 test('a client that supplies its intermediate CA logs in repeatedly, on one connection or on several', async () => {
   const post = async (path: string, body: { readonly [name: string]: unknown }) =>
-    (await cluster.call(node, 'POST', path, body)).body['data'] as { readonly [name: string]: string };
+    (await node.call('POST', path, { body })).body['data'] as { readonly [name: string]: string };
   for (const mount of ['upper', 'lower']) await post(`sys/mounts/${mount}`, { type: 'pki' });
   const root = await post('upper/root/generate/internal', { common_name: 'upper', key_type: 'ec', ttl: '24h' });
   const { csr } = await post('lower/intermediate/generate/internal', { common_name: 'lower', key_type: 'ec' });
@@ -116,7 +114,7 @@ test('an idempotency key replaces only a token of the same client certificate', 
   const logInOnce = async (client: Pair): Promise<string> =>
     JSON.parse((await logIn(client, false, 'cert', { 'idempotency-key': 'same' })).text).auth.client_token;
   const isValid = async (token: string): Promise<boolean> =>
-    (await cluster.call(node, 'POST', 'auth/token/lookup', { token })).status === 200;
+    (await node.call('POST', 'auth/token/lookup', { body: { token } })).status === 200;
   const [one, other] = [await issue('pki-own', 'one.example.com'), await issue('pki-own', 'other.example.com')];
   const first = await logInOnce(one);
   await logInOnce(other);

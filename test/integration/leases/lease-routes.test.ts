@@ -1,11 +1,13 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { getExternalSystemPlugin, FakeExternalSystem } from './interrupted/external-system.fixture.ts';
 
 const external = new FakeExternalSystem();
-let node: RealNode;
+let node: TestNode;
 beforeAll(async () => {
-  node = await openRealNode({ change: (config) => ({ ...config, databasePlugins: [getExternalSystemPlugin()] }) });
+  node = await startTestNode({ change: (config) => ({ ...config, databasePlugins: [getExternalSystemPlugin()] }) });
   await node.call('POST', 'sys/mounts/database', { body: { type: 'database' } });
   const connection = { plugin_name: 'outside', address: await external.start(), allowed_roles: '*' };
   await node.call('POST', 'database/config/outside', { body: { ...connection, username: 'a', password: 'b' } });
@@ -34,7 +36,7 @@ test('immediately drops an account that is created after its lease was revoked',
 test('drops an account created after the client disconnected, once the request deadline has passed', async () => {
   external.hold({ pid: process.pid, operation: 'create', role: 'unseen' }, 'received');
   const controller = new AbortController();
-  const url = `${node.files.http}/v1/database/creds/unseen`;
+  const url = `${node.http}/v1/database/creds/unseen`;
   const pending = fetch(url, { headers: { 'X-Vault-Token': node.rootToken }, signal: controller.signal }).catch(
     () => 'left',
   );

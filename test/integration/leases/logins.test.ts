@@ -2,12 +2,14 @@ import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
 import { tokenReviewLimits } from '@lockstep/auth/kubernetes/limits';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type TestCallOptions, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestCallOptions, TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 
 // Tests that an auth method issues and renews login tokens, and that disabling it revokes them.
-let node: RealNode;
+let node: TestNode;
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   await node.call('POST', 'sys/auth/approle', { body: { type: 'approle' } });
   await node.call('POST', 'auth/approle/role/web', { body: { token_ttl: '1h', token_policies: 'web' } });
 });

@@ -1,10 +1,12 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type TestCallOptions, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestCallOptions, TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 
 // Tokens can be listed and revoked by their issuing path, like other leases.
-let node: RealNode;
+let node: TestNode;
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   await node.call('POST', 'sys/auth/people', { body: { type: 'userpass' } });
   for (const name of ['ann', 'bob']) await node.call('POST', `auth/people/users/${name}`, { body: { password: name } });
 });

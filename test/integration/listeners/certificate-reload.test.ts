@@ -15,8 +15,9 @@ import { readTestConfig } from '@lockstep/server/node/config.fixture';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { encodePem, parsePemBlocks } from '@lockstep/x509/pem';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { DynamicMembershipTestCluster } from '../../support/dynamic-cluster.fixture.ts';
-import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { TestCluster, startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { createCertificate, openTlsSocket, sendRequest, type Transport, transports } from './tls-client.fixture.ts';
 
@@ -24,7 +25,7 @@ vi.setConfig({ testTimeout: 120_000, hookTimeout: 60_000 });
 const folder = createTemporaryFolder('lockstep-reload-');
 const at = (path: string): string => join(folder.path, path);
 const dayMs = 86_400_000;
-let node: RealNode;
+let node: TestNode;
 
 /** Points the symbolic link at another certificate directory, as the kubelet does when it updates a Secret. */
 function switchTo(name: string): void {
@@ -52,7 +53,7 @@ async function countFailedListeners(): Promise<number> {
 }
 
 beforeAll(async () => {
-  node = await openRealNode({
+  node = await startTestNode({
     hasTls: true,
     change: (config) => {
       mkdirSync(at('first'));
@@ -95,20 +96,20 @@ test.each<[string, string, (directory: string) => void]>([
   ['expired', 'it expired', () => node.advance(31 * dayMs)],
 ])('keeps the previous certificate and reports a failure if the new files are %s', async (name, reason, corrupt) => {
   switchTo('first');
-  await node.reloadCertificates();
+  await node.server.reloadCertificates();
   expect(await countFailedListeners()).toBe(0);
   const before = await fetchSubjects();
   createCertificate(at(name), name);
   corrupt(at(name));
   switchTo(name);
-  await node.reloadCertificates();
+  await node.server.reloadCertificates();
   expect(await fetchSubjects()).toBe(before);
   expect(await countFailedListeners()).toBe(2);
   expect(node.logged).toMatch(new RegExp(`certificate-reload-failed.*${reason}`));
 });
 
 test('a node renews its own certificate with the same key, names and CA, but not a forged one', async () => {
-  const cluster = new DynamicMembershipTestCluster();
+  const cluster = await TestCluster.create({ nodes: 0 });
   onTestFinished(() => cluster.close());
   const member = await cluster.bootstrap('node-1');
   const identity = join(member.folder, 'data/identity');

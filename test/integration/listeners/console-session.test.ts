@@ -3,12 +3,13 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { buildConsoleHeaders, startConsoleSession } from '../../support/console-session.fixture.ts';
 import { getAt } from '../../support/login-mfa.fixture.ts';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 type Body = { readonly [name: string]: unknown };
 type Headers = { readonly [name: string]: string };
 const minuteMs = 60_000;
-let node: RealNode;
+let node: TestNode;
 
 async function write(path: string, body: Body = {}): Promise<Body> {
   const response = await node.call('POST', path, { body });
@@ -17,7 +18,7 @@ async function write(path: string, body: Body = {}): Promise<Body> {
 }
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   await write('sys/namespaces/shop');
   for (const prefix of ['', 'shop/']) {
     await write(`${prefix}sys/policies/acl/all`, { policy: 'path "*" { capabilities = ["read", "update", "sudo"] }' });
@@ -29,7 +30,7 @@ afterAll(() => node.close());
 
 async function send(line: string, headers: Headers, body?: Body) {
   const [method = '', path] = line.split(' ');
-  const response = await fetch(`${node.files.http}/v1/${path}`, { method, headers, body: JSON.stringify(body) });
+  const response = await fetch(`${node.http}/v1/${path}`, { method, headers, body: JSON.stringify(body) });
   const [text, setCookie] = [await response.text(), response.headers.get('Set-Cookie') ?? ''];
   const json: unknown = JSON.parse(text || '{}');
   return { status: response.status, text, json, setCookie, cookie: setCookie.split(';')[0] ?? '' };
@@ -45,7 +46,7 @@ async function startSession(settings: Body = {}) {
   const token = String(
     getAt(await write('auth/token/create', { policies: ['all'], ...settings }), 'auth.client_token'),
   );
-  return { token, cookie: await startConsoleSession(node.files.http, token) };
+  return { token, cookie: await startConsoleSession(node.http, token) };
 }
 
 test('a console login returns a cookie instead of its token', async () => {
@@ -74,7 +75,7 @@ test.each<[string, Headers]>([
 
 test('allows no CORS preflight', async () => {
   const headers = { Origin: 'http://127.0.0.2', 'Access-Control-Request-Headers': 'x-lockstep-console' };
-  const response = await fetch(`${node.files.http}/v1/auth/token/lookup-self`, { method: 'OPTIONS', headers });
+  const response = await fetch(`${node.http}/v1/auth/token/lookup-self`, { method: 'OPTIONS', headers });
   expect([response.ok, response.headers.get('Access-Control-Allow-Origin')]).toEqual([false, null]);
 });
 
@@ -82,7 +83,7 @@ test('opens no WebSocket with a cookie', async () => {
   await write('sys/policies/acl/events', { policy: 'path "sys/events/subscribe/*" { capabilities = ["read"] }' });
   const { token, cookie } = await startSession({ policies: ['events'] });
   const subscribe = async (headers: Headers): Promise<void> => {
-    const socket = new WebSocket(`${node.files.http}/v1/sys/events/subscribe/*?json=true`, { headers });
+    const socket = new WebSocket(`${node.http}/v1/sys/events/subscribe/*?json=true`, { headers });
     await once(socket, 'open');
     socket.close();
   };
@@ -193,7 +194,7 @@ test('accepts a cookie after a key rotation and a restart', async () => {
 });
 
 test('after a restore, accepts a cookie only if its token is in the snapshot', async () => {
-  const url = `${node.files.http}/v1/sys/storage/raft/snapshot`;
+  const url = `${node.http}/v1/sys/storage/raft/snapshot`;
   const headers = { 'X-Vault-Token': node.rootToken };
   const before = await startSession();
   const body = await (await fetch(url, { headers })).arrayBuffer();

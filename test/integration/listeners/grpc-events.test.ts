@@ -2,18 +2,19 @@ import { on } from 'node:events';
 import { ChannelCredentials, Client, Metadata, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { subscriptionsPerTokenMax } from '@lockstep/server/features/events/limits';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
 
 const method = getServiceDefinition(loadProtos(), 'lockstep.sys.v1.EventService')['Subscribe'] ?? expect.unreachable();
 const policy = `path "sys/events/subscribe/kv*" { capabilities = ["read"] }
 path "secret/data/app/*" { capabilities = ["list", "subscribe"] subscribe_event_types = ["*"] }`;
-let node: RealNode;
+let node: TestNode;
 let client: Client;
 
 beforeAll(async () => {
-  node = await openRealNode();
-  client = new Client(node.files.grpc, ChannelCredentials.createInsecure());
+  node = await startTestNode();
+  client = new Client(node.grpc, ChannelCredentials.createInsecure());
   await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv', options: { version: '2' } } });
   await node.call('PUT', 'sys/policies/acl/app', { body: { policy } });
 });

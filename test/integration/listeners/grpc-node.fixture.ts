@@ -1,10 +1,11 @@
 import { expect } from 'vitest';
 import { listMountTypes } from '../../support/mount-types.fixture.ts';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 /** Opens a node with TLS on its gRPC listener, and with each engine and auth method at the default path of its RPCs. */
-export async function startGrpcTestNode(): Promise<RealNode> {
-  const node = await openRealNode({
+export async function startGrpcTestNode(): Promise<TestNode> {
+  const node = await startTestNode({
     change: ({ peer, ...config }) => ({
       ...config,
       peer,

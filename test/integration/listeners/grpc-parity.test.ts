@@ -8,7 +8,7 @@ import { isRequiredField } from '@lockstep/server/listeners/grpc/invalid-field';
 import { getServiceDefinition, listMethods, loadDescriptors, loadProtos } from '@lockstep/server/listeners/grpc/protos';
 import { type RpcRoute, rpcTable } from '@lockstep/server/listeners/grpc/rpc-table';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { RealNode } from '../../support/real-node.fixture.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { startGrpcTestNode } from './grpc-node.fixture.ts';
 
 type Fields = { readonly [name: string]: unknown };
@@ -39,7 +39,7 @@ const rpcs = Object.entries(rpcTable).flatMap(([service, routes]) =>
 );
 const unaryRpcs = rpcs.filter(({ method }) => method.methodKind === 'unary');
 
-let node: RealNode;
+let node: TestNode;
 let client: Client;
 let auditFile: number;
 let openApi: { readonly [path: string]: { readonly [verb: string]: OpenApiOperation } };
@@ -47,7 +47,7 @@ let openApi: { readonly [path: string]: { readonly [verb: string]: OpenApiOperat
 beforeAll(async () => {
   node = await startGrpcTestNode();
   const credentials = ChannelCredentials.createSsl(readFileSync(node.caFile));
-  client = new Client(node.files.grpc, credentials, { 'grpc.ssl_target_name_override': 'localhost' });
+  client = new Client(node.grpc, credentials, { 'grpc.ssl_target_name_override': 'localhost' });
   auditFile = openSync(node.auditFile, 'r');
   openApi = (await node.call('GET', 'sys/internal/specs/openapi')).body['paths'] as typeof openApi;
 }, 120_000);

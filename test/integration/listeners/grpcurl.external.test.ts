@@ -2,11 +2,11 @@ import { execFile, spawnSync } from 'node:child_process';
 import { promisify } from 'node:util';
 import { rpcTable } from '@lockstep/server/listeners/grpc/rpc-table';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import type { RealNode } from '../../support/real-node.fixture.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { startGrpcTestNode } from './grpc-node.fixture.ts';
 
 const isInstalled = spawnSync('grpcurl', ['-version']).status === 0;
-let node: RealNode;
+let node: TestNode;
 
 beforeAll(async () => {
   node = await startGrpcTestNode();
@@ -20,7 +20,7 @@ async function grpcurl(flags: readonly string[], ...args: readonly string[]): Pr
     '-cacert',
     node.caFile,
     ...flags,
-    node.files.grpc,
+    node.grpc,
     ...args,
   ]).catch((error: { readonly stdout: string; readonly stderr: string }) => error);
   return stdout + stderr;

@@ -9,7 +9,8 @@ import {
   readDocumentedProxySettings,
   startHaproxy,
 } from '../../support/haproxy.fixture.ts';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import {
   type ConnectOptions,
@@ -38,7 +39,7 @@ describe.each([
   ['X-Forwarded-For', 'termination', ''],
 ] as const)('behind HAProxy with %s', { timeout: 60_000 }, (_, mode, keyword) => {
   const resources = new AsyncDisposableStack();
-  let node: RealNode;
+  let node: TestNode;
   let direct: ListenerAddresses;
   let balancer: ListenerAddresses;
   const boundToken = { 'x-vault-token': '' };
@@ -49,7 +50,7 @@ describe.each([
     const { proxy = {} } = readTestConfig({
       http: { address: '127.0.0.1:1', ...readDocumentedProxySettings(mode) },
     }).http;
-    node = await openRealNode({
+    node = await startTestNode({
       hasTls: true,
       change: (config) => ({ ...config, http: { ...config.http, proxy }, grpc: { ...config.grpc, proxy } }),
     });

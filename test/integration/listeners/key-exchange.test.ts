@@ -4,7 +4,8 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:tls';
 import { readTestConfig } from '@lockstep/server/node/config.fixture';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { createCertificate, transports } from './tls-client.fixture.ts';
 
@@ -33,11 +34,11 @@ async function negotiateGroup(port: number, ecdhCurve: string): Promise<unknown>
 describe.each([0, 1])('with %i request workers', (requestWorkers) => {
   const folder = createTemporaryFolder('lockstep-key-exchange-');
   const directory = `${folder.path}/tls`;
-  let node: RealNode;
+  let node: TestNode;
   beforeAll(async () => {
     const keyExchangeGroups = readGroups(['CurveP384', 'X25519', 'X25519MLKEM768']);
     const files = { chain: [`${directory}/tls.crt`], key: `${directory}/tls.key` };
-    node = await openRealNode({
+    node = await startTestNode({
       hasTls: true,
       change: ({ http, grpc, ...config }) => {
         const tls = { ...(http.tls ?? expect.unreachable()), files };
@@ -73,7 +74,7 @@ describe.each([0, 1])('with %i request workers', (requestWorkers) => {
     const { port } = node.config[transport];
     rmSync(directory, { recursive: true });
     createCertificate(directory, `new-${transport}`);
-    await node.reloadCertificates();
+    await node.server.reloadCertificates();
     expect(await runOpenSsl(port, 'X25519')).toContain(`new-${transport}`);
     expect(await runOpenSsl(port, 'P-256')).toContain('alert handshake failure');
   });

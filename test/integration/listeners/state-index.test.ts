@@ -1,15 +1,16 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
-let node: RealNode;
+let node: TestNode;
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
 });
 afterAll(() => node.close());
 
 async function sendRequest(method: string, index?: string, body?: string): Promise<Response> {
   const headers = { 'X-Vault-Token': node.rootToken, ...(index === undefined ? {} : { 'X-Vault-Index': index }) };
-  return await fetch(`${node.files.http}/v1/secret/data/a`, {
+  return await fetch(`${node.http}/v1/secret/data/a`, {
     method,
     headers,
     ...(body === undefined ? {} : { body }),
@@ -41,7 +42,7 @@ test("a sealed node reports its status regardless of the client's index", async 
   const later = Buffer.from(`v1:${String(body['cluster_id'])}:999999999:0:`).toString('base64');
   await node.call('PUT', 'sys/seal');
   for (const path of ['sys/seal-status', 'sys/health?sealedcode=200', 'sys/leader']) {
-    const { status } = await fetch(`${node.files.http}/v1/${path}`, { headers: { 'X-Vault-Index': later } });
+    const { status } = await fetch(`${node.http}/v1/${path}`, { headers: { 'X-Vault-Index': later } });
     expect([path, status]).toEqual([path, 200]);
   }
 });

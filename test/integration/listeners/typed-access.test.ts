@@ -6,7 +6,8 @@ import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { ChannelCredentials, Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type DevPostgresql, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
 
 // Tests the login, token, lease and database RPCs against a running node.
@@ -17,14 +18,14 @@ const leases = 'lockstep.sys.v1.LeaseService';
 const databases = 'lockstep.database.v1.DatabaseService';
 const startTimeoutMs = 120_000;
 
-let node: RealNode;
+let node: TestNode;
 let defaultClient: Client;
 let postgresql: DevPostgresql | { readonly missing: string };
 const opened: Client[] = [];
 
 beforeAll(async () => {
   [node, postgresql] = await Promise.all([
-    openRealNode({
+    startTestNode({
       change: ({ peer, ...config }) => ({
         ...config,
         peer,
@@ -43,12 +44,12 @@ afterAll(async () => {
 });
 
 function open(clientCertificate?: { readonly certificate: string; readonly private_key: string }): Client {
-  const caPem = readFileSync(join(dirname(dirname(node.files.configFile)), 'ca.pem'));
+  const caPem = readFileSync(join(dirname(dirname(node.configFile)), 'ca.pem'));
   const own =
     clientCertificate === undefined
       ? [null, null]
       : [Buffer.from(clientCertificate.private_key), Buffer.from(clientCertificate.certificate)];
-  const client = new Client(node.files.grpc, ChannelCredentials.createSsl(caPem, ...own), {
+  const client = new Client(node.grpc, ChannelCredentials.createSsl(caPem, ...own), {
     'grpc.ssl_target_name_override': 'localhost',
   });
   opened.push(client);

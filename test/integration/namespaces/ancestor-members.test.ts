@@ -4,10 +4,11 @@ import { NamespaceId } from '@lockstep/contract/ids';
 import type { Host } from '@lockstep/server/request/host';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { observeHost, Session } from './tenants.fixture.ts';
 
-let node: RealNode;
+let node: TestNode;
 let host: Host;
 let root: Session;
 let team: Session;
@@ -16,7 +17,7 @@ let methodId: string;
 
 beforeAll(async () => {
   const observed = observeHost();
-  node = await openRealNode();
+  node = await startTestNode();
   host = observed.host();
   root = new Session(node, node.rootToken);
   team = await root.createTenant('team');

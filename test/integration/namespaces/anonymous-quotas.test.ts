@@ -3,14 +3,15 @@ import { type AddressInfo, createServer } from 'node:net';
 import { exportJwk, generateAccountKey, signJws } from '@lockstep/engine-pki/acme/acme-client.fixture';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { getAt } from '../../support/login-mfa.fixture.ts';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { Session } from './tenants.fixture.ts';
 
-let node: RealNode;
+let node: TestNode;
 let root: Session;
 let tenantCount = 0;
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   root = new Session(node, node.rootToken);
 });
 afterAll(() => node.close());
@@ -141,7 +142,7 @@ it("bounds ACME accounts apart from a tenant's other storage", async () => {
   await tenant.write('pki/config/acme', { enabled: true });
   const limit = await limitStorage(tenant);
   const register = async (): Promise<number> => {
-    const { headers } = await fetch(`${node.files.http}/v1/${tenant.namespace}pki/acme/new-nonce`);
+    const { headers } = await fetch(`${node.http}/v1/${tenant.namespace}pki/acme/new-nonce`);
     const key = generateAccountKey();
     const [nonce, url] = [headers.get('replay-nonce'), `${mountUrl}/acme/new-account`];
     const body = signJws({ alg: 'ES256', nonce, url, jwk: exportJwk(key) }, {}, key);

@@ -3,15 +3,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { playRecording } from '../../support/play-recording.fixture.ts';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { readRecording, oldestRecording } from '../../support/recording.fixture.ts';
 import { Session } from './tenants.fixture.ts';
 
 const path = 'sys/quotas/namespace-defaults';
-let node: RealNode;
+let node: TestNode;
 let root: Session;
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   root = new Session(node, node.rootToken);
 });
 afterEach(() => root.call('DELETE', path));

@@ -23,7 +23,7 @@ import {
   type RecordReplayNode,
 } from '../../support/recorded-node.fixture.ts';
 import { readRecording, oldestRecording } from '../../support/recording.fixture.ts';
-import { waitUntil } from '../../support/real-node.fixture.ts';
+import { waitUntil } from '../../support/wait.ts';
 
 const recording = oldestRecording;
 const { rootToken, clusterId, staticKey } = readRecording(recording);

@@ -11,10 +11,12 @@ import { readScope } from '@lockstep/server/request/scope';
 import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { getAt } from '../../support/login-mfa.fixture.ts';
-import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { allCapabilities, observeHost, Session } from './tenants.fixture.ts';
 
-let node: RealNode;
+let node: TestNode;
 let host: Host;
 let root: Session;
 /** The administrator of `team/`, and the root token with that namespace's header. */
@@ -23,7 +25,7 @@ let rootInTeam: Session;
 
 beforeAll(async () => {
   const observed = observeHost();
-  node = await openRealNode();
+  node = await startTestNode();
   host = observed.host();
   root = new Session(node, node.rootToken);
   team = await root.createTenant('team');

@@ -1,12 +1,14 @@
 import { StateDb } from '@lockstep/storage/state-db';
 import { afterAll, expect, test, vi } from 'vitest';
-import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { Session } from './tenants.fixture.ts';
 
 /** `npm run bench -- namespaces` measures 10,000. Any read per namespace already shows with this many. */
 const namespaceCount = 100;
 
-let node: RealNode;
+let node: TestNode;
 afterAll(() => node.close());
 
 /** Restarts the node, and returns the distinct keys and ranges that it reads to start, become leader, sweep and report metrics. */
@@ -41,7 +43,7 @@ async function listIdleReads(): Promise<readonly string[]> {
 test('start, election and idle time read as many keys with many namespaces as with one', {
   timeout: 120_000,
 }, async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   const root = new Session(node, node.rootToken);
   const create = async (name: string): Promise<void> => {
     await root.write(`sys/namespaces/${name}`);

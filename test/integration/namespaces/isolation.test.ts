@@ -18,7 +18,8 @@ import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { readScope, rootScope } from '@lockstep/server/request/scope';
 import { readTokenRecord } from '@lockstep/auth/token/lookup';
 import { getAt } from '../../support/login-mfa.fixture.ts';
-import { type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { startGrpcTestNode } from '../listeners/grpc-node.fixture.ts';
 import { observeHost, Session } from './tenants.fixture.ts';
 
@@ -33,7 +34,7 @@ interface Endpoint {
 const canary = 'canary-of-the-victim';
 const methods = { read: 'GET', list: 'GET', scan: 'GET', write: 'POST', patch: 'PATCH', delete: 'DELETE' } as const;
 
-let node: RealNode;
+let node: TestNode;
 let host: Host;
 let root: Session;
 let attacker: Session;
@@ -242,7 +243,7 @@ test('every RPC does the same', { timeout: 120_000 }, async () => {
   const descriptors = loadDescriptors();
   const protos = loadProtos(descriptors);
   const credentials = ChannelCredentials.createSsl(readFileSync(node.caFile));
-  const client = new Client(node.files.grpc, credentials, { 'grpc.ssl_target_name_override': 'localhost' });
+  const client = new Client(node.grpc, credentials, { 'grpc.ssl_target_name_override': 'localhost' });
   const send = (service: string, method: string, message: object, namespace = 'a'): Promise<string> => {
     const { path, requestSerialize } = getServiceDefinition(protos, service)[method]!;
     const metadata = Metadata.fromHttp2Headers({ 'x-vault-token': attacker.token, 'x-vault-namespace': namespace });
@@ -327,7 +328,7 @@ test('routes that expose or change the cluster are refused in a namespace, even 
 
 test('a malformed request with a namespace header is refused and audited', async () => {
   const headers = { 'X-Vault-Namespace': 'a', 'X-Vault-Token': attacker.token };
-  const response = await fetch(`${node.files.http}/v1/secret/malformed`, { method: 'POST', headers, body: '{' });
+  const response = await fetch(`${node.http}/v1/secret/malformed`, { method: 'POST', headers, body: '{' });
   expect(response.status).toBe(400);
   expect(node.audited).toContain('secret/malformed');
 });

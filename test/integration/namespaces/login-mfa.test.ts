@@ -2,11 +2,12 @@
 import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { computePasscode, createMfaUser, getAt, type MfaUser } from '../../support/login-mfa.fixture.ts';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 type Fields = { readonly [name: string]: unknown };
 
-let node: RealNode;
+let node: TestNode;
 let rootMethod: string;
 let teamMethod: string;
 
@@ -40,7 +41,7 @@ function logIn(namespace: string, { name }: MfaUser, ...passcodes: readonly stri
 const hasToken = ({ body }: AdminResponse): boolean => Boolean(getAt(body, 'auth.client_token'));
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   for (const path of ['sys/namespaces/team', 'team/sys/namespaces/web', 'sys/namespaces/other']) await write(path, {});
   for (const namespace of ['', 'team/', 'team/web/', 'other/'])
     await write(`${namespace}sys/auth/userpass`, { type: 'userpass' });

@@ -9,11 +9,13 @@ import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { namespaceSweepPrefix } from '@lockstep/engine-system/namespaces/keys';
 import { subscriptionsPerTenantMax, subscriptionsPerTokenMax } from '@lockstep/server/features/events/limits';
 import { getAt } from '../../support/login-mfa.fixture.ts';
-import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { adminPolicy, allCapabilities, observeHost, Session } from './tenants.fixture.ts';
 import { subscribeToEvents } from '../../support/subscriber.fixture.ts';
 
-let node: RealNode;
+let node: TestNode;
 let observed: ReturnType<typeof observeHost>;
 let root: Session;
 /** The administrators of `team/`, `team/dev/` and `team2/`. */
@@ -23,7 +25,7 @@ let team2: Session;
 
 beforeAll(async () => {
   observed = observeHost();
-  node = await openRealNode();
+  node = await startTestNode();
   root = new Session(node, node.rootToken);
   team = await root.createTenant('team');
   team2 = await root.createTenant('team2');

@@ -1,13 +1,14 @@
 // The expected values of rate limits are those of OpenBao 2.7.2. Only Vault Enterprise has lease count quotas.
 import { randomUUID } from 'node:crypto';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { Session } from './tenants.fixture.ts';
 
-let node: RealNode;
+let node: TestNode;
 let root: Session;
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   root = new Session(node, node.rootToken);
   await (await root.createTenant('q')).createTenant('dev');
   await root.write('sys/mounts/kv', { type: 'kv' });

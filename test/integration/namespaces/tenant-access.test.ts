@@ -4,15 +4,17 @@ import {
   databaseTestServers,
 } from '@lockstep/engine-database/test-servers/real-databases.fixture';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { FakeExternalSystem, getExternalSystemPlugin } from '../leases/interrupted/external-system.fixture.ts';
 
-let node: RealNode;
+let node: TestNode;
 let postgresql: DatabaseTestServer;
 beforeAll(async () => {
   const environment = { KUBERNETES_SERVICE_HOST: '127.0.0.1' };
   const databasePlugins = [getExternalSystemPlugin()];
-  node = await openRealNode({ change: (config) => ({ ...config, environment, databasePlugins }) });
+  node = await startTestNode({ change: (config) => ({ ...config, environment, databasePlugins }) });
   postgresql = (await databaseTestServers['PostgreSQL']?.()) ?? expect.unreachable();
 }, 60_000);
 afterAll(async () => {

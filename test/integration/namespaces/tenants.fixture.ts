@@ -1,21 +1,21 @@
 import { Host } from '@lockstep/server/request/host';
 import { vi } from 'vitest';
 import { getAt } from '../../support/login-mfa.fixture.ts';
-import type { RealNode } from '../../support/real-node.fixture.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 type Body = { readonly [name: string]: unknown };
-type Response = Awaited<ReturnType<RealNode['call']>>;
+type Response = Awaited<ReturnType<TestNode['call']>>;
 
 export const allCapabilities = '["create", "read", "update", "patch", "delete", "list", "scan", "subscribe", "sudo"]';
 export const adminPolicy: string = `path "*" {\n capabilities = ${allCapabilities}\n subscribe_event_types = ["*"]\n}`;
 
 /** Sends requests with one token and one `X-Vault-Namespace` header. */
 export class Session {
-  readonly node: Pick<RealNode, 'call'>;
+  readonly node: Pick<TestNode, 'call'>;
   readonly token: string;
   readonly namespace: string;
 
-  constructor(node: Pick<RealNode, 'call'>, token: string, namespace = '') {
+  constructor(node: Pick<TestNode, 'call'>, token: string, namespace = '') {
     this.node = node;
     this.token = token;
     this.namespace = namespace;

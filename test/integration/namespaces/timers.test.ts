@@ -9,7 +9,8 @@ import { createTestTrustDomain, signTestSvid } from '@lockstep/spiffe/trust-doma
 import { internalMountId } from '@lockstep/storage/mounts';
 import { type DueJob, jobRetryStorageKey, listDueJobs } from '@lockstep/storage/schedule-index';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { observeHost, Session } from './tenants.fixture.ts';
 
 const domain = createTestTrustDomain('other.org');
@@ -20,7 +21,7 @@ const endpoint = createServer({ key, cert: pem }, ({ url }, response) => {
   const number = url === '/changing' ? ++sequence : 1;
   response.end(JSON.stringify({ ...JSON.parse(domain.bundle), spiffe_sequence: number, spiffe_refresh_hint: 5 }));
 });
-let node: RealNode;
+let node: TestNode;
 let host: Host;
 let root: Session;
 let address: string;
@@ -29,7 +30,7 @@ beforeAll(async () => {
   await once(endpoint.listen(0, '127.0.0.1'), 'listening');
   address = `127.0.0.1:${Object(endpoint.address()).port}`;
   const observed = observeHost();
-  node = await openRealNode();
+  node = await startTestNode();
   host = observed.host();
   root = new Session(node, node.rootToken);
 });

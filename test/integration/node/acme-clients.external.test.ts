@@ -5,12 +5,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { TestDnsServer } from '@lockstep/engine-pki/acme/acme-client.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 // Tests the lego ACME client against a running node. Its challenge servers use privileged ports on a dedicated loopback
 // address.
 const host = '127.0.88.1';
-let node: RealNode;
+let node: TestNode;
 let dns: TestDnsServer;
 let folder: string;
 
@@ -18,7 +19,7 @@ beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'lockstep-acme-'));
   dns = new TestDnsServer();
   const resolver = await dns.open();
-  node = await openRealNode();
+  node = await startTestNode();
   const write = async (path: string, body: { readonly [name: string]: unknown }): Promise<void> => {
     const response = await node.call('POST', path, { body });
     expect(response.status, JSON.stringify(response.body)).toBeLessThan(300);
@@ -31,7 +32,7 @@ beforeAll(async () => {
     key_type: 'any',
     ttl: '24h',
   });
-  await write('pki/config/cluster', { path: `${node.files.http}/v1/pki` });
+  await write('pki/config/cluster', { path: `${node.http}/v1/pki` });
   await write('pki/config/acme', { enabled: true, dns_resolver: resolver, challenge_networks: `${host}/32` });
 });
 afterAll(async () => {
@@ -41,7 +42,7 @@ afterAll(async () => {
 });
 
 async function runLego(kind: string, domain: string, ...command: readonly string[]): Promise<string> {
-  const server = `${node.files.http}/v1/pki/roles/web/acme/directory`;
+  const server = `${node.http}/v1/pki/roles/web/acme/directory`;
   const port = { http: 80, tls: 443 }[kind];
   const challengeArgs = [`--${kind}`, `--${kind}.port`, `${host}:${port}`];
   const args = ['--path', folder, '--accept-tos', '--email', 'me@example.com', '--server', server, '--domains', domain];

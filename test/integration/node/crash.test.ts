@@ -2,8 +2,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
 
 // Runs a node process that writes a Node.js diagnostic report and then crashes with an uncaught error.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-crash-'));
@@ -17,19 +16,19 @@ const crash = `process.once('SIGUSR2', () => {
   const secret = process.env.${variable};
   throw new Error(secret, { cause: new Error(secret, { cause: secret }) });
 })`;
-let cluster: DevCluster;
+let cluster: TestCluster;
 
 beforeAll(async () => {
   mkdirSync(reports);
   process.env[variable] = 'canary-environment';
-  const clusterOptions = { directory: join(directory, 'cluster'), nodes: 1, basePort: nextBasePort(), plainHttp: true };
-  cluster = await DevCluster.start(clusterOptions, {
-    report: () => undefined,
+  const clusterOptions = { directory: join(directory, 'cluster'), nodes: 1, hasKv: true };
+  cluster = await TestCluster.start({
+    ...clusterOptions,
     nodeArguments: [
       '--import',
       `data:text/javascript,${encodeURIComponent(crash)}`,
-      `--report-directory=${reports}`,
-      '--report-uncaught-exception',
+      `---directory=${s}`,
+      '---uncaught-exception',
     ],
   });
 }, timeoutMs);
@@ -62,8 +61,8 @@ test(
   async () => {
     const [node] = cluster.nodes;
     if (node === undefined) return expect.unreachable();
-    await cluster.call(node, 'PUT', 'sys/mounts/kept', { type: 'kv' });
-    expect((await cluster.call(node, 'PUT', 'kept/a', { a: 'canary-value' })).status).toBe(204);
+    await node.call('PUT', 'sys/mounts/kept', { body: { type: 'kv' } });
+    expect((await node.call('PUT', 'kept/a', { body: { a: 'canary-value' } })).status).toBe(204);
     const ended = new Promise((resolve) => node.process.onUnexpectedExit(resolve));
     process.kill(node.process.pid ?? 0, 'SIGUSR2');
     expect(await ended).toBe(74);

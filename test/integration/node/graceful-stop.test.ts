@@ -2,13 +2,14 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { afterAll, expect, test } from 'vitest';
-import { type DynamicMembershipTestNode, DynamicMembershipTestCluster } from '../../support/dynamic-cluster.fixture.ts';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
-const cluster = new DynamicMembershipTestCluster();
+const cluster = await TestCluster.create({ nodes: 0 });
 afterAll(() => cluster.close());
 
 /** Starts a write and holds its body back. The returned function sends the body and resolves with the status. */
-async function beginWrite(node: DynamicMembershipTestNode, key: string): Promise<() => Promise<unknown>> {
+async function beginWrite(node: TestNode, key: string): Promise<() => Promise<unknown>> {
   const sent = request(`${node.address}/v1/load/${key}`, {
     method: 'POST',
     ca: readFileSync(node.caFile),
@@ -31,11 +32,11 @@ test('on SIGTERM a leader under load transfers leadership, then finishes its req
   await Promise.all(followers.map((node) => node.joinThrough(leader)));
   for (const node of followers) await node.waitUntilVoter(leader);
   await leader.data('POST', 'sys/mounts/load', { type: 'kv' });
-  const isLeader = async (node: DynamicMembershipTestNode): Promise<boolean> =>
+  const isLeader = async (node: TestNode): Promise<boolean> =>
     (await node.call('GET', 'sys/leader')).body['is_self'] === true;
   await leader.until('it leads', async () => {
     if (await isLeader(leader)) return true;
-    await leader.call('POST', 'sys/cluster/transfer', { node: leader.name });
+    await leader.call('POST', 'sys/cluster/transfer', { body: { node: leader.name } });
     return false;
   });
 
@@ -44,7 +45,7 @@ test('on SIGTERM a leader under load transfers leadership, then finishes its req
   const load = new AbortController();
   const writers = [...followers, ...followers, ...followers, ...followers].map(async (node, writer) => {
     for (let n = 0; !load.signal.aborted; n++) {
-      const { status, text } = await node.call('POST', `load/${writer}-${n}`, { a: 'b' });
+      const { status, text } = await node.call('POST', `load/${writer}-${n}`, { body: { a: 'b' } });
       if (status === 204) written.push(`${writer}-${n}`);
       else refused.push(text);
     }

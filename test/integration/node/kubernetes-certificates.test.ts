@@ -1,11 +1,12 @@
 import { X509Certificate } from 'node:crypto';
 import { buildCsrPem, type TestKeyPair, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 // Replays the requests of cert-manager's Vault issuer: setup, a health check, then a login and a signing request per
 // certificate. Every field is sent as a string.
-let node: RealNode;
+let node: TestNode;
 let key: TestKeyPair;
 let login: { readonly role_id: string; readonly secret_id: string };
 type JsonBody = { readonly [name: string]: unknown };
@@ -23,7 +24,7 @@ const getString = (response: JsonBody, part: string, name: string): string => {
 };
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   key = await generateTestKeyPair({ type: 'ec', bits: 256 });
   for (const mount of ['company', 'pki'])
     await send(`sys/mounts/${mount}`, { type: 'pki', config: { max_lease_ttl: '87600h' } });

@@ -3,16 +3,17 @@ import { readFileSync } from 'node:fs';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { readTestConfig } from '@lockstep/server/node/config.fixture';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
-let node: RealNode;
+let node: TestNode;
 beforeAll(async () => {
-  node = await openRealNode({ hasTls: true });
+  node = await startTestNode({ hasTls: true });
 });
 afterAll(() => node.close());
 
-async function handshake(to: RealNode, options: ConnectionOptions): Promise<TLSSocket> {
-  const port = Number(new URL(to.files.http).port);
+async function handshake(to: TestNode, options: ConnectionOptions): Promise<TLSSocket> {
+  const port = Number(new URL(to.http).port);
   const socket = connect({ host: '127.0.0.1', port, rejectUnauthorized: false, ...options });
   try {
     await once(socket, 'secureConnect');
@@ -47,7 +48,7 @@ test('tls_min_version tls13 refuses TLS 1.2', async () => {
   const { configFile } = node.files;
   const written = { ...JSON.parse(readFileSync(configFile, 'utf8')).http, tls_min_version: 'tls13' };
   const { http } = readTestConfig({ http: written }, configFile);
-  const strict = await openRealNode({
+  const strict = await startTestNode({
     hasTls: true,
     change: (config) => ({ ...config, http: { ...http, port: config.http.port, tls: config.http.tls } }),
   });

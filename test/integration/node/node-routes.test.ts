@@ -3,20 +3,21 @@ import { matchNodeRoute, nodeRoutes } from '@lockstep/server/node/node-routes';
 import { createNodeRouteFactory, type NodeRouteDescription, needsSudo } from '@lockstep/server/request/node-route';
 import { afterAll, beforeAll, describe, expect, expectTypeOf, test } from 'vitest';
 import { getAt } from '../../support/login-mfa.fixture.ts';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
 
 const methods = { read: 'GET', list: 'LIST', scan: 'SCAN', write: 'POST', patch: 'PATCH', delete: 'DELETE' } as const;
 const capabilities = ['create', 'read', 'update', 'patch', 'delete', 'list', 'scan', 'sudo'];
 const all = `capabilities = ${JSON.stringify(capabilities)}`;
 
-let node: RealNode;
+let node: TestNode;
 let root: Session;
 /** For each capability, a session that has all the others on every path. */
 const lacking = new Map<string, Session>();
 
 beforeAll(async () => {
-  node = await openRealNode({ init: { recovery_shares: 3, recovery_threshold: 2 } });
+  node = await startTestNode({ init: { recovery_shares: 3, recovery_threshold: 2 } });
   root = new Session(node, node.rootToken);
   for (const missing of capabilities) {
     const others = JSON.stringify(capabilities.filter((name) => name !== missing));

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../../support/cluster/ports.ts';
 import { describeStartFailure } from '@lockstep/server/node/start-failure';
 
 const createSystemError = (code: string): Error =>

@@ -5,10 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../../support/cluster/ports.ts';
+import { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { startWebhookReceiver } from '../events/receiver.fixture.ts';
 import { requestDeadlineMs } from '@lockstep/server/limits';
-import { RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 
 // This test blocks the write by removing the quorum. Sealing the node during the write would have the same effect.
 test('a node stops without waiting out a background write that is never applied', { timeout: 120_000 }, async () => {
@@ -40,10 +41,10 @@ test('a stopping node responds to a write that cannot reach a quorum', { timeout
   expect([409, 503]).toContain(status);
 });
 
-async function openCluster(): Promise<{ leader: RealNode; token: string; stopFollowers: () => Promise<unknown> }> {
+async function openCluster(): Promise<{ leader: TestNode; token: string; stopFollowers: () => Promise<unknown> }> {
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-stop-'));
   const cluster = await openClusterFiles({ directory, nodes: 3, basePort: nextBasePort(), plainHttp: true });
-  const nodes = cluster.nodes.map((files) => new RealNode({ ...cluster, nodes: [files] }, {}));
+  const nodes = cluster.nodes.map((files) => new TestNode({ ...cluster, nodes: [files] }, {}));
   onTestFinished(async () => {
     await Promise.all(nodes.map((node) => node.stop()));
     await nodes[0]?.close();
@@ -58,8 +59,8 @@ async function openCluster(): Promise<{ leader: RealNode; token: string; stopFol
   return { leader, token, stopFollowers: () => Promise.all(followers.map((node) => node.stop())) };
 }
 
-async function waitForLeader(nodes: readonly RealNode[]): Promise<RealNode> {
-  let leader: RealNode | undefined;
+async function waitForLeader(nodes: readonly TestNode[]): Promise<TestNode> {
+  let leader: TestNode | undefined;
   await waitUntil(async () => {
     for (const node of nodes) if ((await node.call('GET', 'sys/leader')).body['is_self'] === true) leader = node;
     return leader !== undefined;

@@ -1,15 +1,16 @@
 import { createRouteFactory } from '@lockstep/contract/engine';
 import { isObject } from '@lockstep/contract/fields';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { serializeOpenApi } from '@lockstep/server/request/describe/openapi';
 
-let node: RealNode;
+let node: TestNode;
 let token: string;
 const timeoutMs = 60_000;
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   await node.call('POST', 'sys/mounts/team/pki', { body: { type: 'pki' } });
   await node.call('POST', 'sys/mounts/plain', { body: { type: 'kv' } });
   await node.call('POST', 'sys/policies/acl/team', {

@@ -5,7 +5,8 @@ import { listMountedEngines } from '@lockstep/server/request/resolve-mount';
 import { rootScope } from '@lockstep/server/request/scope';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { mountEveryEngine } from '../../support/mount-types.fixture.ts';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { observeHost } from '../namespaces/tenants.fixture.ts';
 import {
   extractRequestFields,
@@ -15,13 +16,13 @@ import {
   readOpenBaoFields,
 } from './request-fields.fixture.ts';
 
-let node: RealNode;
+let node: TestNode;
 let host: Host;
-const write = (path: string, body: JsonObject): ReturnType<RealNode['call']> => node.call('POST', path, { body });
+const write = (path: string, body: JsonObject): ReturnType<TestNode['call']> => node.call('POST', path, { body });
 
 beforeAll(async () => {
   const observed = observeHost();
-  node = await openRealNode();
+  node = await startTestNode();
   await mountEveryEngine(node);
   host = observed.host();
 }, 60_000);

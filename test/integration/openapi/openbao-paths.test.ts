@@ -3,7 +3,8 @@ import type { Operation } from '@lockstep/contract/engine';
 import { RouteTable } from '@lockstep/contract/route-table';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { findEngine } from '@lockstep/server/apply/mount-engines';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 interface Endpoint {
   readonly operation: Operation;
@@ -40,9 +41,9 @@ function matches(pattern: string, endpoint: Endpoint): boolean {
 }
 const isListed = (endpoint: Endpoint): boolean => absent.some((pattern) => matches(pattern, endpoint));
 
-let node: RealNode;
+let node: TestNode;
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
 }, 60_000);
 afterAll(async () => await node?.close(), 60_000);
 

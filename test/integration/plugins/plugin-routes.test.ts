@@ -3,19 +3,20 @@ import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-catalog-'));
 const script = '#!/bin/sh\necho nonsense\n';
 const sha256 = createHash('sha256').update(script).digest('hex');
 const path = 'sys/plugins/catalog/database/odd';
-let node: RealNode;
+let node: TestNode;
 
 beforeAll(async () => {
   writeFileSync(join(folder, 'odd'), script, { mode: 0o755 });
   writeFileSync(join(folder, 'open'), script);
   symlinkSync(join(folder, 'odd'), join(folder, 'link'));
-  node = await openRealNode({ change: (config) => ({ ...config, pluginDirectory: folder }) });
+  node = await startTestNode({ change: (config) => ({ ...config, pluginDirectory: folder }) });
 });
 afterAll(async () => {
   await node.close();

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { readConfig } from '@lockstep/server/node/config';
 import { type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { type ClusterFiles, type DevNodeFiles, openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../../support/cluster/ports.ts';
 import { NodeProcess } from '@lockstep/dev-cluster/node-process';
 import { writeQuarantineReason } from '@lockstep/server/disk/quarantine-file';
 import { exitCodeCorrupt } from '@lockstep/server/node/exit-codes';
@@ -46,7 +46,7 @@ beforeAll(async () => {
     writeFileSync(files.configFile, JSON.stringify({ ...config, seal: { type: 'shamir' } }));
     return { ...files, process: new NodeProcess(files), data: readConfig(files.configFile).dataDirectory };
   });
-  for (const node of nodes) node.process.start();
+  for (const node of nodes) await node.open();
   const leader = await pollForValue(async () => {
     for (const node of nodes) if ((await call(node, 'GET', 'sys/leader')).body['is_self'] === true) return node;
     return undefined;
@@ -141,7 +141,7 @@ test('an unsealed node that missed a key rotation catches up', { timeout: readyT
   // First start and unseal the node that missed the key rotation, while there is no leader. Then start the other node,
   // which encrypts with the new key.
   for (const node of [nodeAt(2), survivor()]) {
-    node.process.start();
+    await node.open();
     await until(() => tryUnseal(node));
   }
   await until(async () => (await call(nodeAt(2), 'GET', 'secret/data/kept')).status === 200);

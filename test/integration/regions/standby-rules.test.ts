@@ -16,19 +16,20 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { observeHost } from '../namespaces/tenants.fixture.ts';
 
 type Routes = readonly Pick<Engine['routes'][number], 'operation' | 'path' | 'aliasOf' | 'waitsForStandby'>[];
 
-let node: RealNode;
+let node: TestNode;
 let features: HostFeatures;
 /** The routes of each built-in mount, and of each engine at the path of its kind. */
 let mounts: readonly { readonly path: string; readonly routes: Routes }[];
 
 beforeAll(async () => {
   const observed = observeHost();
-  node = await openRealNode();
+  node = await startTestNode();
   ({ features } = observed.host());
   mounts = [
     { path: 'sys/', routes: features.nodeRoutes.routes },

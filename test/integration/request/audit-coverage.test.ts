@@ -8,11 +8,13 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { NodeConfig } from '@lockstep/server/node/config';
 import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
 import { requestBodyBytesMax } from '@lockstep/server/listeners/limits';
-import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 
 // Every response has an audit line, even if the listener rejects the request. If no line can be written, the request
 // fails.
-let node: RealNode;
+let node: TestNode;
 /** Recognizable string sent in place of a secret, to detect leaks from rejected requests. */
 const canary = 'CANARY-5f2b0c1e';
 
@@ -22,7 +24,7 @@ beforeAll(async () => {
     mkdirSync(folder);
     return { ...config, audit: [{ type: 'file', path: join(folder, 'audit.log') }] };
   };
-  node = await openRealNode({ change: inFolder });
+  node = await startTestNode({ change: inFolder });
   await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv', options: { version: '2' } } });
 });
 afterAll(() => node.close());
@@ -53,7 +55,7 @@ function linesSince(before: number): readonly Line[] {
 
 /** Sends a request without normalizing its path. */
 function sendRaw(method: string, path: string, { body = '', headers = {} } = {}): Promise<number> {
-  const { hostname, port } = new URL(node.files.http);
+  const { hostname, port } = new URL(node.http);
   return new Promise((resolve, reject) => {
     const sent = request({ hostname, port, method, path, headers: { 'X-Vault-Token': node.rootToken, ...headers } });
     sent.on('response', (response) => {
@@ -68,7 +70,7 @@ function sendRaw(method: string, path: string, { body = '', headers = {} } = {})
 function callGrpc(message: object): Promise<ServiceError | undefined> {
   const method = getServiceDefinition(loadProtos(), 'lockstep.sys.v1.SysService')['Call'];
   if (method === undefined) throw new Error('no Call');
-  const client = new Client(node.files.grpc, ChannelCredentials.createInsecure());
+  const client = new Client(node.grpc, ChannelCredentials.createInsecure());
   const metadata = new Metadata();
   metadata.set('x-vault-token', node.rootToken);
   return new Promise((resolve) => {
@@ -286,7 +288,7 @@ test('writes to a rotated file until it is reopened, and the hash chain spans bo
   const moved = `${node.auditFile}.1`;
   renameSync(node.auditFile, moved);
   expect((await node.call('GET', 'sys/mounts')).status).toBe(200);
-  await node.reopenAudit();
+  await node.server.reopenAudit();
   const before = readFileSync(moved, 'utf8').length;
   expect((await node.call('GET', 'sys/policies/acl?list=true')).status).toBe(200);
   expect(readFileSync(moved, 'utf8')).toHaveLength(before);

@@ -1,14 +1,15 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 type Body = { readonly [name: string]: unknown };
 
 const all = ['create', 'read', 'update', 'delete', 'sudo'];
-let node: RealNode;
+let node: TestNode;
 let token: string;
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   for (const type of ['userpass', 'ldap', 'cert', 'approle']) await write(`sys/auth/${type}`, { type });
   for (const type of ['kv', 'pki', 'transit', 'ssh', 'spiffe']) await write(`sys/mounts/${type}`, { type });
   token = String((await write('auth/token/create', { policies: ['tested'] }))['client_token']);

@@ -1,9 +1,10 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
-let node: RealNode;
+let node: TestNode;
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
 }, 60_000);
 afterAll(async () => await node.close());
 
@@ -21,5 +22,5 @@ test('an alias must refer to an existing auth mount, including the token mount',
 
 test('the OIDC issuer defaults to the cluster’s address', async () => {
   const { body } = await node.call('GET', 'identity/oidc/.well-known/openid-configuration', { token: '' });
-  expect(body['issuer']).toBe(`${node.files.http}/v1/identity/oidc`);
+  expect(body['issuer']).toBe(`${node.http}/v1/identity/oidc`);
 });

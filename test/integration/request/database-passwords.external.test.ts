@@ -7,15 +7,16 @@ import {
 } from '@lockstep/engine-database/test-servers/real-databases.fixture';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 // Database passwords pass through failing statements, unreachable servers and rejected logins. They may appear only in
 // the response to the client that requested them.
 
 const wrongPassword = 'canary-wrong-password';
-let node: RealNode;
+let node: TestNode;
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   await node.call('POST', 'sys/mounts/database', { body: { type: 'database' } });
 }, 60_000);
 afterAll(async () => {

@@ -1,12 +1,13 @@
 // Checks requests between mounts on a real node, with a rotating CA below another mount.
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 type Fields = { readonly [name: string]: unknown };
 
-let node: RealNode;
+let node: TestNode;
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   await send('POST', 'sys/namespaces/shop');
   for (const path of ['ca', 'child']) await send('POST', `shop/sys/mounts/${path}`, { type: 'pki' });
   await send('POST', 'shop/ca/root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '720h' });

@@ -2,14 +2,14 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 // Checks on three real nodes that security settings are durable. The tests depend on their order.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-settings-'));
 const timeoutMs = 240_000;
-const clusterOptions = { directory, nodes: 3, basePort: nextBasePort(), plainHttp: true };
-let cluster: DevCluster;
+const clusterOptions = { directory, nodes: 3, hasKv: true };
+let cluster: TestCluster;
 let before: object;
 
 const settings: readonly (readonly [path: string, body: object])[] = [
@@ -31,10 +31,10 @@ const settings: readonly (readonly [path: string, body: object])[] = [
 ];
 
 beforeAll(async () => {
-  cluster = await DevCluster.start(clusterOptions, { report: () => undefined });
+  cluster = await TestCluster.start(clusterOptions);
   const leader = await cluster.waitForLeader();
   for (const [path, body] of settings) {
-    const { status, text } = await cluster.call(leader, 'POST', path, { ...body });
+    const { status, text } = await leader.call('POST', path, { body: { ...body } });
     expect([path, status < 300 ? '' : text]).toEqual([path, '']);
   }
   before = await readSettings(leader);
@@ -45,10 +45,10 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 }, timeoutMs);
 
-async function readSettings(node: DevNode): Promise<object> {
+async function readSettings(node: TestNode): Promise<object> {
   const read: { [path: string]: unknown } = {};
   for (const [path] of settings) {
-    const { status, body } = await cluster.call(node, 'GET', path);
+    const { status, body } = await node.call('GET', path);
     expect([path, status]).toEqual([path, 200]);
     read[path] = body['data'];
   }
@@ -60,11 +60,13 @@ async function readSettings(node: DevNode): Promise<object> {
  * statuses.
  */
 async function triggerLockout(name: string): Promise<readonly number[]> {
-  await cluster.call(await cluster.waitForLeader(), 'POST', `auth/people/users/${name}`, { password: 'correct horse' });
+  await (await cluster.waitForLeader()).call('POST', `auth/people/users/${name}`, {
+    body: { password: 'correct horse' },
+  });
   const statuses: number[] = [];
   for (const [index, password] of ['correct horse', 'a', 'b', 'c', 'correct horse'].entries()) {
     const node = cluster.nodes[index % cluster.nodes.length] ?? expect.unreachable();
-    statuses.push((await cluster.call(node, 'POST', `auth/people/login/${name}`, { password })).status);
+    statuses.push((await node.call('POST', `auth/people/login/${name}`, { body: { password } })).status);
   }
   return statuses;
 }
@@ -74,10 +76,10 @@ test(
   async () => {
     const first = await cluster.waitForLeader();
     const follower = cluster.nodes.find(({ name }) => name !== first.name) ?? expect.unreachable();
-    expect((await cluster.call(follower, 'PUT', 'sys/step-down')).status).toBe(204);
+    expect((await follower.call('PUT', 'sys/step-down')).status).toBe(204);
     const next = await vi.waitUntil(
       async () => {
-        const leader = await cluster.leader();
+        const leader = await cluster.findLeader();
         return leader === undefined || leader.name === first.name ? undefined : leader;
       },
       { timeout: timeoutMs / 2, interval: 50 },
@@ -93,7 +95,7 @@ test(
   async () => {
     await Promise.all(cluster.nodes.map(({ process }) => process.kill()));
     for (const { process } of cluster.nodes) process.start();
-    for (const node of cluster.nodes) await cluster.waitUntilReady(node);
+    for (const node of cluster.nodes) await node.waitUntilReady();
     for (const node of cluster.nodes) expect(await readSettings(node)).toEqual(before);
     expect(await triggerLockout('eve')).toEqual([200, 400, 400, 400, 400]);
   },

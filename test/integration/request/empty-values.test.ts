@@ -2,15 +2,16 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startFakeJwtIssuer } from '../../compatibility/differential/issuer.ts';
 import { generateVariables } from '../../compatibility/read-back/resources.ts';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 type Body = { readonly [name: string]: unknown };
 
 const user = 'auth/userpass/users/ann';
-let node: RealNode;
+let node: TestNode;
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   for (const type of ['userpass', 'approle', 'cert', 'jwt', 'kubernetes'])
     await send('POST', `sys/auth/${type}`, { type });
   for (const type of ['kv-v2', 'pki', 'ssh']) await send('POST', `sys/mounts/${type}`, { type });

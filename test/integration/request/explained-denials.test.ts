@@ -1,12 +1,13 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { grpcStatusMessageBytesMax } from '@lockstep/server/listeners/limits';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
-let node: RealNode;
+let node: TestNode;
 /** A token with only the `web` policy. */
 let token: string;
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   await node.call('POST', 'sys/mounts/kv', { body: { type: 'kv' } });
   await setPolicy('path "kv/*" { capabilities = ["read", "list"] }');
   token = await newToken(['web']);
@@ -112,7 +113,7 @@ test('unauthenticated clients get no denial id', async () => {
 test('marks a denial by policy in a header, but not an invalid token', async () => {
   const getSubcode = async (presented: string): Promise<string | null> => {
     const headers = { 'X-Vault-Token': presented };
-    return (await fetch(`${node.files.http}/v1/auth/token/lookup-self`, { headers })).headers.get('X-Lockstep-Subcode');
+    return (await fetch(`${node.http}/v1/auth/token/lookup-self`, { headers })).headers.get('X-Lockstep-Subcode');
   };
   expect([await getSubcode(await newToken(['web'])), await getSubcode('hvs.unknown')]).toEqual(['policy', null]);
 });

@@ -4,20 +4,21 @@ import {
 } from '@lockstep/engine-database/test-servers/real-databases.fixture';
 import { FaultInjectingProxy } from '@lockstep/engine-database/test-servers/fault-proxy.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 const testTimeoutMs = 300_000;
 /** Exceeds the connection pool size, so that some requests queue. */
 const concurrentRequests = 10;
 /** Long enough for a request to get to its database on a busy machine. */
 const shortTimeout = '8s';
-let node: RealNode;
+let node: TestNode;
 /** Proxy for the second PostgreSQL connection. */
 let wire: FaultInjectingProxy;
 const servers = new Map<string, DatabaseTestServer>();
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   await node.call('POST', 'sys/mounts/database', { body: { type: 'database' } });
   const started = await Promise.all(
     Object.entries(databaseTestServers).map(async ([name, start]) => ({ name, server: await start() })),
@@ -48,7 +49,7 @@ interface CredentialResponse {
 
 async function requestCredentials(name: string, timeout: string): Promise<CredentialResponse> {
   const headers = { 'X-Vault-Token': node.rootToken, 'X-Lockstep-Timeout': timeout };
-  const response = await fetch(`${node.files.http}/v1/database/creds/${name}`, { headers });
+  const response = await fetch(`${node.http}/v1/database/creds/${name}`, { headers });
   return { status: response.status, text: await response.text() };
 }
 

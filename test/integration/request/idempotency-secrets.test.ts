@@ -2,13 +2,14 @@ import { createHash, createPrivateKey } from 'node:crypto';
 import { buildCsrPem, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { readPlaintextFromDisk } from '../../support/plaintext-on-disk.fixture.ts';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 // A generated private key is returned once. An idempotency key must not cause it to be stored in the log or the state.
-let node: RealNode;
+let node: TestNode;
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   await node.call('POST', 'sys/mounts/pki', { body: { type: 'pki' } });
   await node.call('POST', 'pki/root/generate/internal', { body: { common_name: 'Root', key_type: 'ec', ttl: '100h' } });
   const role = { allow_any_name: true, key_type: 'ec', ttl: '1h' };

@@ -1,13 +1,15 @@
 import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 
 // A retry with the same idempotency key replaces the credential issued earlier. These tests check the reverse order: if
 // the original request is delayed until after the retry, it must not replace the retry's credential.
-let node: RealNode;
+let node: TestNode;
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   await node.call('POST', 'sys/mounts/pki', { body: { type: 'pki' } });
   await node.call('POST', 'pki/root/generate/internal', { body: { common_name: 'Root', key_type: 'ec', ttl: '100h' } });
   await node.call('POST', 'pki/roles/web', { body: { allow_any_name: true, key_type: 'ec', ttl: '1h' } });
@@ -75,7 +77,7 @@ function countDisconnects(): number {
 
 /** Sends an issue request and disconnects without waiting for the response. */
 function sendAndDisconnect(key: string): Promise<void> {
-  const [, host = '', port = ''] = /\/\/([\d.]+):(\d+)/.exec(node.files.http) ?? [];
+  const [, host = '', port = ''] = /\/\/([\d.]+):(\d+)/.exec(node.http) ?? [];
   const text = JSON.stringify(body);
   const head = [
     'POST /v1/pki/issue/web HTTP/1.1',

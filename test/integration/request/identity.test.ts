@@ -1,11 +1,12 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type TestCallOptions, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestCallOptions, TestNode } from '../../support/cluster/test-node.ts';
 
 // Permissions follow the entity across auth methods, and changes take effect immediately.
-let node: RealNode;
+let node: TestNode;
 let accessor = '';
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   await node.call('POST', 'sys/auth/approle', { body: { type: 'approle' } });
   accessor = String((await fetchData('GET', 'sys/auth/approle'))['accessor']);
   await node.call('POST', 'auth/approle/role/web', { body: { token_ttl: '1h' } });

@@ -8,10 +8,11 @@ import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { computePasscode, createMfaUser, getAt, type WriteAsRoot } from '../../support/login-mfa.fixture.ts';
 import { startOpenBaoIfInstalled } from '../../support/reference-server.ts';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
-let node: RealNode;
+let node: TestNode;
 let methodId: string;
 
 const write: WriteAsRoot = async (path, body) => {
@@ -34,7 +35,7 @@ async function enable(type: string): Promise<string> {
 }
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   methodId = await createMethod(write);
 });
 afterAll(async () => await node.close());
@@ -117,7 +118,7 @@ test("OpenBao's CLI logs in with -mfa, and both forms of a forwarded login reach
     const { stdout } = await promisify(execFile)(
       'bao',
       ['login', ...options, `-mfa=app:${computePasscode(url, Date.now() + 30_000)}`, 'username=mia', 'password=pw'],
-      { env: { PATH: process.env['PATH'], HOME: node.config.dataDirectory, BAO_ADDR: node.files.http } },
+      { env: { PATH: process.env['PATH'], HOME: node.config.dataDirectory, BAO_ADDR: node.http } },
     );
     expect(getAt(JSON.parse(stdout), 'auth.entity_id')).toBe(entityId);
   }

@@ -11,13 +11,14 @@ import {
   type MfaUser,
   type WriteAsRoot,
 } from '../../support/login-mfa.fixture.ts';
-import { type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { startGrpcTestNode } from '../listeners/grpc-node.fixture.ts';
 
 type Fields = { readonly [name: string]: unknown };
 type Headers = { readonly [name: string]: string };
 
-let node: RealNode;
+let node: TestNode;
 let accessor: string;
 let methodId: string;
 let clockOffsetMs = 0;
@@ -296,7 +297,7 @@ describe('idempotency keys', () => {
 test('typed gRPC logins return the requirement, and accept passcodes in ValidateMfa or metadata', async () => {
   const user = await createEnforcedUser();
   const credentials = ChannelCredentials.createSsl(readFileSync(node.caFile));
-  const client = new Client(node.files.grpc, credentials, { 'grpc.ssl_target_name_override': 'localhost' });
+  const client = new Client(node.grpc, credentials, { 'grpc.ssl_target_name_override': 'localhost' });
   onTestFinished(() => client.close());
   const service = getServiceDefinition(loadProtos(loadDescriptors()), 'lockstep.auth.v1.LoginService');
   const call = (name: string, message: Fields, passcodes: readonly string[] = []): Promise<unknown> => {
@@ -386,7 +387,7 @@ describe('administration', () => {
 test('a restore revives neither a pending login nor a used code', async () => {
   const user = await createEnforcedUser();
   const id = await begin(user);
-  const [url, headers] = [`${node.files.http}/v1/sys/storage/raft/snapshot`, { 'x-vault-token': node.rootToken }];
+  const [url, headers] = [`${node.http}/v1/sys/storage/raft/snapshot`, { 'x-vault-token': node.rootToken }];
   const snapshot = await (await fetch(url, { headers })).arrayBuffer();
   const used = code(user);
   expect(summarize(await validate(id, used))).toBe('token');

@@ -2,9 +2,10 @@ import { openClient } from '@lockstep/client/grpc-client';
 import { openHttpClient } from '@lockstep/client/http-client';
 import { type JsonObject, parseExactJson } from '@lockstep/contract/json';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
-let node: RealNode;
+let node: TestNode;
 const numbers = '{"a":1.10,"b":[18446744073709551615,-0,1E3],"c":{"rawJSON":"1"},"€":0.10000000000000000001}';
 const secret = parseExactJson(numbers) as JsonObject;
 const readText = async (path: string): Promise<string> => (await node.call('GET', path)).text;
@@ -22,7 +23,7 @@ async function createToken(name: string, policy: string): Promise<string> {
 }
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   for (const type of ['kv-v1', 'kv-v2', 'ssh']) await write(`sys/mounts/${type}`, { type });
 }, 60_000);
 afterAll(async () => await node?.close(), 60_000);
@@ -46,7 +47,7 @@ it.each([
 it.each(['http', 'grpc'] as const)(
   'the %s client round-trips a 64-bit number, with a padded token',
   async (transport) => {
-    const addresses = [transport === 'http' ? node.files.http : `http://${node.files.grpc}`];
+    const addresses = [transport === 'http' ? node.http : `http://${node.grpc}`];
     const client = (transport === 'http' ? openHttpClient : openClient)({ addresses, token: ` ${node.rootToken}\n` });
     onTestFinished(() => client.close());
     await client.request('write', `kv-v1/${transport}`, secret);

@@ -8,7 +8,7 @@ import { Secret } from '@lockstep/contract/secret';
 import { findConstraintViolation, type RuleConstraints } from '@lockstep/policy/constraints';
 import { registeredEngines } from '@lockstep/server/apply/mount-engines';
 import { beforeAll, expect, test } from 'vitest';
-import { openRealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { observeHost } from '../namespaces/tenants.fixture.ts';
 
 // The test does not know which of these are equivalent, or valid. Each field's parser decides that.
@@ -52,7 +52,7 @@ let cases: readonly (Parameter & { readonly spellings: readonly Spelling[] })[];
 
 beforeAll(async () => {
   const observed = observeHost();
-  const node = await openRealNode();
+  const node = await startTestNode();
   const { mounts, nodeRoutes } = observed.host().features;
   await node.close();
   const engines = [...registeredEngines, ...mounts.map(({ engine }) => engine)];

@@ -4,14 +4,15 @@ import vault from 'node-vault';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
 import { readPlaintextFromDisk } from '../../support/plaintext-on-disk.fixture.ts';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 // Clients store the token that a lookup or renewal returns. It must equal the presented token and must never be
 // persisted or logged.
-let node: RealNode;
+let node: TestNode;
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
 });
 afterAll(() => node.close());
 
@@ -27,7 +28,7 @@ function getTokenId(response: { readonly body: { readonly [name: string]: unknow
 async function callGrpc(name: 'LookupSelf' | 'RenewSelf', token: string): Promise<unknown> {
   const method = getServiceDefinition(loadProtos(), 'lockstep.auth.v1.TokenService')[name];
   if (method === undefined) throw new Error(`no ${name}`);
-  const client = new Client(node.files.grpc, ChannelCredentials.createInsecure());
+  const client = new Client(node.grpc, ChannelCredentials.createInsecure());
   const metadata = new Metadata();
   metadata.set('authorization', `Bearer ${token}`);
   try {
@@ -56,7 +57,7 @@ test('lookup-self returns the presented token over HTTP and gRPC', async () => {
 
 test('a renewal returns the presented token, which node-vault keeps using', async () => {
   const token = await newToken({ ttl: '1h' });
-  const client = vault({ endpoint: node.files.http, token });
+  const client = vault({ endpoint: node.http, token });
   const renewed = await client.tokenRenewSelf({ increment: '30m' });
   expect(renewed.auth).toMatchObject({ client_token: token, lease_duration: 1800 });
   expect((await client.tokenLookupSelf()).data.id).toBe(token);

@@ -1,11 +1,12 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { generateRootRequestsPerMinute } from '@lockstep/server/limits';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
-let node: RealNode;
+let node: TestNode;
 beforeAll(async () => {
-  node = await openRealNode({
+  node = await startTestNode({
     change: (config) => ({ ...config, http: { ...config.http, allowsUnauthenticatedGenerateRoot: true } }),
   });
   await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv-v1' } });

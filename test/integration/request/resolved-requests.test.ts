@@ -1,16 +1,17 @@
 // The ACL, quotas and stored paths must see the same resource and action as the handler.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 type Body = { readonly [name: string]: unknown };
 
 const all = { capabilities: ['create', 'read', 'update', 'delete', 'list', 'sudo'] };
 const deny = { capabilities: ['deny'] };
-let node: RealNode;
+let node: TestNode;
 let token: string;
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   for (const type of ['userpass', 'approle']) await write(`sys/auth/${type}`, { type });
   for (const type of ['kv-v2', 'pki', 'ssh', 'transit']) await write(`sys/mounts/${type}`, { type });
   await write('pki/root/generate/internal', { common_name: 'root', key_type: 'ec', ttl: '24h' });

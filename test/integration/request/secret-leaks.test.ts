@@ -1,13 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { mountEveryEngine } from '../../support/mount-types.fixture.ts';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { listBodyFields } from '../openapi/request-fields.fixture.ts';
 
 // Sends recognizable fake secrets to every input that accepts a secret, in valid and invalid requests. The secrets must
 // appear nowhere except in successful responses.
 const timeoutMs = 120_000;
-let node: RealNode;
+let node: TestNode;
 let count = 0;
 const canaries: string[] = [];
 const errorResponses: string[] = [];
@@ -25,7 +26,7 @@ async function send(
   token = node.rootToken,
 ): Promise<{ readonly [name: string]: unknown }> {
   const sent = body === undefined ? {} : { body: typeof body === 'string' ? body : JSON.stringify(body) };
-  const response = await fetch(`${node.files.http}/v1/${path}`, {
+  const response = await fetch(`${node.http}/v1/${path}`, {
     method,
     headers: { 'X-Vault-Token': token },
     ...sent,
@@ -36,7 +37,7 @@ async function send(
 }
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
 }, timeoutMs);
 afterAll(() => node.close());
 
@@ -108,7 +109,7 @@ test(
     await sendDeclaredSecrets();
     const wrapped = await send('GET', 'secret/data/a');
     expect(JSON.stringify(wrapped)).toContain('canary-');
-    const metrics = await fetch(`${node.files.http}/v1/sys/metrics`, { headers: { 'X-Vault-Token': node.rootToken } });
+    const metrics = await fetch(`${node.http}/v1/sys/metrics`, { headers: { 'X-Vault-Token': node.rootToken } });
     const outputs = {
       log: node.logged,
       audit: readFileSync(node.auditFile, 'utf8'),

@@ -5,14 +5,16 @@ import { Agent, request } from 'node:https';
 import type { TLSSocket } from 'node:tls';
 import { createTestTrustDomain, signTestSvid } from '@lockstep/spiffe/trust-domain.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 
 const { publicKey, privateKey } = generateKeyPairSync('ec', {
   namedCurve: 'P-256',
   publicKeyEncoding: { type: 'spki', format: 'pem' },
   privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
 });
-let node: RealNode;
+let node: TestNode;
 
 type Fields = { readonly [name: string]: unknown };
 
@@ -35,7 +37,7 @@ function logIn(
   headers = {},
 ): Promise<{ status: number; entity: string; token: string; isResumed: boolean }> {
   return new Promise((resolve, reject) => {
-    request(`${node.files.http}/v1/${mount}/login`, { method: 'POST', agent, headers }, (response) => {
+    request(`${node.http}/v1/${mount}/login`, { method: 'POST', agent, headers }, (response) => {
       const isResumed = (response.socket as TLSSocket).isSessionReused();
       response.toArray().then((chunks) => {
         const { entity_id: entity, client_token: token = '' } = JSON.parse(chunks.join('')).auth ?? {};
@@ -62,7 +64,7 @@ async function enableLogin(namespace: string, path: string, domain: string): Pro
 }
 
 beforeAll(async () => {
-  node = await openRealNode({ hasTls: true });
+  node = await startTestNode({ hasTls: true });
   await write('sys/namespaces/team');
   await write('team/sys/mounts/spiffe', { type: 'spiffe' });
   await write('team/spiffe/config', { trust_domain: 'example.org' });
@@ -83,7 +85,7 @@ test('audits the ID, serial and expiry of an SVID, but not a token', async () =>
 
 test("serves the bundle and discovery without a token, at the namespace's path", async () => {
   const { body } = await node.call('GET', 'team/spiffe/.well-known/openid-configuration', { token: '' });
-  expect(body['issuer']).toBe(`${node.files.http}/v1/team/spiffe`);
+  expect(body['issuer']).toBe(`${node.http}/v1/team/spiffe`);
   expect((await node.call('GET', 'team/spiffe/trust_bundle/web', { token: '' })).body).toMatchObject({
     keys: [{ use: 'x509-svid' }, { use: 'jwt-svid' }],
     spiffe_refresh_hint: 3600,

@@ -5,7 +5,8 @@ import { policyEngine } from '@lockstep/policy/engine';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { leaseRoutes } from '@lockstep/server/features/leases/lease-routes';
 import { memberRoutes } from '@lockstep/server/features/cluster/member-routes';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { pluginRoutes } from '@lockstep/server/features/plugins/plugin-routes';
 import { capabilityRoutes } from '@lockstep/server/features/capabilities/capability-routes';
 import { nodeRoutes } from '@lockstep/server/node/node-routes';
@@ -135,10 +136,10 @@ test.each(rows.map((row) => [row.operation, row.path, row] as const))(
 );
 
 describe('a token with every capability except sudo', () => {
-  let node: RealNode;
+  let node: TestNode;
   let token: string;
   beforeAll(async () => {
-    node = await openRealNode();
+    node = await startTestNode();
     const policy = 'path "*" { capabilities = ["create", "read", "update", "patch", "delete", "list", "scan"] }';
     await node.call('PUT', 'sys/policies/acl/all', { body: { policy } });
     const created = await node.call('POST', 'auth/token/create', { body: { policies: ['all'], ttl: '1h' } });

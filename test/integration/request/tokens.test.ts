@@ -1,9 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { openRealNode, type TestCallOptions, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestCallOptions, TestNode } from '../../support/cluster/test-node.ts';
 
-let node: RealNode;
+let node: TestNode;
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv-v1' } });
   const policy = 'path "secret/*" { capabilities = ["create", "update", "read"] }';
   await node.call('POST', 'sys/policies/acl/web', { body: { policy } });

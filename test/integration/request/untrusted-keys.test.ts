@@ -9,11 +9,12 @@ import {
 import { encodePem } from '@lockstep/x509/pem';
 import { ed25519Algorithm } from '@lockstep/x509/public-key';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
-let node: RealNode;
+let node: TestNode;
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   for (const type of ['pki', 'ssh', 'transit', 'database'])
     await node.call('POST', `sys/mounts/${type}`, { body: { type } });
   for (const type of ['jwt', 'kubernetes', 'ldap', 'cert'])

@@ -1,9 +1,10 @@
 import { hostname } from 'node:os';
 import type { JsonObject } from '@lockstep/contract/json';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
-let node: RealNode;
+let node: TestNode;
 const policy = 'path "a" { capabilities = ["read"] }';
 
 async function write(path: string, body: JsonObject): Promise<JsonObject> {
@@ -15,7 +16,7 @@ const fetchData = async (path: string): Promise<JsonObject> =>
   (await node.call('GET', path)).body['data'] as JsonObject;
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   for (const name of ['team/a', 'teams']) await write(`sys/policies/acl/${name}`, { policy });
   await write('sys/config/auditing/request-headers/X-A', { hmac: true });
   await write('sys/auth/ldap', { type: 'ldap' });

@@ -6,14 +6,15 @@ import { startLdapServer } from '@lockstep/auth/ldap/slapd.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import type { JsonObject } from '@lockstep/contract/json';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { openRealNode, type TestCallOptions, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestCallOptions, TestNode } from '../../support/cluster/test-node.ts';
 
-let node: RealNode;
+let node: TestNode;
 const issuerKeys = generateKeyPairSync('ec', { namedCurve: 'P-256' });
 const password = 'correct horse';
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   for (const type of ['userpass', 'approle']) await write(`sys/auth/${type}`, { type });
   await enableJwt('jwt');
   await write('sys/policies/acl/ops', { policy: 'path "sys/mounts" { capabilities = ["read"] }' });

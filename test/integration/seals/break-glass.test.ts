@@ -3,15 +3,17 @@ import { requestBreakGlassToken } from '@lockstep/server/features/seals/break-gl
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { readConfig } from '@lockstep/server/node/config';
 import { readTestConfig } from '@lockstep/server/node/config.fixture';
-import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 
 const option = 'disable_unauthed_generate_root_endpoints';
 const attempt = 'sys/generate-root/attempt';
 const update = 'sys/generate-root/update';
 
-let node: RealNode;
+let node: TestNode;
 beforeAll(async () => {
-  node = await openRealNode({ init: { recovery_shares: 1, recovery_threshold: 1 } });
+  node = await startTestNode({ init: { recovery_shares: 1, recovery_threshold: 1 } });
 }, 60_000);
 afterAll(() => node.close());
 
@@ -29,7 +31,7 @@ test('generate-root and rekey require a permitted token by default', async () =>
   expect((await node.call('PUT', attempt, { token: '' })).text).toContain(option);
 });
 
-function breakGlass(at: RealNode, config = at.config, requests: { readonly key: string }[] = []) {
+function breakGlass(at: TestNode, config = at.config, requests: { readonly key: string }[] = []) {
   return requestBreakGlassToken(config, Date.now, async (body) => {
     requests.push(body);
     const response = await at.call('PUT', 'sys/break-glass', { token: '', body });
@@ -43,7 +45,7 @@ test('break-glass does not bypass key shares', async () => {
 });
 
 test('break-glass requires the data directory and the seal, and its token expires', async ({ onTestFinished }) => {
-  const own = await openRealNode();
+  const own = await startTestNode();
   onTestFinished(() => own.close());
   const { dataDirectory, seals } = node.config;
   await expect(breakGlass(own, { ...own.config, dataDirectory })).rejects.toThrow('permission denied');
@@ -62,7 +64,7 @@ test('break-glass requires the data directory and the seal, and its token expire
 }, 60_000);
 
 test('break-glass can delete a rate limit that blocks every request', async ({ onTestFinished }) => {
-  const own = await openRealNode();
+  const own = await startTestNode();
   onTestFinished(() => own.close());
   const quota = 'sys/quotas/rate-limit/all';
   const created = await own.call('POST', 'auth/token/create', { body: { policies: ['default'] } });

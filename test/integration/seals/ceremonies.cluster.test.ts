@@ -1,13 +1,14 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
-import { type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { openAzureAutoUnsealNode, type AzureAutoUnsealNode } from '../../support/azure-sealed-node.fixture.ts';
 
 // Uses one node with three seals: a key file, Azure Key Vault and Shamir shares. The tests share state and run in
 // order.
 let sealed: AzureAutoUnsealNode;
 let azure: AzureAutoUnsealNode['azure'];
-let node: RealNode;
+let node: TestNode;
 let keys: readonly string[];
 const startTimeoutMs = 60_000;
 

@@ -6,30 +6,30 @@ import { type FakeAzure, startFakeAzure } from '@lockstep/seal/azure-key-vault/a
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 // Three node processes auto-unseal with AWS KMS and Azure Key Vault, which are shut down in turn. The tests share state
 // and run in order.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-clouds-'));
 const startTimeoutMs = 240_000;
-const choice = { directory, nodes: 3, basePort: nextBasePort(), plainHttp: false };
+const choice = { directory, nodes: 3, hasTls: true, hasKv: true };
 let azure: FakeAzure;
 /** The AWS emulator. If it is not installed, only Azure is tested. */
 let moto: MotoServer | undefined;
-let cluster: DevCluster;
+let cluster: TestCluster;
 
 beforeAll(async () => {
   const program = findMotoServerCommand();
   moto = program === undefined ? undefined : await startMoto(program);
   azure = await startFakeAzure();
   const seal = [...(moto === undefined ? [] : [await awsSeal(moto)]), azureSeal()];
-  for (const { configFile } of (await openClusterFiles(choice)).nodes) {
+  for (const { configFile } of (await TestCluster.create(choice)).nodes) {
     const { dev: _, ...config } = JSON.parse(readFileSync(configFile, 'utf8'));
     writeFileSync(configFile, JSON.stringify({ ...config, seal }));
   }
   const init = { recovery_shares: 5, recovery_threshold: 3 };
-  cluster = await DevCluster.start(choice, { report: () => undefined, init });
+  cluster = await TestCluster.start({ ...choice, init });
 }, startTimeoutMs);
 
 afterAll(async () => {
@@ -58,7 +58,7 @@ function azureSeal(): object {
   };
 }
 
-function anyNode(): DevNode {
+function anyNode(): TestNode {
   return cluster.nodes[0] ?? expect.unreachable();
 }
 
@@ -68,14 +68,14 @@ async function killAll(): Promise<void> {
 
 async function startAll(): Promise<void> {
   for (const { process } of cluster.nodes) process.start();
-  await Promise.all(cluster.nodes.map((node) => cluster.waitUntilReady(node)));
+  await Promise.all(cluster.nodes.map((node) => node.waitUntilReady()));
   await cluster.waitForLeader();
 }
 
 test('init returns recovery keys, and seal-status reports the seal type', async () => {
   expect(cluster.initResponse).toMatchObject({ keys: [], keys_base64: [] });
   expect(cluster.initResponse['recovery_keys']).toHaveLength(5);
-  expect((await cluster.call(anyNode(), 'GET', 'sys/seal-status')).body).toMatchObject({
+  expect((await anyNode().call('GET', 'sys/seal-status')).body).toMatchObject({
     type: moto === undefined ? 'azurekeyvault' : 'awskms',
     sealed: false,
     recovery_seal: true,
@@ -87,11 +87,11 @@ test('init returns recovery keys, and seal-status reports the seal type', async 
 test(
   'three nodes auto-unseal after being killed together',
   async () => {
-    const written = await cluster.call(anyNode(), 'POST', 'secret/data/kept', { data: { a: '1' } });
+    const written = await anyNode().call('POST', 'secret/data/kept', { body: { data: { a: '1' } } });
     expect(written.status).toBe(200);
     await killAll();
     await startAll();
-    expect((await cluster.call(anyNode(), 'GET', 'secret/data/kept')).body).toMatchObject({
+    expect((await anyNode().call('GET', 'secret/data/kept')).body).toMatchObject({
       data: { data: { a: '1' } },
     });
   },
@@ -105,7 +105,7 @@ test(
     await killAll();
     await moto.close();
     await startAll();
-    expect((await cluster.call(anyNode(), 'GET', 'secret/data/kept')).status).toBe(200);
+    expect((await anyNode().call('GET', 'secret/data/kept')).status).toBe(200);
     await callOk('DELETE', 'sys/seals/awskms');
     expect(await callOk('GET', 'sys/seals')).toMatchObject({ data: { keys: ['azurekeyvault', 'shamir'] } });
   },
@@ -120,7 +120,7 @@ async function callOk(
 ): Promise<AdminResponse['body']> {
   // Any node can serve the request, so use them round-robin.
   const node = cluster.nodes[requestCount++ % cluster.nodes.length] ?? expect.unreachable();
-  const { status, text, body: response } = await cluster.call(node, method, path, body);
+  const { status, text, body: response } = await node.call(method, path, { body });
   expect([path, status < 300 ? text.slice(0, 0) : text]).toEqual([path, '']);
   return response;
 }
@@ -138,7 +138,7 @@ test(
           ['POST', { data: { at } }],
           ['GET', undefined],
         ] as const) {
-          const { status } = await cluster.call(node, method, path, body);
+          const { status } = await node.call(method, path, { body });
           statuses.set(status, (statuses.get(status) ?? 0) + 1);
         }
       }
@@ -164,7 +164,7 @@ test('a quorum of recovery keys generates a root token through any node', async 
   const encoded = Buffer.from(String(done['encoded_token']), 'base64');
   const token = Buffer.from(encoded.map((byte, at) => byte ^ String(otp).charCodeAt(at))).toString();
   const { http: address } = anyNode();
-  const call = { address, caFile: cluster.files.caFile, method: 'GET', path: 'auth/token/lookup-self', token };
+  const call = { address, caFile: cluster.caFile, method: 'GET', path: 'auth/token/lookup-self', token };
   expect((await sendAdminRequest(call)).body).toMatchObject({ data: { policies: ['root'] } });
 });
 
@@ -199,12 +199,12 @@ test(
     await killAll();
     for (const { process } of cluster.nodes) process.start();
     for (const node of cluster.nodes) {
-      await cluster.waitUntilResponding(node);
+      await node.waitUntilResponding();
       for (const key of [newKeys[1], newKeys[2]])
-        expect((await cluster.call(node, 'PUT', 'sys/unseal', { key })).status).toBe(200);
+        expect((await node.call('PUT', 'sys/unseal', { body: { key } })).status).toBe(200);
     }
     // Wait only after all nodes are unsealed, because a node is not ready until the leader is unsealed too.
-    for (const node of cluster.nodes) await cluster.waitUntilReady(node);
+    for (const node of cluster.nodes) await node.waitUntilReady();
     await cluster.waitForLeader();
     expect(await callOk('GET', 'secret/data/kept')).toMatchObject({ data: { data: { a: '1' } } });
   },

@@ -1,13 +1,14 @@
 import { type Gpg, openGpg } from '@lockstep/seal/gpg.fixture';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 // Tests PGP-encrypted key shares and root tokens by decrypting them with GnuPG. The tests share state and run in order.
 const startTimeoutMs = 60_000;
 const gpg: Gpg | undefined = openGpg();
 let publicKeys: readonly string[] = [];
-let node: RealNode;
+let node: TestNode;
 /** Decrypted key shares, in hex. */
 let shares: readonly string[];
 
@@ -33,7 +34,7 @@ beforeAll(async () => {
   publicKeys = [gpg.createKey('ann'), gpg.createKey('rsa-bob')];
   const [ann = ''] = publicKeys;
   const init = { recovery_shares: 2, recovery_threshold: 2, recovery_pgp_keys: publicKeys, root_token_pgp_key: ann };
-  node = await openRealNode({ init, readToken: decrypt });
+  node = await startTestNode({ init, readToken: decrypt });
   shares = getStrings(node.initResponse, 'recovery_keys').map((share) => decrypt(share, 'hex'));
 }, startTimeoutMs);
 

@@ -3,14 +3,14 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Secret } from '@lockstep/contract/secret';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../../support/cluster/ports.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
 import { createSealsSchema } from '@lockstep/server/features/seals/seal-config';
 import { readConfig } from '@lockstep/server/node/config';
 import { openNode } from '@lockstep/server/node/open-node';
 import { createLogger } from '@lockstep/server/telemetry/log';
 import { expect, onTestFinished, test } from 'vitest';
-import { openRealNode } from '../../support/real-node.fixture.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 
 const folder = createTemporaryFolder('lockstep-seal-names-').path;
@@ -22,7 +22,7 @@ const options = { timeout: 30_000 };
 
 test('a named static seal replaces the one that an earlier build recorded as "static"', options, async () => {
   const seals = [...configure('static', 'east')];
-  const node = await openRealNode({ change: (config) => ({ ...config, seals }) });
+  const node = await startTestNode({ change: (config) => ({ ...config, seals }) });
   onTestFinished(() => node.close());
   const restart = async (...names: readonly string[]): Promise<void> => {
     await node.stop();

@@ -1,5 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { openAzureAutoUnsealNode, type AzureAutoUnsealNode } from '../../support/azure-sealed-node.fixture.ts';
 
 // Tests restoring a snapshot into a cluster that lacks the original key file. The snapshot has two other seals: Azure
@@ -7,12 +9,12 @@ import { openAzureAutoUnsealNode, type AzureAutoUnsealNode } from '../../support
 const timeoutMs = 120_000;
 const snapshot = 'sys/storage/raft/snapshot';
 let saved: AzureAutoUnsealNode;
-let other: RealNode;
+let other: TestNode;
 
 beforeAll(async () => {
   saved = await openAzureAutoUnsealNode({ recovery_shares: 3, recovery_threshold: 2 });
   const seals = saved.node.config.seals.filter(({ name }) => name === 'azure');
-  other = await openRealNode({ change: (config) => ({ ...config, seals }) });
+  other = await startTestNode({ change: (config) => ({ ...config, seals }) });
 }, timeoutMs);
 afterAll(async () => {
   await other?.close();
@@ -20,13 +22,13 @@ afterAll(async () => {
 }, timeoutMs);
 
 async function exchange(
-  node: RealNode,
+  node: TestNode,
   path: string,
   body?: Uint8Array<ArrayBuffer>,
 ): Promise<Uint8Array<ArrayBuffer>> {
   const headers = { 'X-Vault-Token': node.rootToken };
   const sent = body === undefined ? {} : { method: 'POST', body };
-  const response = await fetch(`${node.files.http}/v1/${path}`, { headers, ...sent });
+  const response = await fetch(`${node.http}/v1/${path}`, { headers, ...sent });
   const content = await response.arrayBuffer();
   expect([response.status, response.ok ? '' : Buffer.from(content).toString()]).toEqual([
     response.ok ? response.status : 200,

@@ -3,15 +3,16 @@ import { Secret } from '@lockstep/contract/secret';
 import { createEnvelopeSeal } from '@lockstep/seal/envelope-seal';
 import { createTransitKeyService } from '@lockstep/seal/transit/transit';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 const { signal } = new AbortController();
 const associatedData = Buffer.from('cluster and set');
 const rootKey = new Secret(Buffer.alloc(32, 7));
-let other: RealNode;
+let other: TestNode;
 
 beforeAll(async () => {
-  other = await openRealNode();
+  other = await startTestNode();
   expect((await other.call('POST', 'sys/mounts/transit', { body: { type: 'transit' } })).status).toBe(204);
   expect((await other.call('POST', 'transit/keys/unseal', { body: {} })).status).toBeLessThan(300);
 }, 60_000);
@@ -21,7 +22,7 @@ const createSeal = (token: string) =>
   createEnvelopeSeal(
     createTransitKeyService({
       name: 'transit',
-      address: other.files.http,
+      address: other.http,
       token: Secret.fromText(token),
       keyName: 'unseal',
       mountPath: 'transit/',

@@ -10,24 +10,25 @@ import { encodeTransaction } from '@lockstep/server/apply/transaction';
 import { generateClusterCa } from '@lockstep/server/features/cluster/cluster-ca';
 import { decodeJoinToken } from '@lockstep/server/features/cluster/join-token';
 import { expect, test } from 'vitest';
-import { openRealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import { waitUntil } from '../../support/wait.ts';
 
 test('the cluster CA survives a forced restore, a restart before the unseal and a forged file', async ({
   onTestFinished,
 }) => {
-  const source = await openRealNode({ init: { recovery_shares: 1, recovery_threshold: 1 } });
+  const source = await startTestNode({ init: { recovery_shares: 1, recovery_threshold: 1 } });
   onTestFinished(() => source.close());
-  const target = await openRealNode({ hasTls: true });
+  const target = await startTestNode({ hasTls: true });
   onTestFinished(() => target.close());
   const readCaPin = async (): Promise<string> => {
     const { body } = await target.call('POST', 'sys/cluster/invite');
     return decodeJoinToken(Object(body['data'])['token']).pin;
   };
   const pin = await readCaPin();
-  const saved = await fetch(`${source.files.http}/v1/sys/storage/raft/snapshot`, {
+  const saved = await fetch(`${source.http}/v1/sys/storage/raft/snapshot`, {
     headers: { 'X-Vault-Token': source.rootToken },
   });
-  const upload = request(`${target.files.http}/v1/sys/storage/raft/snapshot-force`, {
+  const upload = request(`${target.http}/v1/sys/storage/raft/snapshot-force`, {
     method: 'POST',
     ca: readFileSync(target.caFile),
     headers: { 'X-Vault-Token': target.rootToken },

@@ -1,16 +1,17 @@
 import { ChannelCredentials, Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 const path = 'sys/storage/raft/snapshot';
 const sys = getServiceDefinition(loadProtos(), 'lockstep.sys.v1.SysService');
-let node: RealNode;
+let node: TestNode;
 let noSudoToken: string;
 let file: Buffer;
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv', options: { version: '2' } } });
   const policy = `path "${path}" { capabilities = ["read", "update"] }`;
   await node.call('PUT', 'sys/policies/acl/no-sudo', { body: { policy } });
@@ -33,13 +34,13 @@ async function value(): Promise<unknown> {
 
 async function overHttp(method: string, { token = node.rootToken, body = undefined as Buffer | undefined } = {}) {
   const headers = { 'X-Vault-Token': token };
-  return await fetch(`${node.files.http}/v1/${path}`, { method, headers, ...(body === undefined ? {} : { body }) });
+  return await fetch(`${node.http}/v1/${path}`, { method, headers, ...(body === undefined ? {} : { body }) });
 }
 
 /** Restores over gRPC and resolves with the response or the error. */
 function overGrpc(messages: readonly object[], token = node.rootToken): Promise<object> {
   const method = sys['RestoreSnapshot'] ?? expect.unreachable();
-  const client = new Client(node.files.grpc, ChannelCredentials.createInsecure());
+  const client = new Client(node.grpc, ChannelCredentials.createInsecure());
   const metadata = new Metadata();
   metadata.set('x-vault-token', token);
   return new Promise((resolve) => {
@@ -86,7 +87,7 @@ describe('rejects a restore', () => {
     const { body } = await node.call('PUT', 'sys/storage/raft/snapshot-force', { token: noSudoToken });
     expect(body).toEqual({ errors: [expect.stringMatching(/^permission denied\n\* to see why/)] });
     const call = sys['Call'] ?? expect.unreachable();
-    const client = new Client(node.files.grpc, ChannelCredentials.createInsecure());
+    const client = new Client(node.grpc, ChannelCredentials.createInsecure());
     const metadata = new Metadata();
     metadata.set('x-vault-token', node.rootToken);
     const fault = await new Promise((resolve) => {

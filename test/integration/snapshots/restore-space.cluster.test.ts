@@ -2,20 +2,21 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../../support/cluster/ports.ts';
+import { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { RealNode, waitUntil } from '../../support/real-node.fixture.ts';
 
 // Tests restores on three nodes whose free disk space is simulated.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-restore-space-'));
 const timeoutMs = 180_000;
 const ampleBytes = 2 ** 40;
-let nodes: readonly RealNode[] = [];
+let nodes: readonly TestNode[] = [];
 let file: Buffer;
 
 beforeAll(async () => {
   const cluster = await openClusterFiles({ directory, nodes: 3, basePort: nextBasePort(), plainHttp: true });
-  nodes = cluster.nodes.map((files) => new RealNode({ ...cluster, nodes: [files] }, {}));
+  nodes = cluster.nodes.map((files) => new TestNode({ ...cluster, nodes: [files] }, {}));
   for (const node of nodes) await node.open();
   const { body } = await (await findLeader()).call('PUT', 'sys/init', { body: {} });
   for (const node of nodes) node.rootToken = String(body['root_token']);
@@ -29,8 +30,8 @@ afterAll(async () => {
   rmSync(directory, { recursive: true });
 });
 
-async function findLeader(): Promise<RealNode> {
-  let leader: RealNode | undefined;
+async function findLeader(): Promise<TestNode> {
+  let leader: TestNode | undefined;
   await waitUntil(async () => {
     const replies = await Promise.all(nodes.map((node) => node.call('GET', 'sys/leader').catch(() => undefined)));
     leader = nodes[replies.findIndex((reply) => reply?.body['is_self'] === true)];
@@ -39,7 +40,7 @@ async function findLeader(): Promise<RealNode> {
   return leader!;
 }
 
-async function findFollower(): Promise<RealNode> {
+async function findFollower(): Promise<TestNode> {
   const leader = await findLeader();
   return nodes.find((node) => node !== leader)!;
 }
@@ -54,17 +55,17 @@ async function write(value: string): Promise<void> {
   expect((await (await findLeader()).call('POST', 'secret/a', { body: { value } })).status).toBe(204);
 }
 
-const read = async (node: RealNode): Promise<unknown> => (await node.call('GET', 'secret/a')).body['data'];
-const listFiles = (node: RealNode): readonly string[] => readdirSync(join(node.config.dataDirectory, 'restores'));
+const read = async (node: TestNode): Promise<unknown> => (await node.call('GET', 'secret/a')).body['data'];
+const listFiles = (node: TestNode): readonly string[] => readdirSync(join(node.config.dataDirectory, 'restores'));
 
 /** Leaves a node enough space for client writes, and none for bulk writers. */
-async function fillDisk(node: RealNode): Promise<void> {
+async function fillDisk(node: TestNode): Promise<void> {
   const from = node.logged.length;
   node.freeBytes = node.config.disk.stopFreeBytes + 1;
   await waitUntil(async () => node.logged.includes('"event":"disk-space","disk":"low"', from));
 }
 
-async function freeDisk(node: RealNode): Promise<void> {
+async function freeDisk(node: TestNode): Promise<void> {
   const from = node.logged.length;
   node.freeBytes = ampleBytes;
   await waitUntil(async () => node.logged.includes('"event":"disk-space","disk":"ok"', from));
@@ -80,7 +81,7 @@ test.each([
     await fillDisk(short);
     await write(what);
     const response = await callSnapshot('POST', file);
-    const errors = [expect.stringMatching(message(short.files.name))];
+    const errors = [expect.stringMatching(message(short.name))];
     expect([response.status, await response.json()]).toEqual([507, { errors }]);
     for (const node of nodes) expect([await read(node), listFiles(node)]).toEqual([{ value: what }, []]);
     await write('afterwards');

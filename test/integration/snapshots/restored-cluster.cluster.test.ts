@@ -6,14 +6,14 @@ import { Readable } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { extractSnapshotArchive } from '@lockstep/storage/snapshot-archive/archive';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
 
 // Tests snapshot restores on a cluster of three node processes.
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-restored-'));
 const timeoutMs = 180_000;
-let cluster: DevCluster;
+let cluster: TestCluster;
 
 beforeAll(async () => {
   cluster = await start('own', 22_800);
@@ -23,11 +23,8 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-const start = (name: string, basePort: number): Promise<DevCluster> =>
-  DevCluster.start(
-    { directory: join(folder, name), nodes: 3, basePort, plainHttp: false },
-    { report: () => undefined },
-  );
+const start = (name: string, basePort: number): Promise<TestCluster> =>
+  TestCluster.start({ directory: join(folder, name), nodes: 3, hasTls: true, hasKv: true });
 
 interface RawResponse {
   readonly status: number;
@@ -35,10 +32,10 @@ interface RawResponse {
 }
 
 function exchange(
-  target: DevCluster,
-  node: DevNode,
+  target: TestCluster,
+  node: TestNode,
   sent: { method: string; path: string; body?: Buffer; headers?: Record<string, string> },
-  caFile = target.files.caFile,
+  caFile = target.caFile,
 ): Promise<RawResponse> {
   return new Promise((resolve, reject) => {
     const headers = { 'X-Vault-Token': target.rootToken, ...sent.headers };
@@ -54,7 +51,7 @@ function exchange(
   });
 }
 
-async function save(target: DevCluster, node: DevNode): Promise<Buffer> {
+async function save(target: TestCluster, node: TestNode): Promise<Buffer> {
   const { status, body } = await exchange(target, node, { method: 'GET', path: 'sys/storage/raft/snapshot' });
   expect(status).toBe(200);
   return body;
@@ -67,7 +64,7 @@ async function readSavedId(archive: Buffer): Promise<string> {
   return Buffer.concat(pieces).subarray(-32).toString('hex');
 }
 
-async function restore(target: DevCluster, file: Buffer, force = false): Promise<{ status: number; text: string }> {
+async function restore(target: TestCluster, file: Buffer, force = false): Promise<{ status: number; text: string }> {
   const path = `sys/storage/raft/snapshot${force ? '-force' : ''}`;
   const { status, body } = await exchange(target, await target.waitForLeader(), { method: 'POST', path, body: file });
   return { status, text: body.toString() };
@@ -76,12 +73,12 @@ async function restore(target: DevCluster, file: Buffer, force = false): Promise
 /** Sends a request with the given token, to the leader by default. */
 async function callWithToken(
   token: string,
-  { node, method, path, headers }: { node?: DevNode; method: string; path: string; headers?: Record<string, string> },
+  { node, method, path, headers }: { node?: TestNode; method: string; path: string; headers?: Record<string, string> },
 ): Promise<AdminResponse> {
   const { http: address } = node ?? (await cluster.waitForLeader());
   return await sendAdminRequest({
     address,
-    caFile: cluster.files.caFile,
+    caFile: cluster.caFile,
     method,
     path,
     token,
@@ -89,12 +86,12 @@ async function callWithToken(
   });
 }
 
-async function put(target: DevCluster, path: string, value: string): Promise<void> {
+async function put(target: TestCluster, path: string, value: string): Promise<void> {
   const response = await target.call(await target.waitForLeader(), 'POST', `secret/data/${path}`, { data: { value } });
   expect(response.status).toBe(200);
 }
 
-async function readValue(target: DevCluster, node: DevNode, path: string): Promise<unknown> {
+async function readValue(target: TestCluster, node: TestNode, path: string): Promise<unknown> {
   const { status, body } = await target.call(node, 'GET', `secret/data/${path}`);
   if (status === 404) return undefined;
   expect(status).toBe(200);
@@ -162,7 +159,7 @@ describe('a cluster', () => {
     async () => {
       const leader = await cluster.waitForLeader();
       const createToken = async (input: object): Promise<string> => {
-        const { body } = await cluster.call(leader, 'POST', 'auth/token/create', { policies: ['default'], ...input });
+        const { body } = await leader.call('POST', 'auth/token/create', { body: { policies: ['default'], ...input } });
         return (body as { auth: { client_token: string } }).auth.client_token;
       };
       const [twoUseToken, unlimitedToken] = [await createToken({ num_uses: 2 }), await createToken({})];
@@ -198,8 +195,8 @@ describe('a cluster', () => {
       await put(cluster, 'while-down', 'gone');
       expect((await restore(cluster, saved)).status).toBe(200);
       await put(cluster, 'since', 'there');
-      down.process.start({ nodeArguments: [] });
-      await cluster.waitUntilReady(down);
+      await down.open();
+      await down.waitUntilReady();
       expect(await readFromAllNodes('while-down')).toEqual([undefined, undefined, undefined]);
       expect(await readFromAllNodes('since')).toEqual(['there', 'there', 'there']);
       expect(await readFromAllNodes('kept')).toEqual(['old', 'old', 'old']);
@@ -224,8 +221,8 @@ describe('a cluster', () => {
       await until(() => existsSync(join(folder, 'own', other.name, 'data', 'restores', `${id}.saved`)));
       await leader.process.kill();
       const status = await restoring;
-      leader.process.start({ nodeArguments: [] });
-      await Promise.all(cluster.nodes.map((node) => cluster.waitUntilReady(node)));
+      await leader.open();
+      await Promise.all(cluster.nodes.map((node) => node.waitUntilReady()));
       const values = await readFromAllNodes('kept');
       expect(new Set(values).size).toBe(1);
       expect(status === 200 ? ['old'] : ['old', 'before the restore']).toContain(values[0]);
@@ -238,8 +235,8 @@ describe('a cluster', () => {
     'keeps the restored state after all nodes are killed and restarted',
     async () => {
       await Promise.all(cluster.nodes.map((node) => node.process.kill()));
-      for (const node of cluster.nodes) node.process.start({ nodeArguments: [] });
-      await Promise.all(cluster.nodes.map((node) => cluster.waitUntilReady(node)));
+      for (const node of cluster.nodes) await node.open();
+      await Promise.all(cluster.nodes.map((node) => node.waitUntilReady()));
       expect(await readFromAllNodes('since')).toEqual(['there', 'there', 'there']);
       expect(new Set(await readFromAllNodes('kept')).size).toBe(1);
     },
@@ -252,8 +249,8 @@ test(
   async () => {
     await put(cluster, 'moved', 'along');
     const file = await save(cluster, await cluster.waitForLeader());
-    const choice = { directory: join(folder, 'other'), nodes: 1, basePort: nextBasePort(), plainHttp: false };
-    const other = await DevCluster.start(choice, { report: () => undefined });
+    const choice = { directory: join(folder, 'other'), nodes: 1, hasTls: true, hasKv: true };
+    const other = await TestCluster.start(choice);
     await put(other, 'own', 'of the other');
     const refused = await restore(other, file);
     expect([refused.status, refused.text]).toEqual([400, expect.stringMatching(/restore it by force/)]);
@@ -267,20 +264,20 @@ test(
 
     // Give the new cluster the same seal key, as if both used one KMS key.
     const sharing = { ...choice, directory: join(folder, 'sharing') };
-    await openClusterFiles(sharing);
+    await TestCluster.create(sharing);
     copyFileSync(join(folder, 'own', 'seal.key'), join(sharing.directory, 'seal.key'));
-    const destination = await DevCluster.start(sharing, { report: () => undefined });
+    const destination = await TestCluster.start(sharing);
     try {
       const accepted = await restore(destination, file, true);
       expect([accepted.status, accepted.text]).toEqual([200, expect.stringMatching(/"sealed":false/)]);
       // The restore replaced the destination's root token with that of the source cluster.
       const [node] = destination.nodes;
       await expect
-        .poll(() => exchange(cluster, node!, { method: 'GET', path: 'secret/data/moved' }, destination.files.caFile), {
+        .poll(() => exchange(cluster, node!, { method: 'GET', path: 'secret/data/moved' }, destination.caFile), {
           timeout: timeoutMs,
         })
         .toMatchObject({ status: 200 });
-      expect((await destination.call(node!, 'GET', 'secret/data/own')).status).toBe(403);
+      expect((await node!.call('GET', 'secret/data/own')).status).toBe(403);
     } finally {
       await destination.stop();
     }

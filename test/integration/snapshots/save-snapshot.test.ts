@@ -5,18 +5,19 @@ import { buffer } from 'node:stream/consumers';
 import { ChannelCredentials, Client, Metadata, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { extractSnapshotArchive } from '@lockstep/storage/snapshot-archive/archive';
 import { inspectSnapshotStream } from '@lockstep/storage/snapshot-archive/inspect-snapshot';
 import { savedSnapshotChunkBytes } from '@lockstep/storage/snapshot-archive/limits';
 
 const path = 'sys/storage/raft/snapshot';
 const canary = 'canary-7d1f-in-a-secret';
-let node: RealNode;
+let node: TestNode;
 let noSudoToken: string;
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv', options: { version: '2' } } });
   await node.call('POST', `secret/data/${canary}`, { body: { data: { password: canary } } });
   const policy = `path "${path}" { capabilities = ["read", "update"] }`;
@@ -28,13 +29,13 @@ beforeAll(async () => {
 afterAll(() => node.close());
 
 async function overHttp(token = node.rootToken): Promise<Response> {
-  return await fetch(`${node.files.http}/v1/${path}`, { headers: { 'X-Vault-Token': token } });
+  return await fetch(`${node.http}/v1/${path}`, { headers: { 'X-Vault-Token': token } });
 }
 
 async function overGrpc(token = node.rootToken): Promise<Buffer> {
   const method =
     getServiceDefinition(loadProtos(), 'lockstep.sys.v1.SysService')['SaveSnapshot'] ?? expect.unreachable();
-  const client = new Client(node.files.grpc, ChannelCredentials.createInsecure());
+  const client = new Client(node.grpc, ChannelCredentials.createInsecure());
   const metadata = new Metadata();
   metadata.set('x-vault-token', token);
   const pieces: Buffer[] = [];
@@ -73,7 +74,7 @@ describe('a saved snapshot', () => {
     const inner = await buffer(Readable.from(extractSnapshotArchive(Readable.from([bytes]))));
     expect(metadata).toMatchObject({
       clusterId: node.config.clusterId,
-      node: node.files.name,
+      node: node.name,
       fileBytes: bytes.length,
       fileId: createHash('sha256').update(inner.subarray(0, -32)).digest('hex'),
       factVersion: newestFactVersion,

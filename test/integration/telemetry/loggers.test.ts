@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
-import { DynamicMembershipTestCluster } from '../../support/dynamic-cluster.fixture.ts';
+import { TestCluster, startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
-let node: RealNode;
+let node: TestNode;
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
 });
 afterAll(() => node.close());
 
@@ -38,7 +38,7 @@ test('changes the level of one logger, and reverts it', async () => {
 });
 
 test('SIGHUP reloads log_level, and an invalid level changes nothing', { timeout: 90_000 }, async () => {
-  const cluster = new DynamicMembershipTestCluster();
+  const cluster = await TestCluster.create({ nodes: 0 });
   onTestFinished(() => cluster.close());
   const member = await cluster.bootstrap('node-1');
   const reload = async (level: string, event: string): Promise<void> => {
@@ -53,7 +53,7 @@ test('SIGHUP reloads log_level, and an invalid level changes nothing', { timeout
   await member.process.stop();
   const before = member.logged.length;
   member.configure({ log_level: 'info', log_format: 'standard' });
-  member.process.start();
+  await member.open();
   await member.waitUntilServing();
   await member.process.stop();
   expect(member.logged.slice(before)).toMatch(/^\S+Z \[INFO\] {2}seal: unsealed: node=node-1$/m);

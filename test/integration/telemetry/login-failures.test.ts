@@ -1,17 +1,18 @@
 import { generateKeyPairSync, sign } from 'node:crypto';
 import { loginFailuresLoggedPerMinuteMax } from '@lockstep/server/telemetry/limits';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
 type Fields = { readonly [name: string]: unknown };
 
 const canary = 'canary-7f3a91c2';
 const keys = generateKeyPairSync('ed25519');
 const publicKey = keys.publicKey.export({ type: 'spki', format: 'pem' });
-let node: RealNode;
+let node: TestNode;
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   for (const type of ['approle', 'userpass', 'jwt', 'ldap', 'kubernetes']) await write(`sys/auth/${type}`, { type });
 }, 60_000);
 afterAll(() => node.close());

@@ -1,10 +1,11 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { openRealNode, type RealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 
-let node: RealNode;
+let node: TestNode;
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv', options: { version: '2' } } });
   await node.call('POST', 'secret/data/a', { body: { data: { a: 1 } } });
   await node.call('GET', 'secret/data/none');
@@ -116,7 +117,7 @@ describe('reports', () => {
 test('counts tokens and entities across pages of keys, and omits them while sealed', {
   timeout: 60_000,
 }, async () => {
-  const own = await openRealNode();
+  const own = await startTestNode();
   try {
     for (let batch = 0; batch < 20; batch++)
       await Promise.all(Array.from({ length: 50 }, () => own.call('POST', 'auth/token/create-orphan', { body: {} })));

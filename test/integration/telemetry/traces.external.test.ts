@@ -10,7 +10,9 @@ import { Secret } from '@lockstep/contract/secret';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
 import { parseConfig, createConfigSectionSchema } from '@lockstep/server/config-reader';
-import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { queuedTracesMax } from '@lockstep/server/telemetry/tracing/limits';
 import { parseTraceParent } from '@lockstep/server/telemetry/tracing/trace-parent';
 import { TraceExporter, type TracesConfig } from '@lockstep/server/telemetry/tracing/traces';
@@ -85,10 +87,10 @@ const createConfig = (url: string): TracesConfig => ({
 
 describe('request tracing', () => {
   const collector = new Collector();
-  let node: RealNode;
+  let node: TestNode;
   beforeAll(async () => {
     const traces = createConfig(await collector.url());
-    node = await openRealNode({ change: (config) => ({ ...config, traces }) });
+    node = await startTestNode({ change: (config) => ({ ...config, traces }) });
     await node.call('POST', 'sys/mounts/apps', { body: { type: 'kv' } });
   }, 60_000);
   afterAll(async () => {
@@ -99,7 +101,7 @@ describe('request tracing', () => {
   const callGrpc = async (parent: string): Promise<unknown> => {
     const method = getServiceDefinition(loadProtos(), 'lockstep.sys.v1.SysService')['Call'];
     if (method === undefined) throw new Error('no Call');
-    const client = new Client(node.files.grpc, ChannelCredentials.createInsecure());
+    const client = new Client(node.grpc, ChannelCredentials.createInsecure());
     const metadata = new Metadata();
     metadata.set('x-vault-token', 'wrong');
     metadata.set('traceparent', parent);
@@ -306,7 +308,7 @@ test('the OpenTelemetry Collector accepts the exported traces', async (context) 
         () => false,
       ),
   );
-  const node = await openRealNode({ change: (config) => ({ ...config, traces: createConfig(url) }) });
+  const node = await startTestNode({ change: (config) => ({ ...config, traces: createConfig(url) }) });
   try {
     await node.call('GET', 'sys/mounts', { headers: { traceparent } });
     await waitUntil(async () => readFileSync(written, 'utf8').includes(traceId));

@@ -8,8 +8,8 @@ import { fileURLToPath } from 'node:url';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { isObject } from '@lockstep/contract/fields';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { exitCodeOutdatedBuild } from '@lockstep/server/node/exit-codes';
 
 // Tests a rolling upgrade to a build that supports a newer fact version. The tests share state and run in order.
@@ -18,23 +18,23 @@ const newer = ['--import', join(import.meta.dirname, 'newer-build.fixture.ts')];
 /** Generous timeout, because cold starts and elections can take minutes on a busy machine. */
 const timeoutMs = 300_000;
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-two-builds-'));
-let cluster: DevCluster;
+let cluster: TestCluster;
 
 beforeAll(async () => {
-  const choice = { directory, nodes: 3, basePort: nextBasePort(), plainHttp: true };
-  cluster = await DevCluster.start(choice, { report: () => undefined });
+  const choice = { directory, nodes: 3, hasKv: true };
+  cluster = await TestCluster.start(choice);
 }, timeoutMs);
 afterAll(async () => {
   await cluster?.stop();
   rmSync(directory, { recursive: true, force: true });
 }, timeoutMs);
 
-const nodeAt = (index: number): DevNode => cluster.nodes[index] ?? expect.unreachable();
+const nodeAt = (index: number): TestNode => cluster.nodes[index] ?? expect.unreachable();
 
-async function restart(node: DevNode, nodeArguments: readonly string[]): Promise<void> {
+async function restart(node: TestNode, nodeArguments: readonly string[]): Promise<void> {
   await node.process.stop();
-  node.process.start({ nodeArguments });
-  await cluster.waitUntilReady(node);
+  await node.open({ nodeArguments });
+  await node.waitUntilReady();
 }
 
 async function runUpgradeCommand(verb: string): Promise<string> {
@@ -48,7 +48,7 @@ async function runUpgradeCommand(verb: string): Promise<string> {
 async function waitForBlocker(blocker: string): Promise<void> {
   const deadline = performance.now() + timeoutMs / 3;
   for (;;) {
-    const { data } = (await cluster.call(nodeAt(0), 'GET', 'sys/cluster/upgrade')).body;
+    const { data } = (await nodeAt(0).call('GET', 'sys/cluster/upgrade')).body;
     if (isObject(data) && data['next_fact_version'] === newestFactVersion + 1 && data['blocked_reason'] === blocker)
       return;
     if (performance.now() > deadline) throw new Error(`timed out waiting for upgrade blocker: ${blocker}`);
@@ -56,9 +56,9 @@ async function waitForBlocker(blocker: string): Promise<void> {
   }
 }
 
-async function readOrWriteWord(node: DevNode, value?: string): Promise<unknown> {
-  if (value !== undefined) return (await cluster.call(node, 'POST', 'tomorrow/word', { word: value })).status;
-  return (await cluster.call(node, 'GET', 'tomorrow/word')).body['data'];
+async function readOrWriteWord(node: TestNode, value?: string): Promise<unknown> {
+  if (value !== undefined) return (await node.call('POST', 'tomorrow/word', { body: { word: value } })).status;
+  return (await node.call('GET', 'tomorrow/word')).body['data'];
 }
 
 test('new features stay disabled and a downgrade works until every node is upgraded', {
@@ -70,10 +70,10 @@ test('new features stay disabled and a downgrade works until every node is upgra
   await waitForBlocker(blocker);
   expect(await runUpgradeCommand('status')).toContain(blocker);
   expect(await runUpgradeCommand('finish')).toContain(blocker);
-  const enabled = await cluster.call(nodeAt(0), 'POST', 'sys/mounts/tomorrow', { type: 'tomorrow' });
+  const enabled = await nodeAt(0).call('POST', 'sys/mounts/tomorrow', { body: { type: 'tomorrow' } });
   expect([enabled.status, enabled.text]).toEqual([400, expect.stringContaining('lockstep upgrade finish')]);
   await restart(nodeAt(1), []);
-  const written = await cluster.call(nodeAt(1), 'POST', 'secret/data/meanwhile', { data: { a: 1 } });
+  const written = await nodeAt(1).call('POST', 'secret/data/meanwhile', { body: { data: { a: 1 } } });
   expect(written.status).toBe(200);
 });
 
@@ -85,7 +85,7 @@ test('the new engine works on every node after the upgrade is finished', { timeo
   expect(await runUpgradeCommand('finish')).toContain(
     `uses fact version ${newestFactVersion + 1}. No upgrade is pending`,
   );
-  const enabled = await cluster.call(nodeAt(0), 'POST', 'sys/mounts/tomorrow', { type: 'tomorrow' });
+  const enabled = await nodeAt(0).call('POST', 'sys/mounts/tomorrow', { body: { type: 'tomorrow' } });
   expect([enabled.status, enabled.text]).toEqual([204, '']);
   expect(await readOrWriteWord(nodeAt(1), 'hello')).toBe(204);
   expect(await readOrWriteWord(nodeAt(2))).toEqual({ word: 'hello' });
@@ -95,11 +95,11 @@ test('the old build exits with instructions, and the new build keeps working', {
   const node = nodeAt(2);
   await node.process.stop();
   const ended = new Promise((resolve) => node.process.onUnexpectedExit(resolve));
-  node.process.start();
+  await node.open();
   expect(await ended).toBe(exitCodeOutdatedBuild);
   expect(readFileSync(node.logFile, 'utf8')).toMatch(/too old for its cluster\. nothing is lost: install the build/);
   expect(await readOrWriteWord(nodeAt(0), 'again')).toBe(204);
-  node.process.start({ nodeArguments: newer });
-  await cluster.waitUntilReady(node);
+  await node.open({ nodeArguments: newer });
+  await node.waitUntilReady();
   expect(await readOrWriteWord(node)).toEqual({ word: 'again' });
 });

@@ -11,7 +11,9 @@ import { certificate as serverCa, listenTls, sendJson } from '@lockstep/auth/sig
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { buildConsoleHeaders } from '../../support/console-session.fixture.ts';
 import { computePasscode, getAt } from '../../support/login-mfa.fixture.ts';
-import { openRealNode, type RealNode, waitUntil } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 
 type Body = { readonly [name: string]: unknown };
 
@@ -29,14 +31,14 @@ interface Response {
 
 /** Number of connections with which a test expects to reach both workers. */
 const connections = 8;
-let node: RealNode;
+let node: TestNode;
 /** The number of requests that the node is known to have run in workers. */
 let counted = 0;
 
 /** Sends a POST request on a new connection, so that the kernel selects its worker. */
 async function send(path: string, body: Body, options: SendOptions = {}): Promise<Response> {
   const all = { ...options, method: 'POST', agent: false, ca: readFileSync(node.caFile) };
-  const sent = request(`${node.files.http}/v1/${path}`, all).end(JSON.stringify(body));
+  const sent = request(`${node.http}/v1/${path}`, all).end(JSON.stringify(body));
   const [response] = (await once(sent, 'response')) as [IncomingMessage];
   const cookie = response.headers['set-cookie']?.[0];
   return { status: response.statusCode, body: JSON.parse(await text(response)), cookie };
@@ -103,7 +105,7 @@ const listFailures = async (mount: string): Promise<Body[]> =>
   );
 
 beforeAll(async () => {
-  node = await openRealNode({ hasTls: true, change: (config) => ({ ...config, requestWorkers: 2 }) });
+  node = await startTestNode({ hasTls: true, change: (config) => ({ ...config, requestWorkers: 2 }) });
   // A worker relays all requests until it has opened the state.
   const headers = { 'X-Vault-Token': node.rootToken };
   await waitUntil(async () => {

@@ -7,8 +7,9 @@ import { buffer } from 'node:stream/consumers';
 import { verifyAuditTrail } from '@lockstep/audit/verify-trail';
 import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '../../support/cluster/ports.ts';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { readConfig } from '@lockstep/server/node/config';
 import { openNode } from '@lockstep/server/node/open-node';
 import { createLogger } from '@lockstep/server/telemetry/log';
@@ -21,9 +22,9 @@ import { pollUntil } from '../../support/wait.ts';
 
 const timeoutMs = 45_000;
 const folder = createTemporaryFolder('lockstep-workers-');
-let cluster: DevCluster;
+let cluster: TestCluster;
 /** The node with two request workers. */
-let node: DevNode;
+let node: TestNode;
 /** Kept-alive connections, one to each worker. */
 let first: Agent;
 let second: Agent;
@@ -33,7 +34,7 @@ type Response = AdminResponse & { readonly bytes: Buffer };
 
 /** Returns an agent with one connection, which it never closes for being idle. */
 function createAgent(): Agent {
-  return new Agent({ keepAlive: true, maxSockets: 1, ca: readFileSync(cluster.files.caFile) });
+  return new Agent({ keepAlive: true, maxSockets: 1, ca: readFileSync(cluster.caFile) });
 }
 
 /** Sends a request such as `GET secret/data/a` to the node with workers. */
@@ -77,10 +78,10 @@ async function connectToBothWorkers(): Promise<void> {
   [first, second] = [...byThread.values()] as [Agent, Agent];
 }
 
-async function makeLeader(leader: DevNode): Promise<void> {
+async function makeLeader(leader: TestNode): Promise<void> {
   await pollUntil(timeoutMs, async () => {
     if ((await cluster.waitForLeader()) === leader) return true;
-    await cluster.call(leader, 'POST', 'sys/cluster/transfer', { node: leader.name });
+    await leader.call('POST', 'sys/cluster/transfer', { body: { node: leader.name } });
     return false;
   });
 }
@@ -99,13 +100,13 @@ async function blockFirstWorker(ms: number): Promise<{ readonly response: Promis
 }
 
 beforeAll(async () => {
-  const config = { directory: folder.path, nodes: 3, basePort: nextBasePort(), plainHttp: false };
-  for (const [at, { configFile }] of (await openClusterFiles(config)).nodes.entries()) {
+  const config = { directory: folder.path, nodes: 3, hasTls: true, hasKv: true };
+  for (const [at, { configFile }] of (await TestCluster.create(config)).nodes.entries()) {
     const settings = { request_workers: at === 0 ? 2 : 0, audit_by_api: { directory: '.' } };
     writeFileSync(configFile, JSON.stringify({ ...JSON.parse(readFileSync(configFile, 'utf8')), ...settings }));
   }
   const nodeArguments = ['--import', new URL('./fault-routes.fixture.ts', import.meta.url).href];
-  cluster = await DevCluster.start(config, { report: () => undefined, nodeArguments });
+  cluster = await TestCluster.start({ ...config, nodeArguments });
   node = cluster.nodes[0]!;
   await makeLeader(node);
   await connectToBothWorkers();
@@ -246,11 +247,11 @@ describe('a node with two request workers', { timeout: timeoutMs }, () => {
     await pollUntil(
       timeoutMs,
       async () =>
-        (await cluster.call(cluster.nodes[1]!, 'POST', 'secret/data/counter', { data: { value: 'while sealed' } }))
+        (await cluster.nodes[1]!.call('POST', 'secret/data/counter', { body: { data: { value: 'while sealed' } } }))
           .status === 200,
     );
     await succeed(first, 'POST sys/unseal', {});
-    await cluster.waitUntilReady(node);
+    await node.waitUntilReady();
     expect(await readOnBoth('counter')).toEqual(['while sealed', 'while sealed']);
     await expectTwoWorkers();
   });
@@ -278,10 +279,10 @@ describe('a node with two request workers', { timeout: timeoutMs }, () => {
     try {
       // Write more than the leader sends ahead of an acknowledgement.
       for (let count = 0; count < 24; count++)
-        await cluster.call(leader, 'POST', 'secret/data/filler', { data: { value: 'x'.repeat(900_000) } });
-      await cluster.call(leader, 'POST', 'sys/rotate', {});
-      await cluster.call(leader, 'POST', 'secret/data/installed', { data: { value: 'new' } });
-      for (const other of cluster.nodes.slice(1)) await cluster.call(other, 'POST', 'sys/storage/raft/compact', {});
+        await leader.call('POST', 'secret/data/filler', { body: { data: { value: 'x'.repeat(900_000) } } });
+      await leader.call('POST', 'sys/rotate', { body: {} });
+      await leader.call('POST', 'secret/data/installed', { body: { data: { value: 'new' } } });
+      for (const other of cluster.nodes.slice(1)) await other.call('POST', 'sys/storage/raft/compact', { body: {} });
     } finally {
       node.process.resume();
     }

@@ -1,18 +1,19 @@
 import { type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createMfaUser, getAt } from '../../support/login-mfa.fixture.ts';
-import { openRealNode, type RealNode, type TestCallOptions } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestCallOptions, TestNode } from '../../support/cluster/test-node.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
 
 // Anyone can obtain a wrapping token from a public route, so that token must be worth nothing but its response.
-let node: RealNode;
+let node: TestNode;
 let root: Session;
 const headers = { 'X-Vault-Wrap-TTL': '768h' };
 const longTtl = 768 * 3_600;
 const shortTtl = 300;
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   root = new Session(node, node.rootToken);
   await root.write('sys/namespaces/shop');
   for (const prefix of ['', 'shop/']) {
@@ -30,7 +31,7 @@ beforeAll(async () => {
 afterAll(() => node.close());
 
 const send = (method: string, path: string, options: TestCallOptions & { localAddress?: string } = {}) =>
-  sendAdminRequest({ address: node.files.http, caFile: node.caFile, method, path, headers, ...options });
+  sendAdminRequest({ address: node.http, caFile: node.caFile, method, path, headers, ...options });
 const getTtl = ({ body }: AdminResponse): unknown => getAt(body, 'wrap_info.ttl');
 const getToken = ({ body }: AdminResponse): string => String(getAt(body, 'wrap_info.token'));
 const wrapPublic = async (prefix = ''): Promise<string> => getToken(await send('GET', `${prefix}pki/cert/ca`));

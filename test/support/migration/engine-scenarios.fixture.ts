@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import type { PostgresqlTestServer } from '@lockstep/engine-database/test-servers/postgresql.fixture';
-import { waitUntil } from '../real-node.fixture.ts';
+import { waitUntil } from '../wait.ts';
 import type { MountScenario, VaultApi } from './mount-scenario.fixture.ts';
 
 // For the CLI's tests, whose package does not depend on the database engine.

@@ -1,4 +1,4 @@
-import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import type { TestCluster } from '../cluster/test-cluster.ts';
 import type { BenchmarkTarget } from './target.ts';
 
 /** A Lockstep or OpenBao cluster that the benchmark has started and can stop. */
@@ -7,7 +7,7 @@ export interface RunningBenchmarkCluster extends BenchmarkTarget {
   readonly killLeader: () => Promise<string>;
   readonly stop: () => Promise<void>;
   /** The underlying cluster, for reading resource usage. Set only for Lockstep. */
-  readonly cluster?: DevCluster;
+  readonly cluster?: TestCluster;
 }
 
 /** Base ports for two clusters that run at the same time. */

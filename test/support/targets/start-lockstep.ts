@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { TestCluster } from '../cluster/test-cluster.ts';
 import type { RunningBenchmarkCluster } from './running-target.ts';
 
 export interface LockstepTargetOptions {
@@ -18,18 +18,21 @@ export interface LockstepTargetOptions {
 export async function startLockstep(
   { nodeArguments = [], program, diskDelayMs, ...clusterOptions }: LockstepTargetOptions,
   report: (line: string) => void,
-): Promise<RunningBenchmarkCluster & { readonly cluster: DevCluster }> {
+): Promise<RunningBenchmarkCluster & { readonly cluster: TestCluster }> {
   const delay = diskDelayMs === undefined ? [] : ['--import', delayModule(diskDelayMs)];
-  const cluster = await DevCluster.start(
-    { ...clusterOptions, plainHttp: false },
-    { report, nodeArguments: [...nodeArguments, ...delay], ...(program === undefined ? {} : { program }) },
-  );
+  const cluster = await TestCluster.start({
+    ...clusterOptions,
+    hasTls: true,
+    hasKv: true,
+    nodeArguments: [...nodeArguments, ...delay],
+    ...(program === undefined ? {} : { program }),
+  });
   const first = await cluster.waitForLeader();
   return {
     name: 'Lockstep',
     // A single client uses the first address, which is the leader's for OpenBao too.
     addresses: [first, ...cluster.nodes.filter((node) => node !== first)].map((node) => node.http),
-    ca: readFileSync(cluster.files.caFile, 'utf8'),
+    ca: readFileSync(cluster.caFile, 'utf8'),
     token: cluster.rootToken,
     cluster,
     killLeader: async () => {

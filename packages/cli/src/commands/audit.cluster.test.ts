@@ -2,17 +2,15 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { run } from '../program.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import {
-  DynamicMembershipTestCluster,
-  type DynamicMembershipTestNode,
-} from '@lockstep/test/support/dynamic-cluster.fixture';
+import { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
+import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 
 // The tests run in order: node-3 stops, and then rejoins with a new data directory and its old audit file.
-const cluster = new DynamicMembershipTestCluster();
+const cluster = await TestCluster.create({ nodes: 0 });
 const timeout = 180_000;
-let first: DynamicMembershipTestNode;
-let second: DynamicMembershipTestNode;
-let third: DynamicMembershipTestNode;
+let first: TestNode;
+let second: TestNode;
+let third: TestNode;
 
 beforeAll(async () => {
   first = await cluster.bootstrap('node-1');
@@ -71,7 +69,7 @@ test('names a node that is down, and returns the results of the others', { timeo
 
 test('verifies a log that spans a replaced data disk, and still detects tampering', { timeout }, async () => {
   const node = third;
-  const readLines = ({ folder }: DynamicMembershipTestNode): string[] =>
+  const readLines = ({ folder }: TestNode): string[] =>
     readFileSync(join(folder, 'audit.log'), 'utf8').split(/(?<=\n)/);
   const before = readLines(node);
   rmSync(join(node.folder, 'data'), { recursive: true });

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { type ClusterFiles, type DevNodeFiles, openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { nextBasePort } from '@lockstep/test/support/cluster/ports';
 import { NodeProcess } from '@lockstep/dev-cluster/node-process';
 import { readConfig } from '@lockstep/server/node/config';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
@@ -64,7 +64,7 @@ beforeAll(async () => {
     process: new NodeProcess(files),
     data: readConfig(files.configFile).dataDirectory,
   }));
-  for (const node of nodes) node.process.start();
+  for (const node of nodes) await node.open();
   const initialize = async (): Promise<unknown> => {
     const { body } = await call(nodeAt(1), 'PUT', 'sys/init', { recovery_shares: 1, recovery_threshold: 1 });
     if (typeof body['root_token'] === 'string') token = body['root_token'];
@@ -101,7 +101,7 @@ test('fences the majority if it did not answer the probe', { timeout }, async ()
   rmSync(nodeAt(0).data, { recursive: true });
   renameSync(copy, nodeAt(0).data);
   expect(await recover('--config', nodeAt(0).configFile, confirm)).toEqual({ code: 0, errors: '' });
-  for (const node of nodes) node.process.start();
+  for (const node of nodes) await node.open();
   for (const node of nodes.slice(1)) await waitForStatus(530, node, 'GET', 'sys/health');
   await waitForStatus(404, nodeAt(0), 'GET', 'kv/newer');
   expect(JSON.stringify((await call(nodeAt(1), 'GET', 'kv/newer')).body)).toContain('keep this directory');

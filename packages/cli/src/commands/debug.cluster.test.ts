@@ -3,21 +3,22 @@ import { mkdtempSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
-import { RealNode, waitUntil } from '@lockstep/test/support/real-node.fixture';
+import { nextBasePort } from '@lockstep/test/support/cluster/ports';
+import { TestNode } from '@lockstep/test/support/cluster/test-node';
+import { waitUntil } from '@lockstep/test/support/wait';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { run } from '../program.ts';
 
 // Tests `monitor`, `auth explain` and `debug` on one cluster. The last tests stop its nodes.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-debug-'));
 const canary = 'canary-5d1e77b0';
-let nodes: readonly RealNode[] = [];
+let nodes: readonly TestNode[] = [];
 let rootToken = '';
-const nodeAt = (index: number): RealNode => nodes[index] ?? expect.unreachable();
+const nodeAt = (index: number): TestNode => nodes[index] ?? expect.unreachable();
 
 beforeAll(async () => {
   const cluster = await openClusterFiles({ directory, nodes: 3, basePort: nextBasePort(), plainHttp: true });
-  nodes = cluster.nodes.map((files) => new RealNode({ ...cluster, nodes: [files] }, {}));
+  nodes = cluster.nodes.map((files) => new TestNode({ ...cluster, nodes: [files] }, {}));
   await Promise.all(nodes.map((node) => node.open()));
   await waitUntil(async () => {
     for (const node of nodes)
@@ -43,7 +44,7 @@ function startCli(args: readonly string[], environment: { readonly [name: string
     printError: (text) => void (output.err += text),
     readStdin: async () => `${nodeAt(0).logged}password=${canary}\n{"type":"request","data":"${canary}"}\n`,
     promptHidden: undefined,
-    environment: { LOCKSTEP_ADDR: nodeAt(0).files.http, LOCKSTEP_TOKEN: rootToken, ...environment },
+    environment: { LOCKSTEP_ADDR: nodeAt(0).http, LOCKSTEP_TOKEN: rootToken, ...environment },
     homeDirectory: directory,
   });
   return { output, exit };
@@ -84,7 +85,7 @@ describe('diagnostic commands', { timeout: 90_000 }, () => {
     await nodeAt(2).call('POST', 'auth/userpass/login/ann', { body: { password: `${canary}-typo` } });
     await nodeAt(1).call('POST', `auth/userpass/login/${canary}`, { body: { password: 'ann' } });
     const failures = JSON.parse(await runCli(['auth', 'explain', '-user=Ann', '-format=json']));
-    expect(failures).toMatchObject([{ node: nodeAt(2).files.name, reason: 'the password is wrong' }]);
+    expect(failures).toMatchObject([{ node: nodeAt(2).name, reason: 'the password is wrong' }]);
     expect(await runCli(['policy', 'explain', failures[0].request])).toMatch(/^reason +the password is wrong$/m);
   });
 
@@ -142,7 +143,7 @@ describe('diagnostic commands', { timeout: 90_000 }, () => {
   });
 
   test('a stopping node ends its monitors, and logs no error', async () => {
-    const { output, exit } = startCli(['monitor', '-log-level=debug'], { LOCKSTEP_ADDR: nodeAt(2).files.http });
+    const { output, exit } = startCli(['monitor', '-log-level=debug'], { LOCKSTEP_ADDR: nodeAt(2).http });
     await waitUntil(async () => output.out !== '');
     await nodeAt(2).stop();
     await exit;
@@ -155,7 +156,7 @@ describe('diagnostic commands', { timeout: 90_000 }, () => {
     await expect.poll(() => nodeAt(0).logged, { timeout: 60_000 }).toMatch(/"level":"error".*"event":"quorum-lost"/);
     const [bundle, tokenFile] = [join(directory, 'no-quorum.tar.gz'), join(directory, 'token-for-metrics')];
     writeFileSync(tokenFile, nodeAt(0).metricsToken);
-    const local = [`-config=${nodeAt(0).files.configFile}`, '-log-file=-', `-metrics-token-file=${tokenFile}`];
+    const local = [`-config=${nodeAt(0).configFile}`, '-log-file=-', `-metrics-token-file=${tokenFile}`];
     expect(await runCli(['debug', `-output=${bundle}`, ...local], { LOCKSTEP_CLIENT_TIMEOUT: '2' })).toContain(
       '1 of 3 nodes',
     );

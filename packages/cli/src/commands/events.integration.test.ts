@@ -1,10 +1,12 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openRealNode, type RealNode, waitUntil } from '@lockstep/test/support/real-node.fixture';
+import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
+import type { TestNode } from '@lockstep/test/support/cluster/test-node';
+import { waitUntil } from '@lockstep/test/support/wait';
 import { run } from '../program.ts';
 
-let node: RealNode;
+let node: TestNode;
 beforeAll(async () => {
-  node = await openRealNode({ hasTls: true });
+  node = await startTestNode({ hasTls: true });
   await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv', options: { version: '2' } } });
 });
 afterAll(() => node.close());
@@ -22,7 +24,7 @@ function lockstep(...args: readonly string[]): RunningCommand {
     printError: (text) => (result.errors += text),
     readStdin: () => Promise.resolve(''),
     promptHidden: undefined,
-    environment: { LOCKSTEP_ADDR: node.files.http, LOCKSTEP_SKIP_VERIFY: 'true', LOCKSTEP_TOKEN: node.rootToken },
+    environment: { LOCKSTEP_ADDR: node.http, LOCKSTEP_SKIP_VERIFY: 'true', LOCKSTEP_TOKEN: node.rootToken },
     homeDirectory: '/nowhere',
   });
   return Object.assign(result, { code });

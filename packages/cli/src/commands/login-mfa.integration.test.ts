@@ -4,13 +4,14 @@ import { join } from 'node:path';
 import { createAuthenticatedClient } from '@lockstep/client/authenticated-client';
 import { openHttpClient } from '@lockstep/client/http-client';
 import { computePasscode, createMfaUser, getAt, type MfaUser } from '@lockstep/test/support/login-mfa.fixture';
-import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
+import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
+import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import { run } from '../program.ts';
 
 // Configures login MFA with the documented cluster file, and logs in with the CLI and the client.
-let node: RealNode;
+let node: TestNode;
 let home: string;
 const page = readFileSync(new URL('../../../../docs/auth/login-mfa.md', import.meta.url), 'utf8');
 const example = /```yaml\n(?<file>[\s\S]*?)```/.exec(page)?.groups?.['file'] ?? '';
@@ -22,7 +23,7 @@ async function lockstep(line: string, typed?: string[]): Promise<{ code: number;
     printError: (text) => (result.err += text),
     readStdin: async () => '',
     promptHidden: typed === undefined ? undefined : async () => typed.shift() ?? expect.fail('unexpected prompt'),
-    environment: { VAULT_ADDR: node.files.http, VAULT_TOKEN: node.rootToken },
+    environment: { VAULT_ADDR: node.http, VAULT_TOKEN: node.rootToken },
     homeDirectory: home,
   });
   return { code, ...result };
@@ -45,7 +46,7 @@ async function createUser(name: string): Promise<MfaUser> {
 
 beforeAll(async () => {
   home = mkdtempSync(join(tmpdir(), 'lockstep-mfa-'));
-  node = await openRealNode();
+  node = await startTestNode();
   const { code, err } = await withFile('apply', example);
   if (code !== 0) throw new Error(err);
 }, 60_000);
@@ -69,7 +70,7 @@ test('login prompts again after a wrong code, takes -mfa, and names the method i
 
 test('the client logs in with getPasscode, and is refused without it', async () => {
   const { url, entityId } = await createUser('bob');
-  const client = openHttpClient({ addresses: [node.files.http] });
+  const client = openHttpClient({ addresses: [node.http] });
   const login = { path: 'auth/userpass/login/bob', data: () => ({ password: 'pw' }) };
   const without = createAuthenticatedClient(client, login);
   const withCode = createAuthenticatedClient(client, { ...login, getPasscode: () => computePasscode(url) });

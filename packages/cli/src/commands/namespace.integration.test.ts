@@ -2,16 +2,17 @@ import { X509Certificate } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
+import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
+import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { run } from '../program.ts';
 
 // Tests the namespace commands, and cluster files with namespaces, against a real node.
-let node: RealNode;
+let node: TestNode;
 const home = mkdtempSync(join(tmpdir(), 'lockstep-namespace-'));
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
 });
 afterAll(async () => {
   await node.close();
@@ -27,7 +28,7 @@ async function lockstep(line: string, { file, ...environment }: { readonly [name
     printError: (text) => (err += text),
     readStdin: async () => '',
     promptHidden: undefined,
-    environment: { VAULT_ADDR: node.files.http, VAULT_TOKEN: node.rootToken, ...environment },
+    environment: { VAULT_ADDR: node.http, VAULT_TOKEN: node.rootToken, ...environment },
     homeDirectory: home,
   });
   return { code, out, err: err.replaceAll(`${home}/`, '') };

@@ -2,8 +2,8 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
-import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
+import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type CliResult, createTerminal, runCli } from '../run-cli.fixture.ts';
 
@@ -11,25 +11,25 @@ import { type CliResult, createTerminal, runCli } from '../run-cli.fixture.ts';
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-regions-'));
 const timeoutMs = 180_000;
 const polling = { timeout: 60_000, interval: 200 };
-let cluster: DevCluster;
+let cluster: TestCluster;
 
 beforeAll(async () => {
   const regions = ['east', 'east', 'west', 'west'];
-  const config = { directory, nodes: regions.length, regions, basePort: nextBasePort(), plainHttp: false };
-  cluster = await DevCluster.start(config, { report: () => undefined });
+  const config = { directory, nodes: regions.length, regions, hasTls: true, hasKv: true };
+  cluster = await TestCluster.start(config);
 }, timeoutMs);
 afterAll(async () => {
   await cluster?.stop();
   rmSync(directory, { recursive: true, force: true });
 }, timeoutMs);
 
-const getNode = (number: number): DevNode => cluster.nodes[number - 1] ?? expect.unreachable();
+const getNode = (number: number): TestNode => cluster.nodes[number - 1] ?? expect.unreachable();
 
 async function lockstep(line: string): Promise<CliResult> {
   const environment = {
     VAULT_ADDR: getNode(1).http,
     VAULT_TOKEN: cluster.rootToken,
-    VAULT_CACERT: cluster.files.caFile,
+    VAULT_CACERT: cluster.caFile,
   };
   return await runCli(line, createTerminal(directory, environment));
 }
@@ -37,7 +37,7 @@ async function lockstep(line: string): Promise<CliResult> {
 async function readWithoutToken(number: number, path: string): Promise<unknown> {
   const { body } = await sendAdminRequest({
     address: getNode(number).http,
-    caFile: cluster.files.caFile,
+    caFile: cluster.caFile,
     method: 'GET',
     path,
   });
@@ -105,7 +105,7 @@ describe('a cluster in two regions', { timeout: timeoutMs }, () => {
     await Promise.all([3, 4].map((number) => getNode(number).process.kill()));
     expect(await lockstep('kv put secret/app a=1')).toMatchObject({ code: 0 });
     const readMetrics = async (): Promise<string> =>
-      (await cluster.call(await cluster.waitForLeader(), 'GET', 'sys/metrics')).text;
+      (await (await cluster.waitForLeader()).call('GET', 'sys/metrics')).text;
     await expect.poll(readMetrics, polling).toContain('lockstep_region_reachable_members{region="west"} 0');
     expect(await readMetrics()).toMatch(/^lockstep_region_lag_seconds\{region="west"\} [1-9]/m);
     expect(await lockstep('region switch west -dry-run')).toMatchObject({

@@ -14,7 +14,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { openRealNode } from '@lockstep/test/support/real-node.fixture';
+import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
 import { oldestRecording } from '@lockstep/test/support/recording.fixture';
 import { s3Servers, startS3 } from '@lockstep/server/features/snapshots/stores/s3-server.fixture';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
@@ -132,12 +132,12 @@ async function checkBucketBackup(settings: { readonly [name: string]: string }, 
 }
 
 test('snapshot test restores a snapshot into a temporary node', async () => {
-  const real = await openRealNode();
+  const real = await startTestNode();
   const { body } = await real.call('GET', 'sys/seal-status');
   expect(body['sealed']).toBe(false);
-  const settings = { LOCKSTEP_ADDR: real.files.http, LOCKSTEP_TOKEN: real.rootToken };
+  const settings = { LOCKSTEP_ADDR: real.http, LOCKSTEP_TOKEN: real.rootToken };
   expect(await lockstep(['snapshot', 'save', file], settings)).toMatchObject({ code: 0 });
-  const config = real.files.configFile;
+  const config = real.configFile;
   const verified = await lockstep(['snapshot', 'test', `--config=${config}`, file]);
   expect(verified).toEqual({ code: 0, out: `${file} was restored, opened, and served\n`, err: '' });
   await checkBucketBackup(settings, config);
@@ -152,13 +152,13 @@ test('snapshot test restores a snapshot into a temporary node', async () => {
 }, 120_000);
 
 test("restore --path restores only the given paths, with the caller's permissions", async () => {
-  const real = await openRealNode();
+  const real = await startTestNode();
   const put = async (path: string, body: object): Promise<void> => {
     const { status, text } = await real.call('POST', path, { body: { ...body } });
     if (status >= 300) throw new Error(`${path}: ${text}`);
   };
-  const config = `--config=${real.files.configFile}`;
-  const settings = { LOCKSTEP_ADDR: real.files.http, LOCKSTEP_TOKEN: real.rootToken };
+  const config = `--config=${real.configFile}`;
+  const settings = { LOCKSTEP_ADDR: real.http, LOCKSTEP_TOKEN: real.rootToken };
   await put('sys/mounts/two', { type: 'kv', options: { version: '2' } });
   await put('sys/mounts/one', { type: 'kv' });
   await put('sys/auth/approle', { type: 'approle' });

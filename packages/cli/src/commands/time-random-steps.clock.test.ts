@@ -3,8 +3,7 @@
 import { expect, test } from 'vitest';
 import { type ClockCluster, hourMs, openClockCluster, yearMs } from './time.fixture.ts';
 import { createSeededRandom } from '@lockstep/test/support/random';
-import { waitUntil } from '@lockstep/test/support/real-node.fixture';
-import { pickRandom } from '@lockstep/test/support/wait';
+import { pickRandom, waitUntil } from '@lockstep/test/support/wait';
 
 const errorsMs = [-4 * yearMs, -9 * hourMs, 0, 120_000, 9 * hourMs, yearMs / 5, 2.6 * yearMs, 4 * yearMs];
 const stepsPerRun = 12;

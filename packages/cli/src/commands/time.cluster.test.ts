@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { waitUntil } from '@lockstep/test/support/real-node.fixture';
+import { waitUntil } from '@lockstep/test/support/wait';
 import { type ClockCluster, hourMs, openClockCluster, yearMs } from './time.fixture.ts';
 
 const createToken = (cluster: ClockCluster, flags: string): Promise<string> =>
@@ -44,7 +44,7 @@ describe('a wrong clock', { timeout: 120_000 }, () => {
     expect((await cluster.tryRun('doctor')).out).toMatch(/ahead of the voters' clocks[^]*lockstep time rewind/);
     expect((await cluster.tryRun('doctor', short)).out).toMatch(/cluster time was not checked.*\n.*doctor -f/);
     for (const token of [short, ''])
-      expect((await cluster.tryRun(`doctor -config=${cluster.first.files.configFile}`, token)).out).toContain(
+      expect((await cluster.tryRun(`doctor -config=${cluster.first.configFile}`, token)).out).toContain(
         "ahead of the voters' clocks",
       );
     await waitUntil(async () =>

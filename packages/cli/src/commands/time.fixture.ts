@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type CliResult, createTerminal, runCli } from '../run-cli.fixture.ts';
 import { expect } from 'vitest';
-import { openRealNodes, type RealNode, waitUntil } from '@lockstep/test/support/real-node.fixture';
+import type { TestNode } from '@lockstep/test/support/cluster/test-node';
+import { waitUntil } from '@lockstep/test/support/wait';
 
 export const hourMs = 3_600_000;
 export const yearMs: number = 8_760 * hourMs;
@@ -29,10 +30,10 @@ export async function openClockCluster(count: number): Promise<ClockCluster> {
 
 export class ClockCluster implements AsyncDisposable {
   readonly directory: string;
-  readonly nodes: readonly RealNode[];
-  readonly first: RealNode;
+  readonly nodes: readonly TestNode[];
+  readonly first: TestNode;
 
-  constructor(directory: string, nodes: readonly RealNode[]) {
+  constructor(directory: string, nodes: readonly TestNode[]) {
     const [first] = nodes;
     if (first === undefined) throw new Error('the cluster has no nodes');
     this.directory = directory;
@@ -41,10 +42,7 @@ export class ClockCluster implements AsyncDisposable {
   }
 
   tryRun(line: string, token: string = this.first.rootToken): Promise<CliResult> {
-    return runCli(
-      line,
-      createTerminal(this.directory, { LOCKSTEP_ADDR: this.first.files.http, LOCKSTEP_TOKEN: token }),
-    );
+    return runCli(line, createTerminal(this.directory, { LOCKSTEP_ADDR: this.first.http, LOCKSTEP_TOKEN: token }));
   }
 
   /** Runs a command that must succeed, and returns its output. */
@@ -55,7 +53,7 @@ export class ClockCluster implements AsyncDisposable {
   }
 
   rewind(...flags: readonly string[]): Promise<string> {
-    return this.run(['time rewind', `-config=${this.first.files.configFile}`, ...flags].join(' '), '');
+    return this.run(['time rewind', `-config=${this.first.configFile}`, ...flags].join(' '), '');
   }
 
   setClocks(errorMs: number): void {
@@ -63,7 +61,7 @@ export class ClockCluster implements AsyncDisposable {
   }
 
   /** Restarts nodes, which then trust their clocks. */
-  async restart(nodes: readonly RealNode[] = this.nodes): Promise<void> {
+  async restart(nodes: readonly TestNode[] = this.nodes): Promise<void> {
     await Promise.all(nodes.map((node) => node.stop()));
     await Promise.all(nodes.map((node) => node.open()));
     await this.waitUntilReady();

@@ -1,16 +1,17 @@
 import { globSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
+import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
+import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from '../program.ts';
 
-let node: RealNode;
+let node: TestNode;
 let adminToken = '';
 
 // The administrator of docs/operations/cluster-file.md gets `admin` through a group.
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   const write = async (path: string, body: { readonly [name: string]: unknown }): Promise<string> =>
     (await node.call('POST', path, { body })).text;
   const policy = 'path "*" { capabilities = ["create", "read", "update", "patch", "delete", "list", "scan", "sudo"] }';
@@ -36,7 +37,7 @@ async function createToken(options: string): Promise<{ readonly warning: string;
       printError: (text) => void (warning += text),
       readStdin: async () => '',
       promptHidden: undefined,
-      environment: { LOCKSTEP_ADDR: node.files.http, LOCKSTEP_TOKEN: adminToken },
+      environment: { LOCKSTEP_ADDR: node.http, LOCKSTEP_TOKEN: adminToken },
       homeDirectory: tmpdir(),
     },
   );

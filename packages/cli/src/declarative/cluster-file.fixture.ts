@@ -2,12 +2,13 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
-import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
+import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
+import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { run } from '../program.ts';
 
 /** A real node, and the CLI for it. */
 export interface ClusterFileHarness {
-  readonly node: RealNode;
+  readonly node: TestNode;
   /** Runs a command line. If `content` is given, it is passed as the cluster file. */
   readonly lockstep: (
     line: string,
@@ -20,7 +21,7 @@ export interface ClusterFileHarness {
 }
 
 export async function openClusterFileHarness(): Promise<ClusterFileHarness> {
-  const node = await openRealNode();
+  const node = await startTestNode();
   const home = mkdtempSync(join(tmpdir(), 'lockstep-cluster-file-'));
   const file = join(home, 'cluster.yaml');
   return {
@@ -33,7 +34,7 @@ export async function openClusterFileHarness(): Promise<ClusterFileHarness> {
         printError: (text) => (result.err += text),
         readStdin: async () => '',
         promptHidden: undefined,
-        environment: { VAULT_ADDR: node.files.http, VAULT_TOKEN: token },
+        environment: { VAULT_ADDR: node.http, VAULT_TOKEN: token },
         homeDirectory: home,
       });
       return { code, ...result };

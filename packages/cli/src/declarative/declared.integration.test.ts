@@ -3,18 +3,19 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { rootCertificates } from 'node:tls';
-import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
+import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
+import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { run } from '../program.ts';
 
 // Tests the cluster file commands against a real node.
-let node: RealNode;
+let node: TestNode;
 let home: string;
 beforeAll(async () => {
   home = mkdtempSync(join(tmpdir(), 'lockstep-declared-'));
   writeFileSync(join(home, 'kubernetes-ca.pem'), rootCertificates[0] ?? '');
-  node = await openRealNode();
+  node = await startTestNode();
 });
 afterAll(async () => {
   await node.close();
@@ -33,7 +34,7 @@ async function lockstep(verb: string, text?: string, more: readonly string[] = [
     printError: (line) => (err += line),
     readStdin: async () => '',
     promptHidden: undefined,
-    environment: { VAULT_ADDR: node.files.http, VAULT_TOKEN: node.rootToken, ...environment, ...own },
+    environment: { VAULT_ADDR: node.http, VAULT_TOKEN: node.rootToken, ...environment, ...own },
     homeDirectory: home,
   });
   return { code, out, err: err.replaceAll(`${home}/`, '') };

@@ -5,14 +5,15 @@ import { join } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import type { JsonObject } from '@lockstep/client/client';
 import { listMountTypes } from '@lockstep/test/support/mount-types.fixture';
-import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
+import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
+import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { run } from '../program.ts';
 
 const home = mkdtempSync(join(tmpdir(), 'lockstep-drift-'));
 const noDrift = { code: 0, out: 'Nothing differs.\n', err: '' };
-let node: RealNode;
+let node: TestNode;
 
 async function lockstep(verb: string, content?: object | string) {
   const file = join(home, 'cluster.yaml');
@@ -23,7 +24,7 @@ async function lockstep(verb: string, content?: object | string) {
     printError: (line) => (result.err += line),
     readStdin: async () => '',
     promptHidden: undefined,
-    environment: { VAULT_ADDR: node.files.http, VAULT_TOKEN: node.rootToken },
+    environment: { VAULT_ADDR: node.http, VAULT_TOKEN: node.rootToken },
     homeDirectory: home,
   });
   return { code, ...result };
@@ -103,7 +104,7 @@ const cluster = {
 };
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   const { code, err } = await lockstep('apply', cluster);
   if (code !== 0) throw new Error(err);
 });

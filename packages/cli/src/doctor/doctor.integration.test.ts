@@ -1,7 +1,7 @@
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { openRealNode } from '@lockstep/test/support/real-node.fixture';
+import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
 import { expect, test } from 'vitest';
 import { readNodeConfigFile } from '../bootstrap/node-config-file.ts';
 import { run } from '../program.ts';
@@ -131,7 +131,7 @@ test('reports a key file that others can read, and suggests chmod', async () => 
 });
 
 test('a node is diagnosed while it runs, denies the token, is sealed, and is down', async ({ onTestFinished }) => {
-  const node = await openRealNode({ hasTls: true });
+  const node = await startTestNode({ hasTls: true });
   onTestFinished(() => node.close());
   const doctor = async (token = node.rootToken, args = ['doctor'], skipVerify = 'true'): Promise<string> => {
     let out = '';
@@ -140,7 +140,7 @@ test('a node is diagnosed while it runs, denies the token, is sealed, and is dow
       printError: (line) => (out += line),
       readStdin: async () => '',
       promptHidden: undefined,
-      environment: { VAULT_ADDR: node.files.http, VAULT_TOKEN: token, VAULT_SKIP_VERIFY: skipVerify },
+      environment: { VAULT_ADDR: node.http, VAULT_TOKEN: token, VAULT_SKIP_VERIFY: skipVerify },
       homeDirectory: tmpdir(),
     });
     return `${code} ${out}`;
@@ -163,7 +163,7 @@ test('a node is diagnosed while it runs, denies the token, is sealed, and is dow
   expect(await doctor()).toMatch(/^2 .*a snapshot was saved at.*no recovery keys.*lockstep lease resume/s);
   await node.call('PUT', 'sys/leases/resume');
   expect(await doctor()).toMatch(/^0 /);
-  const plaintext = `-address=${node.files.http.replace('https:', 'http:')}`;
+  const plaintext = `-address=${node.http.replace('https:', 'http:')}`;
   expect(await doctor(node.rootToken, ['doctor', plaintext])).toMatch(/^2 problem .*expects HTTPS/);
   await node.call('PUT', 'sys/seal');
   expect(await doctor()).toMatch(/^2 problem .*is sealed\n.*lockstep unseal/);

@@ -1,16 +1,17 @@
 // Follows failures of CA rotation and federation from a real node to its metrics, `doctor` and `rotation status`.
 import { tmpdir } from 'node:os';
 import type { JsonObject } from '@lockstep/client/client';
-import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
+import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
+import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from '../program.ts';
 
 const patience = { timeout: 20_000 };
 const unreachable = { endpoint_url: 'https://127.0.0.1:1/', defer_bundle_fetch: true };
 const trustDomain = { trust_domain: 'example.org', jwt_signing_algorithm: 'ES256' };
-let node: RealNode;
+let node: TestNode;
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
 });
 afterAll(() => node.close());
 
@@ -22,7 +23,7 @@ async function write(path: string, body: JsonObject = {}): Promise<void> {
 async function lockstep(line: string): Promise<string> {
   let out = '';
   const print = (text: string): void => void (out += text);
-  const environment = { VAULT_ADDR: node.files.http, VAULT_TOKEN: node.rootToken };
+  const environment = { VAULT_ADDR: node.http, VAULT_TOKEN: node.rootToken };
   const terminal = { print, printError: print, readStdin: async () => '', promptHidden: undefined };
   return `${await run(line.split(' '), { ...terminal, environment, homeDirectory: tmpdir() })} ${out}`;
 }

@@ -1,8 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import { VaultApi } from '@lockstep/test/support/migration/mount-scenario.fixture';
 import { startOpenBaoIfInstalled } from '@lockstep/test/support/reference-server';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -24,8 +23,8 @@ test('an import restores nothing in a cluster whose mounts were switched before 
   onTestFinished(old.close);
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-earlier-import-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const config = { directory, nodes: 1, basePort: nextBasePort(), plainHttp: true };
-  let cluster = await DevCluster.start(config, { report: () => {}, ...earlierBuild });
+  const config = { directory, nodes: 1, hasKv: true };
+  let cluster = await TestCluster.start({ ...config, ...earlierBuild });
   onTestFinished(() => cluster.stop());
   const target = { address: cluster.nodes[0]!.http, token: cluster.rootToken };
   const [source, api] = [new VaultApi([old.address], old.rootToken), new VaultApi([target.address], target.token)];
@@ -45,7 +44,7 @@ test('an import restores nothing in a cluster whose mounts were switched before 
   await api.write('sys/policies/acl/deleted-there', { policy });
   await cluster.stop();
 
-  cluster = await DevCluster.start(config, { report: () => {} });
+  cluster = await TestCluster.start(config);
   expect(await runImport('--forward')).toEqual({ code: 2, text: expect.stringContaining('upgrade finish') });
   await expect(api.write('sys/forwarding/mounts/early')).rejects.toThrow(/revert=true/);
   await vi.waitFor(() => api.write('sys/cluster/upgrade'), 60_000);

@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
 import { type ReferenceServer, startOpenBaoIfInstalled } from '@lockstep/test/support/reference-server';
-import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
+import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
+import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from '../program.ts';
 import { getStringField } from './migration-client.ts';
@@ -16,10 +17,10 @@ const withinMs = 300_000 + secrets * 60;
 
 const home = mkdtempSync(join(tmpdir(), 'lockstep-import-'));
 let old: ReferenceServer | undefined;
-let node: RealNode;
+let node: TestNode;
 
 beforeAll(async () => {
-  [old, node] = await Promise.all([startOpenBaoIfInstalled(), openRealNode()]);
+  [old, node] = await Promise.all([startOpenBaoIfInstalled(), startTestNode()]);
   if (old !== undefined) await seedSource(old);
 }, withinMs);
 afterAll(async () => {
@@ -118,7 +119,7 @@ async function runImport(
     environment: {
       VAULT_ADDR: old?.address,
       VAULT_TOKEN: old?.rootToken,
-      LOCKSTEP_ADDR: node.files.http,
+      LOCKSTEP_ADDR: node.http,
       LOCKSTEP_TOKEN: node.rootToken,
     },
     homeDirectory: home,

@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { getAt } from '@lockstep/test/support/login-mfa.fixture';
 import { type ReferenceServer, startOpenBaoIfInstalled } from '@lockstep/test/support/reference-server';
-import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
+import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
+import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { run } from '../program.ts';
 
@@ -11,10 +12,10 @@ import { run } from '../program.ts';
 const home = mkdtempSync(join(tmpdir(), 'lockstep-import-namespaces-'));
 const secretsFile = join(home, 'secrets.yaml');
 let old: ReferenceServer | undefined;
-let node: RealNode;
+let node: TestNode;
 
 beforeAll(async () => {
-  [old, node] = await Promise.all([startOpenBaoIfInstalled(), openRealNode()]);
+  [old, node] = await Promise.all([startOpenBaoIfInstalled(), startTestNode()]);
   if (old === undefined) return;
   const { call } = old;
   await call('POST', 'sys/namespaces/shop', { custom_metadata: { owner: 'ann' } });
@@ -43,7 +44,7 @@ async function runImport(args: readonly string[], environment: object = {}) {
     environment: {
       VAULT_ADDR: old?.address,
       VAULT_TOKEN: old?.rootToken,
-      LOCKSTEP_ADDR: node.files.http,
+      LOCKSTEP_ADDR: node.http,
       LOCKSTEP_TOKEN: node.rootToken,
       ...environment,
     },

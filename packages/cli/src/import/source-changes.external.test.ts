@@ -1,21 +1,22 @@
 // Repeats an import after the source Vault has moved, renamed or removed something that contains other objects.
 import { VaultApi } from '@lockstep/test/support/migration/mount-scenario.fixture';
-import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
+import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
+import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { type ReferenceServer, startOpenBaoIfInstalled } from '@lockstep/test/support/reference-server';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { runImportCommand } from './run-import.fixture.ts';
 
 vi.setConfig({ testTimeout: 180_000, hookTimeout: 120_000 });
 let old: ReferenceServer | undefined;
-let node: RealNode;
+let node: TestNode;
 let source: VaultApi;
 let cluster: VaultApi;
 
 beforeAll(async () => {
-  [old, node] = await Promise.all([startOpenBaoIfInstalled(), openRealNode()]);
+  [old, node] = await Promise.all([startOpenBaoIfInstalled(), startTestNode()]);
   if (old === undefined) return;
   source = new VaultApi([old.address], old.rootToken);
-  cluster = new VaultApi([node.files.http], node.rootToken);
+  cluster = new VaultApi([node.http], node.rootToken);
   await source.request('DELETE', 'sys/mounts/secret');
   await cluster.write('sys/forwarding', { address: old.address, token: old.rootToken });
 });
@@ -25,7 +26,7 @@ afterAll(async () => {
 });
 
 const runImport = (args = '') =>
-  runImportCommand(old, { address: node.files.http, token: node.rootToken }, `vault ${args}`.trim());
+  runImportCommand(old, { address: node.http, token: node.rootToken }, `vault ${args}`.trim());
 const getStatus = async (path: string): Promise<number> => (await node.call('GET', path)).status;
 
 test('a switched mount that the source moves is imported again only by name', async () => {
@@ -52,7 +53,7 @@ test('a mount that the source disables before its switch is reported', async () 
       text: expect.stringMatching(/^differs auth\/retired\/.*$/),
     });
   await cluster.write('sys/forwarding/mounts/auth/retired');
-  const status = await runImportCommand(old, { address: node.files.http, token: node.rootToken }, 'status');
+  const status = await runImportCommand(old, { address: node.http, token: node.rootToken }, 'status');
   expect(status.text).toContain('auth/retired/: the source Vault no longer has the mount');
   await node.call('DELETE', 'sys/auth/retired', { headers: { 'X-Vault-No-Request-Forwarding': 'true' } });
   await cluster.request('DELETE', 'sys/forwarding/mounts/auth/retired');

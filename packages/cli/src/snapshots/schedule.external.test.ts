@@ -1,7 +1,8 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
+import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
+import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { s3Servers, startS3 } from '@lockstep/server/features/snapshots/stores/s3-server.fixture';
 import { formatBackupName } from '@lockstep/server/features/snapshots/stores/retention';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
@@ -14,11 +15,11 @@ const all = (text: string, pattern: RegExp): string[] => [...text.matchAll(patte
 const page = read('docs/operations/snapshots.md');
 const commands = all(page, /^ {4}lockstep (.*)$/gm);
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-schedule-'));
-let node: RealNode;
+let node: TestNode;
 let backupToken: string;
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   await node.call('PUT', 'sys/policies/acl/backup', { body: { policy: all(page, /^(path .*)$/gm).join('\n') } });
   const [create] = all(page, /^lockstep (token create .*)$/gm);
   backupToken = (await lockstep(`${create} -field=token`, node.rootToken)).trim();
@@ -33,14 +34,14 @@ async function lockstep(line: string, token = backupToken): Promise<string> {
   const args = line
     .split(' ')
     .map((word) => (word.startsWith('/') ? mkdtempSync(join(folder, 'kept-')) : word))
-    .map((word) => word.replace(/\/etc\/lockstep\/(node\.json|cluster\.yaml)/, node.files.configFile));
+    .map((word) => word.replace(/\/etc\/lockstep\/(node\.json|cluster\.yaml)/, node.configFile));
   let out = '';
   const code = await run(args, {
     print: (text) => (out += text),
     printError: (text) => (out += text),
     readStdin: async () => '',
     promptHidden: undefined,
-    environment: { LOCKSTEP_ADDR: node.files.http, LOCKSTEP_TOKEN: token },
+    environment: { LOCKSTEP_ADDR: node.http, LOCKSTEP_TOKEN: token },
     homeDirectory: folder,
   });
   expect(code, `${line}: ${out}`).toBe(0);

@@ -8,7 +8,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
+import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
+import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { extractSnapshotArchive } from '@lockstep/storage/snapshot-archive/archive';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { createApiClient } from '../api.ts';
@@ -31,10 +32,10 @@ const terminal: Terminal = {
  */
 const externalServer = createServer();
 let address: string;
-let node: RealNode;
+let node: TestNode;
 
 const snapshots = (suffix: string, init: RequestInit = {}): Promise<Response> =>
-  fetch(`${node.files.http}/v1/sys/storage/raft/snapshot${suffix}`, {
+  fetch(`${node.http}/v1/sys/storage/raft/snapshot${suffix}`, {
     ...init,
     headers: { 'X-Vault-Token': node.rootToken },
   });
@@ -43,7 +44,7 @@ beforeAll(async () => {
   await once(externalServer.listen(0, '127.0.0.1'), 'listening');
   address = `127.0.0.1:${(externalServer.address() as AddressInfo).port}`;
   const auditBounds = { directory: undefined, addresses: [address], allowsPrefix: false, rotation: undefined };
-  node = await openRealNode({ change: (config) => ({ ...config, auditBounds }) });
+  node = await startTestNode({ change: (config) => ({ ...config, auditBounds }) });
   for (const [path, body] of Object.entries({
     'sys/mounts/secret': { type: 'kv' },
     'sys/events/webhooks/a': { url: `http://${address}`, secret: `whsec_${'a'.repeat(32)}` },
@@ -81,7 +82,7 @@ test('the temporary node serves only this process, connects to nothing, and leav
   let connections = 0;
   externalServer.on('connection', () => connections++);
   vi.stubEnv('OTEL_EXPORTER_OTLP_ENDPOINT', `http://${address}`);
-  const opener = { by: 'seals', configFile: node.files.configFile } as const;
+  const opener = { by: 'seals', configFile: node.configFile } as const;
   const left = await withRestoredNode(terminal, { file, opener }, async (settings) => {
     const api = createApiClient(settings);
     expect((await api.call('read', 'secret/a')).data).toEqual({ password: 'hush' });

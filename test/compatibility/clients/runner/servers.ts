@@ -1,6 +1,6 @@
 // The servers that the clients run against. Both use TLS, Raft storage and a file audit device.
 import { join } from 'node:path';
-import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
+import { TestCluster } from '../../../support/cluster/test-cluster.ts';
 import { startReferenceServer } from '../../../support/reference-server.ts';
 import { installClient, clientInstallDirectory, openBaoInstallation } from './install.ts';
 
@@ -25,12 +25,12 @@ export async function startLockstep(
   { directory, basePort, cleanups }: ServerSetupOptions,
   nodes: number,
 ): Promise<Server> {
-  const choice = { directory: join(directory, 'lockstep'), nodes, basePort, plainHttp: false };
-  const cluster = await DevCluster.start(choice, { report: () => undefined });
+  const choice = { directory: join(directory, 'lockstep'), nodes, hasTls: true, hasKv: true };
+  const cluster = await TestCluster.start(choice);
   cleanups.push(() => cluster.stop());
   const leader = await cluster.waitForLeader();
   const { http } = cluster.nodes.find((node) => node !== leader) ?? leader;
-  return { address: http, caFile: cluster.files.caFile, token: cluster.rootToken };
+  return { address: http, caFile: cluster.caFile, token: cluster.rootToken };
 }
 
 export async function startOpenBao({ cleanups }: ServerSetupOptions): Promise<Server> {

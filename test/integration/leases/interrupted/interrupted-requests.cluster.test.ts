@@ -4,8 +4,8 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { DevCluster, type DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { nextBasePort } from '@lockstep/dev-cluster/free-ports';
+import { TestCluster } from '../../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../../support/cluster/test-node.ts';
 import { recheckIssuedCredentialsAfterMs } from '@lockstep/server/limits';
 import { type ExternalCallPausePoint, getExternalSystemPlugin, FakeExternalSystem } from './external-system.fixture.ts';
 
@@ -32,16 +32,16 @@ const rows = operations.flatMap((operation) => steps.map(([role, stage]) => [ope
 const timeoutMs = 300_000;
 const external = new FakeExternalSystem();
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-broken-off-'));
-let cluster: DevCluster;
+let cluster: TestCluster;
 
 beforeAll(async () => {
-  const choice = { directory, nodes: 3, basePort: nextBasePort(), plainHttp: true };
-  for (const { configFile } of (await openClusterFiles(choice)).nodes) {
+  const choice = { directory, nodes: 3, hasKv: true };
+  for (const { configFile } of (await TestCluster.create(choice)).nodes) {
     const config = JSON.parse(readFileSync(configFile, 'utf8'));
     writeFileSync(configFile, JSON.stringify({ ...config, database_plugins: [getExternalSystemPlugin()] }));
   }
   const nodeArguments = ['--import', join(import.meta.dirname, 'delayed-responses.fixture.ts')];
-  cluster = await DevCluster.start(choice, { report: () => undefined, nodeArguments });
+  cluster = await TestCluster.start({ ...choice, nodeArguments });
   const address = await external.start();
   const [node = expect.unreachable()] = cluster.nodes;
   await callOrThrow(node, 'POST', 'sys/mounts/database', { type: 'database' });
@@ -57,10 +57,10 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 }, timeoutMs);
 
-type Body = Parameters<DevCluster['call']>[3];
+type Body = Parameters<TestCluster['call']>[3];
 
-async function callOrThrow(node: DevNode, method: string, path: string, body?: Body): Promise<AdminResponse['body']> {
-  const response = await cluster.call(node, method, path, body);
+async function callOrThrow(node: TestNode, method: string, path: string, body?: Body): Promise<AdminResponse['body']> {
+  const response = await node.call(method, path, { body });
   if (response.status >= 300)
     throw new Error(`${node.name}: ${method} ${path} is ${response.status}: ${response.text}`);
   return response.body;
@@ -68,14 +68,14 @@ async function callOrThrow(node: DevNode, method: string, path: string, body?: B
 
 /** Sends a request with the test's full timeout. Returns undefined if the connection fails. */
 function callWithLongTimeout(
-  node: DevNode,
+  node: TestNode,
   method: string,
   path: string,
   body?: Body,
 ): Promise<AdminResponse | undefined> {
   return sendAdminRequest({
     address: node.http,
-    caFile: cluster.files.caFile,
+    caFile: cluster.caFile,
     token: cluster.rootToken,
     method,
     path,
@@ -101,27 +101,27 @@ function parseCredential({ lease_id, data }: AdminResponse['body']): Credential 
   return { leaseId: String(lease_id), username: (data as { username: string }).username };
 }
 
-const isLeased = async (node: DevNode, { leaseId }: Credential): Promise<boolean> =>
-  (await cluster.call(node, 'POST', 'sys/leases/lookup', { lease_id: leaseId })).status === 200;
+const isLeased = async (node: TestNode, { leaseId }: Credential): Promise<boolean> =>
+  (await node.call('POST', 'sys/leases/lookup', { body: { lease_id: leaseId } })).status === 200;
 
-const isActive = async (node: DevNode, credential: Credential): Promise<boolean> =>
+const isActive = async (node: TestNode, credential: Credential): Promise<boolean> =>
   external.accounts.has(credential.username) && (await isLeased(node, credential));
 
 /** Sends create, renew and revoke requests to one node, and holds one of each at every processing stage. */
 class Round {
-  readonly node: DevNode;
+  readonly node: TestNode;
   /** Another node, used to observe the cluster's state. */
-  readonly witness: DevNode;
+  readonly witness: TestNode;
   /** Responses by operation and role. Undefined if the connection failed. */
   readonly responses = new Map<string, Promise<AdminResponse | undefined>>();
   readonly credentials = new Map<string, Credential>();
 
-  constructor(node: DevNode) {
+  constructor(node: TestNode) {
     this.node = node;
     this.witness = this.others[0] ?? expect.unreachable();
   }
 
-  get others(): readonly DevNode[] {
+  get others(): readonly TestNode[] {
     return cluster.nodes.filter((other) => other !== this.node);
   }
 
@@ -149,12 +149,12 @@ class Round {
     await this.#holdResponses();
     this.#send('begun');
     // Use a health request as a barrier: once it returns, the node has read all earlier requests.
-    await cluster.call(this.node, 'GET', 'sys/health');
+    await this.node.call('GET', 'sys/health');
     // Without a quorum, the node cannot commit anything.
     for (const { process } of this.others) process.pause();
     external.release((call) => call.endsWith(' cut'));
     await external.allCompleted((call) => call.endsWith(' cut'));
-    await cluster.call(this.node, 'GET', 'sys/health');
+    await this.node.call('GET', 'sys/health');
   }
 
   async #holdResponses(): Promise<void> {
@@ -168,7 +168,7 @@ class Round {
     );
     const renewed = { lease_id: this.getCredential('renew', 'recorded').leaseId };
     await until('the lease is renewed', async () => {
-      const { body } = await cluster.call(this.witness, 'POST', 'sys/leases/lookup', renewed);
+      const { body } = await this.witness.call('POST', 'sys/leases/lookup', { body: renewed });
       return (body['data'] as { last_renewal: unknown }).last_renewal !== null;
     });
   }
@@ -185,13 +185,13 @@ class Round {
   }
 }
 
-async function revokeAll(node: DevNode): Promise<void> {
+async function revokeAll(node: TestNode): Promise<void> {
   await until('every lease is being revoked', async () => {
-    const response = await cluster.call(node, 'POST', 'sys/leases/revoke-prefix/database/creds', { sync: false });
+    const response = await node.call('POST', 'sys/leases/revoke-prefix/database/creds', { body: { sync: false } });
     return response.status === 204;
   });
   await until('no lease is left', async () => {
-    const listed = await cluster.call(node, 'GET', 'sys/leases/lookup/database/creds?list=true');
+    const listed = await node.call('GET', 'sys/leases/lookup/database/creds?list=true');
     return listed.status === 404;
   });
 }
@@ -230,9 +230,9 @@ describe('a node killed with requests in flight', () => {
     async () => {
       await revokeAll(round.witness);
       await until('no external account is left', () => external.accounts.size === 0);
-      round.node.process.start({ nodeArguments: cluster.nodeArguments });
+      await round.node.open();
       rmSync(round.flag);
-      await cluster.waitUntilReady(round.node);
+      await round.node.waitUntilReady();
     },
     timeoutMs,
   );
@@ -246,7 +246,7 @@ describe('a node paused with requests in flight until its leases end', () => {
     round.node.process.pause();
     for (const { process } of round.others) process.resume();
     await until('another node leads', async () => {
-      const { body } = await cluster.call(round.witness, 'GET', 'sys/leader');
+      const { body } = await round.witness.call('GET', 'sys/leader');
       return body['leader_address'] !== '' && body['leader_address'] !== round.node.http;
     });
     await revokeAll(round.witness);
@@ -340,7 +340,7 @@ test(
     await external.allArrived();
     await callOrThrow(witness, 'DELETE', 'sys/mounts/database');
     await until('no lease is left', async () => {
-      const listed = await cluster.call(witness, 'GET', 'sys/leases/lookup/database/creds?list=true');
+      const listed = await witness.call('GET', 'sys/leases/lookup/database/creds?list=true');
       return listed.status === 404;
     });
     external.release(() => true);

@@ -2,7 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { defaultPolicyText } from '@lockstep/policy/built-in';
-import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
+import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
+import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from '../../program.ts';
 
@@ -24,10 +25,10 @@ const base = {
   },
 };
 const tokens = new Map<string, string>();
-let node: RealNode;
+let node: TestNode;
 
 beforeAll(async () => {
-  node = await openRealNode();
+  node = await startTestNode();
   expect(await lockstep('root', ['apply'], base)).toMatchObject({ code: 0 });
   const logIn = async (name: string, path: string, body: Record<string, unknown>, token = node.rootToken) =>
     tokens.set(name, Object((await node.call('POST', path, { body, token })).body['auth'])['client_token']);
@@ -54,7 +55,7 @@ async function lockstep(caller: string, args: readonly string[], content: object
     readStdin: async () => '',
     promptHidden: undefined,
     prompt: answer === undefined ? undefined : async () => answer,
-    environment: { VAULT_ADDR: node.files.http, VAULT_TOKEN: caller === 'root' ? node.rootToken : tokens.get(caller) },
+    environment: { VAULT_ADDR: node.http, VAULT_TOKEN: caller === 'root' ? node.rootToken : tokens.get(caller) },
     homeDirectory: home,
   });
   return { code, err };

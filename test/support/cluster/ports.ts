@@ -1,0 +1,32 @@
+import { pickPorts } from '@lockstep/dev-cluster/free-ports';
+import { waitUntil } from '../wait.ts';
+import { tryLock } from './machine-lock.ts';
+
+/** The blocks end below the ephemeral range, where the kernel could give a restarting node's port to a connection. */
+const blocks = { firstPort: 10_000, count: 44, size: 500 } as const;
+const portsPerNode = 10;
+
+// This process owns one block until it exits. The block's first port is the lock.
+const blockPorts = Array.from({ length: blocks.count }, (_, at) => blocks.firstPort + at * blocks.size);
+const { index } = await waitUntil(() => tryLock(blockPorts), 'a free block of ports');
+let offset = portsPerNode;
+
+/** Returns the first of `10 * nodeCount` ports that no other test process uses. */
+export function nextBasePort(nodeCount = 6): number {
+  if (offset + nodeCount * portsPerNode > blocks.size) offset = portsPerNode;
+  offset += nodeCount * portsPerNode;
+  return blocks.firstPort + index * blocks.size + offset - nodeCount * portsPerNode;
+}
+
+export interface NodePorts {
+  readonly http: number;
+  readonly grpc: number;
+  readonly peer: number;
+}
+
+/** Returns three free ports that no other test process uses. */
+export async function reservePorts(): Promise<NodePorts> {
+  const [ports] = await pickPorts(1, nextBasePort(1));
+  if (ports === undefined) throw new Error('no ports were allocated');
+  return ports;
+}
