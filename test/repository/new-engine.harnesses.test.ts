@@ -7,12 +7,13 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import type * as probeFixtures from '../compatibility/route-probes/fixtures.ts';
 import type * as fuzzRoutes from '../faults/fuzz/routes.ts';
-import type * as realNode from '../support/real-node.fixture.ts';
+import type * as testCluster from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 
 const timeoutMs = 300_000;
 const copy = mkdtempSync(join(tmpdir(), 'lockstep-generate-'));
 const changedFiles = new Map<string, readonly string[]>();
-let node: realNode.TestNode;
+let node: TestNode;
 
 /** Replaces `setup.mjs` in the copy. It creates the links that pnpm would, because pnpm needs a registry. */
 const linkScript = `import { mkdirSync, symlinkSync } from 'node:fs';
@@ -29,7 +30,7 @@ beforeAll(async () => {
   generate('engine', 'greeting');
   generate('auth', 'badge');
   cpSync(join(repositoryRoot, 'scripts/setup.mjs'), join(copy, 'scripts/setup.mjs'));
-  node = await (await importFromCopy<typeof realNode>('test/support/real-node.fixture.ts')).startTestNode();
+  node = await (await importFromCopy<typeof testCluster>('test/support/cluster/test-cluster.ts')).startTestNode();
   await write('sys/mounts/greeting', { type: 'greeting' });
   await write('sys/auth/badge', { type: 'badge' });
 }, timeoutMs);

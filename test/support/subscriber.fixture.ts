@@ -28,7 +28,7 @@ export interface TestSubscriber {
 
 /** Subscribes over a WebSocket. Rejects with the response's status and body if the upgrade fails. */
 export async function subscribeToEvents(
-  node: Pick<TestNode, 'files' | 'rootToken'> & { readonly namespace?: string },
+  node: Pick<TestNode, 'http' | 'rootToken'> & { readonly namespace?: string },
   types: string,
   token: string = node.rootToken,
   extraQuery = '',

@@ -1,6 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
@@ -15,22 +12,17 @@ import { unmountAdvisories } from './unmount-advisories.fixture.ts';
 
 // Regression tests for malformed input and for vulnerabilities published in other secrets stores. Each runs on the
 // leader, on a follower, and after a failover.
-const directory = mkdtempSync(join(tmpdir(), 'lockstep-advisories-'));
 let cluster: TestCluster;
 
 beforeAll(async () => {
   // Use plain HTTP to avoid thousands of TLS handshakes. No test case depends on TLS.
-  const choice = { directory, nodes: 3, hasKv: true };
-  cluster = await TestCluster.start(choice);
+  cluster = await TestCluster.start({ nodes: 3, hasKv: true });
   const { requestOk: must } = createAdvisoryTestClient(cluster, await cluster.waitForLeader());
   for (const type of ['approle', 'userpass']) await must('POST', `sys/auth/${type}`, { type });
   await must('POST', 'sys/mounts/ssh', { type: 'ssh' });
 }, 120_000);
 
-afterAll(async () => {
-  await cluster?.stop();
-  rmSync(directory, { recursive: true, force: true });
-});
+afterAll(() => cluster.close());
 
 async function findFollower(): Promise<TestNode> {
   const leader = await cluster.waitForLeader();

@@ -1,27 +1,14 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
 import type { AdvisoryTestCase, AdvisoryTestClient } from './advisory-target.fixture.ts';
+import { waitUntil } from '../../support/wait.ts';
 
 const leaseCount = 100;
 /** Concurrent requests, kept low enough to avoid long waits for the connection pool. */
 const concurrency = 10;
-/** Time allowed for an election and for dropping all database users serially on a loaded machine. */
-const revocationTimeoutMs = 120_000;
 
 async function repeatInBatches(send: () => Promise<unknown>): Promise<void> {
   for (let done = 0; done < leaseCount; done += concurrency)
     await Promise.all(Array.from({ length: concurrency }, send));
-}
-
-/** Polls until the predicate holds or the timeout expires. Returns the last value. */
-async function pollUntil<T>(read: () => Promise<T>, predicate: (value: T) => boolean): Promise<T> {
-  const deadline = performance.now() + revocationTimeoutMs;
-  let value = await read();
-  while (!predicate(value) && performance.now() < deadline) {
-    await pause(50);
-    value = await read();
-  }
-  return value;
 }
 
 /** Returns the number of leases under a path, or undefined if the request fails. */
@@ -89,7 +76,7 @@ export const unmountAdvisories: readonly AdvisoryTestCase[] = [
         await target.requestOk('DELETE', `sys/auth/${method}`);
         // The response may be lost when the leader is killed.
         const unmounted = target.request('DELETE', `sys/mounts/${engine}`).catch(() => undefined);
-        await pollUntil(countUsers, (count) => count < leaseCount);
+        await waitUntil(async () => (await countUsers()) < leaseCount);
         const duringUnmount = [
           await getMountStatus(target, engine),
           await target.status('GET', `${engine}/creds/app`),
@@ -98,13 +85,11 @@ export const unmountAdvisories: readonly AdvisoryTestCase[] = [
         const restart = await target.killLeader();
         const isHalfDone = (await countUsers()) > 0;
         await restart();
-        await pollUntil(
-          () => getMountStatus(target, engine),
-          (now) => now === 'gone',
-        );
+        await waitUntil(async () => (await getMountStatus(target, engine)) === 'gone');
         const usersAfterUnmount = await countUsers();
         await unmounted;
-        const after = await pollUntil(countRemaining, (counts) => counts.every((count) => count === 0));
+        await waitUntil(async () => (await countRemaining()).every((count) => count === 0));
+        const after = await countRemaining();
         return [
           before,
           duringUnmount,

@@ -6,8 +6,7 @@ import type { ItemStatus } from '@lockstep/agent/workload/options';
 import { type JsonObject, requireApplied } from '@lockstep/client';
 import { requireText } from '@lockstep/client/rotation/responses';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
-import { pollUntil } from '../../support/wait.ts';
-import { patience } from '../client/rotation.fixture.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { SecretsCluster } from './secrets-cluster.fixture.ts';
 
 /**
@@ -155,10 +154,9 @@ export class Machine {
 
   /** Throws the agent's status unless `condition` becomes true. */
   async waitFor(condition: () => boolean | Promise<boolean>): Promise<void> {
-    if (await pollUntil(patience.timeout, condition)) return;
-    throw new Error(
-      `${condition.toString()} is false: ${JSON.stringify(this.agent?.status())}\n${this.logged.join('\n')}`,
-    );
+    await waitUntil(condition).catch((error: unknown) => {
+      throw new Error(`${error}: ${JSON.stringify(this.agent?.status())}\n${this.logged.join('\n')}`);
+    });
   }
 
   waitUntilReady(...names: readonly string[]): Promise<void> {

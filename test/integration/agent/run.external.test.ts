@@ -24,8 +24,8 @@ afterAll(async () => {
 
 /** Starts a program in a session of its own, so that it has no terminal even if the tests have one. */
 function startProgram(program: string, args: readonly string[], variables: NodeJS.ProcessEnv = {}) {
-  const { files, caFile, rootToken } = cluster.node;
-  const settings = { LOCKSTEP_ADDR: files.http, LOCKSTEP_CACERT: caFile, LOCKSTEP_TOKEN: rootToken };
+  const { http, caFile, rootToken } = cluster.node;
+  const settings = { LOCKSTEP_ADDR: http, LOCKSTEP_CACERT: caFile, LOCKSTEP_TOKEN: rootToken };
   const env = { ...docCommandEnv, HOME: folder, ...settings, ...variables };
   const child = spawn(program, args, { cwd: folder, env, detached: true });
   onTestFinished(() => void child.kill());

@@ -73,14 +73,14 @@ test('an enabled device receives every line until it is disabled, across restart
     ((await node.call('GET', 'auth/token/lookup-self')).body['data'] as { accessor: string }).accessor,
   );
   // Poll for the audit line. The server responds as soon as one audit device has written it, and other devices may lag.
-  await vi.waitFor(() => expect(readFileSync(file, 'utf8')).toContain(`"accessor":"${accessor}"`));
+  await expect.poll(() => readFileSync(file, 'utf8')).toContain(`"accessor":"${accessor}"`);
   expect(node.audited).not.toContain(accessor);
-  await vi.waitFor(() => expect(collected).toMatch(/"path":"auth\/token\/lookup-self"[^\n]*"response"/));
+  await expect.poll(() => collected).toMatch(/"path":"auth\/token\/lookup-self"[^\n]*"response"/);
   await node.stop();
   await node.start();
   await node.call('GET', 'sys/policies/acl/after-restart');
-  await vi.waitFor(() => expect(readFileSync(file, 'utf8')).toContain('after-restart'));
-  await vi.waitFor(() => expect(collected).toContain('after-restart'));
+  await expect.poll(() => readFileSync(file, 'utf8')).toContain('after-restart');
+  await expect.poll(() => collected).toContain('after-restart');
   expect((await node.call('DELETE', 'sys/audit/second')).status).toBe(204);
   await node.call('GET', 'sys/policies/acl/after-disabling');
   expect(readFileSync(file, 'utf8')).not.toContain('after-disabling');

@@ -1,8 +1,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { type RecordedChainHead, verifyAuditTrail } from '@lockstep/audit/verify-trail';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 
 // Verifies a node's hash-chained audit files against the latest line hashes (chain heads) stored in the cluster.
 let node: TestNode;
@@ -25,13 +26,10 @@ async function waitForRecordedHeads(): Promise<{
 }> {
   const [before = ''] = readLines().slice(-1);
   const { sequence } = JSON.parse(before).chain;
-  const known = await vi.waitUntil(
-    async () => {
-      const found = await fetchHeads();
-      return (found.at(-1)?.sequence ?? 0) >= sequence ? found : undefined;
-    },
-    { timeout: 20_000 },
-  );
+  const known = await waitUntil(async () => {
+    const found = await fetchHeads();
+    return (found.at(-1)?.sequence ?? 0) >= sequence ? found : undefined;
+  });
   return { lines: readLines(), known };
 }
 

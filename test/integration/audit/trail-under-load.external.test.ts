@@ -1,11 +1,10 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { readAuditLines, sortFilesOldestFirst } from '@lockstep/audit/read-trail';
 import { type RecordedChainHead, verifyAuditTrail } from '@lockstep/audit/verify-trail';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 
@@ -13,23 +12,18 @@ import type { TestNode } from '../../support/cluster/test-node.ts';
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-trail-'));
 const disk = join(directory, 'audit');
 const timeoutMs = 240_000;
-const clusterOptions = { directory: join(directory, 'cluster'), nodes: 1, hasKv: true };
 let isMounted = false;
 let cluster: TestCluster;
 
 beforeAll(async () => {
   mkdirSync(disk);
   isMounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=64m,mode=700', 'lockstep-tests', disk]).status === 0;
-  for (const { configFile } of (await TestCluster.create(clusterOptions)).nodes) {
-    const config = JSON.parse(readFileSync(configFile, 'utf8'));
-    const audit = [{ type: 'file', path: join(disk, 'audit.log'), rotate: { max_bytes: 1024 * 1024 } }];
-    writeFileSync(configFile, JSON.stringify({ ...config, audit }));
-  }
-  cluster = await TestCluster.start(clusterOptions);
+  const audit = [{ type: 'file', path: join(disk, 'audit.log'), rotate: { max_bytes: 1024 * 1024 } }];
+  cluster = await TestCluster.start({ hasKv: true, settings: { audit } });
 }, timeoutMs);
 
 afterAll(async () => {
-  await cluster?.stop();
+  await cluster?.close();
   if (isMounted) spawnSync('umount', ['--lazy', disk]);
   rmSync(directory, { recursive: true, force: true });
 }, timeoutMs);

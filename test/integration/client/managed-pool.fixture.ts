@@ -1,8 +1,8 @@
 import { inspect } from 'node:util';
 import { type DatabaseCredentials, type DatabasePool, type JsonObject, managePool } from '@lockstep/client';
 import { expect, test } from 'vitest';
-import { pause, pollUntil } from '../../support/wait.ts';
-import { patience, type CredentialRotationFixture } from './rotation.fixture.ts';
+import { pause, waitUntil } from '../../support/wait.ts';
+import type { CredentialRotationFixture } from './rotation.fixture.ts';
 
 /** A database server that is configured as the connection `database/config/test`, and its driver. */
 export interface PoolTestTarget<Pool extends DatabasePool> {
@@ -141,5 +141,5 @@ async function checkFailedStart<Pool extends DatabasePool>(target: PoolTestTarge
 
 /** Waits for a condition. An exception counts as false, because a short lease can expire on a busy machine. */
 async function waitFor(condition: () => Promise<boolean>): Promise<void> {
-  expect(await pollUntil(patience.timeout, () => condition().catch(() => false))).toBe(true);
+  await waitUntil(() => condition().catch(() => false), String(condition));
 }

@@ -26,11 +26,11 @@ afterAll(() => cluster.close());
 test.each(['gRPC', 'HTTP'])(
   'selects the namespace of a client, a derived client or a request over %s',
   async (name) => {
-    const { files, rootToken: token } = cluster.node;
+    const { http, grpc, rootToken: token } = cluster.node;
     const client =
       name === 'gRPC'
-        ? openClient({ addresses: [`http://${files.grpc}`], token, namespace: 'shop' })
-        : openHttpClient({ addresses: [files.http], token, namespace: 'shop' });
+        ? openClient({ addresses: [`http://${grpc}`], token, namespace: 'shop' })
+        : openHttpClient({ addresses: [http], token, namespace: 'shop' });
     onTestFinished(client.close);
     const dev = withNamespace(client, 'shop/dev');
     const outcomes = await Promise.all([

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import { callClusterRpc } from '../../support/cluster/cluster-rpc.ts';
 
 // Tests autopilot and its status API against node processes. Dead server cleanup is tested in `core`, because it would
 // take a minute here.
@@ -56,7 +57,7 @@ describe('settings', { timeout: timeoutMs }, () => {
       server_stabilization_time: '10s',
     };
     expect(await first.data('GET', configuration)).toEqual({ ...defaults, max_trailing_logs: 1000 });
-    expect(await first.grpc('AutopilotConfiguration', {})).toMatchObject(defaults);
+    expect(await callClusterRpc(first, 'AutopilotConfiguration', {})).toMatchObject(defaults);
   });
 
   test('reject invalid values and name the field', async () => {
@@ -65,13 +66,13 @@ describe('settings', { timeout: timeoutMs }, () => {
       400,
       expect.stringContaining('min_quorum must be at least 3 when cleanup_dead_servers is set'),
     ]);
-    await expect(first.grpc('ConfigureAutopilot', { last_contact_threshold: '10ms' })).rejects.toThrow(
+    await expect(callClusterRpc(first, 'ConfigureAutopilot', { last_contact_threshold: '10ms' })).rejects.toThrow(
       'last_contact_threshold must be at least 1s',
     );
   });
 
   test('can be changed by `operator raft autopilot set-config` and over gRPC', async () => {
-    await first.grpc('ConfigureAutopilot', { server_stabilization_time: '2s' });
+    await callClusterRpc(first, 'ConfigureAutopilot', { server_stabilization_time: '2s' });
     const sent = { last_contact_threshold: '20s', max_trailing_logs: 500, min_quorum: 1 };
     expect((await first.call('PUT', configuration, { body: sent })).status).toBe(204);
     expect(await first.data('GET', configuration)).toMatchObject({ ...sent, server_stabilization_time: '2s' });
@@ -130,7 +131,7 @@ describe('autopilot state', { timeout: timeoutMs }, () => {
         unhealthy_reason: '',
       });
     }
-    expect(await third.grpc('AutopilotState', {})).toMatchObject({ healthy: true, failure_tolerance: 0 });
+    expect(await callClusterRpc(third, 'AutopilotState', {})).toMatchObject({ healthy: true, failure_tolerance: 0 });
   });
 
   test("reports an unhealthy node, as do the leader's metrics", async () => {

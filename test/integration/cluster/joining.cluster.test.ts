@@ -5,6 +5,7 @@ import { decodeJoinToken, encodeJoinToken } from '@lockstep/server/features/clus
 import { failedJoinsPerAddressMax, unusedInvitesMax } from '@lockstep/server/features/cluster/limits';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import { callClusterRpc } from '../../support/cluster/cluster-rpc.ts';
 
 // Tests node admission, rejection and dry runs. Each node runs in its own process.
 const cluster = await TestCluster.create({ nodes: 0 });
@@ -31,7 +32,9 @@ async function createInvitation(fields: { readonly [name: string]: unknown } = {
 
 /** Sends a join token to a waiting node over gRPC, and returns the response or the error text. */
 async function sendJoinToken(node: TestNode, token: string, isDryRun = false): Promise<unknown> {
-  return await node.grpc('Join', { token, dry_run: isDryRun }, 'anybody').catch((error: unknown) => String(error));
+  return await callClusterRpc(node, 'Join', { token, dry_run: isDryRun }, 'anybody').catch((error: unknown) =>
+    String(error),
+  );
 }
 
 describe('rejects a joining node', { timeout: timeoutMs }, () => {
@@ -64,7 +67,7 @@ describe('rejects a joining node', { timeout: timeoutMs }, () => {
 
   test('whose invitation is revoked or expired', async () => {
     const revoked = await createInvitation();
-    expect(await first.grpc('RevokeInvite', { id: revoked.id })).toEqual({});
+    expect(await callClusterRpc(first, 'RevokeInvite', { id: revoked.id })).toEqual({});
     expect(await sendJoinToken(candidate, revoked.token)).toContain('the invitation is not known');
     const short = await createInvitation({ ttl: '1s' });
     await first.until('the invitation expires', () => Promise.resolve(Date.now() > short.expiresMs + 50));
@@ -78,7 +81,7 @@ describe('rejects a joining node', { timeout: timeoutMs }, () => {
     await second.startWithToken(token);
     await second.waitUntilServing();
     expect(await sendJoinToken(candidate, token)).toContain('the invitation was used by another node: each is for one');
-    const { key_info_json: info } = await first.grpc('ListInvites', {});
+    const { key_info_json: info } = await callClusterRpc(first, 'ListInvites', {});
     expect(JSON.parse(String(info))[id]).toMatchObject({ note: 'for node-2', used_by: expect.stringMatching(/^\d+$/) });
     expect(await first.listMembers()).toEqual(['node-1 voter', 'node-2 learner']);
   });
@@ -99,7 +102,9 @@ describe('rejects a joining node', { timeout: timeoutMs }, () => {
 
   test('that is already a member', async () => {
     const { token } = await createInvitation();
-    await expect(second.grpc('Join', { token })).rejects.toThrow('this node is a member of its cluster already');
+    await expect(callClusterRpc(second, 'Join', { token })).rejects.toThrow(
+      'this node is a member of its cluster already',
+    );
   });
 });
 
@@ -153,13 +158,13 @@ describe('membership change planning', { timeout: timeoutMs }, () => {
       ['Invite', 'invite', {}],
     ];
     for (const [method, path, fields] of cases) {
-      const grpc = await first.grpc(method, { ...fields, dry_run: true });
+      const grpc = await callClusterRpc(first, method, { ...fields, dry_run: true });
       const http = await first.data('POST', `sys/cluster/${path}`, { ...fields, dry_run: true });
       expect(http).toMatchObject({ dry_run: true, allowed: grpc['allowed'] });
       expect(grpc['after']).toMatchObject({ quorum: Object(http['after']).quorum });
     }
-    expect(await first.grpc('Transfer', { dry_run: true })).toMatchObject({ allowed: false });
-    expect(await first.grpc('Leave', { dry_run: true })).toMatchObject({
+    expect(await callClusterRpc(first, 'Transfer', { dry_run: true })).toMatchObject({ allowed: false });
+    expect(await callClusterRpc(first, 'Leave', { dry_run: true })).toMatchObject({
       allowed: false,
       refusals: [expect.objectContaining({ reason: 'last-voter' })],
     });
@@ -178,11 +183,11 @@ describe('membership change planning', { timeout: timeoutMs }, () => {
       return Object(quorum).failures_left === 0;
     });
     for (const verb of ['Remove', 'Demote'])
-      await expect(first.grpc(verb, { node: 'node-2' })).rejects.toThrow(
+      await expect(callClusterRpc(first, verb, { node: 'node-2' })).rejects.toThrow(
         'only 1 of 2 voters would be reachable, and the quorum is 2',
       );
     expect(await first.listMembers()).toEqual(['node-1 voter', 'node-2 voter', 'node-3 voter']);
-    expect(await first.grpc('Remove', { node: 'node-3' })).toMatchObject({ allowed: true });
+    expect(await callClusterRpc(first, 'Remove', { node: 'node-3' })).toMatchObject({ allowed: true });
     expect(await first.listMembers()).toEqual(['node-1 voter', 'node-2 voter']);
   });
 });

@@ -11,7 +11,7 @@ test('a node that waits to join honors uninitcode', { timeout: 180_000 }, async 
   const getStatus = (query: string): Promise<number | undefined> =>
     new Promise((resolve, reject) => {
       // Skip TLS verification, because the node has not joined a cluster and still has a self-signed certificate.
-      get(`${node.address}/v1/sys/health?${query}`, { rejectUnauthorized: false }, (response) =>
+      get(`${node.http}/v1/sys/health?${query}`, { rejectUnauthorized: false }, (response) =>
         resolve(response.resume().statusCode),
       ).on('error', reject);
     });
@@ -29,7 +29,7 @@ test('a node is ready only while it has a leader and has caught up', { timeout: 
   second.configure({ node_certificate_names: ['vault.example.com', '127.0.0.1', '::1'] });
   await second.joinThrough(first);
   await second.until('it is ready', async () => (await getStatus('standbyok=true')) === 200);
-  const socket = await openTlsSocket('http', second.address);
+  const socket = await openTlsSocket('http', second.http);
   const { subjectaltname } = socket.getPeerCertificate();
   socket.destroy();
   expect(subjectaltname).toBe('DNS:vault.example.com, IP Address:127.0.0.1, IP Address:0:0:0:0:0:0:0:1');

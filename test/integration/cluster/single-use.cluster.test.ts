@@ -15,7 +15,6 @@ import { acmeMountUrl, exportJwk, generateAccountKey, signJws } from '@lockstep/
 import { getServiceDefinition, loadProtos } from '@lockstep/server/listeners/grpc/protos';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { computePasscode, getAt } from '../../support/login-mfa.fixture.ts';
-import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { joinWithInvitation } from '../recovery/single-use.fixture.ts';
 
 // Races every pair of requests that can spend a single-use credential, at two different nodes of three.
@@ -32,7 +31,6 @@ const rounds = [
 ] as const;
 const periodMs = 600_000;
 const wrapped = { 'X-Vault-Wrap-TTL': '5m' };
-const folder = createTemporaryFolder('lockstep-single-use-');
 const agent = new HttpClient();
 const protos = loadProtos();
 const grpcClients = new Map<TestNode, Client>();
@@ -103,8 +101,7 @@ function raceEveryPair<Credential>(
 }
 
 beforeAll(async () => {
-  const options = { directory: folder.path, nodes: 3, hasTls: true, hasKv: true };
-  cluster = await TestCluster.start(options);
+  cluster = await TestCluster.start({ nodes: 3, hasTls: true, hasKv: true });
   provider = await startProvider();
   const tls = grpcCredentials.createSsl(readFileSync(cluster.caFile));
   for (const node of cluster.nodes) {
@@ -125,8 +122,7 @@ beforeAll(async () => {
 afterAll(async () => {
   for (const client of grpcClients.values()) client.close();
   agent.destroy();
-  await Promise.all([cluster.stop(), provider.close()]);
-  folder.remove();
+  await Promise.all([cluster.close(), provider.close()]);
 }, 60_000);
 
 async function enableLogins(): Promise<void> {

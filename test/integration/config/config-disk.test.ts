@@ -1,9 +1,6 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { afterAll, expect, test } from 'vitest';
 import { type NodeConfig, readConfig } from '@lockstep/server/node/config';
-import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import {
   defaultBallastFileBytes,
   ballastFileBytesMax,
@@ -11,16 +8,11 @@ import {
   diskFullThresholdBytesMin,
   defaultLowDiskWarningBytes,
 } from '@lockstep/server/disk/limits';
-import { nextBasePort } from '../../support/cluster/ports.ts';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
 
-let directory: string;
-let file: string;
-beforeAll(async () => {
-  directory = mkdtempSync(join(tmpdir(), 'lockstep-config-'));
-  const cluster = await openClusterFiles({ directory, nodes: 1, basePort: nextBasePort(), plainHttp: true });
-  file = cluster.nodes[0]?.configFile ?? expect.unreachable();
-});
-afterAll(() => rmSync(directory, { recursive: true, force: true }));
+const cluster = await TestCluster.create();
+const file = cluster.first.configFile;
+afterAll(() => cluster.close());
 
 function read(change: { readonly [name: string]: unknown }): NodeConfig['disk'] {
   const changed = `${file}.changed.json`;

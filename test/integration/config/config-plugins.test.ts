@@ -1,19 +1,11 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { nextBasePort } from '../../support/cluster/ports.ts';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { afterAll, expect, test } from 'vitest';
 import { type NodeConfig, readConfig } from '@lockstep/server/node/config';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
 
-let directory: string;
-let file: string;
-beforeAll(async () => {
-  directory = mkdtempSync(join(tmpdir(), 'lockstep-config-'));
-  const cluster = await openClusterFiles({ directory, nodes: 1, basePort: nextBasePort(), plainHttp: true });
-  file = cluster.nodes[0]?.configFile ?? expect.unreachable();
-});
-afterAll(() => rmSync(directory, { recursive: true, force: true }));
+const cluster = await TestCluster.create();
+const file = cluster.first.configFile;
+afterAll(() => cluster.close());
 
 function read(plugins: unknown): NodeConfig['databasePlugins'] {
   const changed = `${file}.changed.json`;

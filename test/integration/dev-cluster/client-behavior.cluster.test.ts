@@ -1,6 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { request } from 'node:https';
 import { readFileSync } from 'node:fs';
 import { isObject } from '@lockstep/contract/fields';
@@ -10,20 +7,16 @@ import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 
 // Tests client-visible behavior that spans several components, on one shared three-node cluster.
-const directory = mkdtempSync(join(tmpdir(), 'lockstep-callers-'));
 /** Time allowed for two background cleanup runs and one election. */
 const sweepTimeoutMs = 20_000;
 let cluster: TestCluster;
 
 beforeAll(async () => {
-  cluster = await TestCluster.start({ directory, nodes: 3, hasTls: true, hasKv: true });
+  cluster = await TestCluster.start({ nodes: 3, hasTls: true, hasKv: true });
   await requestOk('POST', 'sys/mounts/pki', { type: 'pki' });
 }, 60_000);
 
-afterAll(async () => {
-  await cluster?.stop();
-  rmSync(directory, { recursive: true, force: true });
-});
+afterAll(() => cluster.close());
 
 function anyNode(): TestNode {
   return cluster.nodes[1] ?? expect.unreachable();

@@ -5,10 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
+import { nextBasePort } from '../../support/cluster/ports.ts';
 
 // Runs `npm start` with special characters in the data path, then runs the printed commands unchanged.
 const home = mkdtempSync(join(tmpdir(), "a new user's $HOME "));
 const directory = join(home, 'my data');
+const basePort = String(nextBasePort(3));
 const startTimeoutMs = 90_000;
 
 interface DevProcess {
@@ -17,7 +19,7 @@ interface DevProcess {
 }
 
 function startDev(): DevProcess {
-  const options = ['--nodes', '3', '--dir', directory, '--base-port', '24300', '--json', join(home, 'run.json')];
+  const options = ['--nodes', '3', '--dir', directory, '--base-port', basePort, '--json', join(home, 'run.json')];
   const child = spawn(process.execPath, ['scripts/run.mjs', 'packages/cli/src/main.ts', 'dev', ...options], {
     cwd: repositoryRoot,
     stdio: ['ignore', 'pipe', 'pipe'],

@@ -7,13 +7,13 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { nextBasePort } from '../../support/cluster/ports.ts';
+import { waitUntil } from '../../support/wait.ts';
 
 // Tests how `lockstep dev` shuts down on Ctrl-C and on startup failure.
 const checkout = fileURLToPath(new URL('../../../', import.meta.url));
 const program = join(checkout, 'packages', 'cli', 'src', 'main.ts');
 const home = mkdtempSync(join(tmpdir(), 'lockstep-stopped-'));
 const timeoutMs = 120_000;
-const pollIntervalMs = 50;
 
 afterAll(() => rmSync(home, { recursive: true, force: true }));
 
@@ -23,25 +23,17 @@ interface DevProcess {
   readonly ended: Promise<unknown[]>;
 }
 
-async function startDev(name: string, basePort: number): Promise<DevProcess> {
+async function startDev(name: string): Promise<DevProcess> {
   const json = join(home, `${name}.json`);
-  const options = ['--nodes', '1', '--plain-http', '--base-port', String(basePort), '--json', json];
+  const options = ['--nodes', '1', '--plain-http', '--base-port', String(nextBasePort(1)), '--json', json];
   const child = spawn(process.execPath, [program, 'dev', ...options], {
     stdio: 'ignore',
     env: { ...process.env, TMPDIR: home, NODE_COMPILE_CACHE: join(checkout, 'node_modules', '.cache', 'node') },
   });
   const ended = once(child, 'exit');
-  await until(() => existsSync(json) && readFileSync(json, 'utf8').endsWith('}\n'));
+  await waitUntil(() => existsSync(json) && readFileSync(json, 'utf8').endsWith('}\n'));
   const { nodes }: { nodes: readonly { readonly pid: number }[] } = JSON.parse(readFileSync(json, 'utf8'));
   return { child, nodePid: nodes[0]?.pid ?? 0, ended };
-}
-
-async function until(predicate: () => boolean): Promise<void> {
-  const deadline = performance.now() + timeoutMs;
-  while (!predicate()) {
-    if (performance.now() > deadline) throw new Error(`timed out after ${timeoutMs} ms`);
-    await new Promise((resolve) => setTimeout(resolve, pollIntervalMs));
-  }
 }
 
 function isAlive(pid: number): boolean {
@@ -57,7 +49,7 @@ const listDataFolders = (): readonly string[] => readdirSync(home).filter((name)
 test(
   'stops the nodes, removes the temporary directory and exits with 0 on SIGINT',
   async () => {
-    const { child, nodePid, ended } = await startDev('once', 23_100);
+    const { child, nodePid, ended } = await startDev('once');
     expect(listDataFolders()).toHaveLength(1);
     child.kill('SIGINT');
     expect(await ended).toEqual([0, null]);
@@ -69,7 +61,7 @@ test(
 test(
   'removes the temporary directory without waiting for a hung node on repeated SIGINT',
   async () => {
-    const { child, nodePid, ended } = await startDev('twice', 23_120);
+    const { child, nodePid, ended } = await startDev('twice');
     process.kill(nodePid, 'SIGSTOP');
     // Send SIGINT repeatedly to force an exit. Two signals may not suffice, because the CLI treats signals in quick
     // succession as one Ctrl-C.
@@ -79,7 +71,7 @@ test(
     expect(listDataFolders()).toEqual([]);
     // Once resumed, the node detects that its parent has exited and exits too.
     process.kill(nodePid, 'SIGCONT');
-    await until(() => !isAlive(nodePid));
+    await waitUntil(() => !isAlive(nodePid));
   },
   timeoutMs,
 );

@@ -1,7 +1,6 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect as connectPlain } from 'node:net';
-import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { connect as connectTls, type ConnectionOptions } from 'node:tls';
 import { Client, credentials, type ServiceError } from '@grpc/grpc-js';
@@ -15,20 +14,16 @@ import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
 import { recordFigure } from '../../support/figures.ts';
 
 // All tests share one three-node cluster. Order matters, because the last test kills the leader.
-const directory = mkdtempSync(join(tmpdir(), 'lockstep-running-'));
 let cluster: TestCluster;
 let pids: ReadonlyMap<string, number | undefined>;
 let isLeaderKilled = false;
 
 beforeAll(async () => {
-  cluster = await TestCluster.start({ directory, nodes: 3, hasTls: true, hasKv: true });
+  cluster = await TestCluster.start({ nodes: 3, hasTls: true, hasKv: true });
   pids = new Map(cluster.nodes.map((node) => [node.name, node.process.pid]));
 }, 60_000);
 
-afterAll(async () => {
-  await cluster?.stop();
-  rmSync(directory, { recursive: true, force: true });
-});
+afterAll(() => cluster.close());
 
 // After each test, check that no node has restarted or stopped serving.
 afterEach(async () => {
@@ -329,7 +324,7 @@ test('openssl accepts certificates issued from each node, before and after the l
   const root = (await postOk(anyNode(), 'pki/root/generate/internal', names)).certificate;
   for (const type of ['ec', 'rsa', 'ed25519'])
     await postOk(anyNode(), `pki/roles/${type}`, { allow_any_name: true, key_type: type, max_ttl: '72h' });
-  const folder = mkdtempSync(join(directory, 'certificates-'));
+  const folder = mkdtempSync(join(cluster.directory, 'certificates-'));
   writeFileSync(join(folder, 'ca.pem'), root);
   const issueAndVerify = async (node: TestNode, type: string, when: string): Promise<void> => {
     const { certificate } = await postOk(node, `pki/issue/${type}`, { common_name: `${type}.example.com`, ttl: '1h' });

@@ -1,5 +1,4 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { defaultRaftTimings } from '@lockstep/core/clocks/timings';
 import { Level } from 'level';
@@ -10,18 +9,14 @@ import { waitUntil } from '../../support/wait.ts';
 import { recordFigure } from '../../support/figures.ts';
 
 // Tests that a three-node cluster stays available, and that nodes repair themselves, when disks stall or lose data.
-const directory = mkdtempSync(join(tmpdir(), 'lockstep-disks-'));
 const hook = join(import.meta.dirname, 'hanging-disk.fixture.ts');
 const timeoutMs = 60_000;
 let cluster: TestCluster;
 
 beforeAll(async () => {
-  cluster = await TestCluster.start({ directory, nodes: 3, hasKv: true, nodeArguments: ['--import', hook] });
+  cluster = await TestCluster.start({ nodes: 3, hasKv: true, nodeArguments: ['--import', hook] });
 }, timeoutMs);
-afterAll(async () => {
-  await cluster?.stop();
-  rmSync(directory, { recursive: true, force: true });
-});
+afterAll(() => cluster.close());
 
 const nodeDirectory = (node: TestNode): string => dirname(node.configFile);
 const readLog = (node: TestNode): string => readFileSync(node.logFile, 'utf8');
@@ -159,7 +154,7 @@ test(
   async () => {
     const node = other(await cluster.waitForLeader());
     await write(node);
-    const older = join(directory, 'older-state');
+    const older = join(cluster.directory, 'older-state');
     await node.process.stop();
     cpSync(join(nodeDirectory(node), 'data', 'state'), older, { recursive: true });
     await node.open();

@@ -1,6 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { startWebhookReceiver } from './receiver.fixture.ts';
@@ -9,14 +6,9 @@ const hook = 'sys/events/webhooks/a';
 const pollOptions = { timeout: 60_000 };
 
 test('a new leader resumes from the replicated position, with the event that was in flight', async () => {
-  await using opened = new AsyncDisposableStack();
-  const directory = mkdtempSync(join(tmpdir(), 'lockstep-webhooks-'));
-  opened.defer(() => rmSync(directory, { recursive: true, force: true }));
-  const clusterOptions = { directory, nodes: 3, hasKv: true };
-  const cluster = await TestCluster.start(clusterOptions);
-  opened.defer(() => cluster.stop());
+  await using cluster = await TestCluster.start({ nodes: 3, hasKv: true });
   let isResponding = true;
-  const receiver = opened.use(await startWebhookReceiver((response) => isResponding && response.end()));
+  await using receiver = await startWebhookReceiver((response) => isResponding && response.end());
   const node = await cluster.waitForLeader();
   const put = (name: string): Promise<unknown> =>
     node.call('PUT', `secret/data/${name}`, { body: { data: { a: 'b' } } });

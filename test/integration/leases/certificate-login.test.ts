@@ -2,22 +2,16 @@ import { Agent, request } from 'node:https';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 
 // A client with a certificate from a trusted CA logs in through the TLS handshake alone.
-const directory = mkdtempSync(join(tmpdir(), 'lockstep-cert-login-'));
 let cluster: TestCluster;
 let node: TestNode;
 beforeAll(async () => {
-  cluster = await TestCluster.start({ directory, nodes: 1, hasTls: true, hasKv: true });
+  cluster = await TestCluster.start({ hasTls: true, hasKv: true });
   node = await cluster.waitForLeader();
 }, 120_000);
-afterAll(async () => {
-  await cluster.stop();
-  rmSync(directory, { recursive: true, force: true });
-});
+afterAll(() => cluster.close());
 
 interface Pair {
   readonly certificate: string;

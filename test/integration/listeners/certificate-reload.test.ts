@@ -131,10 +131,10 @@ test('a node renews its own certificate with the same key, names and CA, but not
   writeFileSync(join(identity, 'node.pem'), `${encodePem('CERTIFICATE', old)}\n`);
   process.kill(member.process.pid ?? expect.unreachable(), 'SIGHUP');
   await waitUntil(async () => {
-    const { subjectAltName, validFromDate } = await fetchCertificate('http', member.address);
+    const { subjectAltName, validFromDate } = await fetchCertificate('http', member.http);
     return subjectAltName === new X509Certificate(old).subjectAltName && validFromDate.getTime() > Date.now() - dayMs;
   });
-  expect((await fetchCertificate('http', member.address)).raw).toEqual(readDer('node.pem'));
+  expect((await fetchCertificate('http', member.http)).raw).toEqual(readDer('node.pem'));
   await member.data('GET', 'sys/mounts');
 
   // An attacker who can write to the data directory plants a forged certificate. The cluster CA must not sign a renewal

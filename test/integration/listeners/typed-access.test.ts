@@ -9,6 +9,7 @@ import { type DevPostgresql, startDevPostgresql } from '@lockstep/dev-cluster/de
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
+import { nextBasePort } from '../../support/cluster/ports.ts';
 
 // Tests the login, token, lease and database RPCs against a running node.
 const protos = loadProtos();
@@ -32,7 +33,7 @@ beforeAll(async () => {
         grpc: { ...config.grpc, tls: { certPem: peer.certPem, keyPem: peer.keyPem } },
       }),
     }),
-    startDevPostgresql(24_900),
+    startDevPostgresql(nextBasePort(1)),
   ]);
   defaultClient = open();
   await write('sys/policies/acl/web', { policy: 'path "database/creds/reader" { capabilities = ["read"] }' });

@@ -435,7 +435,7 @@ describe('one login for all namespaces', () => {
 describe('events', () => {
   const subscribe = (session: Session, query: string): ReturnType<typeof subscribeToEvents> =>
     subscribeToEvents(
-      { files: node.files, rootToken: node.rootToken, namespace: session.namespace },
+      { http: node.http, rootToken: node.rootToken, namespace: session.namespace },
       'kv-v1/*',
       session.token,
       query,

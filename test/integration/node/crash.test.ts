@@ -21,21 +21,17 @@ let cluster: TestCluster;
 beforeAll(async () => {
   mkdirSync(reports);
   process.env[variable] = 'canary-environment';
-  const clusterOptions = { directory: join(directory, 'cluster'), nodes: 1, hasKv: true };
-  cluster = await TestCluster.start({
-    ...clusterOptions,
-    nodeArguments: [
-      '--import',
-      `data:text/javascript,${encodeURIComponent(crash)}`,
-      `---directory=${s}`,
-      '---uncaught-exception',
-    ],
-  });
+  const nodeArguments = [
+    `--import=data:text/javascript,${encodeURIComponent(crash)}`,
+    `--report-directory=${reports}`,
+    '--report-uncaught-exception',
+  ];
+  cluster = await TestCluster.start({ directory: join(directory, 'cluster'), nodeArguments });
 }, timeoutMs);
 
 afterAll(async () => {
   delete process.env[variable];
-  await cluster?.stop();
+  await cluster?.close();
   rmSync(directory, { recursive: true, force: true });
 }, timeoutMs);
 

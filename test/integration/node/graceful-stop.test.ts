@@ -10,7 +10,7 @@ afterAll(() => cluster.close());
 
 /** Starts a write and holds its body back. The returned function sends the body and resolves with the status. */
 async function beginWrite(node: TestNode, key: string): Promise<() => Promise<unknown>> {
-  const sent = request(`${node.address}/v1/load/${key}`, {
+  const sent = request(`${node.http}/v1/load/${key}`, {
     method: 'POST',
     ca: readFileSync(node.caFile),
     headers: { 'X-Vault-Token': cluster.rootToken, Expect: '100-continue' },
@@ -51,7 +51,7 @@ test('on SIGTERM a leader under load transfers leadership, then finishes its req
     }
   });
   const [survivor] = followers;
-  const waitForWrites = (count: number): Promise<void> => survivor.until('writes', async () => written.length >= count);
+  const waitForWrites = (count: number): Promise<true> => survivor.until('writes', async () => written.length >= count);
   await waitForWrites(50);
 
   const finishWrite = await beginWrite(leader, 'slow');

@@ -45,7 +45,7 @@ test('rejects renegotiation', async () => {
 });
 
 test('tls_min_version tls13 refuses TLS 1.2', async () => {
-  const { configFile } = node.files;
+  const { configFile } = node;
   const written = { ...JSON.parse(readFileSync(configFile, 'utf8')).http, tls_min_version: 'tls13' };
   const { http } = readTestConfig({ http: written }, configFile);
   const strict = await startTestNode({

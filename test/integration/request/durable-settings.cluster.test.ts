@@ -1,14 +1,9 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 
 // Checks on three real nodes that security settings are durable. The tests depend on their order.
-const directory = mkdtempSync(join(tmpdir(), 'lockstep-settings-'));
 const timeoutMs = 240_000;
-const clusterOptions = { directory, nodes: 3, hasKv: true };
 let cluster: TestCluster;
 let before: object;
 
@@ -31,7 +26,7 @@ const settings: readonly (readonly [path: string, body: object])[] = [
 ];
 
 beforeAll(async () => {
-  cluster = await TestCluster.start(clusterOptions);
+  cluster = await TestCluster.start({ nodes: 3, hasKv: true });
   const leader = await cluster.waitForLeader();
   for (const [path, body] of settings) {
     const { status, text } = await leader.call('POST', path, { body: { ...body } });
@@ -40,10 +35,7 @@ beforeAll(async () => {
   before = await readSettings(leader);
 }, timeoutMs);
 
-afterAll(async () => {
-  await cluster?.stop();
-  rmSync(directory, { recursive: true, force: true });
-}, timeoutMs);
+afterAll(() => cluster.close());
 
 async function readSettings(node: TestNode): Promise<object> {
   const read: { [path: string]: unknown } = {};
@@ -94,7 +86,7 @@ test(
   'security settings survive a crash of all nodes',
   async () => {
     await Promise.all(cluster.nodes.map(({ process }) => process.kill()));
-    for (const { process } of cluster.nodes) process.start();
+    await cluster.open();
     for (const node of cluster.nodes) await node.waitUntilReady();
     for (const node of cluster.nodes) expect(await readSettings(node)).toEqual(before);
     expect(await triggerLockout('eve')).toEqual([200, 400, 400, 400, 400]);

@@ -1,7 +1,6 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { requestBreakGlassToken } from '@lockstep/server/features/seals/break-glass';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { readConfig } from '@lockstep/server/node/config';
 import { readTestConfig } from '@lockstep/server/node/config.fixture';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
@@ -91,10 +90,8 @@ test('the option is a boolean of the HTTP listener', () => {
 test('an operator without any token restarts a node with the option and generates a root token', async () => {
   await node.call('POST', 'auth/token/revoke-self');
   await node.stop();
-  const { configFile } = node.files;
-  const config = JSON.parse(readFileSync(configFile, 'utf8'));
-  writeFileSync(configFile, JSON.stringify({ ...config, http: { ...config.http, [option]: false } }));
-  Object.assign(node.config, readConfig(configFile));
+  const { http } = JSON.parse(readFileSync(node.configFile, 'utf8'));
+  node.configure({ http: { ...http, [option]: false } });
   await node.open();
   await waitUntil(async () => (await node.call('GET', attempt, { token: '' })).status === 200);
   expect(node.logged).toContain('unauthenticated-generate-root');

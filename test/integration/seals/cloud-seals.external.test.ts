@@ -5,7 +5,6 @@ import { findMotoServerCommand, type MotoServer, startMoto } from '@lockstep/sea
 import { type FakeAzure, startFakeAzure } from '@lockstep/seal/azure-key-vault/azure.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
-import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 
@@ -13,7 +12,6 @@ import type { TestNode } from '../../support/cluster/test-node.ts';
 // and run in order.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-clouds-'));
 const startTimeoutMs = 240_000;
-const choice = { directory, nodes: 3, hasTls: true, hasKv: true };
 let azure: FakeAzure;
 /** The AWS emulator. If it is not installed, only Azure is tested. */
 let moto: MotoServer | undefined;
@@ -24,16 +22,12 @@ beforeAll(async () => {
   moto = program === undefined ? undefined : await startMoto(program);
   azure = await startFakeAzure();
   const seal = [...(moto === undefined ? [] : [await awsSeal(moto)]), azureSeal()];
-  for (const { configFile } of (await TestCluster.create(choice)).nodes) {
-    const { dev: _, ...config } = JSON.parse(readFileSync(configFile, 'utf8'));
-    writeFileSync(configFile, JSON.stringify({ ...config, seal }));
-  }
   const init = { recovery_shares: 5, recovery_threshold: 3 };
-  cluster = await TestCluster.start({ ...choice, init });
+  cluster = await TestCluster.start({ nodes: 3, hasTls: true, hasKv: true, settings: { seal, dev: undefined }, init });
 }, startTimeoutMs);
 
 afterAll(async () => {
-  await cluster?.stop();
+  await cluster?.close();
   await Promise.all([moto?.close(), azure?.close()]);
   rmSync(directory, { recursive: true, force: true });
 }, startTimeoutMs);
@@ -67,7 +61,7 @@ async function killAll(): Promise<void> {
 }
 
 async function startAll(): Promise<void> {
-  for (const { process } of cluster.nodes) process.start();
+  await cluster.open();
   await Promise.all(cluster.nodes.map((node) => node.waitUntilReady()));
   await cluster.waitForLeader();
 }
@@ -197,7 +191,7 @@ test(
   async () => {
     await azure.close();
     await killAll();
-    for (const { process } of cluster.nodes) process.start();
+    await cluster.open();
     for (const node of cluster.nodes) {
       await node.waitUntilResponding();
       for (const key of [newKeys[1], newKeys[2]])

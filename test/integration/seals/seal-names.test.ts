@@ -2,14 +2,9 @@ import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Secret } from '@lockstep/contract/secret';
-import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { nextBasePort } from '../../support/cluster/ports.ts';
-import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import { startTestNode, TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
 import { createSealsSchema } from '@lockstep/server/features/seals/seal-config';
-import { readConfig } from '@lockstep/server/node/config';
-import { openNode } from '@lockstep/server/node/open-node';
-import { createLogger } from '@lockstep/server/telemetry/log';
 import { expect, onTestFinished, test } from 'vitest';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 
@@ -46,11 +41,10 @@ test('a named static seal replaces the one that an earlier build recorded as "st
 });
 
 test('automatic initialization does not retry invalid seals', options, async () => {
-  const directory = createTemporaryFolder('lockstep-seal-names-').path;
-  const { nodes } = await openClusterFiles({ directory, nodes: 1, basePort: nextBasePort(), plainHttp: true });
-  const config = { ...readConfig(nodes[0]!.configFile), seals: [...configure('east'), ...configure('east')] };
-  const log = createLogger({ node: 'a', wallMs: Date.now, write: () => undefined });
-  const node = await openNode(config, log, () => expect.unreachable());
-  onTestFinished(node.close);
-  await expect(node.initialize(Secret.fromText(`hvs.${'a'.repeat(24)}`))).rejects.toThrow('different names');
+  const seals = [...configure('east'), ...configure('east')];
+  await using cluster = await TestCluster.create({ isInProcess: true, change: (config) => ({ ...config, seals }) });
+  await cluster.open();
+  await expect(cluster.first.server.initialize(Secret.fromText(`hvs.${'a'.repeat(24)}`))).rejects.toThrow(
+    'different names',
+  );
 });

@@ -1,58 +1,37 @@
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { nextBasePort } from '../../support/cluster/ports.ts';
-import { TestNode } from '../../support/cluster/test-node.ts';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { waitUntil } from '../../support/wait.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
 // Tests restores on three nodes whose free disk space is simulated.
-const directory = mkdtempSync(join(tmpdir(), 'lockstep-restore-space-'));
 const timeoutMs = 180_000;
 const ampleBytes = 2 ** 40;
-let nodes: readonly TestNode[] = [];
+let cluster: TestCluster;
 let file: Buffer;
 
 beforeAll(async () => {
-  const cluster = await openClusterFiles({ directory, nodes: 3, basePort: nextBasePort(), plainHttp: true });
-  nodes = cluster.nodes.map((files) => new TestNode({ ...cluster, nodes: [files] }, {}));
-  for (const node of nodes) await node.open();
-  const { body } = await (await findLeader()).call('PUT', 'sys/init', { body: {} });
-  for (const node of nodes) node.rootToken = String(body['root_token']);
-  for (const node of nodes) await waitUntil(async () => (await node.call('GET', 'sys/mounts')).status === 200);
-  await (await findLeader()).call('POST', 'sys/mounts/secret', { body: { type: 'kv' } });
+  cluster = await TestCluster.start({ nodes: 3, isInProcess: true });
+  await (await cluster.waitForLeader()).call('POST', 'sys/mounts/secret', { body: { type: 'kv' } });
   await write('saved');
   file = Buffer.from(await (await callSnapshot('GET')).arrayBuffer());
 }, timeoutMs);
-afterAll(async () => {
-  await Promise.all(nodes.map((node) => node.stop()));
-  rmSync(directory, { recursive: true });
-});
-
-async function findLeader(): Promise<TestNode> {
-  let leader: TestNode | undefined;
-  await waitUntil(async () => {
-    const replies = await Promise.all(nodes.map((node) => node.call('GET', 'sys/leader').catch(() => undefined)));
-    leader = nodes[replies.findIndex((reply) => reply?.body['is_self'] === true)];
-    return leader !== undefined;
-  });
-  return leader!;
-}
+afterAll(() => cluster.close());
 
 async function findFollower(): Promise<TestNode> {
-  const leader = await findLeader();
-  return nodes.find((node) => node !== leader)!;
+  const leader = await cluster.waitForLeader();
+  return cluster.nodes.find((node) => node !== leader)!;
 }
 
 async function callSnapshot(method: string, body?: Buffer): Promise<Response> {
-  const { files, rootToken } = await findLeader();
+  const { http, rootToken } = await cluster.waitForLeader();
   const init = { method, headers: { 'X-Vault-Token': rootToken }, ...(body && { body }) };
-  return await fetch(`${files.http}/v1/sys/storage/raft/snapshot`, init);
+  return await fetch(`${http}/v1/sys/storage/raft/snapshot`, init);
 }
 
 async function write(value: string): Promise<void> {
-  expect((await (await findLeader()).call('POST', 'secret/a', { body: { value } })).status).toBe(204);
+  expect((await (await cluster.waitForLeader()).call('POST', 'secret/a', { body: { value } })).status).toBe(204);
 }
 
 const read = async (node: TestNode): Promise<unknown> => (await node.call('GET', 'secret/a')).body['data'];
@@ -83,7 +62,7 @@ test.each([
     const response = await callSnapshot('POST', file);
     const errors = [expect.stringMatching(message(short.name))];
     expect([response.status, await response.json()]).toEqual([507, { errors }]);
-    for (const node of nodes) expect([await read(node), listFiles(node)]).toEqual([{ value: what }, []]);
+    for (const node of cluster.nodes) expect([await read(node), listFiles(node)]).toEqual([{ value: what }, []]);
     await write('afterwards');
     await freeDisk(short);
   },
@@ -96,8 +75,8 @@ test(
     const down = await findFollower();
     await down.stop();
     expect((await callSnapshot('POST', file)).status).toBe(200);
-    const leader = await findLeader();
-    const follower = nodes.find((node) => node !== leader && node !== down)!;
+    const leader = await cluster.waitForLeader();
+    const follower = cluster.nodes.find((node) => node !== leader && node !== down)!;
     expect(await read(follower)).toEqual({ value: 'saved' });
     const other = Buffer.from(await (await callSnapshot('GET')).arrayBuffer());
     for (const node of [follower, leader]) {

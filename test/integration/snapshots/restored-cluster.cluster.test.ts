@@ -1,30 +1,21 @@
-import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { copyFileSync, existsSync, readFileSync } from 'node:fs';
 import { request } from 'node:https';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
-import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
+import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { extractSnapshotArchive } from '@lockstep/storage/snapshot-archive/archive';
 
 // Tests snapshot restores on a cluster of three node processes.
-const folder = mkdtempSync(join(tmpdir(), 'lockstep-restored-'));
 const timeoutMs = 180_000;
 let cluster: TestCluster;
 
 beforeAll(async () => {
-  cluster = await start('own', 22_800);
+  cluster = await TestCluster.start({ nodes: 3, hasTls: true, hasKv: true });
 }, 3 * timeoutMs);
-afterAll(async () => {
-  await cluster?.stop();
-  rmSync(folder, { recursive: true, force: true });
-});
-
-const start = (name: string, basePort: number): Promise<TestCluster> =>
-  TestCluster.start({ directory: join(folder, name), nodes: 3, hasTls: true, hasKv: true });
+afterAll(() => cluster.close());
 
 interface RawResponse {
   readonly status: number;
@@ -75,35 +66,22 @@ async function callWithToken(
   token: string,
   { node, method, path, headers }: { node?: TestNode; method: string; path: string; headers?: Record<string, string> },
 ): Promise<AdminResponse> {
-  const { http: address } = node ?? (await cluster.waitForLeader());
-  return await sendAdminRequest({
-    address,
-    caFile: cluster.caFile,
-    method,
-    path,
-    token,
-    ...(headers && { headers }),
-  });
+  return await (node ?? (await cluster.waitForLeader())).call(method, path, { token, headers });
 }
 
 async function put(target: TestCluster, path: string, value: string): Promise<void> {
-  const response = await target.call(await target.waitForLeader(), 'POST', `secret/data/${path}`, { data: { value } });
-  expect(response.status).toBe(200);
+  await (await target.waitForLeader()).data('POST', `secret/data/${path}`, { data: { value } });
 }
 
-async function readValue(target: TestCluster, node: TestNode, path: string): Promise<unknown> {
-  const { status, body } = await target.call(node, 'GET', `secret/data/${path}`);
+async function readValue(node: TestNode, path: string): Promise<unknown> {
+  const { status, body } = await node.call('GET', `secret/data/${path}`);
   if (status === 404) return undefined;
   expect(status).toBe(200);
   return (body as { data: { data: { value: unknown } } }).data.data.value;
 }
 
-async function until(condition: () => boolean): Promise<void> {
-  await expect.poll(condition, { timeout: timeoutMs, interval: 1 }).toBe(true);
-}
-
 const readFromAllNodes = async (path: string): Promise<readonly unknown[]> =>
-  await Promise.all(cluster.nodes.map((node) => readValue(cluster, node, path)));
+  await Promise.all(cluster.nodes.map((node) => readValue(node, path)));
 
 describe('a cluster', () => {
   let saved: Buffer;
@@ -218,7 +196,9 @@ describe('a cluster', () => {
       // propose the restore.
       const other = cluster.nodes.find((node) => node !== leader)!;
       const id = await readSavedId(file);
-      await until(() => existsSync(join(folder, 'own', other.name, 'data', 'restores', `${id}.saved`)));
+      await expect
+        .poll(() => existsSync(join(other.dataDirectory, 'restores', `${id}.saved`)), { interval: 1 })
+        .toBe(true);
       await leader.process.kill();
       const status = await restoring;
       await leader.open();
@@ -249,8 +229,7 @@ test(
   async () => {
     await put(cluster, 'moved', 'along');
     const file = await save(cluster, await cluster.waitForLeader());
-    const choice = { directory: join(folder, 'other'), nodes: 1, hasTls: true, hasKv: true };
-    const other = await TestCluster.start(choice);
+    await using other = await TestCluster.start({ hasTls: true, hasKv: true });
     await put(other, 'own', 'of the other');
     const refused = await restore(other, file);
     expect([refused.status, refused.text]).toEqual([400, expect.stringMatching(/restore it by force/)]);
@@ -259,28 +238,22 @@ test(
       400,
       expect.stringMatching(/seals that this node can't open \(static\)/),
     ]);
-    expect(await readValue(other, other.nodes[0]!, 'own')).toBe('of the other');
-    await other.stop();
+    expect(await readValue(other.nodes[0]!, 'own')).toBe('of the other');
 
     // Give the new cluster the same seal key, as if both used one KMS key.
-    const sharing = { ...choice, directory: join(folder, 'sharing') };
-    await TestCluster.create(sharing);
-    copyFileSync(join(folder, 'own', 'seal.key'), join(sharing.directory, 'seal.key'));
-    const destination = await TestCluster.start(sharing);
-    try {
-      const accepted = await restore(destination, file, true);
-      expect([accepted.status, accepted.text]).toEqual([200, expect.stringMatching(/"sealed":false/)]);
-      // The restore replaced the destination's root token with that of the source cluster.
-      const [node] = destination.nodes;
-      await expect
-        .poll(() => exchange(cluster, node!, { method: 'GET', path: 'secret/data/moved' }, destination.caFile), {
-          timeout: timeoutMs,
-        })
-        .toMatchObject({ status: 200 });
-      expect((await node!.call('GET', 'secret/data/own')).status).toBe(403);
-    } finally {
-      await destination.stop();
-    }
+    await using destination = await TestCluster.create({ hasTls: true, hasKv: true });
+    copyFileSync(join(cluster.directory, 'seal.key'), join(destination.directory, 'seal.key'));
+    await destination.start();
+    const accepted = await restore(destination, file, true);
+    expect([accepted.status, accepted.text]).toEqual([200, expect.stringMatching(/"sealed":false/)]);
+    // The restore replaced the destination's root token with that of the source cluster.
+    const [node] = destination.nodes;
+    await expect
+      .poll(() => exchange(cluster, node!, { method: 'GET', path: 'secret/data/moved' }, destination.caFile), {
+        timeout: timeoutMs,
+      })
+      .toMatchObject({ status: 200 });
+    expect((await node!.call('GET', 'secret/data/own')).status).toBe(403);
   },
   timeoutMs,
 );

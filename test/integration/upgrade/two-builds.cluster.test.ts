@@ -1,12 +1,10 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
-import { isObject } from '@lockstep/contract/fields';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
@@ -17,17 +15,12 @@ const lockstep = fileURLToPath(new URL('../../../scripts/lockstep', import.meta.
 const newer = ['--import', join(import.meta.dirname, 'newer-build.fixture.ts')];
 /** Generous timeout, because cold starts and elections can take minutes on a busy machine. */
 const timeoutMs = 300_000;
-const directory = mkdtempSync(join(tmpdir(), 'lockstep-two-builds-'));
 let cluster: TestCluster;
 
 beforeAll(async () => {
-  const choice = { directory, nodes: 3, hasKv: true };
-  cluster = await TestCluster.start(choice);
+  cluster = await TestCluster.start({ nodes: 3, hasKv: true });
 }, timeoutMs);
-afterAll(async () => {
-  await cluster?.stop();
-  rmSync(directory, { recursive: true, force: true });
-}, timeoutMs);
+afterAll(() => cluster.close());
 
 const nodeAt = (index: number): TestNode => cluster.nodes[index] ?? expect.unreachable();
 
@@ -46,14 +39,9 @@ async function runUpgradeCommand(verb: string): Promise<string> {
 
 /** Polls until the upgrade status reports the given blocker. Members report their versions once per second. */
 async function waitForBlocker(blocker: string): Promise<void> {
-  const deadline = performance.now() + timeoutMs / 3;
-  for (;;) {
-    const { data } = (await nodeAt(0).call('GET', 'sys/cluster/upgrade')).body;
-    if (isObject(data) && data['next_fact_version'] === newestFactVersion + 1 && data['blocked_reason'] === blocker)
-      return;
-    if (performance.now() > deadline) throw new Error(`timed out waiting for upgrade blocker: ${blocker}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
+  await expect
+    .poll(async () => (await nodeAt(0).call('GET', 'sys/cluster/upgrade')).body['data'])
+    .toMatchObject({ next_fact_version: newestFactVersion + 1, blocked_reason: blocker });
 }
 
 async function readOrWriteWord(node: TestNode, value?: string): Promise<unknown> {

@@ -1,27 +1,21 @@
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { verifyAuditTrail } from '@lockstep/audit/verify-trail';
 import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
-import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { nextBasePort } from '../../support/cluster/ports.ts';
-import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import { startTestNode, TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { readConfig } from '@lockstep/server/node/config';
-import { openNode } from '@lockstep/server/node/open-node';
-import { createLogger } from '@lockstep/server/telemetry/log';
+import type { NodeConfig } from '@lockstep/server/node/config';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { buildConsoleHeaders } from '../../support/console-session.fixture.ts';
 import { fetchNodeMetrics } from '../../support/node-metrics.ts';
 import { openNodeClient, pkiRoleName, setUpPki } from '../../support/pki-cluster.ts';
-import { createTemporaryFolder } from '../../support/temporary-folder.ts';
-import { pollUntil } from '../../support/wait.ts';
+import { waitUntil } from '../../support/wait.ts';
 
 const timeoutMs = 45_000;
-const folder = createTemporaryFolder('lockstep-workers-');
 let cluster: TestCluster;
 /** The node with two request workers. */
 let node: TestNode;
@@ -68,7 +62,7 @@ const createToken = async (agent: Agent): Promise<string> =>
 /** Connects until both workers run requests themselves. The main thread has the id 0. */
 async function connectToBothWorkers(): Promise<void> {
   const byThread = new Map<unknown, Agent>();
-  await pollUntil(timeoutMs, async () => {
+  await waitUntil(async () => {
     const agent = createAgent();
     const threadId = await getThreadId(agent);
     if (threadId === 0 || byThread.has(threadId)) agent.destroy();
@@ -79,7 +73,7 @@ async function connectToBothWorkers(): Promise<void> {
 }
 
 async function makeLeader(leader: TestNode): Promise<void> {
-  await pollUntil(timeoutMs, async () => {
+  await waitUntil(async () => {
     if ((await cluster.waitForLeader()) === leader) return true;
     await leader.call('POST', 'sys/cluster/transfer', { body: { node: leader.name } });
     return false;
@@ -95,27 +89,22 @@ async function expectTwoWorkers(): Promise<void> {
 async function blockFirstWorker(ms: number): Promise<{ readonly response: Promise<AdminResponse> }> {
   const path = `secret/data/fault/block/${ms}`;
   const response = call(first, `GET ${path}`);
-  await pollUntil(timeoutMs, () => readFileSync(node.auditFile, 'utf8').includes(path));
+  await waitUntil(() => readFileSync(node.auditFile, 'utf8').includes(path));
   return { response };
 }
 
 beforeAll(async () => {
-  const config = { directory: folder.path, nodes: 3, hasTls: true, hasKv: true };
-  for (const [at, { configFile }] of (await TestCluster.create(config)).nodes.entries()) {
-    const settings = { request_workers: at === 0 ? 2 : 0, audit_by_api: { directory: '.' } };
-    writeFileSync(configFile, JSON.stringify({ ...JSON.parse(readFileSync(configFile, 'utf8')), ...settings }));
-  }
+  const settings = { audit_by_api: { directory: '.' } };
   const nodeArguments = ['--import', new URL('./fault-routes.fixture.ts', import.meta.url).href];
-  cluster = await TestCluster.start({ ...config, nodeArguments });
-  node = cluster.nodes[0]!;
+  cluster = await TestCluster.create({ nodes: 3, workers: 0, hasTls: true, hasKv: true, settings, nodeArguments });
+  node = cluster.first;
+  node.configure({ request_workers: 2 });
+  await cluster.start();
   await makeLeader(node);
   await connectToBothWorkers();
 }, 4 * timeoutMs);
 
-afterAll(async () => {
-  await cluster?.stop();
-  folder.remove();
-}, timeoutMs);
+afterAll(() => cluster.close());
 
 describe('a node with two request workers', { timeout: timeoutMs }, () => {
   it('shows a write to the other worker at once, in reads and lists', async () => {
@@ -244,8 +233,7 @@ describe('a node with two request workers', { timeout: timeoutMs }, () => {
     for (const agent of [first, second])
       expect((await call(agent, 'GET secret/data/counter')).text).toContain('sealed');
     await cluster.waitForLeader();
-    await pollUntil(
-      timeoutMs,
+    await waitUntil(
       async () =>
         (await cluster.nodes[1]!.call('POST', 'secret/data/counter', { body: { data: { value: 'while sealed' } } }))
           .status === 200,
@@ -289,7 +277,7 @@ describe('a node with two request workers', { timeout: timeoutMs }, () => {
     // A read fails while the node has no leader, but never returns the old value.
     for (const agent of [first, second]) {
       let value: unknown;
-      await pollUntil(timeoutMs, async () => (value = await read(agent, 'installed')) !== undefined);
+      await waitUntil(async () => (value = await read(agent, 'installed')) !== undefined);
       expect(value).toBe('new');
     }
     expect(await metric('lockstep_raft_snapshots_installed_total')).toBeGreaterThan(0);
@@ -313,10 +301,10 @@ describe('a node with two request workers', { timeout: timeoutMs }, () => {
       }
       agent.destroy();
     });
-    await pollUntil(timeoutMs, () => answered.length > 50);
+    await waitUntil(() => answered.length > 50);
     await expect(call(first, 'GET secret/data/fault/exit')).rejects.toThrow();
     const count = answered.length;
-    await pollUntil(timeoutMs, () => answered.length > count + 50);
+    await waitUntil(() => answered.length > count + 50);
     isStopping = true;
     await Promise.all(load);
     await write(second, 'restarted', 'yes');
@@ -334,18 +322,7 @@ describe('a node with two request workers', { timeout: timeoutMs }, () => {
   });
 
   it('does not share its port with another node', async () => {
-    const other = await openClusterFiles({
-      directory: join(folder.path, 'other'),
-      nodes: 1,
-      basePort: nextBasePort(),
-      plainHttp: true,
-    });
-    const config = {
-      ...readConfig(other.nodes[0]!.configFile),
-      http: readConfig(node.configFile).http,
-      requestWorkers: 2,
-    };
-    const log = createLogger({ node: 'other', wallMs: Date.now, write: () => undefined });
-    await expect(openNode(config, log, () => undefined)).rejects.toThrow('EADDRINUSE');
+    const change = (config: NodeConfig): NodeConfig => ({ ...config, http: node.config.http });
+    await expect(startTestNode({ workers: 2, change })).rejects.toThrow('EADDRINUSE');
   });
 });

@@ -1,8 +1,8 @@
-import { type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
+import { type AdminRequest, type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createMfaUser, getAt } from '../../support/login-mfa.fixture.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import type { TestCallOptions, TestNode } from '../../support/cluster/test-node.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
 
 // Anyone can obtain a wrapping token from a public route, so that token must be worth nothing but its response.
@@ -30,7 +30,7 @@ beforeAll(async () => {
 });
 afterAll(() => node.close());
 
-const send = (method: string, path: string, options: TestCallOptions & { localAddress?: string } = {}) =>
+const send = (method: string, path: string, options: Partial<AdminRequest> = {}) =>
   sendAdminRequest({ address: node.http, caFile: node.caFile, method, path, headers, ...options });
 const getTtl = ({ body }: AdminResponse): unknown => getAt(body, 'wrap_info.ttl');
 const getToken = ({ body }: AdminResponse): string => String(getAt(body, 'wrap_info.token'));

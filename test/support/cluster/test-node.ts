@@ -202,7 +202,7 @@ export class TestNode implements DevNodeFiles {
   async until<T>(subject: string, condition: (node: this) => T | Promise<T>): Promise<Truthy<T>> {
     let lastError = '';
     const check = async (): Promise<T | undefined> => {
-      const result = await Promise.try(condition, this).catch((error: unknown) => void (lastError = String(error)));
+      const result = await (async () => condition(this))().catch((error: unknown) => void (lastError = String(error)));
       if (!result && !this.isRunning) throw new Error(`stopped while waiting for: ${subject}`);
       return result;
     };

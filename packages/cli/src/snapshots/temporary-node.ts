@@ -1,4 +1,4 @@
-import { randomUUID } from 'node:crypto';
+import { randomUUID, randomInt } from 'node:crypto';
 import { mkdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
@@ -182,8 +182,9 @@ async function buildTemporaryConfig(
   folder: string,
   provided: JsonObject,
 ): Promise<{ readonly config: JsonObject; readonly address: string }> {
-  const { nextBasePort, pickPorts } = await import('@lockstep/dev-cluster/free-ports');
-  const [ports] = await pickPorts(1, nextBasePort());
+  const { pickPorts } = await import('@lockstep/dev-cluster/free-ports');
+  // The ports are just below the range from which the kernel numbers outbound connections.
+  const [ports] = await pickPorts(1, randomInt(32_000, 32_760));
   const at = (port: number | undefined): JsonObject => ({ address: `127.0.0.1:${port}` });
   mkdirSync(join(folder, 'audit'));
   const config = {

@@ -1,13 +1,12 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
-import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
+import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import { TestCluster } from '../../../support/cluster/test-cluster.ts';
-import type { TestNode } from '../../../support/cluster/test-node.ts';
+import type { JsonFields, TestNode } from '../../../support/cluster/test-node.ts';
 import { recheckIssuedCredentialsAfterMs } from '@lockstep/server/limits';
 import { type ExternalCallPausePoint, getExternalSystemPlugin, FakeExternalSystem } from './external-system.fixture.ts';
+import { waitUntil } from '../../../support/wait.ts';
 
 // Kills or pauses a node while it handles database credential requests, with one request held at each processing stage.
 // No client may receive an invalid credential, and no database account may be orphaned.
@@ -31,17 +30,12 @@ const rows = operations.flatMap((operation) => steps.map(([role, stage]) => [ope
 /** Cold starts and elections can take minutes on a heavily loaded machine. */
 const timeoutMs = 300_000;
 const external = new FakeExternalSystem();
-const directory = mkdtempSync(join(tmpdir(), 'lockstep-broken-off-'));
 let cluster: TestCluster;
 
 beforeAll(async () => {
-  const choice = { directory, nodes: 3, hasKv: true };
-  for (const { configFile } of (await TestCluster.create(choice)).nodes) {
-    const config = JSON.parse(readFileSync(configFile, 'utf8'));
-    writeFileSync(configFile, JSON.stringify({ ...config, database_plugins: [getExternalSystemPlugin()] }));
-  }
+  const settings = { database_plugins: [getExternalSystemPlugin()] };
   const nodeArguments = ['--import', join(import.meta.dirname, 'delayed-responses.fixture.ts')];
-  cluster = await TestCluster.start({ ...choice, nodeArguments });
+  cluster = await TestCluster.start({ nodes: 3, settings, nodeArguments });
   const address = await external.start();
   const [node = expect.unreachable()] = cluster.nodes;
   await callOrThrow(node, 'POST', 'sys/mounts/database', { type: 'database' });
@@ -52,45 +46,25 @@ beforeAll(async () => {
 }, timeoutMs);
 
 afterAll(async () => {
-  await cluster?.stop();
+  await cluster?.close();
   await external.stop();
-  rmSync(directory, { recursive: true, force: true });
 }, timeoutMs);
 
-type Body = Parameters<TestCluster['call']>[3];
-
-async function callOrThrow(node: TestNode, method: string, path: string, body?: Body): Promise<AdminResponse['body']> {
+async function callOrThrow(
+  node: TestNode,
+  method: string,
+  path: string,
+  body?: JsonFields,
+): Promise<AdminResponse['body']> {
   const response = await node.call(method, path, { body });
   if (response.status >= 300)
     throw new Error(`${node.name}: ${method} ${path} is ${response.status}: ${response.text}`);
   return response.body;
 }
 
-/** Sends a request with the test's full timeout. Returns undefined if the connection fails. */
-function callWithLongTimeout(
-  node: TestNode,
-  method: string,
-  path: string,
-  body?: Body,
-): Promise<AdminResponse | undefined> {
-  return sendAdminRequest({
-    address: node.http,
-    caFile: cluster.caFile,
-    token: cluster.rootToken,
-    method,
-    path,
-    withinMs: timeoutMs,
-    ...(body === undefined ? {} : { body }),
-  }).catch(() => undefined);
-}
-
-async function until(description: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + timeoutMs / 3;
-  while (!(await condition())) {
-    if (performance.now() > deadline) throw new Error(`timed out waiting until ${description}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}
+/** Returns undefined if the connection fails. */
+const tryCall = (node: TestNode, method: string, path: string, body?: JsonFields): Promise<AdminResponse | undefined> =>
+  node.call(method, path, { body }).catch(() => undefined);
 
 interface Credential {
   readonly leaseId: string;
@@ -160,21 +134,21 @@ class Round {
   async #holdResponses(): Promise<void> {
     writeFileSync(this.flag, '');
     external.release((call) => call.endsWith(' create recorded'));
-    await until('a response is held', () => existsSync(join(dirname(this.flag), 'HELD')));
+    await waitUntil(() => existsSync(join(dirname(this.flag), 'HELD')), 'a response is held');
     external.release((call) => call.endsWith(' recorded'));
-    await until(
-      'the lease is revoked',
+    await waitUntil(
       async () => !(await isLeased(this.witness, this.getCredential('revoke', 'recorded'))),
+      'the lease is revoked',
     );
     const renewed = { lease_id: this.getCredential('renew', 'recorded').leaseId };
-    await until('the lease is renewed', async () => {
+    await waitUntil(async () => {
       const { body } = await this.witness.call('POST', 'sys/leases/lookup', { body: renewed });
       return (body['data'] as { last_renewal: unknown }).last_renewal !== null;
-    });
+    }, 'the lease is renewed');
   }
 
   #send(role: string): void {
-    const send = (method: string, path: string, body?: Body) => callWithLongTimeout(this.node, method, path, body);
+    const send = (method: string, path: string, body?: JsonFields) => tryCall(this.node, method, path, body);
     const getLeaseId = (operation: Operation): string => this.getCredential(operation, role).leaseId;
     this.responses.set(`create ${role}`, send('GET', `database/creds/${role}`));
     this.responses.set(`renew ${role}`, send('POST', 'sys/leases/renew', { lease_id: getLeaseId('renew') }));
@@ -186,14 +160,14 @@ class Round {
 }
 
 async function revokeAll(node: TestNode): Promise<void> {
-  await until('every lease is being revoked', async () => {
+  await waitUntil(async () => {
     const response = await node.call('POST', 'sys/leases/revoke-prefix/database/creds', { body: { sync: false } });
     return response.status === 204;
-  });
-  await until('no lease is left', async () => {
+  }, 'every lease is being revoked');
+  await waitUntil(async () => {
     const listed = await node.call('GET', 'sys/leases/lookup/database/creds?list=true');
     return listed.status === 404;
-  });
+  }, 'no lease is left');
 }
 
 describe('a node killed with requests in flight', () => {
@@ -219,7 +193,7 @@ describe('a node killed with requests in flight', () => {
         const revoked = round.getCredential(operation, role);
         // The revocation was never recorded, so the credential stays valid.
         if (role === 'begun') expect(await isActive(witness, revoked)).toBe(true);
-        else await until('the account is revoked', () => !external.accounts.has(revoked.username));
+        else await waitUntil(() => !external.accounts.has(revoked.username), 'the account is revoked');
       }
     },
     timeoutMs,
@@ -229,7 +203,7 @@ describe('a node killed with requests in flight', () => {
     'leaves no external accounts after the leases end',
     async () => {
       await revokeAll(round.witness);
-      await until('no external account is left', () => external.accounts.size === 0);
+      await waitUntil(() => external.accounts.size === 0, 'no external account is left');
       await round.node.open();
       rmSync(round.flag);
       await round.node.waitUntilReady();
@@ -245,14 +219,14 @@ describe('a node paused with requests in flight until its leases end', () => {
     await round.begin();
     round.node.process.pause();
     for (const { process } of round.others) process.resume();
-    await until('another node leads', async () => {
+    await waitUntil(async () => {
       const { body } = await round.witness.call('GET', 'sys/leader');
       return body['leader_address'] !== '' && body['leader_address'] !== round.node.http;
-    });
+    }, 'another node leads');
     await revokeAll(round.witness);
     // Let the paused node's calls to the external system take effect now.
     external.release(() => true);
-    await until('an account is created late', () => external.accounts.size > 0);
+    await waitUntil(() => external.accounts.size > 0, 'an account is created late');
     rmSync(round.flag);
     round.node.process.resume();
     await Promise.all(round.responses.values());
@@ -278,11 +252,12 @@ describe('a node paused with requests in flight until its leases end', () => {
       const issued = responses.flatMap((response) =>
         response?.status === 200 ? [parseCredential(response.body).username] : [],
       );
-      await until('the other accounts are revoked', () =>
-        [...external.accounts].every((username) => issued.includes(username)),
+      await waitUntil(
+        () => [...external.accounts].every((username) => issued.includes(username)),
+        'the other accounts are revoked',
       );
       await revokeAll(round.witness);
-      await until('no external account is left', () => external.accounts.size === 0);
+      await waitUntil(() => external.accounts.size === 0, 'no external account is left');
     },
     timeoutMs,
   );
@@ -297,15 +272,15 @@ test(
     const [flag, heldMarker] = ['HOLD', 'HELD'].map((name) => join(dirname(node.configFile), name)) as [string, string];
     rmSync(heldMarker, { force: true });
     writeFileSync(flag, '');
-    const response = callWithLongTimeout(node, 'POST', 'auth/userpass/login/late', { password: 'late' });
-    await until('the response is held', () => existsSync(heldMarker));
+    const response = tryCall(node, 'POST', 'auth/userpass/login/late', { password: 'late' });
+    await waitUntil(() => existsSync(heldMarker), 'the response is held');
     // Start the timer only after the response is held. The node's own timer starts when the request arrives, so an
     // earlier start could end the wait before the node's threshold has passed.
     const startMs = performance.now();
     await callOrThrow(witness, 'DELETE', 'sys/auth/userpass');
-    await until(
-      'the revalidation threshold has passed',
+    await waitUntil(
       () => performance.now() - startMs > recheckIssuedCredentialsAfterMs,
+      'the revalidation threshold has passed',
     );
     rmSync(flag);
     expect((await response)?.status).toBeGreaterThanOrEqual(400);
@@ -325,7 +300,7 @@ test(
     const { data } = await callOrThrow(leader, 'POST', 'sys/leases/lookup', { lease_id: leaseId });
     expect(data).toMatchObject({ renewable: false });
     external.release(() => true);
-    await until('the account is revoked', () => !external.accounts.has(username));
+    await waitUntil(() => !external.accounts.has(username), 'the account is revoked');
   },
   timeoutMs,
 );
@@ -336,17 +311,17 @@ test(
     const [node = expect.unreachable(), witness = expect.unreachable()] = cluster.nodes;
     external.hold({ pid: node.process.pid ?? expect.unreachable(), operation: 'create', role: 'late' }, 'received');
     await callOrThrow(witness, 'POST', 'database/roles/late', { db_name: 'outside', creation_statements: 'any' });
-    const response = callWithLongTimeout(node, 'GET', 'database/creds/late');
+    const response = tryCall(node, 'GET', 'database/creds/late');
     await external.allArrived();
     await callOrThrow(witness, 'DELETE', 'sys/mounts/database');
-    await until('no lease is left', async () => {
+    await waitUntil(async () => {
       const listed = await witness.call('GET', 'sys/leases/lookup/database/creds?list=true');
       return listed.status === 404;
-    });
+    }, 'no lease is left');
     external.release(() => true);
     await external.allCompleted((call) => call.endsWith(' create late'));
     expect((await response)?.status).toBeGreaterThanOrEqual(400);
-    await until('no external account is left', () => external.accounts.size === 0);
+    await waitUntil(() => external.accounts.size === 0, 'no external account is left');
   },
   timeoutMs,
 );
