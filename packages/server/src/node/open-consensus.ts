@@ -154,6 +154,14 @@ function toMembershipOptions(
   return { members, isJoining, region, initialPrimaryRegion };
 }
 
+/**
+ * Starts an election at once if the cluster has no other member, so that the node does not wait for a leader that
+ * cannot exist. A single voter with learners still waits, because a learner may report a promotion or a disk rollback.
+ */
+export function campaignIfOnlyMember(consensus: ConsensusNode): void {
+  if (listMemberIds(consensus.status().membership).length === 1) consensus.campaign();
+}
+
 /** Logs leader changes and the loss of quorum until `opened` is disposed. */
 export function startQuorumStatusLogger(consensus: ConsensusNode, log: Logger, opened: AsyncDisposableStack): void {
   const quorumLog = new QuorumStatusLogger(log.named('raft'));

@@ -26,7 +26,14 @@ import { startListeners } from './listen.ts';
 import { autoInitialize } from './initialize-node.ts';
 import type { NodeContext } from './node-context.ts';
 import { defineDiagnosticQueries } from './node-diagnostics.ts';
-import { hasPeers, openConsensus, openRaftLog, setTimer, startQuorumStatusLogger } from './open-consensus.ts';
+import {
+  campaignIfOnlyMember,
+  hasPeers,
+  openConsensus,
+  openRaftLog,
+  setTimer,
+  startQuorumStatusLogger,
+} from './open-consensus.ts';
 import {
   type RestoreInstallerAndFileStore,
   openRestoreInstallerAndFileStore,
@@ -173,6 +180,7 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
     log.named('seal').info('unsealed');
     snapshots.restores.wake();
     consensus.resumeApply();
+    campaignIfOnlyMember(consensus);
   };
   const record = state.controlRecord;
   if (record !== undefined) sealController.adopt(decodeActiveSealConfiguration(record));
@@ -407,6 +415,7 @@ async function startServing(
   startKeyManagement(node, { ...dependencies, setTimer });
   const { http, grpc, reloadCertificates } = await startListeners(node, { state, offload, opened }, () => Date.now());
   startStateSync(dependencies);
+  campaignIfOnlyMember(consensus);
   log.info('listening', { http: http.port, grpc: grpc.port, peer: config.peer.port });
   return {
     httpPort: http.port,
