@@ -1,4 +1,3 @@
-import { createConnection } from 'mysql2/promise';
 import { untilAborted } from '@lockstep/contract/until-aborted';
 import type { PooledConnection } from '../connections/connection-pool.ts';
 import { openSocket } from '../connections/open-socket.ts';
@@ -41,6 +40,8 @@ async function logIn(server: ServerHost, address: ServerAddress, signal: AbortSi
   const { host, port, socketPath, serverName } = server;
   const { user, password, database = '', ssl, enableCleartextPlugin } = address;
   const login = { user, password, database, enableCleartextPlugin, ...(ssl === undefined ? {} : { ssl }) };
+  // Load the driver on first use. Most nodes never need it, and every thread would load its 100 modules.
+  const { createConnection } = await import('mysql2/promise');
   const socket = await openSocket(
     address.network,
     socketPath === undefined ? { host, port } : { path: socketPath },
