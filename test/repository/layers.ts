@@ -151,6 +151,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
  */
 export const serverLayers: readonly string[] = [
   'main.ts',
+  'run-server.ts',
   'node',
   'listeners',
   'features',
@@ -163,6 +164,7 @@ export const serverLayers: readonly string[] = [
   'outbound-fetch.ts',
   'engines.ts',
   'limits.ts',
+  'module-resolver.ts',
   'version.ts',
 ];
 

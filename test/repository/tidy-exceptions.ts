@@ -98,6 +98,11 @@ export const tidyExceptions: readonly TidyException[] = [
     because: 'injects the real clock into all other components',
   },
   {
+    rule: 'clock-and-chance',
+    path: 'packages/server/src/run-server.ts',
+    because: 'injects the real clock into the logger and the bootstrap',
+  },
+  {
     rule: 'skipped-test',
     path: 'test/simulator/etcd-cases/cases.test.ts',
     because: 'the test name gives the expected location of the cases',

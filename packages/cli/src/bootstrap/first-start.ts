@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import type { FirstStartCallbackArgs } from '@lockstep/server/main';
+import type { FirstStartCallbackArgs } from '@lockstep/server/run-server';
 import { type ApiClient, createApiClient } from '../api.ts';
 import { applyPlanStep, buildPlan, getFullPath, requirePossibleSteps } from '../declarative/plan.ts';
 import { readClusterFile } from '../declarative/read-file.ts';

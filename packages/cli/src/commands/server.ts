@@ -40,7 +40,8 @@ export function buildServerCommand(terminal: Terminal): Command {
       const { config, file, joinTokenFile, logLevel, logFormat } = options;
       const rereadConfig = (): ConfigSource => config ?? loadConfigSource(options);
       const source = rereadConfig();
-      const { runServer } = await import('@lockstep/server/main');
+      (await import('@lockstep/server/module-resolver')).registerModuleResolver();
+      const { runServer } = await import('@lockstep/server/run-server');
       const { describeStartFailure } = await import('@lockstep/server/node/start-failure');
       const running = runServer(source, {
         joinTokenFile,
