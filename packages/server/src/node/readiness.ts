@@ -11,8 +11,6 @@ import type { SealController } from '../apply/seal-controller.ts';
 export class ReadinessMonitor implements Disposable {
   readonly #host: Pick<LogWriter, 'confirmRead'>;
   readonly #sealController: Pick<SealController, 'isSealed'>;
-  /** Cluster time minus monotonic time, at the last confirmed read. */
-  #timeBaseMs = 0;
   #timer: NodeJS.Timeout | undefined;
   #prepare: (() => Promise<void>) | undefined;
   #pending: Promise<void> | undefined;
@@ -49,11 +47,6 @@ export class ReadinessMonitor implements Disposable {
     return this.isCaughtUp;
   }
 
-  /** The cluster time, extrapolated from the last confirmed read. Undefined unless the node is caught up. */
-  get clusterTimeMs(): number | undefined {
-    return this.isCaughtUp ? this.#timeBaseMs + performance.now() : undefined;
-  }
-
   [Symbol.dispose](): void {
     clearInterval(this.#timer);
     this.#timer = undefined;
@@ -72,7 +65,7 @@ export class ReadinessMonitor implements Disposable {
 
   async #read(): Promise<void> {
     const startedMs = performance.now();
-    this.#timeBaseMs = (await this.#host.confirmRead(startedMs + requestDeadlineMs)) - performance.now();
+    await this.#host.confirmRead(startedMs + requestDeadlineMs);
     await this.#prepare?.();
     this.#prepare = undefined;
     this.#confirmedMs = startedMs;

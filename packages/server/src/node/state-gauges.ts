@@ -27,12 +27,11 @@ export function registerStateGauges(
   registerMountConditionGauge(metrics.registry, { sealController, host, wallMs });
   registerCircuitBreakerGauge(metrics.registry, () => host.countOpenCircuitBreakers());
   registerUsageGauges(metrics.registry, { sealController, host, wallMs }, isReporting);
-  registerPauseGauge(
-    metrics.registry,
-    host,
-    () => !sealController.isSealed && state.integrity.corruption === undefined,
-  );
-  registerTimeGauges(metrics.registry, () => readiness.clusterTimeMs, wallMs);
+  const canReadState = (): boolean => !sealController.isSealed && state.integrity.corruption === undefined;
+  registerPauseGauge(metrics.registry, host, canReadState);
+  const clusterTimeMs = (): number | undefined =>
+    readiness.isCaughtUp && canReadState() ? host.estimateNowMs(wallMs()) : undefined;
+  registerTimeGauges(metrics.registry, clusterTimeMs, wallMs);
   registerMemberGauges(metrics.registry, consensus);
   registerRegionGauges(metrics.registry, consensus, config.raftTimings);
   registerOverdueWorkGauges(metrics.registry, { sealController, host, wallMs }, isReporting);
