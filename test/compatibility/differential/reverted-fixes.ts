@@ -111,7 +111,7 @@ export const reintroducedBugPatches: readonly RevertedFix[] = [
     scenario: 'approle',
     patches: [
       patch(
-        'server/src/request/pipeline/handle-request.ts',
+        'server/src/request/pipeline/4-commit/decide-and-commit.ts',
         'requireTokensReplaceableOnRetry(host, previous?.results ?? [], call.now)',
         '[]',
       ),
@@ -120,6 +120,6 @@ export const reintroducedBugPatches: readonly RevertedFix[] = [
   {
     name: 'retry-failed-login',
     scenario: 'userpass',
-    patches: [patch('server/src/request/pipeline/handle-request.ts', '|| hostChanges.isRefused ||', '||')],
+    patches: [patch('server/src/request/pipeline/4-commit/build-transaction.ts', '|| hostChanges.isRefused ||', '||')],
   },
 ];

@@ -1,0 +1,49 @@
+import type { Decision } from '@lockstep/contract/engine';
+import type { AdmittedRequest } from '../../admitted-request.ts';
+import { buildEventFacts } from '../../../apply/event-facts.ts';
+import { expectWithinQuotas } from '../../namespace-quotas.ts';
+import { type IdempotencyRecord, buildIdempotencyWrite } from './idempotency.ts';
+import { encodeTransaction, type FactRecord, type TransactionExpectation } from '../../../apply/transaction.ts';
+
+export interface TransactionInput {
+  readonly admitted: AdmittedRequest;
+  readonly decision: Decision<Uint8Array>;
+  readonly idempotency: IdempotencyRecord | undefined;
+  /** The facts that the server adds to those of the engine, and the preconditions of both. */
+  readonly hostChanges: {
+    readonly facts: readonly FactRecord[];
+    readonly expects: readonly TransactionExpectation[];
+    /** Whether these facts change anything besides the token's use count. */
+    readonly hasGrants: boolean;
+    /** Whether the request fails after its facts are recorded. */
+    readonly isRefused: boolean;
+  };
+}
+
+/** Encodes the transaction of a request: the engine's facts and events, the server's facts, and the preconditions. */
+export function buildTransaction({ admitted, decision, idempotency, hostChanges }: TransactionInput): Buffer {
+  const mount = admitted.mount.view.id;
+  const expects = [
+    ...hostChanges.expects,
+    ...expectWithinQuotas(admitted.scope, {
+      limitsStorage: !admitted.route.allowedWhenDiskFull || decision.addsData === true,
+      isRefused: hostChanges.isRefused,
+    }),
+  ];
+  const { factVersion } = admitted.call;
+  const facts = (decision.facts ?? []).map((fact): FactRecord => ({ mount, factVersion, fact }));
+  const eventRecords = buildEventFacts(admitted.mount.view, decision.events, factVersion);
+  return encodeTransaction({
+    expects,
+    restoredIndex: admitted.restoredIndex,
+    decidedMs: admitted.call.now,
+    facts: [...facts, ...eventRecords, ...(decision.parentFacts ?? []), ...hostChanges.facts],
+    // Skip the idempotency record in two cases:
+    // - The request changes nothing. It is safe to repeat, and its reply may contain a token.
+    // - The request was rejected. Replaying its empty reply would report success.
+    idempotency:
+      idempotency === undefined || hostChanges.isRefused || (!hostChanges.hasGrants && facts.length === 0)
+        ? undefined
+        : buildIdempotencyWrite(idempotency, { admitted, decision }),
+  });
+}

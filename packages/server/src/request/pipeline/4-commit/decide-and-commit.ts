@@ -1,0 +1,218 @@
+import type { Decision, Reply } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { withWorkBudget } from '@lockstep/contract/work-budget';
+import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
+import type { AdmittedRequest } from '../../admitted-request.ts';
+import type { FactApplyResult } from '../../../apply/apply-transaction.ts';
+import type { ApiRequest } from '../../api-request.ts';
+import {
+  hasIssuedCredentials,
+  buildIssuedCredentialFacts,
+  requireTokensReplaceableOnRetry,
+  buildCredentialRevocationFacts,
+  addCredentialsToReply,
+} from './issued-credentials.ts';
+import type { Host } from '../../host.ts';
+import type { LogWriter, StateReader } from '../../host-interfaces.ts';
+import type { IdempotentOutcome } from '../../../apply/idempotency.ts';
+import { createClientDisconnectedError } from '../../../offload/handler-queue.ts';
+import type { WriteOutcome } from '../../../apply/pending-writes.ts';
+import { chargeIssuanceLimit } from './charge-issuance.ts';
+import { isUnauthenticated } from '../../wrapping/public-wrapping.ts';
+import { replayReply, findIdempotencyRecord, requireLiveRetry, requireRevocable } from './idempotency.ts';
+import { runEffects } from './run-effects.ts';
+import { encodeTransaction, type FactRecord, type TransactionExpectation } from '../../../apply/transaction.ts';
+import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
+import type { RequestTrace } from '../../../telemetry/tracing/request-trace.ts';
+import { requireKeyReplicated } from '../../standby/await-standby.ts';
+import { type TransactionInput, buildTransaction } from './build-transaction.ts';
+
+type Outcome =
+  | { readonly kind: 'completed'; readonly reply: Reply; readonly leased?: Lease | undefined }
+  | { readonly kind: 'retry' };
+
+interface Attempt {
+  readonly request: ApiRequest;
+  readonly admitted: AdmittedRequest;
+  readonly deadline: number;
+  /** Attempt number, starting at 1. */
+  readonly number: number;
+  readonly trace: RequestTrace | undefined;
+  readonly noteLogin: (subject: LoginRoleAndUser) => void;
+  /** Counts a verified login against the quota of the role that the handler noted. */
+  readonly chargeLogin: () => Promise<void>;
+}
+
+/**
+ * Runs the route's handler, commits its decision with the credentials that it issues, and runs its effects. Returns
+ * `retry` if the attempt changed nothing and the request must be admitted again, for example after a conflict.
+ */
+export async function decideAndCommit(host: Host, attempt: Attempt): Promise<Outcome> {
+  const { request, admitted, deadline, trace } = attempt;
+  const { route, call, reads } = admitted;
+  const idempotency = findIdempotencyRecord(host, request, admitted);
+  const previous = idempotency?.outcome;
+  const mayReplay = route.onRepeat === 'replay' && !hasIssuedCredentials(previous?.results ?? []);
+  if (previous !== undefined && mayReplay)
+    return { kind: 'completed', reply: await replayReply(host, previous, call.now) };
+  if (previous !== undefined) await requireLiveRetry(request, attempt.number);
+  const replaceable = requireTokensReplaceableOnRetry(host, previous?.results ?? [], call.now);
+  const decision = await runHandler(host, attempt, previous?.results);
+  if (decision.login !== undefined) await attempt.chargeLogin();
+  trace?.endStep('handle');
+  if (idempotency !== undefined) requireRevocable(decision);
+  // A write proposed after the deadline would have an unknown outcome, and no client would be waiting for it.
+  if (performance.now() > deadline)
+    throw new LockstepError('deadline-exceeded', 'the node was too busy to decide this in time; nothing was changed');
+  const expects = [...admitted.expects, ...reads.takeForDecision(call.mount.id, decision)];
+  const results = previous?.results ?? [];
+  const grants = buildIssuedCredentialFacts(host, { request, admitted, decision, expects, previous: results });
+  const charged = chargeIssuanceLimit(host, admitted, { decision, grants });
+  const refuse = (error: LockstepError, bookkeeping: readonly FactRecord[]): Promise<Outcome> =>
+    refuseGrant(host, attempt, { decision, error, bookkeeping, expects: [...expects, ...grants.expects] });
+  // The issuance limit precedes the MFA check: its error does not depend on the passcode, and so spends none.
+  if (charged.refusal !== undefined) return await refuse(charged.refusal, []);
+  if (grants.refusal !== undefined) return await refuse(grants.refusal, grants.bookkeeping);
+  const { refusal } = decision;
+  // Public routes don't count against a token's use limit.
+  const use = host.buildTokenUse(route.isPublic ? undefined : admitted.token);
+  const superseded =
+    previous !== undefined && route.onRepeat === 'replay' && refusal === undefined
+      ? buildCredentialRevocationFacts(host, admitted.scope, results)
+      : [];
+  const hostChanges = {
+    facts: [...superseded, ...grants.facts, ...use.facts, ...charged.facts],
+    expects: [...expects, ...replaceable, ...grants.expects, ...use.expects, ...charged.expects],
+    hasGrants: grants.facts.length > 0,
+    isRefused: refusal !== undefined,
+  };
+  const outcome =
+    (decision.facts ?? []).length + hostChanges.facts.length === 0 && !isGuessableLogin(admitted, decision)
+      ? completeWithoutWrite(host, admitted, decision, expects)
+      : toOutcome(await recordDecision(host, attempt, { decision, idempotency, hostChanges }), decision);
+  trace?.endStep('record');
+  if (outcome.kind === 'over-quota') return await refuse(outcome.error, grants.bookkeeping);
+  if (outcome.kind === 'retry') return outcome;
+  if (use.facts.length > 0) host.chargedRequests.add(request);
+  if (refusal !== undefined) throw refusal;
+  if (decision.hasKeyFact === true) await requireKeyReplicated(host, call.now);
+  const reply =
+    decision.effect === undefined
+      ? outcome.reply
+      : await runEffects(host, { request, admitted, decision, deadline, lease: grants.lease });
+  return { kind: 'completed', reply: addCredentialsToReply(reply, grants), leased: grants.lease };
+}
+
+/**
+ * Reports whether a lockout protects the login. Such a login goes through the log even if it stores nothing. Otherwise a
+ * right guess would succeed while wrong ones cannot be counted, as on a full disk.
+ */
+function isGuessableLogin({ engine, call }: AdmittedRequest, { login }: Decision<Uint8Array>): boolean {
+  return login !== undefined && engine.buildUnlockFact !== undefined && call.mount.lockout?.isOff !== true;
+}
+
+function runHandler(
+  host: Host,
+  { request, admitted, noteLogin }: Attempt,
+  supersedes: IdempotentOutcome['results'] | undefined,
+): Promise<Decision<Uint8Array>> {
+  const { route, call, reads, fields } = admitted;
+  const decide = (): Promise<Decision<Uint8Array>> =>
+    host.trackReadsAsync(reads, () =>
+      withWorkBudget(() => route.handle({ ...call, noteLogin, supersedes }, fields as never)),
+    );
+  const queue = isUnauthenticated(admitted) ? host.unauthenticatedQueue : host.authenticatedQueue;
+  return queue.run(request.remoteAddress, route.isPriority ? undefined : request.signal, decide);
+}
+
+/** Proposes a decision's transaction, unless its client has disconnected and would never receive the result. */
+async function recordDecision(
+  host: LogWriter,
+  { request, admitted, deadline }: Attempt,
+  input: Omit<TransactionInput, 'admitted'>,
+): Promise<WriteOutcome> {
+  const { isPriority, allowedWhenDiskFull } = admitted.route;
+  // The facts of a refusal, such as a failed login, must count in any case.
+  if (request.signal.aborted && !isPriority && !input.hostChanges.isRefused) throw createClientDisconnectedError();
+  return await host.record(buildTransaction({ ...input, admitted }), deadline, { allowedWhenDiskFull });
+}
+
+/** A decision that the server refuses after the handler has accepted it. */
+interface RefusedGrant {
+  readonly decision: Decision<Uint8Array>;
+  readonly error: LockstepError;
+  /** The server's part of a login's bookkeeping. */
+  readonly bookkeeping: readonly FactRecord[];
+  readonly expects: readonly TransactionExpectation[];
+}
+
+/**
+ * Throws the refusal. A login first commits its bookkeeping, and any other request writes nothing. The error of a login
+ * shows that its password is correct, so its preconditions go through the log even without facts. Otherwise concurrent
+ * guesses would bypass the lockout.
+ */
+async function refuseGrant(
+  host: LogWriter,
+  { admitted, deadline }: Attempt,
+  { decision, error, bookkeeping, expects }: RefusedGrant,
+): Promise<Outcome> {
+  if (decision.login === undefined) throw error;
+  const { restoredIndex, route, call } = admitted;
+  // Clients repeat these logins by themselves, later or without the key, and need their credential for that.
+  const isRepeated = error.code === 'rate-limited' || error.field === 'idempotency-key';
+  const spent = isRepeated ? [] : (decision.facts ?? []);
+  const facts = [
+    ...spent.map((fact) => ({ mount: call.mount.id, factVersion: call.factVersion, fact })),
+    ...bookkeeping,
+  ];
+  const transaction = encodeTransaction({ expects, facts, idempotency: undefined, restoredIndex, decidedMs: call.now });
+  const recorded = await host.record(transaction, deadline, { allowedWhenDiskFull: route.allowedWhenDiskFull });
+  if (toOutcome(recorded, decision).kind === 'retry') return { kind: 'retry' };
+  throw error;
+}
+
+/**
+ * Completes a request that writes nothing. Its preconditions are checked here, because it never goes through the Raft
+ * log.
+ */
+function completeWithoutWrite(
+  host: StateReader,
+  admitted: AdmittedRequest,
+  decision: Decision<Uint8Array>,
+  expects: readonly TransactionExpectation[],
+): Outcome {
+  if (admitted.restoredIndex !== host.restoredIndex || !host.areExpectationsMet(expects, admitted.call.now))
+    return { kind: 'retry' };
+  return { kind: 'completed', reply: resolveReply(decision, []) };
+}
+
+function toOutcome(
+  recorded: WriteOutcome,
+  decision: Decision<Uint8Array>,
+): Outcome | { readonly kind: 'over-quota'; readonly error: LockstepError } {
+  switch (recorded.kind) {
+    case 'applied':
+      return { kind: 'completed', reply: resolveReply(decision, recorded.results) };
+    case 'conflict':
+      if (recorded.expect.kind === 'quota-exceeded')
+        return { kind: 'over-quota', error: new LockstepError('rate-limited', recorded.expect.message) };
+      return { kind: 'retry' };
+    case 'not-appended':
+      return { kind: 'retry' };
+    case 'failed':
+      throw new LockstepError('internal', `mount ${recorded.mount} could not apply the change; nothing was changed`, {
+        cause: recorded.cause,
+      });
+    case 'unknown':
+      throw new LockstepError(
+        'outcome-unknown',
+        `the outcome of this write is unknown: ${recorded.reason}. read before writing again, or repeat it with the same idempotency key`,
+      );
+    default:
+      return recorded satisfies never;
+  }
+}
+
+function resolveReply(decision: Decision<Uint8Array>, results: readonly FactApplyResult[]): Reply {
+  return typeof decision.reply === 'function' ? decision.reply(results) : decision.reply;
+}
