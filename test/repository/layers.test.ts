@@ -12,6 +12,7 @@ import {
   cliFilesAllowedToImportServer,
   serverLayers,
   dependenciesAllowedInTests,
+  foldersWithTypeCycles,
 } from './layers.ts';
 import {
   listFilesByExtension,
@@ -170,9 +171,10 @@ describe('imports', () => {
     expect(formatEdges(forbidden)).toEqual([]);
   });
 
-  it('form no cycle between files', () => {
+  it('form no cycle between files, even for types', () => {
     const graph = new Map<string, string[]>(files.map((file) => [file.path, []]));
-    for (const edge of internalEdges) if (!edge.isType) graph.get(edge.from)?.push(edge.to);
+    for (const { from, to, isType } of internalEdges)
+      if (!isType || !foldersWithTypeCycles.some((folder) => from.startsWith(folder))) graph.get(from)?.push(to);
     expect(findCycle(graph)).toBeUndefined();
   });
 });

@@ -168,6 +168,14 @@ export const serverLayers: readonly string[] = [
   'version.ts',
 ];
 
+/** Folders in which `import type` may still close a cycle. Do not add one: move the shared type to a lower module. */
+export const foldersWithTypeCycles: readonly string[] = [
+  'benchmarks/',
+  ...['agent', 'cli', 'client', 'contract', 'core', 'policy'].map((name) => `packages/${name}/`),
+  'packages/server/src/node/',
+  'test/simulator/',
+];
+
 /** An import restriction for one directory. It also covers test files if `isForTests` is set. */
 export interface FolderImportRule {
   readonly folder: string;

@@ -33,7 +33,7 @@ export async function openBackupLocation(
   location: string,
   options: S3BucketOptions,
 ): Promise<BackupStore> {
-  const { openBackupStore } = await import('@lockstep/server/features/snapshots/stores/backup-store');
+  const { openBackupStore } = await import('@lockstep/server/features/snapshots/stores/open-store');
   const { environment: env } = terminal;
   return await withBackupErrorsAsCliErrors(async () => {
     return await openBackupStore(location, {

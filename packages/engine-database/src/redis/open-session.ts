@@ -1,9 +1,10 @@
 import { untilAborted } from '@lockstep/contract/until-aborted';
+import type { OutboundNetwork } from '@lockstep/contract/outbound-network';
 import { upgradeToTls } from '@lockstep/net/upgrade-to-tls';
 import type { PooledConnection } from '../connections/connection-pool.ts';
 import { openSocket } from '../connections/open-socket.ts';
 import { SocketReader, readRedisReply, encodeRedisCommand } from './resp.ts';
-import type { RedisAddress, RedisLogin } from './sessions.ts';
+import type { ConnectionOptions } from 'node:tls';
 
 export interface RedisSession extends PooledConnection {
   /** Sends a command. Calls must not overlap. Rejects with `RedisReplyError` on an error reply. */
@@ -32,4 +33,16 @@ export async function openSession(
     socket.destroy();
     throw error;
   }
+}
+
+export interface RedisAddress {
+  readonly network: OutboundNetwork;
+  readonly host: string;
+  readonly port: number;
+  readonly tls: ConnectionOptions | undefined;
+}
+
+export interface RedisLogin {
+  readonly username: string;
+  readonly password: string;
 }

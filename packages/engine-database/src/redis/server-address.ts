@@ -5,7 +5,7 @@ import { checkTlsCertificates, checkTlsPrivateKey } from '@lockstep/x509/untrust
 import { readBooleanSetting, readIntegerSetting, readStringSetting } from '../connections/detail-fields.ts';
 import { fillPlaceholder, rejectPasswordPlaceholder } from '../connections/placeholders.ts';
 import { parsePort, percentDecode } from '../connections/url-parts.ts';
-import type { RedisAddress, RedisLogin } from './sessions.ts';
+import type { RedisAddress, RedisLogin } from './open-session.ts';
 
 interface RedisSettings {
   readonly address: Omit<RedisAddress, 'network'>;

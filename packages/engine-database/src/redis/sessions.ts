@@ -1,6 +1,4 @@
-import type { ConnectionOptions } from 'node:tls';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { OutboundNetwork } from '@lockstep/contract/outbound-network';
 import type { StatementLogger } from '@lockstep/database-plugin/database';
 import { errorMessageLengthMax } from '@lockstep/database-plugin/limits';
 import { LoginRefused } from '@lockstep/database-plugin/login-refused';
@@ -8,19 +6,7 @@ import { ConnectionPool, type ConnectionPoolLimits } from '../connections/connec
 import { isTimeout, withConnectTimeout } from '../connections/connect-timeout.ts';
 import { markUnsent } from '../connections/unsent-error.ts';
 import { RedisReplyError } from './resp.ts';
-import { openSession, type RedisSession } from './open-session.ts';
-
-export interface RedisAddress {
-  readonly network: OutboundNetwork;
-  readonly host: string;
-  readonly port: number;
-  readonly tls: ConnectionOptions | undefined;
-}
-
-export interface RedisLogin {
-  readonly username: string;
-  readonly password: string;
-}
+import { openSession, type RedisSession, type RedisAddress, type RedisLogin } from './open-session.ts';
 
 /** A pool of sessions for one Redis server and login. A hung connection blocks only its own caller. */
 export class RedisSessionPool {

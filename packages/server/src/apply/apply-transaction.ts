@@ -1,7 +1,6 @@
 import type { FactApplyContext, Engine } from '@lockstep/contract/engine';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import type { MountId } from '@lockstep/contract/ids';
-import type { JsonObject } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
 import { UnknownFactError } from '@lockstep/contract/wire';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
@@ -16,11 +15,9 @@ import { OutdatedBuildError } from './outdated-build.ts';
 import { rejectOutdatedFact } from './outdated-data.ts';
 import type { LogEntryWriteBuffer } from '@lockstep/storage/state-db';
 import { jobRetryStorageKey } from '@lockstep/storage/schedule-index';
-import type { FactRecord, TransactionExpectation, Transaction } from './transaction.ts';
+import type { FactRecord, TransactionExpectation, Transaction, FactApplyResult } from './transaction.ts';
 import { markNamespaceIfCleanupDue } from './namespace-mounts.ts';
 import { timeRewindMsMin } from '../limits.ts';
-
-export type FactApplyResult = JsonObject | undefined;
 
 /** The result of applying a transaction. It is identical on every node. */
 export type TransactionResult =

@@ -1,6 +1,7 @@
 import type { Expectation } from '@lockstep/contract/engine';
 import type { MountId } from '@lockstep/contract/ids';
 import { type Expect as ExpectWire, type IdempotencyRequest, transactionCodec } from '@lockstep/contract/log.generated';
+import type { JsonObject } from '@lockstep/contract/json';
 
 import { OutdatedBuildError } from './outdated-build.ts';
 
@@ -101,3 +102,5 @@ export function decodeTransaction(input: Uint8Array): Transaction {
     decidedMs: wire.decidedMs,
   };
 }
+
+export type FactApplyResult = JsonObject | undefined;

@@ -5,7 +5,7 @@ import type { PluginFile } from '@lockstep/contract/plugin-file';
 import type { Secret } from '@lockstep/contract/secret';
 import type { NodeId } from '@lockstep/contract/ids';
 import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
-import type { AuditApiRestrictions, AuditDeviceConfig } from '../features/audit/audit-config.ts';
+import type { AuditApiRestrictions } from '../features/audit/audit-config.ts';
 import { parseConfig } from '../config-reader.ts';
 import { readConfigFile } from './config-file.ts';
 import {
@@ -18,6 +18,7 @@ import type { TracesConfig } from '../telemetry/tracing/traces.ts';
 import type { DiskConfig } from '../disk/node-disk.ts';
 import type { ProxyConfig } from '../listeners/connection-tracker.ts';
 import { type LogConfig, type LogFlags, readLogOverrides } from '../telemetry/log-config.ts';
+import type { AuditDeviceConfig } from '../features/audit/prepare-device.ts';
 
 /** Absolute paths of PEM files. The files of `chain` are concatenated, leaf first. */
 export interface TlsFiles {

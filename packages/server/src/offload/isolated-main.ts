@@ -1,8 +1,11 @@
 // Entry point of an IsolatedProcess. The argument is the limit on resident memory, in bytes.
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
-import type { IsolatedProcessResult } from './isolated-process.ts';
-import { type OffloadedFunctionCall, runOffloadedFunction } from './run-offloaded-function.ts';
+import {
+  type OffloadedFunctionCall,
+  runOffloadedFunction,
+  type IsolatedProcessResult,
+} from './run-offloaded-function.ts';
 
 // Source of a watchdog thread that kills the process if it uses too much memory. V8's heap limit is not enough, because
 // it excludes array buffers. The source is inline JavaScript, because loading TypeScript needs too much memory.

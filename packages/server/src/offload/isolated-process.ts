@@ -7,8 +7,8 @@ import {
   workerTaskQueueMax,
 } from '../limits.ts';
 import { RoundRobinQueue } from '@lockstep/net/round-robin-queue';
-import type { OffloadResult, OffloadTask } from './worker-pool.ts';
 import { createClientDisconnectedError } from './handler-queue.ts';
+import type { OffloadTask, IsolatedProcessResult } from './run-offloaded-function.ts';
 
 interface Job {
   readonly work: OffloadTask;
@@ -16,9 +16,6 @@ interface Job {
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: Error) => void;
 }
-
-/** A job's result. `residentBytes` is the memory that the child process still uses after the job. */
-export type IsolatedProcessResult = OffloadResult & { readonly residentBytes: number };
 
 /**
  * Maximum memory that the child process may hold after a job. Above this, the process is replaced, so that the next job

@@ -1,5 +1,3 @@
-import type { OffloadResult } from './worker-pool.ts';
-
 /** A function call that is sent to a worker thread or child process. `module` is a URL. */
 export interface OffloadedFunctionCall {
   readonly module: string;
@@ -16,3 +14,16 @@ export async function runOffloadedFunction(call: OffloadedFunctionCall): Promise
     return { error: error instanceof Error ? error.message : String(error) };
   }
 }
+
+export interface OffloadTask {
+  readonly module: URL;
+  readonly exportName: string;
+  readonly argument: unknown;
+  readonly isIsolated?: boolean;
+  readonly isShort?: boolean;
+}
+
+export type OffloadResult = { readonly result: unknown } | { readonly error: string };
+
+/** A job's result. `residentBytes` is the memory that the child process still uses after the job. */
+export type IsolatedProcessResult = OffloadResult & { readonly residentBytes: number };

@@ -10,14 +10,7 @@ import {
 import { RoundRobinQueue } from '@lockstep/net/round-robin-queue';
 import { createClientDisconnectedError, type UnauthenticatedClient } from './handler-queue.ts';
 import { IsolatedProcess } from './isolated-process.ts';
-
-export interface OffloadTask {
-  readonly module: URL;
-  readonly exportName: string;
-  readonly argument: unknown;
-  readonly isIsolated?: boolean;
-  readonly isShort?: boolean;
-}
+import type { OffloadTask, OffloadResult } from './run-offloaded-function.ts';
 
 interface Job {
   readonly work: OffloadTask;
@@ -27,8 +20,6 @@ interface Job {
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: Error) => void;
 }
-
-export type OffloadResult = { readonly result: unknown } | { readonly error: string };
 
 /**
  * Runs CPU-intensive tasks in worker threads. Node's built-in thread pool is avoided because the Raft log needs it for

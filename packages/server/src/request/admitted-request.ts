@@ -2,8 +2,9 @@ import type { Token } from '@lockstep/auth/token/lookup';
 import type { Call, Caller, Engine, Route } from '@lockstep/contract/engine';
 import type { ReadSet } from '@lockstep/contract/read-set';
 import type { TransactionExpectation } from '../apply/transaction.ts';
-import type { ResolvedMount } from './resolve-mount.ts';
 import type { Scope } from './scope.ts';
+import type { ResolvedMount } from './resolution.ts';
+import type { ApiRequest } from './api-request.ts';
 
 /** A request that has passed authentication, authorization, routing and field validation. */
 export interface AdmittedRequest {
@@ -26,4 +27,10 @@ export interface AdmittedRequest {
   readonly restoredIndex: number;
   /** Precondition that the mount table is unchanged. Needed when issuing a lease, whose id contains the mount path. */
   readonly mountsUnchanged: TransactionExpectation;
+}
+
+export interface RequestContext {
+  readonly request: ApiRequest;
+  readonly admitted: AdmittedRequest;
+  readonly deadline: number;
 }

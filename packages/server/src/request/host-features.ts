@@ -5,10 +5,10 @@ import type { RouteTable } from '@lockstep/contract/route-table';
 import type { Secret } from '@lockstep/contract/secret';
 import type { RequestAuditWriter } from './audit/request-auditor.ts';
 import type { ApiResponse, ApiRequest } from './api-request.ts';
-import type { RequestContext } from './pipeline/5-respond/finalize-response.ts';
 import type { NodeRouteDescription } from './node-route.ts';
-import type { Resolution } from './pipeline/1-resolve/resolve-request.ts';
 import type { ScopedRequest } from './scope.ts';
+import type { Resolution } from './resolution.ts';
+import type { RequestContext } from './admitted-request.ts';
 
 /** The routes and hooks that features add to the request pipeline. `node/register-features.ts` provides them. */
 export interface HostFeatures {

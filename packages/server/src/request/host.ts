@@ -14,7 +14,6 @@ import { loadPasswordPolicy } from '@lockstep/policy/passwords/routes';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { isExpectationMet } from '../apply/expectations.ts';
-import type { FactApplyResult } from '../apply/apply-transaction.ts';
 import { readLastRestoreOrRecovery } from '../apply/last-rollback.ts';
 import { areExternalCallsAllowed } from '../apply/external-calls.ts';
 import { ClientHeldValueEncryptor, type KeyringSource } from './client-held-value-encryptor.ts';
@@ -28,7 +27,7 @@ import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
 import { authenticatedTimeBudgetPerTickMs, jobDeadlineMs, unauthenticatedTimeBudgetPerTickMs } from '../limits.ts';
 import type { MountResourceCache } from './mount-resource-cache.ts';
 import { RateLimiter } from './pipeline/2-limit/rate-limiter.ts';
-import type { WorkerPool, OffloadTask } from '../offload/worker-pool.ts';
+import type { WorkerPool } from '../offload/worker-pool.ts';
 import { OutboundAccess } from './outbound/outbound-access.ts';
 import type { WriteOutcome } from '../apply/pending-writes.ts';
 import { HandlerQueue } from '../offload/handler-queue.ts';
@@ -38,6 +37,7 @@ import {
   type FactRecord,
   type Transaction,
   type TransactionExpectation,
+  type FactApplyResult,
 } from '../apply/transaction.ts';
 import { createClusterView } from './cluster-view.ts';
 import { createDelegationClient } from './delegation-client.ts';
@@ -47,6 +47,7 @@ import type { LoginFailureLog } from './login/login-failures.ts';
 import { getTenantId, readScope } from './scope.ts';
 import { readTimeRewinds } from '../apply/cluster-time.ts';
 import type { TimeRewinds } from '@lockstep/contract/log.generated';
+import type { OffloadTask } from '../offload/run-offloaded-function.ts';
 
 export interface HostOptions {
   readonly state: Pick<StateDb, 'mountState' | 'restored'>;

@@ -18,17 +18,7 @@ import type { MountRouter } from './host-interfaces.ts';
 import { findEngine } from '../apply/mount-engines.ts';
 import type { FixedPathEngineMount } from './host-features.ts';
 import { type Scope, getRoutingState, isNamespaceLive, readScope } from './scope.ts';
-
-/** The mount, engine and route table that serve a request path. */
-export interface ResolvedMount {
-  readonly view: MountView;
-  readonly engine: Engine;
-  readonly routes: RouteTable<Route<Uint8Array>>;
-  /** The path within the mount. */
-  readonly relativePath: string;
-  /** False for a built-in mount whose routes are available outside the root namespace only if they say so. */
-  readonly isNamespaced: boolean;
-}
+import type { ResolvedMount } from './resolution.ts';
 
 const tables = new WeakMap<Engine, RouteTable<Route<Uint8Array>>>();
 function getRouteTable(engine: Engine): RouteTable<Route<Uint8Array>> {

@@ -1,5 +1,5 @@
 import type { Call } from '@lockstep/contract/engine';
-import { NamespaceId, rootNamespace } from '@lockstep/contract/ids';
+import { NamespaceId, rootNamespace, type MountId } from '@lockstep/contract/ids';
 import { type NamespaceView, rootNamespaceView } from '@lockstep/contract/namespace-view';
 import { getNamespaceMounts, type NamespaceMounts, clusterMounts } from '@lockstep/storage/mounts';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -8,7 +8,6 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import type { Namespace } from '@lockstep/engine-system/namespaces/facts.generated';
 import type { ApiRequest } from './api-request.ts';
-import type { StateReader } from './host-interfaces.ts';
 
 /** The namespace in which a request or job runs. A scope is plain data and holds no resources. */
 export interface Scope extends NamespaceView {
@@ -25,7 +24,7 @@ export interface ScopedRequest extends ApiRequest {
 /** A request to a node-local route. Without `scope`, it is in the root namespace: the dispatcher has checked that. */
 export type MaybeScopedRequest = ApiRequest & { readonly scope?: Scope };
 
-type HostState = Pick<StateReader, 'state'>;
+type HostState = { readonly state: (mount: MountId) => ReadableState };
 
 /** Returns the scope of a namespace, even while it is locked or being deleted. Returns undefined once it is removed. */
 export function findScope(host: HostState, id: NamespaceId): Scope | undefined {
@@ -145,7 +144,7 @@ export interface NamespaceRate {
 }
 
 /** Returns the rate quotas of a namespace and its ancestors, innermost first. */
-export function listRateQuotas(host: Pick<StateReader, 'state'>, scope: Scope): readonly NamespaceRate[] {
+export function listRateQuotas(host: HostState, scope: Scope): readonly NamespaceRate[] {
   return listEnclosingTenants(scope).flatMap((id) => {
     const { path = '', quota } = readNamespace(host.state(clusterMounts.namespace), id) ?? {};
     const rate = quota?.requestsPerSecond ?? 0;

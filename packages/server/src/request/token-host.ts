@@ -8,13 +8,12 @@ import { renewLoginToken } from './login/renew-login.ts';
 import { ClientHeldValueEncryptor, type KeyringSource } from './client-held-value-encryptor.ts';
 import { findOrCreateLoginEntity } from './login/login.ts';
 import { listIdentityPolicies, readIdentity } from './authenticate.ts';
-import type { Host } from './host.ts';
 import type { EngineRunner } from './host-interfaces.ts';
 
 /** Creates the node services that the token engine depends on. */
 export function createTokenEngineHost(host: EngineRunner, sealController: KeyringSource): TokenEngineHost {
   const sealer = new ClientHeldValueEncryptor(sealController, 'token');
-  const forReply: Pick<Host, 'state'> = {
+  const forReply: Pick<EngineRunner, 'state'> = {
     state: (mount) => ignoreConflicts(host.state(mount), 'the result appears only in the reply'),
   };
   return {

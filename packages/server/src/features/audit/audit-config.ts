@@ -23,24 +23,7 @@ import {
   rejectConfigValue,
   createConfigSectionSchema,
 } from '../../config-reader.ts';
-import { prepareAuditDevice, auditDeviceTypeNames } from './prepare-device.ts';
-
-/** An audit device defined in this node's configuration. */
-export interface AuditDeviceConfig {
-  /** Device type, as in `sys/audit`: file, http, socket or syslog. */
-  readonly type: string;
-  /** Log file path. File devices only. */
-  readonly path?: string;
-  /** Device name listed by `sys/audit`. Defaults to `file`. */
-  readonly name?: string;
-  readonly description?: string;
-  /** Vault-compatible device options, as listed by `sys/audit`. */
-  readonly options?: { readonly [name: string]: string };
-  /** Option values read from the files that `file://` options name. `sys/audit` shows only the file names. */
-  readonly fromFiles?: { readonly [name: string]: string };
-  /** Rotation rules of a file device. If undefined, the node does not rotate the file. */
-  readonly rotation?: AuditRotationRules | undefined;
-}
+import { prepareAuditDevice, auditDeviceTypeNames, type AuditDeviceConfig } from './prepare-device.ts';
 
 /** Restrictions on the audit devices that can be enabled through `sys/audit`. */
 export interface AuditApiRestrictions {

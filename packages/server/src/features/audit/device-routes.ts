@@ -7,11 +7,10 @@ import { type AuditFact, auditFacts, type DeviceRecord } from '@lockstep/engine-
 import { readAuditDevices } from '@lockstep/engine-system/audit/records';
 import { mountDescriptionLengthMax, auditDevicesMax } from '@lockstep/engine-system/limits';
 import { caBundleLengthMax } from '@lockstep/x509/untrusted-key';
-import type { AuditDeviceConfig } from './audit-config.ts';
 import type { ClusterAuditSearch } from './cluster-search.ts';
 import type { NodeAuditDevices } from './node-devices.ts';
 import { createAuditQueryRoute } from './query-route.ts';
-import { formatAuditDeviceOptions } from './prepare-device.ts';
+import { formatAuditDeviceOptions, type AuditDeviceConfig } from './prepare-device.ts';
 
 export interface AuditRouteOptions {
   /** Devices defined in this node's configuration. */

@@ -9,9 +9,9 @@ import type { DeviceRecord } from '@lockstep/engine-system/audit/facts.generated
 import { auditDeviceOpenTimeoutMs, auditDeviceOpenRetryMs } from '../../limits.ts';
 import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
 import { AuditDeviceFailureLogger } from './device-failure-log.ts';
-import type { AuditApiRestrictions, AuditDeviceConfig } from './audit-config.ts';
+import type { AuditApiRestrictions } from './audit-config.ts';
 import { requireAllowedAuditDevice } from './device-restrictions.ts';
-import { prepareAuditDevice } from './prepare-device.ts';
+import { prepareAuditDevice, type AuditDeviceConfig } from './prepare-device.ts';
 
 export interface NodeAuditDevicesOptions {
   readonly bounds: AuditApiRestrictions | undefined;

@@ -6,9 +6,8 @@ import { auditSearchTimeoutMs } from '../../limits.ts';
 import type { WorkerPool } from '../../offload/worker-pool.ts';
 import type { MemberRefusal } from '../cluster/member-queries.ts';
 import { QueryQueue } from '../cluster/query-queue.ts';
-import type { AuditDeviceConfig } from './audit-config.ts';
 import { toAuditDeviceConfig } from './node-devices.ts';
-import { prepareAuditDevice } from './prepare-device.ts';
+import { prepareAuditDevice, type AuditDeviceConfig } from './prepare-device.ts';
 import type { AuditFileSearchParams, AuditSearchResult } from './search-audit.ts';
 
 /** A search of one node's audit log. Nodes exchange it as JSON. */

@@ -2,7 +2,7 @@ import { type AuditLineFormat, parseDeviceOptions } from '@lockstep/audit/line-f
 import type { ValidatedDeviceOptions, AuditDeviceType } from '@lockstep/audit/device-type';
 import * as deviceTypes from '@lockstep/audit/device-types';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { AuditDeviceConfig } from './audit-config.ts';
+import type { AuditRotationRules } from '@lockstep/audit/file/rotation';
 
 const kinds: ReadonlyMap<string, AuditDeviceType> = new Map(
   Object.values(deviceTypes).map((type) => [type.kind, type]),
@@ -33,4 +33,21 @@ export function formatAuditDeviceOptions({ options = {}, path }: AuditDeviceConf
   readonly [name: string]: string;
 } {
   return path === undefined ? options : { ...options, file_path: path };
+}
+
+/** An audit device defined in this node's configuration. */
+export interface AuditDeviceConfig {
+  /** Device type, as in `sys/audit`: file, http, socket or syslog. */
+  readonly type: string;
+  /** Log file path. File devices only. */
+  readonly path?: string;
+  /** Device name listed by `sys/audit`. Defaults to `file`. */
+  readonly name?: string;
+  readonly description?: string;
+  /** Vault-compatible device options, as listed by `sys/audit`. */
+  readonly options?: { readonly [name: string]: string };
+  /** Option values read from the files that `file://` options name. `sys/audit` shows only the file names. */
+  readonly fromFiles?: { readonly [name: string]: string };
+  /** Rotation rules of a file device. If undefined, the node does not rotate the file. */
+  readonly rotation?: AuditRotationRules | undefined;
 }

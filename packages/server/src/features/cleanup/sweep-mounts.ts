@@ -6,10 +6,10 @@ import { type CleanupBatch, buildFactsToPurgeDisabledMounts, sweepMountsBeingDis
 import type { StateReader } from '../../request/host-interfaces.ts';
 import { type HostFact, hostFacts } from '../../apply/facts.generated.ts';
 import type { Scope } from '../../request/scope.ts';
-import type { SweepCursor } from './sweep.ts';
 import type { TransactionExpectation, FactRecord } from '../../apply/transaction.ts';
 import { keysPerExpirySweepMax, mountsPurgedPerCleanupMax } from '../../limits.ts';
 import { sweepRemountedLeases } from './sweep-moved.ts';
+import type { TokenCleanupCursor } from './sweep-token-dependents.ts';
 
 /** A batch of cleanup facts for one transaction, and their preconditions. */
 export interface ConditionalBatch extends CleanupBatch {
@@ -64,4 +64,26 @@ async function sweepDisabledMount(host: StateReader, scope: Scope): Promise<Cond
 
 export function toHostFactRecord(host: StateReader, fact: HostFact): FactRecord {
   return { mount: internalMountId, factVersion: host.factVersion, fact: hostFacts.encode(fact) };
+}
+
+/**
+ * Positions at which the next cleanup round resumes its scans. They are held only in memory, so the scans restart after
+ * a leader change or a snapshot restore.
+ */
+export interface SweepCursor {
+  restoredIndex: number;
+  /** The scans have skipped the tokens that were created before this time. */
+  createdFromMs: number;
+  /** Position in the token expiry index. Resuming here avoids LevelDB's slow iteration over deleted keys. */
+  expired: string;
+  /** Position in the scan of all tokens. */
+  allTokens: string;
+  /** Position in the scan of expired and revoked tokens that have dependents. */
+  dependents: TokenCleanupCursor | undefined;
+  /** Maps the id of each mount that is being disabled to the position reached in scanning its leases. */
+  closing: Map<string, string>;
+  /** Position in the scan of a moved mount's old tokens and leases, by namespace id. */
+  moved: Map<string, string>;
+  /** Position in the index of namespaces that have cleanup work. */
+  namespaces: string;
 }

@@ -2,9 +2,13 @@ import { NamespaceId } from '@lockstep/contract/ids';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { namespaceSweepPrefix } from '@lockstep/engine-system/namespaces/keys';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
-import { type ConditionalBatch, buildMountCleanupBatches, hasMountCleanupWork } from './sweep-mounts.ts';
+import {
+  type ConditionalBatch,
+  buildMountCleanupBatches,
+  hasMountCleanupWork,
+  type SweepCursor,
+} from './sweep-mounts.ts';
 import type { StateReader } from '../../request/host-interfaces.ts';
-import type { SweepCursor } from './sweep.ts';
 import { buildClosingBatch, buildPurgeBatch, toNamespaceFactRecord } from './delete-namespace.ts';
 import { getRecordScope } from '../../request/scope.ts';
 import { namespacesPerSweepMax } from '../../limits.ts';

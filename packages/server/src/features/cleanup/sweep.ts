@@ -8,34 +8,12 @@ import { keysPerExpirySweepMax, tokensScannedPerCleanupMax } from '../../limits.
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
 import { getTokenIssuanceGroup } from '../../apply/issuance-limits.ts';
 import type { RemovalListener } from './backpressure.ts';
-import { type TokenCleanupCursor, sweepTokenChildrenAndLeases } from './sweep-token-dependents.ts';
+import { sweepTokenChildrenAndLeases } from './sweep-token-dependents.ts';
 import { buildVersionHistoryFacts } from '../../apply/leader-version.ts';
 import { encodeTransaction } from '../../apply/transaction.ts';
 import { findTenantId, rootScope } from '../../request/scope.ts';
-import { buildMountCleanupBatches, toHostFactRecord, type ConditionalBatch } from './sweep-mounts.ts';
+import { buildMountCleanupBatches, toHostFactRecord, type ConditionalBatch, type SweepCursor } from './sweep-mounts.ts';
 import { sweepNamespaces } from './sweep-namespaces.ts';
-
-/**
- * Positions at which the next cleanup round resumes its scans. They are held only in memory, so the scans restart after
- * a leader change or a snapshot restore.
- */
-export interface SweepCursor {
-  restoredIndex: number;
-  /** The scans have skipped the tokens that were created before this time. */
-  createdFromMs: number;
-  /** Position in the token expiry index. Resuming here avoids LevelDB's slow iteration over deleted keys. */
-  expired: string;
-  /** Position in the scan of all tokens. */
-  allTokens: string;
-  /** Position in the scan of expired and revoked tokens that have dependents. */
-  dependents: TokenCleanupCursor | undefined;
-  /** Maps the id of each mount that is being disabled to the position reached in scanning its leases. */
-  closing: Map<string, string>;
-  /** Position in the scan of a moved mount's old tokens and leases, by namespace id. */
-  moved: Map<string, string>;
-  /** Position in the index of namespaces that have cleanup work. */
-  namespaces: string;
-}
 
 export function newSweepCursor(): SweepCursor {
   return {

@@ -11,9 +11,9 @@ import { findValidToken, resolvePermissions } from '../../request/authenticate.t
 import type { HostFeatures } from '../../request/host-features.ts';
 import type { TokenVerifier } from '../../request/host-interfaces.ts';
 import { isLoginRoute } from '../../request/login/login-failures.ts';
-import type { RequestContext } from '../../request/pipeline/5-respond/finalize-response.ts';
 import { readScope } from '../../request/scope.ts';
 import { sealSessionCookie, sessionIdleSeconds, sessionPath } from '../../request/session-cookie.ts';
+import type { RequestContext } from '../../request/admitted-request.ts';
 
 /** Builds that write an earlier fact version do not accept the cookie. */
 const sessionFactVersion = 6;

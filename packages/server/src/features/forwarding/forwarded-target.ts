@@ -5,12 +5,12 @@ import type { ApiRequest } from '../../request/api-request.ts';
 import * as engines from '../../engines.ts';
 import {
   canonicalizeRequestTarget,
-  type CanonicalRequestTarget,
   getUnnormalizedRequestTarget,
 } from '../../request/pipeline/1-resolve/canonicalize.ts';
 import type { MountRouter } from '../../request/host-interfaces.ts';
 import { resolveMount } from '../../request/resolve-mount.ts';
 import { rootScope } from '../../request/scope.ts';
+import type { CanonicalRequestTarget } from '../../request/resolution.ts';
 
 /**
  * Route tables of all engines, used to guess the type of a forwarded mount. Catch-all routes are omitted because they

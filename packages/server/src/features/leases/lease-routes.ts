@@ -186,6 +186,3 @@ function getLeaseId(fields: { readonly lease_id: string; readonly url_lease_id: 
   if (leaseId === '') throw new LockstepError('invalid-input', 'lease_id must be specified');
   return leaseId;
 }
-
-/** The parts of a call that lease operations use. They act only on the leases of `namespace`. */
-export type LeaseCall = Pick<Call, 'now' | 'signal' | 'namespace'>;

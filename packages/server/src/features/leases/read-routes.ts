@@ -3,8 +3,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { listLeaseIds, readLease } from '@lockstep/engine-system/leases/read-leases';
 import type { StateReader } from '../../request/host-interfaces.ts';
-import { listTokenLeasesInFolder, findTokenByLeaseId } from './token-leases.ts';
-import type { LeaseCall } from './lease-routes.ts';
+import { listTokenLeasesInFolder, findTokenByLeaseId, type LeaseCall } from './token-leases.ts';
 import { getCallScope } from '../../request/scope.ts';
 
 /** Returns a lease. Throws `invalid-input`, with the message that Vault clients expect, if it does not exist. */

@@ -10,9 +10,8 @@ import { areRequestedCallsAllowed, createExternalCallsPausedError } from '../../
 import { requestDeadlineMs } from '../../limits.ts';
 import type { EngineRunner } from '../../request/host-interfaces.ts';
 import { findMountedEngine } from '../../request/resolve-mount.ts';
-import type { LeaseCall } from './lease-routes.ts';
 import { requireLease } from './read-routes.ts';
-import { findTokenByLeaseId } from './token-leases.ts';
+import { findTokenByLeaseId, type LeaseCall } from './token-leases.ts';
 import { getCallScope, getRoutingState } from '../../request/scope.ts';
 
 /**

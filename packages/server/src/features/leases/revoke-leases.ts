@@ -7,9 +7,8 @@ import { MountId } from '@lockstep/contract/ids';
 import { areRequestedCallsAllowed, createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import { leasesPerListOrRevokeBatchMax, requestDeadlineMs } from '../../limits.ts';
 import type { EngineRunner, LogWriter, StateReader } from '../../request/host-interfaces.ts';
-import type { LeaseCall } from './lease-routes.ts';
 import { revokeCredential } from './revoke-credential.ts';
-import { revokeTokens, revokeTokensByPrefix, findAnyTokenByLeaseId } from './token-leases.ts';
+import { revokeTokens, revokeTokensByPrefix, findAnyTokenByLeaseId, type LeaseCall } from './token-leases.ts';
 import { rootScope, getCallScope } from '../../request/scope.ts';
 
 /**

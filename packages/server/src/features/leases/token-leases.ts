@@ -2,12 +2,12 @@ import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { tokensByAuthMountPrefix, accessorPrefix } from '@lockstep/auth/token/keys';
 import { type Token, getTokenNamespace, keepIfAlive, readTokenRecord } from '@lockstep/auth/token/lookup';
 import { LockstepError } from '@lockstep/contract/errors';
+import type { Call } from '@lockstep/contract/engine';
 import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { getLeaseIdSuffix } from '@lockstep/engine-system/leases/keys';
 import { listedTokensMax, requestDeadlineMs, keysPerExpirySweepMax } from '../../limits.ts';
 import type { LogWriter, StateReader } from '../../request/host-interfaces.ts';
-import type { LeaseCall } from './lease-routes.ts';
 import { getCallScope } from '../../request/scope.ts';
 
 // As in Vault, every expiring token has a lease. The lease id is the path that issued the token, followed by a keyed
@@ -143,3 +143,6 @@ export async function revokeTokens(host: LogWriter, ids: readonly string[]): Pro
   }));
   await host.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
 }
+
+/** The parts of a call that lease operations use. They act only on the leases of `namespace`. */
+export type LeaseCall = Pick<Call, 'now' | 'signal' | 'namespace'>;

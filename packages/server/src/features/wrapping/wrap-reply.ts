@@ -2,8 +2,8 @@ import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { transactionAttemptsMax } from '../../limits.ts';
 import type { LogWriter } from '../../request/host-interfaces.ts';
-import type { RequestContext } from '../../request/pipeline/5-respond/finalize-response.ts';
 import { buildWrappingToken, isPublicReply, parseWrapTtl } from '../../request/wrapping/wrapping-token.ts';
+import type { RequestContext } from '../../request/admitted-request.ts';
 
 /** Wraps a non-empty reply if the request has a wrapping TTL. */
 export async function wrapReplyIfRequested(

@@ -5,7 +5,6 @@ import type { Member } from '@lockstep/core/raft/types';
 import type { MessagePort } from 'node:worker_threads';
 import type { WriteOutcome } from '../../apply/pending-writes.ts';
 import { DeadlineTracker } from '../../apply/wait.ts';
-import type { OffloadTask } from '../../offload/worker-pool.ts';
 import { createReadTimeoutError, type ReplicatedLog } from '../../request/replicated-log.ts';
 import { toErrorLogFields } from '../../telemetry/log.ts';
 import {
@@ -17,6 +16,7 @@ import {
 } from './protocol.ts';
 import { decodeOutcome } from './relay-codec.ts';
 import { getClockOriginMs, ThreadChannel, toCloneableBytes } from './thread-channel.ts';
+import type { OffloadTask } from '../../offload/run-offloaded-function.ts';
 
 /** Gives a request worker the services that exist once per node: the Raft log, the audit devices and the task pool. */
 export class MainThreadClient implements ReplicatedLog {

@@ -3,7 +3,7 @@ import { assert, LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import { requestDeadlineMsMax } from '../../limits.ts';
-import type { OffloadTask, WorkerPool } from '../../offload/worker-pool.ts';
+import type { WorkerPool } from '../../offload/worker-pool.ts';
 import type { RequestAuditor } from '../../request/audit/request-auditor.ts';
 import type { EngineRunner } from '../../request/host-interfaces.ts';
 import { findMountedEngine } from '../../request/resolve-mount.ts';
@@ -21,6 +21,7 @@ import { encodeOutcome } from './relay-codec.ts';
 import { toBuffer } from './thread-channel.ts';
 import { createMountChangedError } from './worker-routes.ts';
 import { TimeMs } from '@lockstep/contract/ids';
+import type { OffloadTask } from '../../offload/run-offloaded-function.ts';
 
 /** The parts of a node that exist once, and that request workers reach through the main thread. */
 export interface MainThreadComponents {

@@ -8,7 +8,6 @@ import type { PackedEntryWrites, ReplicaPosition } from '@lockstep/storage/repli
 import type { TlsCredentials } from '../../features/cluster/join-context.ts';
 import type { RejectedRequest } from '../../request/api-request.ts';
 import type { LoginFailure } from '../../request/login/login-failures.ts';
-import type { OffloadTask } from '../../offload/worker-pool.ts';
 import type { RateLimitCharge } from '../../request/pipeline/2-limit/rate-limiter.ts';
 import type { PublishedEvent } from '../../request/subscription.ts';
 import type { LogFields } from '../../telemetry/log.ts';
@@ -16,6 +15,7 @@ import type { TracedRequest, TraceSampling } from '../../telemetry/tracing/reque
 import type { ApiListenerSettings } from '../api-listeners.ts';
 import type { CompletedRequest } from '../node.ts';
 import type { EncodedOutcome, EncodedRequest, EncodedResponse } from './relay-codec.ts';
+import type { OffloadTask } from '../../offload/run-offloaded-function.ts';
 
 /** The `workerData` of a request worker. */
 export interface WorkerSettings {

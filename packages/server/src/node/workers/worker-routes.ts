@@ -7,8 +7,8 @@ import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from '../../request/api-request.ts';
 import { findValidToken } from '../../request/authenticate.ts';
 import type { MountRouter, TokenVerifier } from '../../request/host-interfaces.ts';
-import type { Resolution } from '../../request/pipeline/1-resolve/resolve-request.ts';
 import { findMountedEngine } from '../../request/resolve-mount.ts';
+import type { Resolution } from '../../request/resolution.ts';
 
 /** Returns whether a request may run in a worker. All other requests are relayed to the main thread. */
 export function canRunInWorker(

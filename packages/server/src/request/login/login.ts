@@ -16,8 +16,7 @@ import type { FactRecord, TransactionExpectation } from '../../apply/transaction
 import type { ApiRequest } from '../api-request.ts';
 import { listIdentityPolicies, readIdentity } from '../authenticate.ts';
 import { listCurrentMethodFacts, requireCurrentGroups } from './deferred-login.ts';
-import type { Host } from '../host.ts';
-import type { StateReader } from '../host-interfaces.ts';
+import type { StateReader, TokenVerifier } from '../host-interfaces.ts';
 import { type AcceptedLogin, checkLoginMfa, type LoginOrigin, toIdentityRecords } from './login-mfa.ts';
 import { getCallScope, type Scope } from '../scope.ts';
 
@@ -53,7 +52,7 @@ type LoginChanges = LoginEntity & {
  * Resolves the entity of a login, enforces MFA, and issues the token. A failure is returned as `refusal`, because the
  * login's bookkeeping must still be committed. Only a complete login changes its entity, alias or groups.
  */
-export function buildLoginFacts(host: Host, login: LoginRequest): LoginFacts {
+export function buildLoginFacts(host: TokenVerifier, login: LoginRequest): LoginFacts {
   try {
     return decideLogin(host, login);
   } catch (refusal) {
@@ -62,7 +61,7 @@ export function buildLoginFacts(host: Host, login: LoginRequest): LoginFacts {
   }
 }
 
-function decideLogin(host: Host, accepted: LoginRequest): LoginFacts {
+function decideLogin(host: TokenVerifier, accepted: LoginRequest): LoginFacts {
   const { request, call, grant, validation } = accepted;
   const changes = validation === undefined ? beginLogin(host, accepted) : continueLogin(host, accepted, validation);
   const { origin, entity, identity } = changes;

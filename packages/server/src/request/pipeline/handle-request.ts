@@ -18,8 +18,9 @@ import type { RequestAuditWriter } from '../audit/request-auditor.ts';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { describeLoginFailure } from '../login/login-failures.ts';
 import { type ScopedRequest, rootScope } from '../scope.ts';
-import { type Resolution, resolveRequest, resolveRoute } from './1-resolve/resolve-request.ts';
+import { resolveRequest, resolveRoute } from './1-resolve/resolve-request.ts';
 import { decideAndCommit } from './4-commit/decide-and-commit.ts';
+import type { Resolution } from '../resolution.ts';
 
 /**
  * Handles a request that needs the replicated state. Each step has a numbered folder:

@@ -5,9 +5,10 @@ import { join } from 'node:path';
 import { Secret } from '@lockstep/contract/secret';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { uploadPartBytes } from './limits.ts';
-import { openBackupStore, type BackupStore } from './backup-store.ts';
+import type { BackupStore } from './backup-store.ts';
 import { listBackups, markBackupVerified, formatBackupName, pruneBackups, selectBackupsToPrune } from './retention.ts';
 import { type S3Server, s3Servers, startS3 } from './s3-server.fixture.ts';
+import { openBackupStore } from './open-store.ts';
 
 async function readContent(store: BackupStore, name: string): Promise<Buffer> {
   const pieces: Uint8Array[] = [];

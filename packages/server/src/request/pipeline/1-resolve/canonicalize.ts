@@ -1,6 +1,6 @@
 import type { Operation, Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { type FieldSpec, type Fields, resolveEmptyValue } from '@lockstep/contract/fields';
+import { type FieldSpec, resolveEmptyValue } from '@lockstep/contract/fields';
 import { isListOperation } from '@lockstep/contract/operation';
 import type { RouteMatch } from '@lockstep/contract/route-table';
 import type { AclRequestPath, EquivalentPath } from '@lockstep/policy/policy-path';
@@ -10,16 +10,9 @@ import { findNodeRoute } from '../../node-route.ts';
 import { resolveMount } from '../../resolve-mount.ts';
 import { requestPathBytesMax, requestPathSegmentsMax } from '../../../limits.ts';
 import type { Scope } from '../../scope.ts';
+import type { CanonicalRequestTarget } from '../../resolution.ts';
 
-/** The target of a request, as both the ACL and the handler see it. */
-export interface CanonicalRequestTarget extends AclRequestPath {
-  /** The path that all spellings of the request share. Tokens, leases, quotas and idempotency records use it. */
-  readonly storedPath: string;
-  readonly fields: Fields;
-  readonly pathParameters: PathParameters;
-}
-
-type PathParameters = { readonly [name: string]: string };
+type PathParameters = CanonicalRequestTarget['pathParameters'];
 type Requested = Pick<ApiRequest, 'operation' | 'path'> & Partial<Pick<ApiRequest, 'data'>>;
 type Match = RouteMatch<Pick<Route<unknown>, 'path' | 'fields'>>;
 

@@ -1,5 +1,4 @@
 import { getTokenNamespace } from '@lockstep/auth/token/lookup';
-import type { Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseFields } from '@lockstep/contract/fields';
 import type { NamespaceId, TimeMs } from '@lockstep/contract/ids';
@@ -9,38 +8,15 @@ import { parseLeaseIdSuffix } from '@lockstep/engine-system/leases/keys';
 import { namespaceCountKey } from '@lockstep/engine-system/namespaces/keys';
 import { responseWrappingPolicyName } from '@lockstep/policy/built-in';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import type { TransactionExpectation } from '../../../apply/transaction.ts';
 import type { ApiRequest } from '../../api-request.ts';
 import { findAnyToken, findValidToken } from '../../authenticate.ts';
-import { type CanonicalRequestTarget, canonicalizeRequestTarget } from './canonicalize.ts';
+import { canonicalizeRequestTarget } from './canonicalize.ts';
 import type { Authorizer, MountRouter, TokenVerifier } from '../../host-interfaces.ts';
 import { isPublicWrappingToken } from '../../wrapping/public-wrapping.ts';
-import { type ResolvedMount, resolveMount } from '../../resolve-mount.ts';
+import { resolveMount } from '../../resolve-mount.ts';
 import { resolveRequestScope } from './resolve-scope.ts';
 import { type Scope, type ScopedRequest, findScope, getRoutingState, isWithin } from '../../scope.ts';
-
-/** What a request addresses. Quotas, the ACL, idempotency and stored paths use it instead of the raw path and body. */
-export type Resolution =
-  | ResolvedRoute
-  | { readonly kind: 'no-mount' | 'no-path' | 'no-operation'; readonly mount?: ResolvedMount };
-
-export interface ResolvedRoute {
-  readonly kind: 'route';
-  readonly mount: ResolvedMount;
-  readonly route: Route<Uint8Array>;
-  readonly target: CanonicalRequestTarget;
-  /** Parses the fields on the first call, so that a request over its rate limit costs little. */
-  readonly parse: () => ParseResult;
-  /** Log index of the last snapshot restore at the time of the resolution, or 0 if there was none. */
-  readonly restoredIndex: number;
-  /** Precondition that the mount table is unchanged since the resolution. */
-  readonly mountsUnchanged: TransactionExpectation;
-}
-
-/** A validation error is a value, because only an authorized caller may see it. */
-export type ParseResult =
-  | { readonly kind: 'ok'; readonly values: { readonly [name: string]: unknown }; readonly unknown: readonly string[] }
-  | { readonly kind: 'refused'; readonly error: LockstepError };
+import type { Resolution, ResolvedRoute, ParseResult, CanonicalRequestTarget } from '../../resolution.ts';
 
 /**
  * Resolves a request's namespace and route. Call it after `confirmRead`.

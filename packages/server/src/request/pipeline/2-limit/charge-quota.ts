@@ -7,8 +7,8 @@ import { findValidToken } from '../../authenticate.ts';
 import { canonicalizeNodeRequestTarget } from '../1-resolve/canonicalize.ts';
 import type { Host } from '../../host.ts';
 import type { StateReader, TokenVerifier } from '../../host-interfaces.ts';
-import type { Resolution, ResolvedRoute } from '../1-resolve/resolve-request.ts';
 import { rootScope, type MaybeScopedRequest, type ScopedRequest } from '../../scope.ts';
+import type { Resolution, ResolvedRoute } from '../../resolution.ts';
 
 /**
  * Counts a request against its rate limit quota. Throws `rate-limited` if the quota is exceeded.

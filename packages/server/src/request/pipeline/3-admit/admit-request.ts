@@ -14,11 +14,10 @@ import type { Host } from '../../host.ts';
 import type { Authorizer, MountRouter, StateReader } from '../../host-interfaces.ts';
 import { NetworkOrigin, RequestCaller } from './request-caller.ts';
 import { requireAllowedByPolicy } from './require-allowed.ts';
-import type { ResolvedMount } from '../../resolve-mount.ts';
-import type { Resolution } from '../1-resolve/resolve-request.ts';
 import { createInvalidWrappingTokenError } from '../../wrapping/invalid-token-error.ts';
 import { type ScopedRequest, createRootOnlyError } from '../../scope.ts';
 import { isConsoleLogout } from '../../session-cookie.ts';
+import type { Resolution, ResolvedMount } from '../../resolution.ts';
 
 /**
  * Authenticates, authorizes and validates a resolved request. Errors are reported in the order token, policy, route,

@@ -8,7 +8,8 @@ import { findConstraintViolation, type AclRequestInput } from '@lockstep/policy/
 import { findEquivalentPathRefusal, listRequiredAclChecks } from '@lockstep/policy/policy-path';
 import type { ApiRequest } from '../../api-request.ts';
 import type { Authorizer } from '../../host-interfaces.ts';
-import { type CanonicalRequestTarget, getUnnormalizedRequestTarget } from '../1-resolve/canonicalize.ts';
+import { getUnnormalizedRequestTarget } from '../1-resolve/canonicalize.ts';
+import type { CanonicalRequestTarget } from '../../resolution.ts';
 
 /** The capabilities that a request requires, and the caller's ACL. */
 export interface AccessCheck {

@@ -3,7 +3,6 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { withWorkBudget } from '@lockstep/contract/work-budget';
 import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
 import type { AdmittedRequest } from '../../admitted-request.ts';
-import type { FactApplyResult } from '../../../apply/apply-transaction.ts';
 import type { ApiRequest } from '../../api-request.ts';
 import {
   hasIssuedCredentials,
@@ -21,7 +20,12 @@ import { chargeIssuanceLimit } from './charge-issuance.ts';
 import { isUnauthenticated } from '../../wrapping/public-wrapping.ts';
 import { replayReply, findIdempotencyRecord, requireLiveRetry, requireRevocable } from './idempotency.ts';
 import { runEffects } from './run-effects.ts';
-import { encodeTransaction, type FactRecord, type TransactionExpectation } from '../../../apply/transaction.ts';
+import {
+  encodeTransaction,
+  type FactRecord,
+  type TransactionExpectation,
+  type FactApplyResult,
+} from '../../../apply/transaction.ts';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import type { RequestTrace } from '../../../telemetry/tracing/request-trace.ts';
 import { requireKeyReplicated } from '../../standby/await-standby.ts';

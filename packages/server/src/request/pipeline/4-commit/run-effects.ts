@@ -9,7 +9,8 @@ import { buildEventFacts } from '../../../apply/event-facts.ts';
 import type { FactRecord } from '../../../apply/transaction.ts';
 import type { Host } from '../../host.ts';
 import type { LogWriter } from '../../host-interfaces.ts';
-import { type RequestContext, revalidateRequest } from '../5-respond/finalize-response.ts';
+import { revalidateRequest } from '../5-respond/finalize-response.ts';
+import type { RequestContext } from '../../admitted-request.ts';
 
 /**
  * Makes the calls to external systems that a handler requested, after its facts are committed. Then checks that the

@@ -4,21 +4,14 @@ import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
 import { Secret } from '@lockstep/contract/secret';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
-import type { ApiRequest } from '../../api-request.ts';
 import { recheckIssuedCredentialsAfterMs } from '../../../limits.ts';
-import type { AdmittedRequest } from '../../admitted-request.ts';
+import type { RequestContext } from '../../admitted-request.ts';
 import type { RequestAuditWriter } from '../../audit/request-auditor.ts';
 import { findValidToken } from '../../authenticate.ts';
 import type { Host } from '../../host.ts';
 import type { LogWriter } from '../../host-interfaces.ts';
 import { isLoginRoute } from '../../login/login-failures.ts';
 import { warnUnlessReplicated } from '../../standby/await-standby.ts';
-
-export interface RequestContext {
-  readonly request: ApiRequest;
-  readonly admitted: AdmittedRequest;
-  readonly deadline: number;
-}
 
 /**
  * Wraps the reply if requested, waits for the standby if the route does, and writes the audit line. If the request was
