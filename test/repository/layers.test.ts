@@ -149,6 +149,12 @@ describe('imports', () => {
     expect(formatEdges(within.filter((edge) => !rule.mayImport.some((allowed) => allowed.test(edge.to))))).toEqual([]);
   });
 
+  it('of the contract for built-in routes do not come from a mountable engine', () => {
+    const builtIn = /^packages\/(contract|server|engine-system|auth\/src\/(token|identity))\//;
+    const imports = internalEdges.filter(({ to }) => to.startsWith('packages/contract/src/built-in'));
+    expect(formatEdges(imports.filter(({ from }) => !builtIn.test(from)))).toEqual([]);
+  });
+
   it('of server code in the CLI are limited to the allowlist', () => {
     const cli = internalEdges.filter(
       (edge) =>

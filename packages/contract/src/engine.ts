@@ -14,10 +14,9 @@ import type { JsonObject } from './json.ts';
 import type { LockoutSettings } from './lockout.ts';
 import type { NodeEnvironment } from './node-environment.ts';
 import type { OutboundNetwork } from './outbound-network.ts';
-import type { MfaRequirement, MfaValidation } from './login-mfa.ts';
+import type { MfaRequirement } from './login-mfa.ts';
 import type { OutboundRequest } from './outbound-request.ts';
-import type { RequestSubject } from './request-subject.ts';
-import type { ScheduledJob, TimerClass } from './scheduled-job.ts';
+import { type ScheduledJob, type TimerClass, findTimerRule, type TimerRule } from './scheduled-job.ts';
 import type { Secret } from './secret.ts';
 import { listSecretFieldNames, type SecretDeclarations } from './secret-fields.ts';
 import type { ReadableState, WritableState } from './state.ts';
@@ -28,6 +27,7 @@ import type { LoginRoleAndUser } from './login-failure.ts';
 import type { MainThreadTask } from './main-thread-task.ts';
 import type { NamespaceView } from './namespace-view.ts';
 import { hasKeyFact, isRestrictingWrite, type StandbyRules } from './standby-rules.ts';
+import type { BuiltInAction, BuiltInRouteMembers } from './built-in.ts';
 
 /**
  * Whether an engine is a secrets engine or an auth method. A secrets engine and an auth method may share a type name.
@@ -123,14 +123,9 @@ export interface Decision<Fact> {
    * facts and the lease (`call.lease`) are committed. The facts that it returns are committed too, and its reply goes
    * to the client. If it throws, the lease ends immediately.
    */
-  readonly effect?: (call: Call) => Promise<Decision<Fact>>;
+  readonly effect?: (call: Call) => Promise<EffectDecision<Fact>>;
   /** An error to return after the facts are recorded, such as a failed login that counts toward a lockout. */
   readonly refusal?: LockstepError;
-  /**
-   * Deletes the request's lease with the facts, without a revocation. Only an effect may set it, together with
-   * `refusal`, and only if it is certain that the external system has not changed.
-   */
-  readonly cancelsLease?: true;
   /** The identity that a login authenticated. The server issues a token for it and returns the token to the client. */
   readonly login?: LoginGrant;
   /**
@@ -138,16 +133,10 @@ export interface Decision<Fact> {
    * are its bookkeeping, such as the use of a secret ID, and are recorded even if a later step refuses the login.
    */
   readonly completionFacts?: readonly Fact[];
-  /** Encoded facts of the identity mount that are recorded with `facts`. Only a token with an `entity_alias` has them. */
-  readonly identityFacts?: readonly Uint8Array[];
   /** Facts of a parent mount that are recorded with `facts`, which must not be empty. See `Call.delegation`. */
   readonly parentFacts?: readonly ParentFact[];
-  /** Continues a login that awaits a second factor. Only `sys/mfa/validate` sets it, together with `login`. */
-  readonly mfaValidation?: MfaValidation;
   /** Requests a lease. The server creates it and adds it to the reply. */
   readonly lease?: LeaseGrant;
-  /** Wraps `reply` in the transaction that records the facts. Only `sys/wrapping/rewrap` sets it. */
-  readonly wrapping?: WrappingTerms;
   /**
    * True if the reply contains a secret that is not written to the Raft log. The reply cannot be replayed, so a retry
    * with the same idempotency key is rejected.
@@ -160,17 +149,15 @@ export interface Decision<Fact> {
   readonly isUntracked?: boolean;
   /** Applies a namespace's storage quota although the route is `allowedWhenDiskFull`, because the facts store new data. */
   readonly addsData?: boolean;
-  /** True if a fact is one of `StandbyRules.keyFacts`. {@link defineEngine} sets it. */
-  readonly hasKeyFact?: boolean;
 }
 
-/** The settings of a wrapping token. */
-export interface WrappingTerms {
-  /** Path of the request whose reply is wrapped. */
-  readonly path: string;
-  readonly ttlSeconds: number;
-  /** True if the reply needed no authentication. The token is then short-lived, and is not authentication either. */
-  readonly isPublic: boolean;
+/** The result of {@link Decision.effect}. */
+export interface EffectDecision<Fact> extends Decision<Fact> {
+  /**
+   * Deletes the request's lease with the facts, without a revocation. Set it together with `refusal`, and only if it is
+   * certain that the external system has not changed.
+   */
+  readonly cancelsLease?: true;
 }
 
 /** The terms of a lease that a handler requests for a credential. */
@@ -407,8 +394,6 @@ export interface Route<Fact> {
    * otherwise `create`. Routes without this check always require `update`.
    */
   readonly exists: ((call: Call, fields: never) => boolean) | undefined;
-  /** Returns the token or lease that the request acts on, if it may belong to another namespace. */
-  readonly findSubject: ((fields: never) => RequestSubject | undefined) | undefined;
   /**
    * Returns the name of the role that a login request selects, or an empty string. Rate limit quotas with a `role` can
    * be set only on auth methods that have such a route. It runs before the login is verified. `fields` is empty if the
@@ -425,7 +410,7 @@ export interface Route<Fact> {
   readonly onRepeat: 'replay' | 'supersede';
   /** Receives the raw body (`call.body`) if the content type is not JSON. */
   readonly takesBody: boolean;
-  /** True if the route stays available when disks are almost full. Used for deletions and revocations. */
+  /** True if the route stays available when disks are almost full. Set it for revocations; deletes have it by default. */
   readonly allowedWhenDiskFull: boolean;
   /**
    * True if an overloaded node serves the route first, to callers with a valid token. The request also runs if its client
@@ -436,15 +421,8 @@ export interface Route<Fact> {
    * True if the route exists only to tell callers the correct path. Such routes are omitted from the API documentation.
    */
   readonly isPathHint: boolean;
-  /**
-   * True if a route of a built-in mount, such as `sys/`, is also available outside the root namespace. Its handler must
-   * then access only the data of `call.namespace`. Routes of mountable engines are available in every namespace.
-   */
-  readonly isNamespaced: boolean;
   /** Why a locked namespace still serves the route. If undefined, the route returns 503 there. */
   readonly lockExemption: LockExemption | undefined;
-  /** True if the response waits for the standby region. {@link defineEngine} derives it from `EngineSpec.standby`. */
-  readonly waitsForStandby?: boolean;
   readonly handle: (call: Call, fields: never) => Decision<Fact> | Promise<Decision<Fact>>;
 }
 
@@ -455,31 +433,15 @@ export interface Route<Fact> {
  */
 export type LockExemption = 'revocation' | 'unlock';
 
-/**
- * The declaration of a route. Its `fields` determine the handler's input type. {@link Route} documents the properties.
- */
-export interface RouteDefinition<Fact, S extends Fields> {
+/** The declaration of a {@link Route}. Its `fields` determine the handler's input type. Flags default to false. */
+export interface RouteDefinition<Fact, S extends Fields>
+  extends Partial<Omit<Route<Fact>, 'exists' | 'findLoginRole' | 'handle'>> {
   readonly operation: Operation;
   readonly path: string;
-  readonly aliasOf?: string | undefined;
-  readonly restrictedBy?: readonly string[] | undefined;
   readonly summary: string;
   readonly fields: S;
-  readonly form?: FormHints | undefined;
   readonly exists?: (call: Call, fields: FieldValues<S>) => boolean;
-  readonly findSubject?: (fields: FieldValues<S>) => RequestSubject | undefined;
   readonly findLoginRole?: (state: ReadableState, fields: Partial<FieldValues<S>>) => string;
-  readonly needsMainThread?: boolean;
-  readonly needsSudo?: boolean;
-  readonly isPublic?: boolean;
-  readonly onRepeat?: 'replay' | 'supersede';
-  readonly takesBody?: boolean;
-  /** Allows the request even if disks are almost full. Set it for revocations; it defaults to true for deletes. */
-  readonly allowedWhenDiskFull?: boolean;
-  readonly isPriority?: boolean;
-  readonly isPathHint?: boolean;
-  readonly isNamespaced?: boolean;
-  readonly lockExemption?: LockExemption;
   readonly handle: (call: Call, fields: FieldValues<S>) => Decision<Fact> | Promise<Decision<Fact>>;
 }
 
@@ -510,7 +472,6 @@ export function createRouteFactory<Fact>(): <S extends Fields>(definition: Route
     fields: definition.fields,
     form: definition.form,
     exists: definition.exists,
-    findSubject: definition.findSubject,
     findLoginRole: definition.findLoginRole,
     needsMainThread: definition.needsMainThread ?? false,
     needsSudo: definition.needsSudo ?? false,
@@ -520,7 +481,6 @@ export function createRouteFactory<Fact>(): <S extends Fields>(definition: Route
     allowedWhenDiskFull: definition.allowedWhenDiskFull ?? definition.operation === 'delete',
     isPriority: definition.isPriority ?? false,
     isPathHint: definition.isPathHint ?? false,
-    isNamespaced: definition.isNamespaced ?? false,
     lockExemption: definition.lockExemption,
     handle: definition.handle,
   });
@@ -529,11 +489,6 @@ export function createRouteFactory<Fact>(): <S extends Fields>(definition: Route
 /** Returns a route, followed by a copy of it at each of `paths`. See {@link Route.aliasOf}. */
 export function withAliases<Fact>(route: Route<Fact>, ...paths: readonly string[]): readonly Route<Fact>[] {
   return [route, ...paths.map((path) => ({ ...route, path, aliasOf: route.aliasOf ?? route.path }))];
-}
-
-/** Sets {@link Route.isNamespaced} on each route. */
-export function allowInNamespaces<Fact>(routes: readonly Route<Fact>[]): readonly Route<Fact>[] {
-  return routes.map((route) => ({ ...route, isNamespaced: true }));
 }
 
 /** The index and timestamp of the Raft log entry that is being applied. */
@@ -547,7 +502,8 @@ export interface FactApplyContext {
 
 /** The definition of a secrets engine or auth method. Pass it to {@link defineEngine}. */
 export interface EngineSpec<Fact> extends SecretDeclarations {
-  readonly class: EngineClass;
+  /** Defaults to `secret`. */
+  readonly class?: EngineClass;
   /** Engine type, such as `kv` or `pki`. It appears as `type` in `sys/mounts`. */
   readonly kind: string;
   /**
@@ -624,8 +580,6 @@ export interface EngineSpec<Fact> extends SecretDeclarations {
    * undo a later change.
    */
   readonly repeatsLostFact?: ((fact: Fact, state: ReadableState) => boolean) | undefined;
-  /** Decodes a fact for display. {@link defineEngine} sets it. */
-  readonly decodeFact?: (bytes: Uint8Array) => unknown;
   /** Returns the SPIFFE bundle that a mount holds for a trust domain, as JSON. See `ClusterView.findTrustBundle`. */
   readonly findTrustBundle?: ((call: Call, trustDomain: string) => Promise<string | undefined>) | undefined;
   /**
@@ -644,13 +598,8 @@ export interface EngineSpec<Fact> extends SecretDeclarations {
    * it throws. The timer is cleared when the returned facts are applied. To run again, the engine must set a new timer.
    */
   readonly due?: (call: Call, key: string) => Promise<Decision<Fact>>;
-  /** Returns the class of the timer `key`. Timers are `deferrable` by default. */
-  readonly classifyTimer?: ((key: string) => TimerClass) | undefined;
-  /**
-   * Selects the timers that stand for a date, such as a CA's expiry. They fire as soon as the cluster time is set back, and
-   * `due` must then set them again. Every other timer keeps its remaining duration.
-   */
-  readonly isCalendarTimer?: ((key: string) => boolean) | undefined;
+  /** The first rule whose prefix matches a timer's key applies to the timer. */
+  readonly timers?: readonly TimerRule[];
   /**
    * Handles a request from the mount with the accessor `child` (see `Call.delegation`). No policy applies, so the handler
    * must refuse a child that an operator has not authorized. Only the decision's facts, events and data are used.
@@ -658,11 +607,31 @@ export interface EngineSpec<Fact> extends SecretDeclarations {
   readonly handleDelegated?: (call: Call, request: DelegatedRequest, child: string) => Promise<Decision<Fact>>;
 }
 
-/** An engine whose facts are encoded as bytes. This lets the server handle all engines through one type. */
-export type Engine = EngineSpec<Uint8Array>;
+/** An engine as the server sees it. Its facts are encoded as bytes, so that all engines have one type. */
+export interface Engine extends Omit<EngineSpec<Uint8Array>, 'facts'> {
+  readonly class: EngineClass;
+  readonly routes: readonly EngineRoute[];
+  readonly due?: (call: Call, key: string) => Promise<EncodedDecision>;
+  /** Decodes a fact for display. */
+  readonly decodeFact: (bytes: Uint8Array) => unknown;
+}
+
+/** A route of an {@link Engine}. */
+export interface EngineRoute extends Route<Uint8Array>, BuiltInRouteMembers {
+  /** True if the response waits for the standby region. Derived from `EngineSpec.standby`. */
+  readonly waitsForStandby?: boolean;
+  readonly handle: (call: Call, fields: never) => Promise<EncodedDecision>;
+}
+
+/** A decision of an {@link Engine}. */
+export interface EncodedDecision extends EffectDecision<Uint8Array> {
+  readonly builtIn?: BuiltInAction;
+  /** True if a fact is one of `StandbyRules.keyFacts`. */
+  readonly hasKeyFact?: boolean;
+}
 
 /**
- * Creates a mountable engine from a typed definition. `class` defaults to `secret`.
+ * Creates a mountable engine from a typed definition.
  *
  * @returns An engine that encodes and decodes its facts with `spec.facts`.
  * @example
@@ -677,13 +646,9 @@ export type Engine = EngineSpec<Uint8Array>;
  *   },
  * });
  */
-export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { readonly class?: EngineClass }): Engine {
-  const { renew, revoke, due, classifyTimer, handleDelegated, buildUnlockFact, standby = {} } = spec;
-  const encode = (
-    call: Call,
-    decision: Decision<Fact>,
-    timer?: TimerClass,
-  ): Decision<Uint8Array> | Promise<Decision<Uint8Array>> => {
+export function defineEngine<Fact>(spec: EngineSpec<Fact>): Engine {
+  const { renew, revoke, due, handleDelegated, buildUnlockFact, timers = [], standby = {} } = spec;
+  const encode: DecisionEncoder<Fact> = (call, decision, timer) => {
     const encoded = encodeDecision(decision, spec.facts, encode);
     if (!hasKeyFact(standby, decision.facts ?? [], call.state)) return encoded;
     if (timer === 'ca-rotation') return { ...encoded, hasKeyFact: true };
@@ -699,11 +664,10 @@ export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { rea
     workerSafeLogin: spec.workerSafeLogin,
     isSelfContained: spec.isSelfContained ?? spec.revoke === undefined,
     externalSystem: spec.externalSystem ?? (() => undefined),
-    classifyTimer,
+    timers,
     gauges: spec.gauges ?? [],
     plainAuditFields: spec.plainAuditFields ?? [],
     findTrustBundle: spec.findTrustBundle,
-    isCalendarTimer: spec.isCalendarTimer,
     secretFields: [
       ...new Set([...(spec.secretFields ?? []), ...spec.routes.flatMap(({ fields }) => listSecretFieldNames(fields))]),
     ],
@@ -711,11 +675,16 @@ export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { rea
     standby,
     hasSecretBodies: spec.hasSecretBodies ?? false,
     irreplaceableLists: spec.irreplaceableLists,
-    facts: { encode: (fact) => Buffer.from(fact.buffer, fact.byteOffset, fact.length), decode: (bytes) => bytes },
     routes: spec.routes.map((definition) => ({
       ...definition,
       waitsForStandby: isRestrictingWrite(standby, definition),
-      handle: async (call: Call, fields: never) => encode(call, await definition.handle(call, fields)),
+      handle: async (call: Call, fields: never) => {
+        const decision = await definition.handle(call, fields);
+        // The compiler does not reject an additional member in the result of a callback.
+        if ('builtIn' in decision && !('isBuiltIn' in definition))
+          throw new TypeError(`route "${definition.path}" set builtIn, but is not a built-in route`);
+        return encode(call, decision);
+      },
     })),
     decodeFact: (bytes) => spec.facts.decode(bytes),
     repeatsLostFact: (bytes, state) => spec.repeatsLostFact?.(spec.facts.decode(bytes), state) ?? false,
@@ -727,18 +696,24 @@ export function defineEngine<Fact>(spec: Omit<EngineSpec<Fact>, 'class'> & { rea
       : { revoke: async (call, credential) => encode(call, await revoke(call, credential)) }),
     ...(due === undefined
       ? {}
-      : { due: async (call, key) => encode(call, await due(call, key), classifyTimer?.(key)) }),
+      : { due: async (call, key) => encode(call, await due(call, key), findTimerRule(timers, key)?.class) }),
     ...(handleDelegated === undefined
       ? {}
       : { handleDelegated: async (call, request, child) => encode(call, await handleDelegated(call, request, child)) }),
   };
 }
 
+type DecisionEncoder<Fact> = (
+  call: Call,
+  decision: Decision<Fact>,
+  timer?: TimerClass,
+) => EncodedDecision | Promise<EncodedDecision>;
+
 function encodeDecision<Fact>(
   decision: Decision<Fact>,
   codec: Codec<Fact>,
-  encodeStep: (call: Call, step: Decision<Fact>) => Decision<Uint8Array> | Promise<Decision<Uint8Array>>,
-): Decision<Uint8Array> {
+  encodeStep: DecisionEncoder<Fact>,
+): EncodedDecision {
   const { effect, facts = [], completionFacts, ...rest } = decision;
   return {
     ...rest,

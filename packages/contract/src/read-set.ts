@@ -3,6 +3,7 @@ import type { Decision, Expectation } from './engine.ts';
 import { LockstepError } from './errors.ts';
 import type { MountId } from './ids.ts';
 import type { ReadableState } from './state.ts';
+import type { BuiltInDecision } from './built-in-route.ts';
 
 /** An expectation on a key of the given mount. */
 export type MountExpectation = Expectation & { readonly mount: MountId };
@@ -69,8 +70,8 @@ export class ReadSet {
   }
 }
 
-function isPlainRead({ facts = [], login, lease, effect, wrapping, isUntracked }: Decision<unknown>): boolean {
-  return facts.length === 0 && (login ?? lease ?? effect ?? wrapping) === undefined && isUntracked !== true;
+function isPlainRead({ facts = [], login, lease, effect, builtIn, isUntracked }: BuiltInDecision<unknown>): boolean {
+  return facts.length === 0 && (login ?? lease ?? effect ?? builtIn) === undefined && isUntracked !== true;
 }
 
 /**

@@ -16,6 +16,23 @@ export type ScheduledJob =
  */
 export type TimerClass = 'deferrable' | 'ca-rotation' | 'exempt';
 
+/** Describes the timers whose keys start with `prefix`. */
+export interface TimerRule {
+  readonly prefix: string;
+  /** Defaults to `deferrable`, which is also the class of a timer without a rule. */
+  readonly class?: TimerClass;
+  /**
+   * True if the timers stand for a date, such as a CA's expiry. They fire as soon as the cluster time is set back, and
+   * `due` must then set them again. Every other timer keeps its remaining duration.
+   */
+  readonly isCalendar?: boolean;
+}
+
+/** Returns the first rule that matches the timer `key`. */
+export function findTimerRule(rules: readonly TimerRule[] | undefined, key: string): TimerRule | undefined {
+  return rules?.find(({ prefix }) => key.startsWith(prefix));
+}
+
 /** Adds a warning to `reply` if the rotation with the timer `key` is late. The warning has the cause. */
 export function withRotationDelay<R extends { readonly warnings?: readonly string[]; readonly data?: unknown }>(
   cluster: Pick<ClusterView, 'findTimerDelay'>,

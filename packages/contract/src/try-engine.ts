@@ -1,19 +1,20 @@
 // Runs one engine on in-memory state, for tests and other uses without a cluster. As on a node, a request is routed and
 // validated, its handler runs, its facts are applied, and any calls to external systems are made.
 import { readCounter } from './counter.ts';
-import {
-  type Call,
-  type Caller,
-  type Decision,
-  type Engine,
-  type Expectation,
-  type IssuedLeaseOrToken,
-  type LeaseGrant,
-  type LoginGrant,
-  type MountView,
-  type Operation,
-  type Reply,
-  type Route,
+import type {
+  Call,
+  Caller,
+  Decision,
+  Engine,
+  Expectation,
+  IssuedLeaseOrToken,
+  LeaseGrant,
+  LoginGrant,
+  MountView,
+  Operation,
+  Reply,
+  Route,
+  EncodedDecision,
 } from './engine.ts';
 import { createMissingParentError, type DelegatedRequest, type DelegatedResponse } from './delegation.ts';
 import { LockstepError } from './errors.ts';
@@ -32,6 +33,7 @@ import type { ReadableState } from './state.ts';
 import { calculateTtl } from './ttl.ts';
 import { type NamespaceView, rootNamespaceView } from './namespace-view.ts';
 import { type ClusterTime, shiftTimeBack } from './cluster-time.ts';
+import { findTimerRule } from './scheduled-job.ts';
 
 export interface TryEngineOptions {
   readonly mountPath?: string;
@@ -246,7 +248,9 @@ class EngineRunner {
     this.#time = { offsetMs: this.#time.offsetMs + ms, rewinds: [...this.#time.rewinds, rewind] };
     this.#rollback = { ...this.#rollback, timeMs: shiftTimeBack(this.#rollback.timeMs, ms) };
     this.state.rewinds = this.#time.rewinds;
-    this.state.moveTimers((key, atMs) => (this.#engine.isCalendarTimer?.(key) === true ? this.nowMs : atMs - ms));
+    this.state.moveTimers((key, atMs) =>
+      findTimerRule(this.#engine.timers, key)?.isCalendar === true ? this.nowMs : atMs - ms,
+    );
   }
 
   markRollback(): void {
@@ -276,7 +280,7 @@ class EngineRunner {
   async #run(
     handle: (call: Call) => Decision<Uint8Array> | Promise<Decision<Uint8Array>>,
     lease?: Call['lease'],
-  ): Promise<Decision<Uint8Array>> {
+  ): Promise<EncodedDecision> {
     const call = this.call(lease);
     const reads = new ReadSet();
     const decision = await handle({ ...call, state: reads.track(call.mount.id, call.state) });

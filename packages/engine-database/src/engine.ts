@@ -97,7 +97,10 @@ export const database: Engine = defineEngine<DatabaseFact>({
   renew: renewLeasedUser,
   revoke: dropLeasedUser,
   due: runScheduledJob,
-  classifyTimer: (key) => (key.startsWith(orphanedAccountScanJobPrefix) ? 'exempt' : 'deferrable'),
   externalSystem: findConnectionName,
-  isCalendarTimer: (key) => key.startsWith(connectionStoragePrefix) || key.startsWith(staticRoleStoragePrefix),
+  timers: [
+    { prefix: orphanedAccountScanJobPrefix, class: 'exempt' },
+    { prefix: connectionStoragePrefix, isCalendar: true },
+    { prefix: staticRoleStoragePrefix, isCalendar: true },
+  ],
 });

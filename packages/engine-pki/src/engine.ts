@@ -263,9 +263,10 @@ export const pki: Engine = defineEngine<PkiFact>({
   revoke: withRevocationEvents(revokeLeasedCertificate),
   isSelfContained: true,
   // Anyone can start ACME's timers, so they must not use up the quota of the namespace's other timers.
-  classifyTimer: (key) =>
-    key === rotationStorageKey ? 'ca-rotation' : key.startsWith('acme/') ? 'exempt' : 'deferrable',
-  isCalendarTimer: (key) => key === rotationStorageKey,
+  timers: [
+    { prefix: rotationStorageKey, class: 'ca-rotation', isCalendar: true },
+    { prefix: 'acme/', class: 'exempt' },
+  ],
   externalSystem: (job) => (job.kind === 'due' && job.key.startsWith(authorizationPrefix) ? 'acme' : undefined),
   handleDelegated: (call, request, child) => withRevocationEvents(handleChildRequest)(call, { ...request, child }),
   due: async (call, key) => {

@@ -93,7 +93,6 @@ export const spiffe: Engine = defineEngine<SpiffeFact>({
     if (key.startsWith(bundleReportPrefix)) return expireBundleReport(call, key);
     return await (key === issuersKey ? withBundleEvent(rotateIssuers)(call, undefined) : refreshFederation(call, key));
   },
-  classifyTimer: (key) => (key === issuersKey ? 'ca-rotation' : 'deferrable'),
-  isCalendarTimer: (key) => key === issuersKey,
+  timers: [{ prefix: issuersKey, class: 'ca-rotation', isCalendar: true }],
   externalSystem: (job) => (job.kind === 'due' && job.key.startsWith(federationPrefix) ? job.key : undefined),
 });

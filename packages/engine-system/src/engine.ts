@@ -6,13 +6,13 @@ import {
   type EngineClass,
   type Route,
   createRouteFactory,
-  allowInNamespaces,
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import { filterYielding } from '@lockstep/contract/work-budget';
 import type { ReadableState } from '@lockstep/contract/state';
 import { notImplemented, rejectVaultFields } from '@lockstep/contract/vault-fields';
+import { allowInNamespaces } from '@lockstep/contract/built-in-route';
 import { applySystemFact } from './apply.ts';
 import { autopilotRoutes } from './autopilot-routes.ts';
 import { listBuiltInMounts } from './built-in-mounts.ts';

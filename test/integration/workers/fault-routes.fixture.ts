@@ -4,10 +4,10 @@ import { kv } from '@lockstep/engine-kv/engine';
 
 for (const route of kv.routes.filter(({ operation, path }) => operation === 'read' && path.startsWith('data/'))) {
   const { handle } = route;
-  const handleWithFaults: typeof handle = (call, fields: never) => {
+  const handleWithFaults: typeof handle = async (call, fields: never) => {
     const { path }: { readonly path: string } = fields;
     const [, fault, argument] = /^fault\/(\w+)\/?(\d*)$/.exec(path) ?? [];
-    if (fault === undefined) return handle(call, fields);
+    if (fault === undefined) return await handle(call, fields);
     // In a worker thread, this ends only the thread.
     if (fault === 'exit') process.exit(1);
     // Block the thread as a busy loop would, but leave the CPU to the other tests.

@@ -151,5 +151,5 @@ export const approle: Engine = defineEngine<AppRoleFact>({
   renew: renewLogin,
   workerSafeLogin: { mainThreadTasks: [] },
   due: purgeSecretIds,
-  classifyTimer: () => 'exempt',
+  timers: [{ prefix: '', class: 'exempt' }],
 });

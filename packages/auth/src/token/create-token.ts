@@ -23,6 +23,7 @@ import { readSalt, deriveTokenId } from './token-id.ts';
 import { resolveChildPolicies } from './token-policies.ts';
 import { calculateTtl, type EffectiveTtl } from '@lockstep/contract/ttl';
 import { encodeNamespaceId, rootNamespace } from '@lockstep/contract/ids';
+import type { BuiltInDecision } from '@lockstep/contract/built-in-route';
 
 type CreateRequest = FieldValues<typeof createTokenFields>;
 
@@ -41,7 +42,7 @@ export function createToken(
   call: Call,
   request: CreateRequest,
   options: { readonly mode: CreationMode; readonly host: TokenEngineHost },
-): Decision<TokenFact> {
+): BuiltInDecision<TokenFact> {
   const { mode, host } = options;
   const parent = toParentInNamespace(call, request, requireCallerToken(call, host));
   if (isBatchToken(parent)) throw new LockstepError('invalid-input', 'batch tokens cannot create more tokens');
@@ -53,7 +54,8 @@ export function createToken(
   const entity = request.entity_alias === '' ? undefined : host.resolveAliasEntity(call, request.entity_alias);
   const context = { parent, mode, host, aliasEntityId: entity?.entityId ?? '' };
   const decision = params.type === 'batch' ? createBatch(call, params, context) : createService(call, params, context);
-  return annotateReply(call, entity === undefined ? decision : { ...decision, identityFacts: entity.facts }, host);
+  const annotated = annotateReply(call, decision, host);
+  return entity === undefined ? annotated : { ...annotated, builtIn: { kind: 'store-identity', facts: entity.facts } };
 }
 
 /**

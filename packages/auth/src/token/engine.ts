@@ -1,19 +1,13 @@
 // Routes of the token store, mounted at auth/token/.
 import { trimmedField } from '@lockstep/contract/canonical';
-import {
-  type Call,
-  type Decision,
-  defineEngine,
-  type Engine,
-  type Route,
-  createRouteFactory,
-} from '@lockstep/contract/engine';
+import { type Call, type Decision, defineEngine, type Engine, type Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { durationField, textField } from '@lockstep/contract/fields';
 import { createPageLimitField } from '@lockstep/contract/list-page';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { ignoreVaultFields } from '@lockstep/contract/vault-fields';
+import { createBuiltInRouteFactory } from '@lockstep/contract/built-in-route';
 import { applyTokenFact } from './apply.ts';
 import { createTokenFields } from './create-fields.ts';
 import { createToken } from './create-token.ts';
@@ -38,7 +32,7 @@ import type { TokenEngineHost } from './token-host.ts';
 const token = secretField(trimmedField(textField({ description: 'The token', default: '', max: batchTokenLengthMax })));
 const accessor = textField({ description: "The token's accessor", default: '', max: tokenLengthMax });
 const increment = durationField({ description: 'Requested TTL', default: 0 });
-const route = createRouteFactory<TokenFact>();
+const route = createBuiltInRouteFactory<TokenFact>();
 
 function lookup(
   call: Call,

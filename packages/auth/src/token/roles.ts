@@ -1,4 +1,4 @@
-import { type Call, type Decision, type Route, createRouteFactory } from '@lockstep/contract/engine';
+import type { Call, Decision, Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import { type JsonObject, nullIfEmpty } from '@lockstep/contract/json';
@@ -10,6 +10,7 @@ import {
 } from '@lockstep/contract/token-settings';
 import { aliasField } from '@lockstep/contract/canonical';
 import { encodeNamespaceId } from '@lockstep/contract/ids';
+import { createBuiltInRouteFactory } from '@lockstep/contract/built-in-route';
 import { createTokenFields } from './create-fields.ts';
 import { createToken } from './create-token.ts';
 import { type TokenFact, type TokenRole, tokenRoleCodec } from './facts.generated.ts';
@@ -18,7 +19,7 @@ import { roleNameLengthMax, rolesListedMax } from './limits.ts';
 import type { TokenEngineHost } from './token-host.ts';
 import { toSortedNames } from '../roles/sorted-names.ts';
 
-const route = createRouteFactory<TokenFact>();
+const route = createBuiltInRouteFactory<TokenFact>();
 const name = textField({ description: 'Name of the role', required: true, max: roleNameLengthMax });
 const { token_ttl: _ttl, token_max_ttl: _max, token_policies: _policies, ...tokenSettings } = tokenSettingFields;
 /** The fields of a request that writes a token role. */

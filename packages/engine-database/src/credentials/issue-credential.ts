@@ -1,4 +1,4 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import type { Call, Decision, EffectDecision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { requireDatabaseAvailable, withDatabase } from '../connections/open-databases.ts';
@@ -30,7 +30,7 @@ export async function issueCredential(
 async function createAccount(
   call: Call,
   { role, connection, user }: { readonly role: Role; readonly connection: Connection; readonly user: GeneratedUser },
-): Promise<Decision<DatabaseFact>> {
+): Promise<EffectDecision<DatabaseFact>> {
   const { username, drawn: generated } = user;
   const expiresMs = requireLease(call).expiresMs + accountExpiryGracePeriodMs;
   const { creationStatements: statements, rollbackStatements } = role;

@@ -1,14 +1,15 @@
 // Routes of the per-token private storage at cubbyhole/.
-import { type Call, defineEngine, type Engine, createRouteFactory } from '@lockstep/contract/engine';
+import { type Call, defineEngine, type Engine } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { bodyField, textField, withExactNumbers } from '@lockstep/contract/fields';
 import { type JsonObject, parseExactJson } from '@lockstep/contract/json';
 import type { WritableState } from '@lockstep/contract/state';
+import { createBuiltInRouteFactory } from '@lockstep/contract/built-in-route';
 import { cubbyholeListKeysMax, cubbyholePathLengthMax } from '../limits.ts';
 import { type CubbyholeFact, cubbyholeFacts } from './facts.generated.ts';
 import { cubbyholePrefix, wrappedResponsePath } from './keys.ts';
 
-const route = createRouteFactory<CubbyholeFact>();
+const route = createBuiltInRouteFactory<CubbyholeFact>();
 const path = textField({ description: 'Path in the cubbyhole', default: '', max: cubbyholePathLengthMax });
 
 /** Returns the id of the calling token, which owns the cubbyhole. Batch tokens are rejected. */

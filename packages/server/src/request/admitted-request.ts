@@ -1,5 +1,5 @@
 import type { Token } from '@lockstep/auth/token/lookup';
-import type { Call, Caller, Engine, Route } from '@lockstep/contract/engine';
+import type { Call, Caller, Engine, EngineRoute } from '@lockstep/contract/engine';
 import type { ReadSet } from '@lockstep/contract/read-set';
 import type { TransactionExpectation } from '../apply/transaction.ts';
 import type { Scope } from './scope.ts';
@@ -13,7 +13,7 @@ export interface AdmittedRequest {
   readonly token: Token | undefined;
   readonly mount: ResolvedMount;
   readonly engine: Engine;
-  readonly route: Route<Uint8Array>;
+  readonly route: EngineRoute;
   /** The canonical path. See `CanonicalRequestTarget.storedPath`. */
   readonly storedPath: string;
   readonly fields: { readonly [name: string]: unknown };

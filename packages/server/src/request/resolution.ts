@@ -1,4 +1,4 @@
-import type { Route, Engine, MountView } from '@lockstep/contract/engine';
+import type { Engine, MountView, EngineRoute } from '@lockstep/contract/engine';
 import type { LockstepError } from '@lockstep/contract/errors';
 import type { RouteTable } from '@lockstep/contract/route-table';
 import type { Fields } from '@lockstep/contract/fields';
@@ -13,7 +13,7 @@ export type Resolution =
 export interface ResolvedRoute {
   readonly kind: 'route';
   readonly mount: ResolvedMount;
-  readonly route: Route<Uint8Array>;
+  readonly route: EngineRoute;
   readonly target: CanonicalRequestTarget;
   /** Parses the fields on the first call, so that a request over its rate limit costs little. */
   readonly parse: () => ParseResult;
@@ -32,7 +32,7 @@ export type ParseResult =
 export interface ResolvedMount {
   readonly view: MountView;
   readonly engine: Engine;
-  readonly routes: RouteTable<Route<Uint8Array>>;
+  readonly routes: RouteTable<EngineRoute>;
   /** The path within the mount. */
   readonly relativePath: string;
   /** False for a built-in mount whose routes are available outside the root namespace only if they say so. */

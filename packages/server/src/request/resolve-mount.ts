@@ -1,4 +1,4 @@
-import type { Engine, MountView, Operation, Route } from '@lockstep/contract/engine';
+import type { Engine, MountView, Operation, EngineRoute } from '@lockstep/contract/engine';
 import { RouteTable } from '@lockstep/contract/route-table';
 import type { ReadableState } from '@lockstep/contract/state';
 import { systemLeaseTtlSeconds } from '@lockstep/engine-system/limits';
@@ -20,8 +20,8 @@ import type { FixedPathEngineMount } from './host-features.ts';
 import { type Scope, getRoutingState, isNamespaceLive, readScope } from './scope.ts';
 import type { ResolvedMount } from './resolution.ts';
 
-const tables = new WeakMap<Engine, RouteTable<Route<Uint8Array>>>();
-function getRouteTable(engine: Engine): RouteTable<Route<Uint8Array>> {
+const tables = new WeakMap<Engine, RouteTable<EngineRoute>>();
+function getRouteTable(engine: Engine): RouteTable<EngineRoute> {
   const table = tables.get(engine) ?? new RouteTable(engine.routes);
   tables.set(engine, table);
   return table;
@@ -66,7 +66,7 @@ export function listMountedEngines(
     engine:
       scope.id === rootNamespace || isNamespaced === true
         ? engine
-        : { ...engine, routes: engine.routes.filter((route) => route.isNamespaced) },
+        : { ...engine, routes: engine.routes.filter((route) => route.isNamespaced === true) },
   }));
   return [...builtIn, ...mounted].flatMap(({ path, engine }) => (engine === undefined ? [] : [{ path, engine }]));
 }

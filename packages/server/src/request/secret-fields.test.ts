@@ -3,6 +3,7 @@ import { aliasField } from '@lockstep/contract/canonical';
 import { createRouteFactory, defineEngine } from '@lockstep/contract/engine';
 import { objectField, objectListField, textField } from '@lockstep/contract/fields';
 import { isSecretField, secretField } from '@lockstep/contract/secret-fields';
+import { createFactCodec } from '@lockstep/contract/wire';
 import { expect, it } from 'vitest';
 import * as registered from '../engines.ts';
 
@@ -46,11 +47,11 @@ it('a declaration covers aliases and nested fields, and no other field', () => {
     options: { ...objectField({ description: '' }), memberFields: { member: secretField(plain) } },
     cards: objectListField({ description: '', max: 1, item: { number: secretField(plain) } }),
   };
-  const route = createRouteFactory<Uint8Array>();
+  const route = createRouteFactory<never>();
   const engine = defineEngine({
     kind: 'cards',
     description: '',
-    facts: registered.kv.facts,
+    facts: createFactCodec({}),
     secretFields: ['receipt'],
     routes: [route({ operation: 'write', path: 'cards', summary: '', fields, handle: () => ({ reply: {} }) })],
     apply: () => undefined,

@@ -1,7 +1,8 @@
-import { type Call, createRouteFactory, type Decision, defineEngine, type Engine } from '@lockstep/contract/engine';
+import { type Call, defineEngine, type Engine } from '@lockstep/contract/engine';
 import { type FieldValues, objectField, textField } from '@lockstep/contract/fields';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
 import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
+import { createBuiltInRouteFactory, type BuiltInDecision } from '@lockstep/contract/built-in-route';
 import { applyIdentityFact } from '../apply.ts';
 import { type IdentityFact, identityFacts } from '../facts.generated.ts';
 import { pendingLoginStorageKey } from './keys.ts';
@@ -20,7 +21,7 @@ export const mfaValidationEngine: Engine = defineEngine<IdentityFact>({
   description: 'second phase of a login with MFA',
   facts: identityFacts,
   routes: [
-    createRouteFactory<IdentityFact>()({
+    createBuiltInRouteFactory<IdentityFact>()({
       operation: 'write',
       path: 'mfa/validate',
       summary: 'Complete a login that needs MFA',
@@ -33,7 +34,7 @@ export const mfaValidationEngine: Engine = defineEngine<IdentityFact>({
 });
 
 /** Finds the pending login. The server then checks the passcodes, as it does for a login in one request. */
-function continueLogin(call: Call, input: FieldValues<typeof fields>): Decision<IdentityFact> {
+function continueLogin(call: Call, input: FieldValues<typeof fields>): BuiltInDecision<IdentityFact> {
   const passcodes = parseMfaPayload(input.mfa_payload);
   const id = derivePendingLoginId(input.mfa_request_id);
   const key = pendingLoginStorageKey(id);
@@ -46,7 +47,7 @@ function continueLogin(call: Call, input: FieldValues<typeof fields>): Decision<
   const { entityId, mountId, path, address } = pending;
   return {
     login: resumeLogin(pending),
-    mfaValidation: { pendingLoginId: id, entityId, mountId, path, address, passcodes },
+    builtIn: { kind: 'validate-mfa', validation: { pendingLoginId: id, entityId, mountId, path, address, passcodes } },
     reply: {},
   };
 }

@@ -3,7 +3,7 @@ import { applyWebhookFact } from './apply.ts';
 import { type WebhookFact, webhookFacts } from './facts.generated.ts';
 
 /** The webhook engine's definition, without routes. The routes are defined in `features/events`. */
-export const webhookEngineSpec: Omit<EngineSpec<WebhookFact>, 'class'> = {
+export const webhookEngineSpec: EngineSpec<WebhookFact> = {
   kind: 'webhooks',
   description: 'signed webhooks',
   facts: webhookFacts,

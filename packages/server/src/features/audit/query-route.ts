@@ -1,10 +1,11 @@
 import { auditOutcomes } from '@lockstep/audit/query-trail';
-import { type Call, type Route, createRouteFactory } from '@lockstep/contract/engine';
+import type { Call, Route } from '@lockstep/contract/engine';
 import { parseDuration } from '@lockstep/contract/duration';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import { type FieldValues, integerField, textField } from '@lockstep/contract/fields';
 import { type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
+import { createBuiltInRouteFactory } from '@lockstep/contract/built-in-route';
 import type { AuditFact } from '@lockstep/engine-system/audit/facts.generated';
 import {
   auditSearchesPerTenantMax,
@@ -16,7 +17,7 @@ import { getTenantId } from '../../request/scope.ts';
 import type { ClusterAuditSearch } from './cluster-search.ts';
 import type { AuditFileSearchParams } from './search-audit.ts';
 
-const route = createRouteFactory<AuditFact>();
+const route = createBuiltInRouteFactory<AuditFact>();
 
 const fields = {
   namespace: textField({

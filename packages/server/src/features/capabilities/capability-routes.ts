@@ -8,7 +8,6 @@ import {
   type Reply,
   type Route,
   createRouteFactory,
-  allowInNamespaces,
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, listField, textField } from '@lockstep/contract/fields';
@@ -21,6 +20,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import type { Acl } from '@lockstep/policy/acl';
 import { NamespaceId } from '@lockstep/contract/ids';
 import { notImplemented, rejectVaultFields } from '@lockstep/contract/vault-fields';
+import { allowInNamespaces } from '@lockstep/contract/built-in-route';
 import { apiDescriptionRoutes } from '../../request/describe/describe-routes.ts';
 import { createMountConditionsRoute } from '../usage/mount-conditions.ts';
 import { explainDenial } from './explain-denial.ts';

@@ -1,15 +1,16 @@
 import { entityPrefix } from '@lockstep/auth/identity/keys';
-import { type Route, createRouteFactory } from '@lockstep/contract/engine';
+import type { Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
+import { createBuiltInRouteFactory } from '@lockstep/contract/built-in-route';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { accessorPrefix } from '@lockstep/auth/token/keys';
 import { keysPerUsageCountBatch } from '../../limits.ts';
 import type { StateReader } from '../../request/host-interfaces.ts';
 import { type Scope, getCallScope } from '../../request/scope.ts';
 
-const route = createRouteFactory<never>();
+const route = createBuiltInRouteFactory<never>();
 
 const counters = [
   {

@@ -5,14 +5,13 @@ import {
   type Engine,
   type Reply,
   type Route,
-  createRouteFactory,
-  allowInNamespaces,
   withAliases,
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, integerField, textField } from '@lockstep/contract/fields';
 import { type LeaseFact, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { aliasField } from '@lockstep/contract/canonical';
+import { allowInNamespaces, createBuiltInRouteFactory } from '@lockstep/contract/built-in-route';
 import type { EngineRunner, StateReader } from '../../request/host-interfaces.ts';
 import { leasesPerListOrRevokeBatchMax } from '../../limits.ts';
 import { lockedUserRoutes } from './locked-users.ts';
@@ -26,7 +25,7 @@ const urlId = aliasField('lease_id', textField({ description: 'Lease id, given i
 const increment = durationField({ description: 'Requested TTL', default: 0 });
 const sync = booleanField({ description: 'Wait for the revocation to complete', default: true });
 const prefix = textField({ description: 'Path prefix of the leases', default: '' });
-const route = createRouteFactory<LeaseFact>();
+const route = createBuiltInRouteFactory<LeaseFact>();
 
 /** Runs after this cluster has revoked the leases under a prefix. If the hook rejects, the request fails. */
 type PrefixRevocationHook = (

@@ -1,9 +1,10 @@
 import { readTimedRecord } from '@lockstep/contract/cluster-time';
-import { type Call, type Route, createRouteFactory } from '@lockstep/contract/engine';
+import type { Call, Route } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { booleanField, textField, refuseNulls } from '@lockstep/contract/fields';
 import { getMountNamespace } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
+import { createBuiltInRouteFactory } from '@lockstep/contract/built-in-route';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
 import { countLeases } from '@lockstep/engine-system/leases/read-leases';
 import type { LeaseFact } from '@lockstep/engine-system/leases/facts.generated';
@@ -14,7 +15,7 @@ import type { LogWriter, StateReader } from '../../request/host-interfaces.ts';
 import { internalMountId, getSiblingMounts } from '@lockstep/storage/mounts';
 import { type Scope, findScope, getCallScope } from '../../request/scope.ts';
 
-const route = createRouteFactory<LeaseFact>();
+const route = createBuiltInRouteFactory<LeaseFact>();
 
 /** Returns the routes that list irrevocable leases, count leases and resume external calls after a restore. */
 export function leaseMaintenanceRoutes(host: LogWriter): readonly Route<LeaseFact>[] {

@@ -1,5 +1,5 @@
 // The routes that limit namespaces. See docs/operations/namespace-limits.md.
-import { allowInNamespaces, type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { requireFactVersion } from '@lockstep/contract/fact-version';
 import {
@@ -11,6 +11,7 @@ import {
   refuseNulls,
 } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { allowInNamespaces } from '@lockstep/contract/built-in-route';
 import { resolveAccess } from '@lockstep/engine-system/namespaces/access';
 import { readDefaultQuota } from '@lockstep/engine-system/namespaces/default-quota';
 import {

@@ -3,7 +3,6 @@ import {
   type Decision,
   type Engine,
   type Route,
-  allowInNamespaces,
   createRouteFactory,
   defineEngine,
 } from '@lockstep/contract/engine';
@@ -17,6 +16,7 @@ import {
 } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { listPageFields } from '@lockstep/contract/list-page';
 import { rejectVaultFields } from '@lockstep/contract/vault-fields';
+import { allowInNamespaces } from '@lockstep/contract/built-in-route';
 import { listedNamespaceMetadataLengthMax, namespacesPerListMax } from '@lockstep/engine-system/namespaces/limits';
 import { requireNamespaceName } from '@lockstep/engine-system/namespaces/namespace-name';
 import { type Namespace, type NamespaceFact, namespaceFacts } from '@lockstep/engine-system/namespaces/facts.generated';

@@ -2,6 +2,7 @@ import type { Engine, MountView } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { ReadSet } from '@lockstep/contract/read-set';
+import { findTimerRule } from '@lockstep/contract/scheduled-job';
 import { internalMountId } from '@lockstep/storage/mounts';
 import { type DueJob, getJobRunTime, type ScheduledJobId } from '@lockstep/storage/schedule-index';
 import { buildEventFacts } from '../../apply/event-facts.ts';
@@ -89,7 +90,7 @@ export class TimerRunner {
       ...(decision.parentFacts ?? []),
     ];
     run.bytes = facts.reduce((sum, { fact }) => sum + fact.length, 0);
-    if (decision.hasKeyFact === true && run.engine.classifyTimer?.(due.key) === 'ca-rotation')
+    if (decision.hasKeyFact === true && findTimerRule(run.engine.timers, due.key)?.class === 'ca-rotation')
       facts.push(...this.#scheduleStandbyCheck(run, 'ca-not-replicated'));
     // Without facts, nothing sets a new timer before the effect. The job must then stay scheduled until the effect succeeds.
     const staysScheduled = facts.length === 0 && decision.effect !== undefined;
@@ -128,7 +129,7 @@ export class TimerRunner {
   }
 
   #charge({ due, view, engine, bytes, now }: TimerRun): TimerDelay | undefined {
-    const timerClass = engine.classifyTimer?.(due.key) ?? 'deferrable';
+    const timerClass = findTimerRule(engine.timers, due.key)?.class ?? 'deferrable';
     const scope = findScope(this.#host, view.namespace);
     if (timerClass === 'exempt' || scope === undefined) return undefined;
     // The quotas use the log's time, which a rewind does not change.

@@ -6,6 +6,7 @@ import type { EngineRunner } from '../../request/host-interfaces.ts';
 import { findEngineForScheduledJob } from '../../request/resolve-mount.ts';
 import { toHostFactRecord } from '../cleanup/sweep-mounts.ts';
 import { ignoredTimeGapMsMax } from '@lockstep/contract/cluster-time';
+import { findTimerRule } from '@lockstep/contract/scheduled-job';
 import type { Logger } from '../../telemetry/log.ts';
 
 /**
@@ -37,10 +38,10 @@ async function wakeCalendarTimers(host: EngineRunner, deadline: number): Promise
   for (const stored of keys) {
     const slash = stored.indexOf('/', prefix.length);
     const job = { mount: stored.slice(prefix.length, slash), key: stored.slice(slash + 1) };
-    const isCalendarTimer = findEngineForScheduledJob(host, job.mount)?.engine.isCalendarTimer;
-    if (isCalendarTimer?.(job.key) === true) jobs.push(job);
+    const timers = findEngineForScheduledJob(host, job.mount)?.engine.timers ?? [];
+    if (findTimerRule(timers, job.key)?.isCalendar === true) jobs.push(job);
     // "0" follows "/", so the search skips the rest of a mount without calendar timers, such as all leases.
-    next = isCalendarTimer === undefined ? `${prefix}${job.mount}0` : `${stored}\0`;
+    next = timers.some((rule) => rule.isCalendar === true) ? `${stored}\0` : `${prefix}${job.mount}0`;
   }
   const facts = [toHostFactRecord(host, { type: 'calendarTimersWoken', jobs, next })];
   await host.recordFacts({ facts, expects }, deadline);

@@ -2,17 +2,10 @@ import { parseExactJson } from '@lockstep/contract/json';
 import { type Token, expectUseLeft, getTokenNamespace } from '@lockstep/auth/token/lookup';
 import { type TokenFact, tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { tokenLengthMax } from '@lockstep/auth/token/limits';
-import {
-  type Call,
-  type Decision,
-  defineEngine,
-  type Engine,
-  type Reply,
-  type Route,
-  createRouteFactory,
-} from '@lockstep/contract/engine';
+import { type Call, type Decision, defineEngine, type Engine, type Reply, type Route } from '@lockstep/contract/engine';
 import { bodyField, textField, withExactNumbers } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
+import { createBuiltInRouteFactory } from '@lockstep/contract/built-in-route';
 import { cubbyholePrefix, wrappedResponsePath } from '@lockstep/engine-system/cubbyhole/keys';
 import { findValidToken } from '../../request/authenticate.ts';
 import type { TokenVerifier } from '../../request/host-interfaces.ts';
@@ -25,7 +18,7 @@ const token = textField({
   default: '',
   max: tokenLengthMax,
 });
-const route = createRouteFactory<TokenFact>();
+const route = createBuiltInRouteFactory<TokenFact>();
 
 /** Returns the `sys/wrapping` routes. They write to the token store's state, because unwrapping revokes a token. */
 export function wrappingRoutes(host: TokenVerifier): Engine {
@@ -59,8 +52,8 @@ export function wrappingRoutes(host: TokenVerifier): Engine {
           const response = requireWrapping(host, call, fields.token);
           const { found } = response;
           const path = getCreationPath(call, response);
-          const wrapping = { path, ttlSeconds: found.ttlSeconds, isPublic: isPublicWrappingToken(found) };
-          return { ...unwrap(response), wrapping };
+          const terms = { path, ttlSeconds: found.ttlSeconds, isPublic: isPublicWrappingToken(found) };
+          return { ...unwrap(response), builtIn: { kind: 'wrap-reply', terms } };
         },
       }),
       ...lookupRoutes(host),

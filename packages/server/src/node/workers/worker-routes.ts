@@ -1,5 +1,5 @@
 import { getTokenNamespace } from '@lockstep/auth/token/lookup';
-import type { Engine, Route } from '@lockstep/contract/engine';
+import type { Engine, EngineRoute } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import { readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
@@ -26,7 +26,7 @@ export function canRunInWorker(
   return !isRenewal || (token !== undefined && canRenewInWorker(host, token, nowMs));
 }
 
-export function isWorkerRoute(engine: Engine, { path, isPublic, needsMainThread }: Route<Uint8Array>): boolean {
+export function isWorkerRoute(engine: Engine, { path, isPublic, needsMainThread }: EngineRoute): boolean {
   if (needsMainThread) return false;
   return isPublic ? path === 'login' && engine.workerSafeLogin !== undefined : engine.isWorkerSafe === true;
 }

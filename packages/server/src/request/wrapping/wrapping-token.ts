@@ -3,9 +3,10 @@ import { type IssuedToken, tokenFacts } from '@lockstep/auth/token/facts.generat
 import { generateAccessor, generateToken } from '@lockstep/auth/token/generate-token';
 import { deriveTokenId, readSalt } from '@lockstep/auth/token/token-id';
 import { parseDuration } from '@lockstep/contract/duration';
-import type { Reply, WrappingTerms } from '@lockstep/contract/engine';
+import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { encodeNamespaceId } from '@lockstep/contract/ids';
+import type { WrappingTerms } from '@lockstep/contract/built-in';
 import { cubbyholeFacts } from '@lockstep/engine-system/cubbyhole/facts.generated';
 import { wrappedResponsePath } from '@lockstep/engine-system/cubbyhole/keys';
 import { systemLeaseTtlSeconds } from '@lockstep/engine-system/limits';

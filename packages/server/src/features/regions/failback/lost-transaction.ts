@@ -39,7 +39,7 @@ export function examineLostTransaction(host: Host, transaction: Transaction): re
     if (record.mount === internalMountId) return [];
     const { namespace, localId } = splitMountId(record.mount);
     const system = host.state(getSiblingMounts(record.mount).system);
-    const fact = findEngineForMountId(record.mount, system)?.decodeFact?.(record.fact);
+    const fact = findEngineForMountId(record.mount, system)?.decodeFact(record.fact);
     const fields = isObject(fact) ? fact : {};
     // A mount that was enabled after the fork has no known engine.
     const type = typeof fields['type'] === 'string' ? fields['type'] : 'unknown';

@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { identity } from '@lockstep/auth/identity/engine';
 import { createTokenEngine } from '@lockstep/auth/token/engine';
-import type { Engine, Route } from '@lockstep/contract/engine';
+import type { Engine, EngineRoute } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseFields, textField } from '@lockstep/contract/fields';
 import { LogIndex } from '@lockstep/contract/ids';
@@ -23,12 +23,12 @@ const engines = [...Object.values(registered), ...builtIn];
 /** Spellings that differ from the first in case, whitespace, Unicode compatibility form or separators. */
 const spellings = ['c0ffee', 'C0FFEE', 'c0ffee ', 'c0\ufb00ee', 'c0-ff-ee', 'c0:ff:ee'];
 
-function listParameters({ path }: Route<Uint8Array>): readonly string[] {
+function listParameters({ path }: EngineRoute): readonly string[] {
   return path.match(/(?<=:)\w+/g) ?? [];
 }
 
 /** Runs a route on an empty mount. Returns the facts that it produced and the storage keys that it accessed. */
-async function trace(engine: Engine, route: Route<Uint8Array>, parameter: object): Promise<readonly string[]> {
+async function trace(engine: Engine, route: EngineRoute, parameter: object): Promise<readonly string[]> {
   const seen: string[] = [];
   const traced = <State extends object>(state: State): State =>
     new Proxy(state, {

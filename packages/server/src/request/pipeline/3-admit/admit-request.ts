@@ -1,4 +1,4 @@
-import type { Call, Capability, Route } from '@lockstep/contract/engine';
+import type { Call, Capability, EngineRoute } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type TimeMs, rootNamespace } from '@lockstep/contract/ids';
 import { validateUndeclaredFields } from '@lockstep/contract/vault-fields';
@@ -56,7 +56,7 @@ function admit(
   const { mount, route, target, restoredIndex, mountsUnchanged } = resolution;
   const { isPublic } = route;
   // As in OpenBao, no token is needed to learn that a route is available only in the root namespace.
-  if (scope.id !== rootNamespace && !mount.isNamespaced && !route.isNamespaced) throw createRootOnlyError();
+  if (scope.id !== rootNamespace && !mount.isNamespaced && route.isNamespaced !== true) throw createRootOnlyError();
   if (!isPublic && token === undefined) throw unauthenticatedError(request);
   const parsed = resolution.parse();
   const caller = principal === undefined ? undefined : new RequestCaller(principal, scope, target);
@@ -130,7 +130,7 @@ function dependOnNamespaceNames(host: StateReader, { scope, operation }: ScopedR
     host.state(clusterMounts.namespace).version(childNameCountKey(scope.id));
 }
 
-function requireMatchingRequest(request: ApiRequest, mount: ResolvedMount, route: Route<Uint8Array>): void {
+function requireMatchingRequest(request: ApiRequest, mount: ResolvedMount, route: EngineRoute): void {
   requireExpectedMount(request, mount);
   if (request.rawBody !== undefined && !route.takesBody)
     throw new LockstepError('unsupported-media-type', 'this path takes JSON');
@@ -163,11 +163,7 @@ function unauthenticatedError({ token, operation, path, data }: ApiRequest): Loc
 }
 
 /** Returns the capabilities that allow the request. The caller needs any one of them. */
-function getRequiredCapabilities(
-  route: Route<Uint8Array>,
-  call: Call,
-  fields: object | undefined,
-): readonly Capability[] {
+function getRequiredCapabilities(route: EngineRoute, call: Call, fields: object | undefined): readonly Capability[] {
   if (route.operation !== 'write') return [route.operation];
   if (route.exists === undefined) return ['update'];
   if (fields === undefined) return ['create', 'update'];

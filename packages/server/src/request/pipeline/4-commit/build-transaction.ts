@@ -1,4 +1,4 @@
-import type { Decision } from '@lockstep/contract/engine';
+import type { EncodedDecision } from '@lockstep/contract/engine';
 import type { AdmittedRequest } from '../../admitted-request.ts';
 import { buildEventFacts } from '../../../apply/event-facts.ts';
 import { expectWithinQuotas } from '../../namespace-quotas.ts';
@@ -7,7 +7,7 @@ import { encodeTransaction, type FactRecord, type TransactionExpectation } from 
 
 export interface TransactionInput {
   readonly admitted: AdmittedRequest;
-  readonly decision: Decision<Uint8Array>;
+  readonly decision: EncodedDecision;
   readonly idempotency: IdempotencyRecord | undefined;
   /** The facts that the server adds to those of the engine, and the preconditions of both. */
   readonly hostChanges: {

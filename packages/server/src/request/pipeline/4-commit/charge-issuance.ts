@@ -1,5 +1,5 @@
 import { readCounter } from '@lockstep/contract/counter';
-import type { Decision } from '@lockstep/contract/engine';
+import type { EncodedDecision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { clusterMounts, internalMountId } from '@lockstep/storage/mounts';
 import { hostFacts } from '../../../apply/facts.generated.ts';
@@ -27,7 +27,7 @@ export interface IssuanceCharge {
 export function chargeIssuanceLimit(
   host: Pick<StateReader, 'state'>,
   admitted: AdmittedRequest,
-  issued: { readonly decision: Decision<Uint8Array>; readonly grants: IssuedCredentialFacts },
+  issued: { readonly decision: EncodedDecision; readonly grants: IssuedCredentialFacts },
 ): IssuanceCharge {
   const group = getIssuanceGroup(host, admitted, issued);
   const state = host.state(internalMountId);
@@ -52,7 +52,7 @@ export function chargeIssuanceLimit(
 function getIssuanceGroup(
   host: Pick<StateReader, 'state'>,
   { mount, engine, scope }: AdmittedRequest,
-  { decision, grants }: { readonly decision: Decision<Uint8Array>; readonly grants: IssuedCredentialFacts },
+  { decision, grants }: { readonly decision: EncodedDecision; readonly grants: IssuedCredentialFacts },
 ): string | undefined {
   const { id } = mount.view;
   if (grants.lease !== undefined)

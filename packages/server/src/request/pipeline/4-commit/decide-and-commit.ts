@@ -1,4 +1,4 @@
-import type { Decision, Reply } from '@lockstep/contract/engine';
+import type { Reply, EncodedDecision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { withWorkBudget } from '@lockstep/contract/work-budget';
 import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
@@ -111,7 +111,7 @@ export async function decideAndCommit(host: Host, attempt: Attempt): Promise<Out
  * Reports whether a lockout protects the login. Such a login goes through the log even if it stores nothing. Otherwise a
  * right guess would succeed while wrong ones cannot be counted, as on a full disk.
  */
-function isGuessableLogin({ engine, call }: AdmittedRequest, { login }: Decision<Uint8Array>): boolean {
+function isGuessableLogin({ engine, call }: AdmittedRequest, { login }: EncodedDecision): boolean {
   return login !== undefined && engine.buildUnlockFact !== undefined && call.mount.lockout?.isOff !== true;
 }
 
@@ -119,9 +119,9 @@ function runHandler(
   host: Host,
   { request, admitted, noteLogin }: Attempt,
   supersedes: IdempotentOutcome['results'] | undefined,
-): Promise<Decision<Uint8Array>> {
+): Promise<EncodedDecision> {
   const { route, call, reads, fields } = admitted;
-  const decide = (): Promise<Decision<Uint8Array>> =>
+  const decide = (): Promise<EncodedDecision> =>
     host.trackReadsAsync(reads, () =>
       withWorkBudget(() => route.handle({ ...call, noteLogin, supersedes }, fields as never)),
     );
@@ -143,7 +143,7 @@ async function recordDecision(
 
 /** A decision that the server refuses after the handler has accepted it. */
 interface RefusedGrant {
-  readonly decision: Decision<Uint8Array>;
+  readonly decision: EncodedDecision;
   readonly error: LockstepError;
   /** The server's part of a login's bookkeeping. */
   readonly bookkeeping: readonly FactRecord[];
@@ -182,7 +182,7 @@ async function refuseGrant(
 function completeWithoutWrite(
   host: StateReader,
   admitted: AdmittedRequest,
-  decision: Decision<Uint8Array>,
+  decision: EncodedDecision,
   expects: readonly TransactionExpectation[],
 ): Outcome {
   if (admitted.restoredIndex !== host.restoredIndex || !host.areExpectationsMet(expects, admitted.call.now))
@@ -192,7 +192,7 @@ function completeWithoutWrite(
 
 function toOutcome(
   recorded: WriteOutcome,
-  decision: Decision<Uint8Array>,
+  decision: EncodedDecision,
 ): Outcome | { readonly kind: 'over-quota'; readonly error: LockstepError } {
   switch (recorded.kind) {
     case 'applied':
@@ -217,6 +217,6 @@ function toOutcome(
   }
 }
 
-function resolveReply(decision: Decision<Uint8Array>, results: readonly FactApplyResult[]): Reply {
+function resolveReply(decision: EncodedDecision, results: readonly FactApplyResult[]): Reply {
   return typeof decision.reply === 'function' ? decision.reply(results) : decision.reply;
 }

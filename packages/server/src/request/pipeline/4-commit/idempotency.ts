@@ -1,4 +1,4 @@
-import type { Reply, Decision } from '@lockstep/contract/engine';
+import type { Reply, EncodedDecision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { IdempotencyRequest } from '@lockstep/contract/log.generated';
 import { encodeNamespaceId } from '@lockstep/contract/ids';
@@ -93,7 +93,7 @@ export async function requireLiveRetry(request: ApiRequest, attemptNumber: numbe
  * Rejects an idempotent request that issues an untracked credential. A retry must revoke the first credential, which is
  * possible only if it was stored.
  */
-export function requireRevocable(decision: Decision<Uint8Array>): void {
+export function requireRevocable(decision: EncodedDecision): void {
   if (decision.isUntracked === true)
     throw new LockstepError(
       'invalid-input',
@@ -108,7 +108,7 @@ export function requireRevocable(decision: Decision<Uint8Array>): void {
  */
 export function buildIdempotencyWrite(
   idempotency: IdempotencyRecord,
-  input: { readonly admitted: AdmittedRequest; readonly decision: Decision<Uint8Array> },
+  input: { readonly admitted: AdmittedRequest; readonly decision: EncodedDecision },
 ): IdempotencyRequest {
   const { admitted, decision } = input;
   const isStorable =

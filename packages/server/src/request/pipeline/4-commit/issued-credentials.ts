@@ -8,7 +8,7 @@ import { isTokenAlive } from '@lockstep/auth/token/lookup';
 import { isBatchToken } from '@lockstep/auth/token/batch-token';
 import { readCounter } from '@lockstep/contract/counter';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
-import type { Decision, LeaseGrant, MountView, Reply } from '@lockstep/contract/engine';
+import type { LeaseGrant, MountView, Reply, EncodedDecision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { calculateTtl } from '@lockstep/contract/ttl';
@@ -50,7 +50,7 @@ const noGrants: IssuedCredentialFacts = {
 interface DecidedRequest {
   readonly request: ApiRequest;
   readonly admitted: AdmittedRequest;
-  readonly decision: Decision<Uint8Array>;
+  readonly decision: EncodedDecision;
   /** The preconditions of the decision. */
   readonly expects: readonly TransactionExpectation[];
   /** The apply results of the earlier request with the same idempotency key. */
@@ -65,14 +65,14 @@ export function buildIssuedCredentialFacts(host: Host, options: DecidedRequest):
 }
 
 function issueCredentials(host: Host, options: DecidedRequest): IssuedCredentialFacts {
-  const { login, lease, effect, mfaValidation: validation, wrapping, reply, identityFacts } = options.decision;
-  if (identityFacts !== undefined) {
+  const { login, lease, effect, reply, builtIn } = options.decision;
+  if (builtIn?.kind === 'store-identity') {
     const { scope, call } = options.admitted;
     const mount = scope.mounts.identity;
-    return { ...noGrants, facts: identityFacts.map((fact) => ({ mount, factVersion: call.factVersion, fact })) };
+    return { ...noGrants, facts: builtIn.facts.map((fact) => ({ mount, factVersion: call.factVersion, fact })) };
   }
-  if (wrapping !== undefined && typeof reply !== 'function')
-    return { ...noGrants, ...buildWrappingToken(host, options.admitted, reply, wrapping) };
+  if (builtIn?.kind === 'wrap-reply' && typeof reply !== 'function')
+    return { ...noGrants, ...buildWrappingToken(host, options.admitted, reply, builtIn.terms) };
   if (options.admitted.mount.view.id === options.admitted.scope.mounts.cubbyhole)
     return { ...noGrants, facts: markCubbyholeOwner(host, options.admitted) };
   const hasExternalEffect = effect !== undefined && options.admitted.engine.isSelfContained !== true;
@@ -95,7 +95,7 @@ function issueCredentials(host: Host, options: DecidedRequest): IssuedCredential
           call: admitted.call,
           grant: login,
           completion,
-          validation,
+          validation: builtIn?.kind === 'validate-mfa' ? builtIn.validation : undefined,
           isRetry,
         });
   const { mountsUnchanged } = admitted;

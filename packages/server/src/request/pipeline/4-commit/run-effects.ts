@@ -1,4 +1,4 @@
-import type { Call, Decision, Reply } from '@lockstep/contract/engine';
+import type { Call, Reply, EncodedDecision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
 import type { ReadSet } from '@lockstep/contract/read-set';
@@ -19,7 +19,7 @@ import type { RequestContext } from '../../admitted-request.ts';
  */
 export async function runEffects(
   host: Host,
-  context: RequestContext & { readonly decision: Decision<Uint8Array>; readonly lease: Lease | undefined },
+  context: RequestContext & { readonly decision: EncodedDecision; readonly lease: Lease | undefined },
 ): Promise<Reply> {
   const { request, admitted, deadline, lease } = context;
   const timeout = AbortSignal.timeout(Math.max(1, Math.ceil(deadline - performance.now())));
@@ -53,7 +53,7 @@ export async function runEffectSteps(
   context: {
     readonly call: Call;
     readonly reads: ReadSet;
-    readonly decision: Decision<Uint8Array>;
+    readonly decision: EncodedDecision;
     readonly deadline: number;
     /** Called once a step's `cancelsLease` is committed. */
     readonly onLeaseCancelled?: () => void;

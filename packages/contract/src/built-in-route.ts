@@ -1,0 +1,32 @@
+import type { BuiltInAction, BuiltInRouteMembers } from './built-in.ts';
+import { type Call, createRouteFactory, type Decision, type Route, type RouteDefinition } from './engine.ts';
+import type { Fields, FieldValues } from './fields.ts';
+
+/** The result of a built-in route's handler. */
+export interface BuiltInDecision<Fact> extends Decision<Fact> {
+  readonly builtIn?: BuiltInAction;
+}
+
+interface BuiltInRouteDefinition<Fact, S extends Fields>
+  extends RouteDefinition<Fact, S>,
+    BuiltInRouteMembers<FieldValues<S>> {
+  readonly handle: (call: Call, fields: FieldValues<S>) => BuiltInDecision<Fact> | Promise<BuiltInDecision<Fact>>;
+}
+
+/** Like {@link createRouteFactory}, for routes that use {@link BuiltInRouteMembers} or return a {@link BuiltInAction}. */
+export function createBuiltInRouteFactory<Fact>(): <S extends Fields>(
+  definition: BuiltInRouteDefinition<Fact, S>,
+) => Route<Fact> {
+  const route = createRouteFactory<Fact>();
+  return ({ findSubject, isNamespaced = false, ...definition }) => ({
+    ...route(definition),
+    findSubject,
+    isNamespaced,
+    isBuiltIn: true,
+  });
+}
+
+/** Sets {@link BuiltInRouteMembers.isNamespaced} on each route. */
+export function allowInNamespaces<Fact>(routes: readonly Route<Fact>[]): readonly Route<Fact>[] {
+  return routes.map((route) => ({ ...route, isNamespaced: true }));
+}
