@@ -12,6 +12,7 @@ import {
   cliFilesAllowedToImportServer,
   serverLayers,
   dependenciesAllowedInTests,
+  foldersWithTypeCycles,
 } from './layers.ts';
 import {
   listFilesByExtension,
@@ -148,6 +149,12 @@ describe('imports', () => {
     expect(formatEdges(within.filter((edge) => !rule.mayImport.some((allowed) => allowed.test(edge.to))))).toEqual([]);
   });
 
+  it('of the contract for built-in routes do not come from a mountable engine', () => {
+    const builtIn = /^packages\/(contract|server|engine-system|auth\/src\/(token|identity))\//;
+    const imports = internalEdges.filter(({ to }) => to.startsWith('packages/contract/src/built-in'));
+    expect(formatEdges(imports.filter(({ from }) => !builtIn.test(from)))).toEqual([]);
+  });
+
   it('of server code in the CLI are limited to the allowlist', () => {
     const cli = internalEdges.filter(
       (edge) =>
@@ -170,9 +177,10 @@ describe('imports', () => {
     expect(formatEdges(forbidden)).toEqual([]);
   });
 
-  it('form no cycle between files', () => {
+  it('form no cycle between files, even for types', () => {
     const graph = new Map<string, string[]>(files.map((file) => [file.path, []]));
-    for (const edge of internalEdges) if (!edge.isType) graph.get(edge.from)?.push(edge.to);
+    for (const { from, to, isType } of internalEdges)
+      if (!isType || !foldersWithTypeCycles.some((folder) => from.startsWith(folder))) graph.get(from)?.push(to);
     expect(findCycle(graph)).toBeUndefined();
   });
 });

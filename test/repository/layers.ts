@@ -151,6 +151,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
  */
 export const serverLayers: readonly string[] = [
   'main.ts',
+  'run-server.ts',
   'node',
   'listeners',
   'features',
@@ -163,7 +164,16 @@ export const serverLayers: readonly string[] = [
   'outbound-fetch.ts',
   'engines.ts',
   'limits.ts',
+  'module-resolver.ts',
   'version.ts',
+];
+
+/** Folders in which `import type` may still close a cycle. Do not add one: move the shared type to a lower module. */
+export const foldersWithTypeCycles: readonly string[] = [
+  'benchmarks/',
+  ...['agent', 'cli', 'client', 'contract', 'core', 'policy'].map((name) => `packages/${name}/`),
+  'packages/server/src/node/',
+  'test/simulator/',
 ];
 
 /** An import restriction for one directory. It also covers test files if `isForTests` is set. */
