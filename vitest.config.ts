@@ -1,31 +1,18 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
-import { listSuiteTestFiles } from './scripts/test-suites.ts';
+import { listSuiteTestFiles, suiteFolders } from './scripts/test-suites.ts';
+import { pollIntervalMs, waitTimeoutMs } from './test/support/wait.ts';
 
-/** Tests that start no nodes and change no shared state, so modules can be loaded once per worker. */
-const nonIsolatedTests = [
-  'audit',
-  'auth',
-  'contract',
-  'core',
-  'engine-kv',
-  'engine-pki',
-  'engine-system',
-  'policy',
-  'x509',
-].map((name) => `packages/${name}/src/**/*.test.ts`);
+const gateSuites = ['unit', 'integration', 'cluster'];
+/** Each file of these suites starts up to six nodes, or shares one installation. */
+const serialSuites = ['install', 'regions', 'region-drill'];
+const otherSuites = Object.keys(suiteFolders).filter((suite) => ![...gateSuites, ...serialSuites].includes(suite));
 
-/** These integration tests share workers, so that the server is loaded once. They must not change process-wide state. */
-const sharedFolders = [
-  'test/integration/config',
-  'test/integration/events',
-  'test/integration/leases',
-  'test/integration/openapi',
-  'test/integration/request',
-  'test/integration/snapshots',
-  'test/integration/wrapping',
-];
-const sharedServer = listSuiteTestFiles(['integration']).filter((file) =>
-  sharedFolders.some((folder) => file.startsWith(`${folder}/`)),
+/** Files share a worker, which then loads the server once, unless they change the state of the process. */
+const changesProcess = /\bvi\.(mock|stub|useFake|spyOn)|process\.(chdir|umask|env(\[.*\]|\.\w+) =)/;
+const { shared = [], isolated = [] } = Object.groupBy(listSuiteTestFiles(gateSuites), (file) =>
+  changesProcess.test(readFileSync(join(import.meta.dirname, file), 'utf8')) ? 'isolated' : 'shared',
 );
 
 /**
@@ -34,11 +21,14 @@ const sharedServer = listSuiteTestFiles(['integration']).filter((file) =>
  */
 const native = process.argv.includes('--coverage') ? [] : [/^(?!.*\/packages\/console\/).*(?<!\.test)\.ts$/];
 
+// Time limits only detect hangs, and tests do not set their own. A wait fails first, because its error says more.
+const limits = { testTimeout: 3 * waitTimeoutMs, hookTimeout: 3 * waitTimeoutMs };
+const systemLimits = { testTimeout: 10 * waitTimeoutMs, hookTimeout: 10 * waitTimeoutMs };
+
 export default defineConfig({
   test: {
-    testTimeout: 20_000,
-    // Hooks start real nodes and databases, which is slow on a busy machine.
-    hookTimeout: 60_000,
+    ...limits,
+    expect: { poll: { timeout: waitTimeoutMs, interval: pollIntervalMs } },
     // Unlike a setup file, a preloaded module also applies to worker threads.
     execArgv: [`--import=${new URL('scripts/loopback-only.mjs', import.meta.url).href}`],
     // The default number of request workers depends on the machine.
@@ -46,7 +36,7 @@ export default defineConfig({
     pool: 'forks',
     maxWorkers: 2,
     server: { deps: { external: native } },
-    setupFiles: ['test/support/flush-compile-cache.fixture.ts'],
+    setupFiles: ['test/support/set-up-test-file.fixture.ts'],
     coverage: {
       include: ['packages/*/src/**/*.ts'],
       exclude: ['**/*.{fixture,generated,d}.ts'],
@@ -55,38 +45,16 @@ export default defineConfig({
       reportOnFailure: true,
     },
     projects: [
-      {
-        extends: true,
-        test: {
-          name: 'install',
-          include: ['test/install/**/*.test.ts'],
-          testTimeout: 400_000,
-          hookTimeout: 400_000,
-          globalSetup: 'test/install/setup-release.ts',
-          fileParallelism: false,
-        },
-      },
-      {
-        extends: true,
-        test: {
-          name: 'regions',
-          include: ['test/regions/**/*.test.ts'],
-          testTimeout: 900_000,
-          hookTimeout: 400_000,
-          // Each file starts up to six nodes, and measures time.
-          fileParallelism: false,
-        },
-      },
-      { extends: true, test: { name: 'together', include: nonIsolatedTests, isolate: false } },
-      { extends: true, test: { name: 'shared-server', include: sharedServer, isolate: false } },
-      {
-        extends: true,
-        test: {
-          name: 'apart',
-          include: ['{packages,benchmarks,scripts,protos,test,examples}/**/*.test.ts'],
-          exclude: [...nonIsolatedTests, ...sharedServer, 'test/{install,regions}/**', '**/node_modules/**'],
-        },
-      },
-    ],
+      { name: 'shared', include: shared, isolate: false },
+      { name: 'isolated', include: isolated },
+      { name: 'system', include: [...listSuiteTestFiles(otherSuites)], ...systemLimits },
+      ...serialSuites.map((name) => ({
+        name,
+        include: [...listSuiteTestFiles([name])],
+        fileParallelism: false,
+        globalSetup: name === 'install' ? ['test/install/setup-release.ts'] : [],
+        ...systemLimits,
+      })),
+    ].map((test) => ({ extends: true, test })),
   },
 });

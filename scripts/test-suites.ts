@@ -1,4 +1,6 @@
-import { listFilesByExtension } from './source-tree.ts';
+import { tmpdir } from 'node:os';
+import { join, relative } from 'node:path';
+import { listFilesByExtension, repositoryRoot } from './source-tree.ts';
 
 /**
  * The folders of each suite, relative to the repository root. A file named `NAME.SUITE.test.ts` belongs to that suite in any
@@ -50,6 +52,11 @@ export const allowedSkipCountsByFile: { readonly [file: string]: number } = {
 /** Returns the test files of the suites, relative to the repository root. */
 export function listSuiteTestFiles(suites: readonly string[]): readonly string[] {
   return listFilesByExtension(['.test.ts']).filter((file) => suites.includes(getSuiteName(file)));
+}
+
+/** Returns the temporary folder to which the nodes of a test file write their logs. `file` is an absolute path. */
+export function getTestLogFolder(file: string): string {
+  return join(tmpdir(), 'lockstep-test-logs', relative(repositoryRoot, file));
 }
 
 function getSuiteName(file: string): string {

@@ -1,4 +1,7 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { runTask } from './run-task.ts';
+import { repositoryRoot } from './source-tree.ts';
 import { systemTests } from './tasks.ts';
 
 // Keep the system test, and every Node.js process that it starts, on loopback.
@@ -6,6 +9,11 @@ const guard = new URL('./loopback-only.mjs', import.meta.url);
 process.env['NODE_OPTIONS'] = `--import=${guard.href} ${process.env['NODE_OPTIONS'] ?? ''}`.trim();
 // Always set the number of request workers, so that no test depends on the machine's CPUs.
 process.env['LOCKSTEP_REQUEST_WORKERS'] = takeWorkersOption() ?? (process.env['LOCKSTEP_REQUEST_WORKERS'] || '0');
+// Keep the nodes' logs of each system test until its next run.
+const [, , name = ''] = process.argv;
+const logs = join(repositoryRoot, 'dist', 'test-logs', `${name}-${process.env['LOCKSTEP_REQUEST_WORKERS']}-workers`);
+if (Object.hasOwn(systemTests, name)) rmSync(logs, { recursive: true, force: true });
+process.env['LOCKSTEP_TEST_LOGS'] = logs;
 runTask(
   'test:system',
   systemTests,

@@ -1,10 +1,11 @@
 // Runs vitest and writes the counts to a file. Usage: node scripts/unit-tests.ts RESULT-FILE [PATH …]
-import { readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { relative } from 'node:path';
+import { join, relative } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type Reporter, startVitest, type TestModule } from 'vitest/node';
 import { getWorkspaceMember } from './source-tree.ts';
+import { getTestLogFolder } from './test-suites.ts';
 
 /** Contents of the result file. `skipped` has the name and reason of each skipped test. */
 export interface UnitTestCounts {
@@ -80,7 +81,15 @@ function countModule(module: TestModule): UnitTestCounts {
   console.log(
     `${failed > 0 ? 'FAIL' : 'ok  '}  ${file}  ${tally.filter((part) => part !== '').join(', ')}, ${seconds} s`,
   );
+  if (failed > 0) saveNodeLogs(getTestLogFolder(module.moduleId), join('dist', 'test-logs', file));
   return { passed, failed, skipped };
+}
+
+function saveNodeLogs(from: string, to: string): void {
+  if (!existsSync(from)) return;
+  rmSync(to, { recursive: true, force: true });
+  cpSync(from, to, { recursive: true });
+  console.log(`      the nodes' logs are in ${to}`);
 }
 
 function createReporter(resultFile: string): Reporter {
@@ -138,8 +147,8 @@ const vitest = await startVitest('test', paths, {
   watch: false,
   coverage: { enabled: values.coverage },
   reporters: [createReporter(resultFile)],
-  // Use one more worker than there are cores, because tests often wait for elections or disk I/O.
-  maxWorkers: availableParallelism() + 1,
+  // Tests wait for elections and disks about half of the time. TestCluster limits how many nodes load at once.
+  maxWorkers: 2 * availableParallelism(),
 });
 await vitest.close();
 if (values.coverage) printCoverageByPackage();

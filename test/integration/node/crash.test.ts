@@ -67,7 +67,7 @@ test(
     const files = readdirSync(directory, { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile())
       .map(({ parentPath, name }) => join(parentPath, name));
-    expect(files.filter((file) => readFileSync(file, 'latin1').includes('canary'))).toEqual([]);
+    expect([...files, node.logFile].filter((file) => readFileSync(file, 'latin1').includes('canary'))).toEqual([]);
   },
   timeoutMs,
 );

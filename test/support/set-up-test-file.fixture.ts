@@ -1,0 +1,12 @@
+// Vitest runs this module before each test file, also in a worker that has run other files.
+import { flushCompileCache } from 'node:module';
+import { registerModuleResolver } from '@lockstep/server/module-resolver';
+import { afterAll, expect } from 'vitest';
+import { getTestLogFolder } from '../../scripts/test-suites.ts';
+
+const registered = Symbol.for('lockstep.module-resolver');
+if (!Reflect.has(globalThis, registered)) registerModuleResolver();
+Reflect.set(globalThis, registered, true);
+process.env['LOCKSTEP_TEST_LOGS'] = getTestLogFolder(expect.getState().testPath ?? '');
+// Write the compile cache explicitly. Node writes it only on a normal exit, and Vitest stops its workers with a signal.
+afterAll(() => flushCompileCache());
