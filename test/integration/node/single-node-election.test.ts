@@ -1,10 +1,10 @@
 import { defaultRaftTimings } from '@lockstep/core/clocks/timings';
 import { expect, onTestFinished, test } from 'vitest';
-import { openRealNode } from '../../support/real-node.fixture.ts';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
 
 test('the only member of a cluster becomes leader without waiting for an election timeout', async () => {
   const raftTimings = { ...defaultRaftTimings, electionTicks: 1_000_000 };
-  const node = await openRealNode({ change: (config) => ({ ...config, raftTimings }) });
+  const node = await startTestNode({ change: (config) => ({ ...config, raftTimings }) });
   onTestFinished(() => node.close());
   expect((await node.call('GET', 'sys/leader')).body['is_self']).toBe(true);
 });
