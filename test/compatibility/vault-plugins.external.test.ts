@@ -61,7 +61,7 @@ test.for(kit)("Vault's plugin for Redis: $name", { timeout: timeoutMs }, async (
 
 test('every command of docs/engines/vault-plugins.md does what the page says', { timeout: timeoutMs }, async () => {
   const { port, admin } = redis ?? expect.unreachable();
-  const { files, rootToken } = node ?? expect.unreachable();
+  const { http, rootToken } = node ?? expect.unreachable();
   const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs/engines/vault-plugins.md'), 'utf8'))
     .replace(/^GOBIN=.*$/m, 'mkdir plugins; cp "$VAULT_REDIS_PLUGIN" plugins/vault-plugin-database-redis')
     .replace('port=6379', `port=${port}`)
@@ -71,7 +71,7 @@ test('every command of docs/engines/vault-plugins.md does what the page says', {
     HOME: folder,
     VAULT_REDIS_PLUGIN: program,
     LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages/cli/src/main.ts'),
-    LOCKSTEP_ADDR: files.http,
+    LOCKSTEP_ADDR: http,
     LOCKSTEP_TOKEN: rootToken,
   };
   const shellWrapper = 'lockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }\n';

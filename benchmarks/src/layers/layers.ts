@@ -1,14 +1,10 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
-import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import type { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
 import { nodeJsArguments } from '@lockstep/dev-cluster/runtime-options';
-import { basePorts } from '@lockstep/test/support/targets/running-target';
 import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
 import type { BenchmarkTarget } from '@lockstep/test/support/targets/target';
-import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { withBenchmarkScenarios } from '../vault/bench-scenario.ts';
 import type { RequestFactory } from '../vault/scenarios.ts';
 
@@ -84,13 +80,8 @@ async function withCluster(
   use: (prepared: PreparedCluster) => Promise<void>,
 ): Promise<void> {
   await using started = new AsyncDisposableStack();
-  const folder = createTemporaryFolder('lockstep-bench-');
-  started.defer(folder.remove);
-  const config = { directory: folder.path, nodes, basePort: basePorts.first };
   const audit = Array.from({ length: auditDevices }, (_, at) => ({ type: 'file', path: `audit-${at}.log` }));
-  for (const { configFile } of (await openClusterFiles({ ...config, plainHttp: false })).nodes)
-    writeFileSync(configFile, JSON.stringify({ ...JSON.parse(readFileSync(configFile, 'utf8')), audit }));
-  const target = await startLockstep(config, () => undefined);
+  const target = await startLockstep({ nodes, settings: { audit } });
   started.defer(target.stop);
   const { cluster, addresses } = target;
   const pids = cluster.nodes.map((node) => node.process.pid ?? 0);

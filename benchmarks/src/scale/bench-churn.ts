@@ -3,7 +3,6 @@ import type { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { fetchNodeMetrics } from '@lockstep/test/support/node-metrics';
 import { AdminClient } from '@lockstep/test/support/targets/admin-client';
-import { basePorts } from '@lockstep/test/support/targets/running-target';
 import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
 import type { BenchmarkTarget } from '@lockstep/test/support/targets/target';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
@@ -36,7 +35,7 @@ export async function benchChurn(
   report: (line: string) => void,
 ): Promise<object> {
   const folder = createTemporaryFolder('lockstep-bench-');
-  const target = await startLockstep({ directory: folder.path, nodes: 3, basePort: basePorts.first + 700 }, report);
+  const target = await startLockstep({ directory: folder.path, nodes: 3 });
   try {
     const requests = await setUpChurn(target);
     const peak = await measurePeakRate(target, requests);

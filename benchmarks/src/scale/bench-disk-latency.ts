@@ -1,7 +1,5 @@
 import { describeMachine } from '@lockstep/test/support/machine';
-import { basePorts } from '@lockstep/test/support/targets/running-target';
 import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
-import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { scenarioWarmUpMs, withBenchmarkScenarios } from '../vault/bench-scenario.ts';
 import { LoadClientPool } from '../vault/clients.ts';
 import { getDefaultLoad, type Scenario } from '../vault/scenarios.ts';
@@ -23,22 +21,14 @@ export async function benchDiskLatency(
   const rows: DiskLatencyRow[] = [];
   for (const delayMs of delaysMs) {
     report(`adding ${delayMs} ms to each fsync`);
-    rows.push(await measureWithDelay(delayMs, seconds, report));
+    rows.push(await measureWithDelay(delayMs, seconds));
   }
   return { bench: 'disk-latency', seconds, machine: describeMachine(), rows };
 }
 
-async function measureWithDelay(
-  delayMs: number,
-  seconds: number,
-  report: (line: string) => void,
-): Promise<DiskLatencyRow> {
-  const folder = createTemporaryFolder('lockstep-bench-');
+async function measureWithDelay(delayMs: number, seconds: number): Promise<DiskLatencyRow> {
   const diskDelayMs = delayMs === 0 ? undefined : delayMs;
-  const target = await startLockstep(
-    { directory: folder.path, nodes: 3, basePort: basePorts.first, diskDelayMs },
-    report,
-  );
+  const target = await startLockstep({ nodes: 3, diskDelayMs });
   try {
     return await withBenchmarkScenarios(target, [], async (getRequests) => {
       const measure = async (scenario: Scenario, warmUpMs: number): Promise<LoadSummary> => {
@@ -57,6 +47,5 @@ async function measureWithDelay(
     });
   } finally {
     await target.stop();
-    folder.remove();
   }
 }

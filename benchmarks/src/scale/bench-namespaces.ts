@@ -2,7 +2,6 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { AdminClient } from '@lockstep/test/support/targets/admin-client';
-import { basePorts } from '@lockstep/test/support/targets/running-target';
 import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { LoadClientPool } from '../vault/clients.ts';
@@ -52,7 +51,7 @@ async function measureCluster(
   report: Report,
 ): Promise<NamespaceMeasurements> {
   const folder = createTemporaryFolder('lockstep-bench-');
-  const target = await startLockstep({ directory: folder.path, nodes: 3, basePort: basePorts.first + 800 }, report);
+  const target = await startLockstep({ directory: folder.path, nodes: 3 });
   try {
     const { cluster } = target;
     report(`creating ${count} namespaces`);
@@ -60,7 +59,7 @@ async function measureCluster(
     // Restart every node, so that the idle memory excludes the caches and garbage of the set-up.
     for (const node of cluster.nodes) {
       await node.process.stop();
-      await restartNode(cluster, node);
+      await restartNode(node);
     }
     await pause(idleMs);
     const idleMib = readLargestNodeMemory(cluster).anonymous;
@@ -117,7 +116,7 @@ async function killLeader(cluster: TestCluster): Promise<{ readonly failoverMs: 
     if (performance.now() - killedMs > failoverTimeoutMs) throw new Error('no node took over from the leader');
     await pause(pollIntervalMs);
   }
-  return { failoverMs: Math.round(performance.now() - killedMs), startMs: await restartNode(cluster, leader) };
+  return { failoverMs: Math.round(performance.now() - killedMs), startMs: await restartNode(leader) };
 }
 
 function median(values: readonly number[]): number {

@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { UsageError } from '@lockstep/test/support/benchmark-args';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { AdminClient } from '@lockstep/test/support/targets/admin-client';
-import { basePorts } from '@lockstep/test/support/targets/running-target';
 import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { compareClusters } from '../vault/bench-against.ts';
@@ -29,15 +28,15 @@ export async function benchScale({ seconds, directory, ...contents }: ScaleOptio
   const kept = directory ?? folder.path;
   mkdirSync(kept, { recursive: true });
   const targets: Target[] = [];
-  const start = async (name: string, parent: string, basePort: number): Promise<Target> => {
-    const target = { ...(await startLockstep({ directory: join(parent, name), nodes: 3, basePort }, report)), name };
+  const start = async (name: string, parent: string): Promise<Target> => {
+    const target = { ...(await startLockstep({ directory: join(parent, name), nodes: 3 })), name };
     targets.push(target);
     return target;
   };
   try {
-    const full = await start('full', kept, basePorts.first);
+    const full = await start('full', kept);
     const fill = await fillOnce(full, join(kept, 'filled.json'), contents, report);
-    const empty = await start('empty', folder.path, basePorts.second);
+    const empty = await start('empty', folder.path);
     const getLoad = () => ({ connections: 64, transport: 'http' }) as const;
     const compared = await compareClusters([full, empty], { scenarios, seconds, rounds, getLoad }, report);
     return {
@@ -78,12 +77,12 @@ async function measureNodes(target: Target, report: Report): Promise<object> {
     const killedMs = performance.now();
     await writeUntilApplied(target);
     failoverMs.push(Math.round(performance.now() - killedMs));
-    restartAfterKillMs.push(await restartNode(cluster, leader));
+    restartAfterKillMs.push(await restartNode(leader));
     report(`${target.name}: failover ${failoverMs.at(-1)} ms, restart ${restartAfterKillMs.at(-1)} ms`);
   }
   const leader = await cluster.waitForLeader();
   await leader.process.stop();
-  const restartMs = await restartNode(cluster, leader);
+  const restartMs = await restartNode(leader);
   return { ...resources, failover_ms: failoverMs, restart_after_kill_ms: restartAfterKillMs, restart_ms: restartMs };
 }
 

@@ -82,14 +82,14 @@ async function measureCatchUp(cluster: TestCluster, follower: TestNode): Promise
   const sampler = setInterval(() => {
     peakMib = Math.max(peakMib, readLargestNodeMemory(cluster).anonymous);
   }, 1_000);
-  const ms = await restartNode(cluster, follower).finally(() => clearInterval(sampler));
+  const ms = await restartNode(follower).finally(() => clearInterval(sampler));
   return { seconds: Math.round(ms / 1_000), elections: (await readTerm()) - termBefore, peak_anonymous_mib: peakMib };
 }
 
 /** Starts a stopped node, and returns the milliseconds until it is unsealed and has caught up. */
-export async function restartNode(cluster: TestCluster, node: TestNode): Promise<number> {
+export async function restartNode(node: TestNode): Promise<number> {
   const startedMs = performance.now();
-  await node.open();
+  node.spawn();
   while ((await node.call('GET', 'sys/health?standbyok=true').catch(() => undefined))?.status !== 200) {
     if (!node.process.isRunning || performance.now() - startedMs > readyTimeoutMs)
       throw new Error(`${node.name} did not become ready; see ${node.logFile}`);

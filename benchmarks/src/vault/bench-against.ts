@@ -5,7 +5,7 @@ import { type ThroughputRatioSummary, summarizeRatios, computeClusterRatioPerRou
 import { type BenchmarkOutput, withBenchmarkScenarios } from './bench-scenario.ts';
 import { LoadClientPool, type LoadClientOptions } from './clients.ts';
 import { buildLoadTestPlotSeries } from './page.ts';
-import { basePorts, type RunningBenchmarkCluster } from '@lockstep/test/support/targets/running-target';
+import { type RunningBenchmarkCluster } from '@lockstep/test/support/targets/running-target';
 import { getBatchSize, getOpenBaoScenario, type Scenario } from './scenarios.ts';
 import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
 import { startReferenceServer } from '@lockstep/test/support/reference-server';
@@ -38,8 +38,8 @@ export async function runClusterComparison(
   const folder = createTemporaryFolder('lockstep-bench-');
   const targets: ComparedCluster[] = [];
   try {
-    const first = { directory: `${folder.path}/lockstep`, nodes: options.nodes, basePort: basePorts.first };
-    targets.push(await startLockstep(first, report));
+    const first = { directory: `${folder.path}/lockstep`, nodes: options.nodes };
+    targets.push(await startLockstep(first));
     targets.push(await startOther(options, `${folder.path}/other`, report));
     const compared = await compareClusters(
       targets,
@@ -107,7 +107,7 @@ async function startOther(
   directory: string,
   report: Report,
 ): Promise<ComparedCluster> {
-  const clusterOptions = { directory, nodes: options.nodes, basePort: basePorts.second };
+  const clusterOptions = { directory, nodes: options.nodes };
   const { other } = options;
   if ('bao' in other) {
     report(`starting ${options.nodes} nodes of OpenBao`);
@@ -115,7 +115,7 @@ async function startOther(
     return { name: 'OpenBao', addresses: bao.addresses, ca: bao.ca, token: bao.rootToken, stop: bao.close };
   }
   const name = 'program' in other ? 'other checkout' : other.nodeArguments.join(' ');
-  return { ...(await startLockstep({ ...clusterOptions, ...other }, report)), name };
+  return { ...(await startLockstep({ ...clusterOptions, ...other })), name };
 }
 
 export interface Comparison {

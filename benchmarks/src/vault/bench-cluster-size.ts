@@ -4,7 +4,6 @@ import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { computeClusterRatioPerRound, compareRatioToTarget } from '../ratios.ts';
 import { type ScenarioOptions, scenarioWarmUpMs, withBenchmarkScenarios } from './bench-scenario.ts';
 import { LoadClientPool } from './clients.ts';
-import { basePorts } from '@lockstep/test/support/targets/running-target';
 import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
 
 export interface ClusterSizeOptions extends ScenarioOptions {
@@ -30,14 +29,14 @@ export async function benchClusterSize(options: ClusterSizeOptions, report: Repo
   const { scenario, nodes, againstNodes, ...settings } = options;
   const folder = createTemporaryFolder('lockstep-bench-');
   const clusters: Cluster[] = [];
-  const start = async (count: number, basePort: number): Promise<Cluster> => {
-    const cluster = await startLockstep({ directory: `${folder.path}/${count}`, nodes: count, basePort }, report);
+  const start = async (count: number): Promise<Cluster> => {
+    const cluster = await startLockstep({ directory: `${folder.path}/${count}`, nodes: count });
     clusters.push(cluster);
     return cluster;
   };
   try {
-    const small = await start(nodes, basePorts.first);
-    const large = await start(againstNodes, basePorts.second);
+    const small = await start(nodes);
+    const large = await start(againstNodes);
     const [ofSmall, ofWide] = await sampleBoth([small, large], options, report);
     return {
       bench: `${scenario} width`,
@@ -101,7 +100,7 @@ async function takeSample({ cluster }: Cluster, clients: LoadClientPool, seconds
   const before = readCpuSeconds(pid) ?? Number.NaN;
   const { counts, elapsedMs } = await clients.run(seconds * 1000);
   const spent = (readCpuSeconds(pid) ?? Number.NaN) - before;
-  if ((await cluster.leader())?.name !== leader.name)
+  if ((await cluster.findLeader())?.name !== leader.name)
     throw new Error(`${leader.name} lost leadership during the measurement; run the benchmark again`);
   return {
     leaderMicros: Math.round((spent * 1e6) / Math.max(1, counts.applied)),

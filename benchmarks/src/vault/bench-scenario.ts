@@ -9,7 +9,7 @@ import { AdminClient } from '@lockstep/test/support/targets/admin-client';
 import { LoadClientPool, type LoadClientOptions } from './clients.ts';
 import { type LoadTestPlotSeries, buildLoadTestPlotSeries } from './page.ts';
 import { startTokenReviewServer } from './review-server.ts';
-import { basePorts, type RunningBenchmarkCluster } from '@lockstep/test/support/targets/running-target';
+import { type RunningBenchmarkCluster } from '@lockstep/test/support/targets/running-target';
 import { getBatchSize, type RequestFactory, type Scenario, setUpScenarios, tearDownScenarios } from './scenarios.ts';
 import { FailoverRecoveryTracker } from './recovery-tracker.ts';
 import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
@@ -48,11 +48,10 @@ export async function benchLocalCluster(options: LocalClusterBenchOptions, repor
   const clusterOptions = {
     directory: `${folder.path}/lockstep`,
     nodes,
-    basePort: basePorts.first,
     nodeArguments,
     diskDelayMs,
   };
-  const target = await startLockstep(clusterOptions, report);
+  const target = await startLockstep(clusterOptions);
   try {
     return await withBenchmarkScenarios(target, [load.scenario], async (getRequests) => {
       const clients = new LoadClientPool(target, getRequests(load.scenario), load);
@@ -64,7 +63,7 @@ export async function benchLocalCluster(options: LocalClusterBenchOptions, repor
           : await measureLoad(target.cluster, () => clients.run(load.seconds * 1000), {
               profileInto: profile ? folder.path : undefined,
             });
-        const leader = (await target.cluster.leader())?.name ?? 'none';
+        const leader = (await target.cluster.findLeader())?.name ?? 'none';
         const about = { nodes, ...(profile ? { profiled: true } : {}), disk_delay_ms: diskDelayMs, leader };
         return buildOutput(load, measured.result, { ...about, ...measured.costs, failures: clients.refusals.toJson() });
       } finally {

@@ -1,11 +1,9 @@
-import { readFileSync, writeFileSync } from 'node:fs';
-import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
+import { readFileSync } from 'node:fs';
 import { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import { readCpuSeconds, readThreadCpuSeconds } from '@lockstep/test/support/cpu-time';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { fetchNodeMetrics } from '@lockstep/test/support/node-metrics';
 import type { BenchmarkTarget } from '@lockstep/test/support/targets/target';
-import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { withBenchmarkScenarios } from '../vault/bench-scenario.ts';
 import { LoadClientPool } from '../vault/clients.ts';
 import type { RequestFactory, Scenario } from '../vault/scenarios.ts';
@@ -63,16 +61,7 @@ export async function benchRequestWorkers(
 }
 
 async function startNode(workers: number, started: AsyncDisposableStack): Promise<MeasuredNode> {
-  const folder = createTemporaryFolder('lockstep-bench-');
-  started.defer(folder.remove);
-  const config = { directory: folder.path, nodes: 1, hasTls: true, hasKv: true };
-  for (const { configFile } of (await TestCluster.create(config)).nodes)
-    writeFileSync(
-      configFile,
-      JSON.stringify({ ...JSON.parse(readFileSync(configFile, 'utf8')), request_workers: workers }),
-    );
-  const cluster = await TestCluster.start(config);
-  started.defer(() => cluster.stop());
+  const cluster = started.use(await TestCluster.start({ hasTls: true, hasKv: true, workers }));
   const node = await cluster.waitForLeader();
   if ((await fetchNodeMetrics(cluster, node)).get('lockstep_request_workers') !== (workers || undefined))
     throw new Error(`the node does not run ${workers} request workers`);

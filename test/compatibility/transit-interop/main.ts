@@ -7,7 +7,6 @@ import { startReferenceServer } from '../../support/reference-server.ts';
 import { startLockstep } from '../../support/targets/start-lockstep.ts';
 import { type InteropCheck, generateInteropChecks, transitKeyKinds, createKeyOnBothServers } from './checks.ts';
 
-const basePort = 15_500;
 const counts = { passed: 0, failed: 0 };
 
 async function run(key: string, [name, check]: InteropCheck): Promise<void> {
@@ -70,7 +69,7 @@ async function checkNoLogWrites(ours: AdminClient): Promise<void> {
 const folder = createTemporaryFolder('lockstep-transit-');
 const stops: (() => Promise<void>)[] = [];
 try {
-  const ours = await startLockstep({ directory: `${folder.path}/lockstep`, nodes: 1, basePort }, console.log);
+  const ours = await startLockstep({ directory: `${folder.path}/lockstep`, nodes: 1 });
   stops.push(ours.stop);
   const theirs = await startReferenceServer({ program: process.argv[2] ?? 'bao', raftNodes: 1, tls: true });
   stops.push(theirs.close);

@@ -73,7 +73,7 @@ export class ChaosHarness {
 
   start(node: TestNode): void {
     this.#keepDown.delete(node.name);
-    await node.open();
+    node.spawn();
     const limit = this.#sizeLimits.get(node.name);
     if (limit !== undefined) limitFileSize(node, limit);
   }
@@ -99,7 +99,7 @@ export class ChaosHarness {
   }
 
   setFaults(node: TestNode, faults: Partial<Omit<FaultFile, 'source'>>): void {
-    const endpoint = listPeerEndpoints(this.cluster.files).find(({ name }) => name === node.name);
+    const endpoint = listPeerEndpoints(this.cluster).find(({ name }) => name === node.name);
     if (endpoint === undefined) throw new Error(`${node.name} has no peer endpoint`);
     writeFaultFile(node.configFile, { ...createFaultFileWithNoFaults(endpoint.source), ...faults });
   }
@@ -111,9 +111,7 @@ export class ChaosHarness {
   async waitUntilReady(node: TestNode): Promise<void> {
     const isReady = await pollUntil(nodeReadyTimeoutMs, async () => {
       if (!node.process.isRunning) return false;
-      const response = await this.cluster
-        .call(node, 'GET', 'sys/health?standbyok=true&haunhealthycode=200')
-        .catch(() => undefined);
+      const response = await node.call('GET', 'sys/health?standbyok=true&haunhealthycode=200').catch(() => undefined);
       return response?.status === 200;
     });
     if (!isReady) throw new Error(`${node.name} is not ready after ${nodeReadyTimeoutMs} ms; see ${node.logFile}`);

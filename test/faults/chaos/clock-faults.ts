@@ -49,7 +49,7 @@ async function skewClock(
   let offsetMs: number | undefined;
   const wanted = clock.byMs;
   const isSeen = await pollUntil(observeTimeoutMs, async () => {
-    offsetMs = await readClockOffsetMs(harness, node);
+    offsetMs = await readClockOffsetMs(node);
     return offsetMs !== undefined && Math.abs(offsetMs - wanted) < 4 * second;
   });
   return {
@@ -58,7 +58,7 @@ async function skewClock(
       harness.setFaults(node, {});
       const isRestored = await pollUntil(
         observeTimeoutMs,
-        async () => Math.abs((await readClockOffsetMs(harness, node)) ?? hour) < 4 * second,
+        async () => Math.abs((await readClockOffsetMs(node)) ?? hour) < 4 * second,
       );
       return isSeen && isRestored ? `off by ${Math.round((offsetMs ?? 0) / second)} s` : undefined;
     },
@@ -66,7 +66,7 @@ async function skewClock(
 }
 
 /** Returns how far the node's wall clock is ahead of this process's clock. */
-async function readClockOffsetMs(harness: ChaosHarness, node: TestNode): Promise<number | undefined> {
+async function readClockOffsetMs(node: TestNode): Promise<number | undefined> {
   const response = await node.call('GET', 'sys/health?standbyok=true').catch(() => undefined);
   const seconds = response?.body['server_time_utc'];
   return typeof seconds === 'number' ? seconds * second - Date.now() : undefined;

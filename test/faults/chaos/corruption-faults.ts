@@ -48,7 +48,7 @@ async function corruptFile(
   return {
     target: `${node.name}, ${file.slice(home.length + 1)}`,
     heal: async () => {
-      await pollUntil(outcomeWithinMs, async () => isRefused() || (await isReady(harness, node)));
+      await pollUntil(outcomeWithinMs, async () => isRefused() || (await isReady(node)));
       const reason = isRefused() ? /^lockstep: (.*)$/m.exec(harness.logSince(node, logged))?.[1] : undefined;
       // Restore the backup only if the node refused to start. A node that rejoined the cluster may have cast Raft
       // votes, which the backup would erase.
@@ -75,10 +75,8 @@ async function restore(
   harness.start(node);
 }
 
-async function isReady(harness: ChaosHarness, node: TestNode): Promise<boolean> {
-  const response = await harness.cluster
-    .call(node, 'GET', 'sys/health?standbyok=true&haunhealthycode=200')
-    .catch(() => undefined);
+async function isReady(node: TestNode): Promise<boolean> {
+  const response = await node.call('GET', 'sys/health?standbyok=true&haunhealthycode=200').catch(() => undefined);
   return response?.status === 200;
 }
 

@@ -1,7 +1,6 @@
 // `npm run test:system -- chaos` runs node processes under load, injects faults, and verifies every acknowledged
 // result.
 import { parseArgs } from 'node:util';
-import { nextBasePort } from '../../support/cluster/ports.ts';
 import { runDatabaseChaosCommand } from '../database/account-chaos-command.ts';
 import { runLoginChaosCommand } from '../logins/login-chaos-command.ts';
 import { runChaos } from './run-chaos.ts';
@@ -70,7 +69,7 @@ const report = (line: string): void =>
   console.log(`[${((performance.now() - startedMs) / 1000).toFixed(1).padStart(6)} s] ${line}`);
 report(`seed ${seed}`);
 const keep = values['keep'] === true;
-const result = await runChaos({ minutes, seed, nodes, basePort: nextBasePort(), only, sabotage, keep }, report);
+const result = await runChaos({ minutes, seed, nodes, only, sabotage, keep }, report);
 const width = Math.max(...result.faults.map(({ name }) => name.length));
 console.log(`\n  ${'fault'.padEnd(width)}  injected  shown`);
 for (const { name, injected, shown, unavailable } of result.faults)

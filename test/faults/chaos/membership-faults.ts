@@ -31,7 +31,7 @@ function transferRepeatedly(harness: ChaosHarness): InjectedFault {
   let moved = 0;
   const moving = async (): Promise<void> => {
     while (!isDone) {
-      const response = await requestChange(harness, pickRandom(harness.nodes, harness.random), 'transfer', {});
+      const response = await requestChange(pickRandom(harness.nodes, harness.random), 'transfer', {});
       if (response?.status === 200) moved++;
       await pause(retryIntervalMs);
     }
@@ -57,7 +57,7 @@ async function demote(harness: ChaosHarness, node: TestNode): Promise<InjectedFa
 async function demoteAndKillLeader(harness: ChaosHarness): Promise<InjectedFault> {
   const leader = await harness.cluster.waitForLeader();
   const node = pickRandom(harness.others(leader), harness.random);
-  const request = requestChange(harness, leader, 'demote', { node: node.name });
+  const request = requestChange(leader, 'demote', { node: node.name });
   await pause(harness.random() * changeInFlightMs);
   await harness.kill(leader);
   const response = await request;
@@ -90,7 +90,7 @@ async function promote(harness: ChaosHarness, node: TestNode, wasSeen: boolean):
 async function ensureRole(harness: ChaosHarness, node: TestNode, role: 'learner' | 'voter'): Promise<boolean> {
   return await pollUntil(changeTimeoutMs, async () => {
     if ((await getRole(harness, node)) === role) return true;
-    await requestChange(harness, pickRandom(harness.nodes, harness.random), role === 'voter' ? 'promote' : 'demote', {
+    await requestChange(pickRandom(harness.nodes, harness.random), role === 'voter' ? 'promote' : 'demote', {
       node: node.name,
     });
     if ((await getRole(harness, node)) === role) return true;
@@ -112,7 +112,6 @@ async function getRole(harness: ChaosHarness, node: TestNode): Promise<string | 
 }
 
 async function requestChange(
-  harness: ChaosHarness,
   through: TestNode,
   action: 'transfer' | 'demote' | 'promote',
   body: { readonly node?: string },

@@ -1,6 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { type ClusterFiles, openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { registerExitCleanup } from '../../support/exit-cleanup.ts';
 import { createFaultFileWithNoFaults, writeFaultFile } from './fault-file.ts';
@@ -20,7 +19,6 @@ export interface ProxiedCluster {
 export interface ProxiedClusterOptions {
   readonly directory: string;
   readonly nodes: number;
-  readonly basePort: number;
   readonly random: () => number;
   readonly report: (line: string) => void;
   /** Whether to put one node's data on a size-limited file system. */
@@ -34,7 +32,7 @@ const firstAddress = 11;
 
 /** Starts a new cluster in which each node has its own loopback address and a proxy in front of its peer port. */
 export async function startProxiedCluster(options: ProxiedClusterOptions): Promise<ProxiedCluster> {
-  const { directory, nodes, basePort, random, report } = options;
+  const { directory, nodes, random } = options;
   const clusterOptions = { directory, nodes, hasTls: true, hasKv: true };
   const files = await TestCluster.create(clusterOptions);
   const network = await PeerNetwork.open(listPeerEndpoints(files), random);
@@ -64,14 +62,14 @@ export async function startProxiedCluster(options: ProxiedClusterOptions): Promi
   return { cluster, network, smallDisk, stop };
 }
 
-function mountFirstNodeDisk({ nodes }: ClusterFiles): ProxiedCluster['smallDisk'] {
+function mountFirstNodeDisk({ nodes }: TestCluster): ProxiedCluster['smallDisk'] {
   const [node] = nodes;
   const disk = node === undefined ? undefined : mountSizeLimitedDisk(join(dirname(node.configFile), 'data'));
   return node === undefined || disk === undefined ? undefined : { node: node.name, disk };
 }
 
 /** Returns each node's source address and peer listen address. */
-export function listPeerEndpoints(files: ClusterFiles): readonly PeerEndpoint[] {
+export function listPeerEndpoints(files: TestCluster): readonly PeerEndpoint[] {
   return files.nodes.map(({ name, peer }, at) => {
     const host = `127.0.0.${firstAddress + at}`;
     return { name, source: host, listenAddress: { host, port: Number(peer.slice(peer.lastIndexOf(':') + 1)) } };
@@ -82,7 +80,7 @@ export function listPeerEndpoints(files: ClusterFiles): readonly PeerEndpoint[] 
  * Configures each node to listen on its own address and reach peers through their proxies, and writes its initial fault
  * file.
  */
-function writeFaultFiles(files: ClusterFiles, network: PeerNetwork): void {
+function writeFaultFiles(files: TestCluster, network: PeerNetwork): void {
   const endpoints = listPeerEndpoints(files);
   for (const { name, configFile } of files.nodes) {
     const config: Config = JSON.parse(readFileSync(configFile, 'utf8'));

@@ -22,7 +22,6 @@ export interface ChaosOptions {
   readonly minutes: number;
   readonly seed: number;
   readonly nodes: number;
-  readonly basePort: number;
   /** Restricts the run to faults whose names contain this text. */
   readonly only?: string | undefined;
   /** Deliberate bug to inject into the nodes. */
@@ -52,9 +51,9 @@ export async function runChaos(options: ChaosOptions, report: (line: string) => 
   const folder = createTemporaryFolder('lockstep-chaos-');
   if (options.keep === true) report(`the cluster's folder is ${folder.path}`);
   const random = createSeededRandom(options.seed);
-  const { nodes, basePort } = options;
+  const { nodes } = options;
   const nodeArguments = options.sabotage === undefined ? [] : ['--import', injectedBugModules[options.sabotage]];
-  const settings = { nodes, basePort, random, report, nodeArguments, hasSmallDisk: true };
+  const settings = { nodes, random, report, nodeArguments, hasSmallDisk: true };
   const proxied = await startProxiedCluster({ directory: folder.path, ...settings });
   const harness = new ChaosHarness(proxied, random);
   try {

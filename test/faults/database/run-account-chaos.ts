@@ -11,7 +11,6 @@ import { DatabaseFaultInjector } from './database-fault-injector.ts';
 export interface DatabaseChaosOptions {
   readonly kills: number;
   readonly seed: number;
-  readonly basePort: number;
   /** Whether to keep the cluster's directory for inspecting logs. */
   readonly keep: boolean;
 }
@@ -34,7 +33,6 @@ export async function runDatabaseChaos(
 ): Promise<DatabaseChaosResult> {
   const folder = createTemporaryFolder('lockstep-chaos-');
   if (options.keep) report(`the cluster's folder is ${folder.path}`);
-  const { basePort } = options;
   const random = createSeededRandom(options.seed);
   const databases = await startDatabases(report);
   try {

@@ -61,9 +61,9 @@ async function tryWriteAndRead(
   { node, mode }: Pick<ClientStats, 'node' | 'mode'>,
   { turn, ...agent }: { readonly turn: number; readonly agent?: HttpClient },
 ): Promise<string | undefined> {
-  const { files, rootToken: token } = cluster;
+  const { caFile, rootToken: token } = cluster;
   const path = `secret/data/${node.name}-${connectionModes.indexOf(mode)}`;
-  const call = { ...source, ...agent, address: node.http, caFile: files.caFile, path, token };
+  const call = { ...source, ...agent, address: node.http, caFile, path, token };
   try {
     const written = await sendAdminRequest({ ...call, method: 'POST', body: { data: { turn } } });
     if (written.status !== 200) return `write returned ${written.status}: ${written.text}`;

@@ -1,6 +1,5 @@
 // npm run test:system -- flood: checks that unauthenticated clients cannot starve peers or authenticated clients.
 import { parseArgs } from 'node:util';
-import { nextBasePort } from '../../support/cluster/ports.ts';
 import { BenchmarkArgs, UsageError } from '../../support/benchmark-args.ts';
 import { runFlood } from './run-flood.ts';
 
@@ -25,7 +24,7 @@ try {
   const args = new BenchmarkArgs(values);
   const attackers = args.count('attackers', 1_000, 10_000);
   const seconds = args.count('seconds', 60, 86_400);
-  const failures = await runFlood({ attackers, seconds, basePort: nextBasePort() }, report);
+  const failures = await runFlood({ attackers, seconds }, report);
   for (const failure of failures) console.log(`FAILED: ${failure}`);
   if (failures.length === 0) console.log('peers and authenticated clients were served throughout the flood');
   process.exit(failures.length === 0 ? 0 : 1);

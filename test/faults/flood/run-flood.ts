@@ -8,7 +8,6 @@ import { findFloodFailures, type FloodResult, formatFloodTable } from './flood-r
 export interface FloodOptions {
   readonly attackers: number;
   readonly seconds: number;
-  readonly basePort: number;
 }
 
 /** Floods every port of a cluster with unauthenticated clients. Returns the failed checks. */

@@ -74,7 +74,7 @@ const scenarios: { readonly [name: string]: Attributes } = {
 };
 
 /** Delivers expensive volumes as the CSI driver does, but without mounts. Each is followed by an ordinary volume, which must become ready. */
-export async function runExpensiveVolumes(basePort: number, report: (line: string) => void): Promise<FuzzOutcome> {
+export async function runExpensiveVolumes(report: (line: string) => void): Promise<FuzzOutcome> {
   const folder = createTemporaryFolder('lockstep-fuzz-');
   const cluster = await TestCluster.start({ directory: folder.path, nodes: 1, hasKv: true });
   const failures: string[] = [];

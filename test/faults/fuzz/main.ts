@@ -1,6 +1,5 @@
 // npm run test:system -- fuzz: no input may crash a node or an agent, or block its event loop.
 import { parseArgs } from 'node:util';
-import { nextBasePort } from '../../support/cluster/ports.ts';
 import { BenchmarkArgs, UsageError } from '../../support/benchmark-args.ts';
 import { fuzzAgentParsers } from './agent-parsers.ts';
 import { runExpensiveVolumes } from './agent-volumes.ts';
@@ -46,14 +45,11 @@ try {
   report(`seed ${seed}`);
   const outcomes: FuzzOutcome[] = [];
   if (values.expensive !== true && values.agent !== true)
-    outcomes.push(await runFuzz({ nodes, seconds, seed, turns, basePort: nextBasePort() }, report));
+    outcomes.push(await runFuzz({ nodes, seconds, seed, turns }, report));
   if (turn === undefined && values.agent !== true)
-    outcomes.push(await runExpensiveRequests({ seconds: seconds / 3, seed, basePort: nextBasePort() }, report));
+    outcomes.push(await runExpensiveRequests({ seconds: seconds / 3, seed }, report));
   if (turn === undefined && values.expensive !== true)
-    outcomes.push(
-      await runExpensiveVolumes(nextBasePort(), report),
-      fuzzAgentParsers({ seconds: seconds / 2, seed }, report),
-    );
+    outcomes.push(await runExpensiveVolumes(report), fuzzAgentParsers({ seconds: seconds / 2, seed }, report));
   const sent = outcomes.reduce((sum, outcome) => sum + outcome.sent, 0);
   const failures = outcomes.flatMap((outcome) => outcome.failures);
   for (const failure of failures) console.log(`FAILED: ${failure}`);

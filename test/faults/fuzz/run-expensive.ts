@@ -17,7 +17,7 @@ export const stallCpuMsMax = 250;
  * sequential, so that each stall is attributed to one of them.
  */
 export async function runExpensiveRequests(
-  { seconds, seed, basePort }: Pick<FuzzOptions, 'seconds' | 'seed' | 'basePort'>,
+  { seconds, seed }: Pick<FuzzOptions, 'seconds' | 'seed'>,
   report: (line: string) => void,
 ): Promise<FuzzOutcome> {
   const folder = createTemporaryFolder('lockstep-fuzz-');

@@ -16,7 +16,6 @@ export interface FuzzOptions {
   readonly seed: number;
   /** Range of fuzz inputs to send, by number. Used to reproduce a failure. */
   readonly turns: { readonly from: number; readonly to: number };
-  readonly basePort: number;
 }
 
 export interface FuzzOutcome {

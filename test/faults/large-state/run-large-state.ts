@@ -5,6 +5,7 @@ import { get } from 'node:https';
 import { join } from 'node:path';
 import { recordFigure } from '../../support/figures.ts';
 import { pause } from '../../support/wait.ts';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { WriteWorkload } from '../upgrade/write-load.ts';
 import { StepRecorder } from './step-recorder.ts';
 import {
@@ -24,7 +25,7 @@ export interface LargeStateOptions {
 
 interface Run extends LargeStateOptions {
   readonly cluster: VolumeCluster;
-  readonly load: WriteWorkload<VolumeNode>;
+  readonly load: WriteWorkload;
   readonly steps: StepRecorder;
 }
 
@@ -42,13 +43,13 @@ const transferPollIntervalMs = 5;
 /** Runs every operation that copies the whole state, under load. Throws if a guarantee in test/faults/README.md is violated. */
 export async function runLargeState(options: LargeStateOptions): Promise<void> {
   const { report } = options;
-  const cluster = new VolumeCluster(buildClusterOptions(options));
-  let load: WriteWorkload<VolumeNode> | undefined;
+  const cluster = new VolumeCluster(await TestCluster.create({ nodes: 0 }), buildClusterOptions(options));
+  let load: WriteWorkload | undefined;
   try {
     await cluster.start();
     report(`node-1 has ${cluster.records.count} records, ${Math.round(cluster.records.bytes / MiB)} MiB`);
     for (const name of ['node-2', 'node-3']) await addNode({ ...options, cluster }, name);
-    load = new WriteWorkload({ nodes: [...cluster.nodes], call: cluster.call }, writePauseMs);
+    load = new WriteWorkload(cluster.nodes, writePauseMs);
     await load.progress();
     await runSteps({ ...options, cluster, load, steps: new StepRecorder(cluster, load, report) });
     const failures = JSON.stringify(Object.fromEntries(load.failures));
@@ -131,7 +132,7 @@ async function measureFirstBytesMs({ rootToken, timeoutMs }: VolumeCluster, node
     signal: AbortSignal.timeout(timeoutMs),
   };
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    get(`${node.address}/v1/sys/storage/raft/snapshot`, options, resolve).on('error', reject);
+    get(`${node.http}/v1/sys/storage/raft/snapshot`, options, resolve).on('error', reject);
   });
   let received = Buffer.alloc(0);
   for await (const chunk of response) {
@@ -166,9 +167,7 @@ async function restartAfterOutage({ cluster, outageMs, report }: Run, node: Volu
   const leader = await cluster.findLeader();
   await node.process.stop();
   const indexBefore = await cluster.readMetric(leader, 'lockstep_raft_commit_index');
-  const call: VolumeCluster['call'] = (target, method, path, body) =>
-    cluster.call(target, method, path.replace('/load', '/burst'), body);
-  const burst = new WriteWorkload({ nodes: [leader, leader], call }, 0);
+  const burst = new WriteWorkload([leader, leader], 0, 'burst');
   try {
     await Promise.all([pause(outageMs), cluster.requireSeededRecords(node)]);
   } finally {

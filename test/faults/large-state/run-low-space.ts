@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { WriteWorkload } from '../upgrade/write-load.ts';
 import { StepRecorder } from './step-recorder.ts';
 import { MiB, smallClusterConfig, VolumeCluster, type VolumeNode } from './volume-cluster.ts';
 
 interface Run {
   readonly cluster: VolumeCluster;
-  readonly load: WriteWorkload<VolumeNode>;
+  readonly load: WriteWorkload;
   readonly steps: StepRecorder;
   readonly report: (line: string) => void;
 }
@@ -22,7 +23,7 @@ const spaceError = /not enough disk space for .*needs \d+ MiB.* \d+ MiB free.*en
  * must succeed. A node that receives it must report the lack of space, stay up, and succeed once space is freed.
  */
 export async function runLowSpace(report: (line: string) => void): Promise<void> {
-  const cluster = new VolumeCluster({
+  const cluster = new VolumeCluster(await TestCluster.create({ nodes: 0 }), {
     stateBytes,
     // Only the state's size matters here, and large records are copied faster.
     secretBytes: 16 * 1024,
@@ -30,13 +31,13 @@ export async function runLowSpace(report: (line: string) => void): Promise<void>
     volumeKind: 'tmpfs',
     config: smallClusterConfig,
   });
-  let load: WriteWorkload<VolumeNode> | undefined;
+  let load: WriteWorkload | undefined;
   try {
     const first = await cluster.start();
     const [second, third] = [await cluster.createNode('node-2'), await cluster.createNode('node-3')];
     for (const node of [second, third]) await cluster.invite(node);
     for (const node of [second, third]) await cluster.promote(node);
-    load = new WriteWorkload({ nodes: [first, second], call: cluster.call });
+    load = new WriteWorkload([first, second]);
     await runSteps({ cluster, load, steps: new StepRecorder(cluster, load, report), report }, third);
     report(`${load.acknowledged.length} writes acknowledged, 0 lost`);
   } catch (error) {

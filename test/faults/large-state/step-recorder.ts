@@ -9,11 +9,11 @@ const sampleIntervalMs = 100;
 /** Runs the steps of a scenario under load. It measures each step, and checks what must hold after all of them. */
 export class StepRecorder {
   readonly #cluster: VolumeCluster;
-  readonly #load: WriteWorkload<VolumeNode>;
+  readonly #load: WriteWorkload;
   readonly #report: (line: string) => void;
   #term: number | undefined;
 
-  constructor(cluster: VolumeCluster, load: WriteWorkload<VolumeNode>, report: (line: string) => void) {
+  constructor(cluster: VolumeCluster, load: WriteWorkload, report: (line: string) => void) {
     this.#cluster = cluster;
     this.#load = load;
     this.#report = report;

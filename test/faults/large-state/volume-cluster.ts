@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type AdminResponse, HttpClient, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { bootstrapCluster } from '@lockstep/server/node/bootstrap/bootstrap-cluster';
-import type { NodePorts } from '../../support/cluster/ports.ts';
-import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import { type NodePorts, reservePorts } from '../../support/cluster/ports.ts';
+import type { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { registerExitCleanup } from '../../support/exit-cleanup.ts';
 import { pause } from '../../support/wait.ts';
@@ -42,7 +42,7 @@ export interface VolumeClusterOptions extends SeedOptions {
 
 /** What a later run needs, besides the files, to start the first node again. */
 interface Seed {
-  readonly ports: Ports;
+  readonly ports: NodePorts;
   readonly rootToken: string;
   readonly records: SeededRecords;
 }
@@ -56,14 +56,15 @@ export class VolumeCluster {
   readonly nodes: VolumeNode[] = [];
   /** Time limit of each wait. It only detects hangs. */
   readonly timeoutMs: number;
-  readonly #cluster = await TestCluster.create({ nodes: 0 });
+  readonly #cluster: TestCluster;
   readonly #options: VolumeClusterOptions;
   readonly #agent = new HttpClient();
   readonly #exits: string[] = [];
   readonly #unregister = registerExitCleanup(() => this.#removeFiles());
   #records: SeededRecords | undefined;
 
-  constructor(options: VolumeClusterOptions) {
+  constructor(cluster: TestCluster, options: VolumeClusterOptions) {
+    this.#cluster = cluster;
     this.#options = options;
     this.timeoutMs = 120_000 + (options.stateBytes / MiB) * 500;
   }
@@ -93,13 +94,13 @@ export class VolumeCluster {
   }
 
   /** Creates a node with an empty volume, without starting it. */
-  async createNode(name: string, ports?: Ports): Promise<VolumeNode> {
+  async createNode(name: string, ports?: NodePorts): Promise<VolumeNode> {
     const { volumeBytes, volumeKind, config } = this.#options;
-    const created = await this.#cluster.createNode(name, undefined, ports);
+    const created = await this.#cluster.createNode(name, ports && { ports });
     const dataDirectory = join(created.folder, 'data');
     const disk = mountSizeLimitedDisk(dataDirectory, volumeBytes, volumeKind);
     assert(disk !== undefined, `cannot mount a volume of type ${volumeKind}`);
-    const node = Object.assign(created, { disk, dataDirectory });
+    const node = Object.assign(created, { disk });
     node.configure(config);
     node.process.onUnexpectedExit((code, signal) => this.#exits.push(`${name} exited with ${code ?? signal}`));
     this.nodes.push(node);
@@ -127,7 +128,7 @@ export class VolumeCluster {
 
   /** Sends a request with the root token, on a connection that is kept alive. */
   readonly call = async (
-    { address, caFile }: VolumeNode,
+    { http: address, caFile }: VolumeNode,
     method: string,
     path: string,
     body?: { readonly [name: string]: unknown },
@@ -140,7 +141,7 @@ export class VolumeCluster {
   async runCli(node: VolumeNode, ...args: readonly string[]): Promise<void> {
     const env = {
       ...process.env,
-      LOCKSTEP_ADDR: node.address,
+      LOCKSTEP_ADDR: node.http,
       LOCKSTEP_CACERT: node.caFile,
       LOCKSTEP_TOKEN: this.rootToken,
     };
@@ -239,7 +240,8 @@ export class VolumeCluster {
   }
 
   async #seed(kept: string | undefined): Promise<VolumeNode> {
-    const node = await this.createNode('node-1');
+    const ports = await reservePorts();
+    const node = await this.createNode('node-1', ports);
     await bootstrapCluster(node.configFile, { nowMs: Date.now(), isDryRun: false });
     await node.open();
     await this.findLeader();
@@ -254,7 +256,7 @@ export class VolumeCluster {
     rmSync(kept, { recursive: true, force: true });
     cpSync(node.dataDirectory, join(kept, 'data'), { recursive: true });
     cpSync(sealKeyFile, join(kept, 'seal.key'));
-    const seed: Seed = { ports: node.ports, rootToken: this.rootToken, records: this.#records };
+    const seed: Seed = { ports, rootToken: this.rootToken, records: this.#records };
     writeFileSync(join(kept, 'seed.json'), JSON.stringify(seed));
     return node;
   }

@@ -1,5 +1,4 @@
 import { parseArgs } from 'node:util';
-import { nextBasePort } from '../../support/cluster/ports.ts';
 import { runLoginChaos } from './run-login-chaos.ts';
 
 const usage = `usage: npm run test:system -- chaos services [--services N] [--per-second N] [--seed N] [--keep]
@@ -21,7 +20,7 @@ export async function runLoginChaosCommand(args: readonly string[]): Promise<num
   const report = (line: string): void =>
     console.log(`[${((performance.now() - startedMs) / 1000).toFixed(1).padStart(6)} s] ${line}`);
   report(`seed ${options.seed}`);
-  const { rows, violations } = await runLoginChaos({ ...options, basePort: nextBasePort() }, report);
+  const { rows, violations } = await runLoginChaos(options, report);
   console.log('');
   for (const [name, value] of rows) console.log(`  ${name.padEnd(20)}${value}`);
   console.log('');

@@ -11,7 +11,6 @@ export interface LoginChaosOptions {
   readonly services: number;
   readonly beginPerSecond: number;
   readonly seed: number;
-  readonly basePort: number;
   /** Whether to keep the cluster's directory for inspecting logs. */
   readonly keep: boolean;
 }
@@ -32,7 +31,7 @@ export async function runLoginChaos(
 ): Promise<LoginChaosResult> {
   const folder = createTemporaryFolder('lockstep-chaos-');
   if (options.keep) report(`the cluster's folder is ${folder.path}`);
-  const { basePort, services, beginPerSecond, seed } = options;
+  const { services, beginPerSecond, seed } = options;
   const random = createSeededRandom(seed);
   try {
     const clusterOptions = { directory: folder.path, nodes: 3, hasTls: true, hasKv: true };

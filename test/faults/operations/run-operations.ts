@@ -30,6 +30,8 @@ interface OperationsOptions {
 
 interface Run extends TestInfrastructure {
   readonly load: WriteWorkload;
+  /** The workload's token. */
+  readonly token: string;
   /** Folder in which the current build is installed. */
   readonly current: string;
 }
@@ -42,9 +44,10 @@ export async function runOperatorProcedureTests({ packages, directory, report }:
   await using resources = new AsyncDisposableStack();
   const site = await startTestInfrastructure(directory, resources);
   const current = await install(site, packages);
-  const load = await startFirstCluster(site);
+  const token = await startFirstCluster(site);
+  const load = new WriteWorkload([toTarget({ ...site, token }, site)], writePauseMs);
   resources.defer(() => load.stop());
-  const run = { ...site, load, current };
+  const run = { ...site, load, token, current };
   const finishStep = async (name: string): Promise<void> => {
     await load.progress();
     const failures = [...load.failures].map(([status, count]) => `${count} with ${status || 'no response'}`);
@@ -67,8 +70,8 @@ export async function runOperatorProcedureTests({ packages, directory, report }:
   await finishStep('added node-8');
   await load.stop();
   const retained = [...saved, ...load.acknowledged.filter(({ sentMs }) => sentMs > lostMs)];
-  await load.verify(retained, 'present', listRunning(run).map(toTarget));
-  await load.verify(undone, 'absent', listRunning(run).map(toTarget));
+  await load.verify(retained, 'present', listTargets(run));
+  await load.verify(undone, 'absent', listTargets(run));
   report(`every node has ${retained.length} writes, and none of the ${undone.length} between snapshot and loss`);
   await checkHealth(run);
   // Stop the nodes together. Otherwise the last ones would correctly log the loss of quorum as an error.
@@ -105,8 +108,8 @@ async function install(site: TestInfrastructure, packages: string): Promise<stri
   return current;
 }
 
-/** Starts three nodes from the example cluster file, and then starts the write workload. */
-async function startFirstCluster(site: TestInfrastructure): Promise<WriteWorkload> {
+/** Starts three nodes from the example cluster file. Returns a token for the write workload. */
+async function startFirstCluster(site: TestInfrastructure): Promise<string> {
   const [example = ''] = readCodeBlocks('cluster-file.md', 'Declarative configuration');
   const resources = example.replaceAll(/kubernetes\.default\.svc|db\.example\.com:5432/g, '127.0.0.1:1');
   await startCluster(site, site.machines.slice(0, 3), resources);
@@ -117,20 +120,20 @@ async function startFirstCluster(site: TestInfrastructure): Promise<WriteWorkloa
     echo 'path "secret/*" { capabilities = ["create", "read", "list"] }' | lockstep policy write load -; } >&2
     lockstep token create -orphan -policy=load -field=token`,
   );
-  const call = (target: WriteTarget, method: string, path: string, body?: { readonly [name: string]: unknown }) =>
-    sendAdminRequest({
-      address: target.name,
-      caFile: site.caFile,
-      token: token.trim(),
-      method,
-      path,
-      ...(body && { body }),
-    });
-  return new WriteWorkload({ nodes: [toTarget(site)], call }, writePauseMs);
+  return token.trim();
 }
 
-function toTarget({ address }: { readonly address: string }): WriteTarget {
-  return { name: address, process: { isRunning: true } };
+function toTarget(
+  { caFile, token }: Pick<Run, 'caFile' | 'token'>,
+  { address }: Pick<Machine, 'address'>,
+): WriteTarget {
+  const call: WriteTarget['call'] = (method, path, { body } = {}) =>
+    sendAdminRequest({ address, caFile, token, method, path, ...(body && { body }) });
+  return { name: address, isRunning: true, call };
+}
+
+function listTargets(run: Run): readonly WriteTarget[] {
+  return listRunning(run).map((machine) => toTarget(run, machine));
 }
 
 function listRunning({ machines }: TestInfrastructure): readonly Machine[] {
@@ -228,7 +231,7 @@ async function loseCluster(run: Run): Promise<{ readonly [when in 'saved' | 'und
   await run.run(run.getMachine('node-2'), 'lockstep snapshot save monday.snapshot');
   const savedMs = performance.now();
   await load.progress();
-  await load.verify([...load.acknowledged], 'present', listRunning(run).map(toTarget));
+  await load.verify([...load.acknowledged], 'present', listTargets(run));
   for (const machine of run.machines.slice(0, 4)) await verifyAuditLog(run, machine);
   await Promise.all(listRunning(run).map((machine) => machine.stop('SIGKILL')));
   return { saved, undone: load.acknowledged.filter(({ sentMs }) => sentMs > savedMs) };

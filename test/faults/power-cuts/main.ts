@@ -1,7 +1,6 @@
 // `npm run test:system -- power-cuts` discards unsynced data on all nodes at once and checks that no acknowledged write
 // is lost.
 import { parseArgs } from 'node:util';
-import { nextBasePort } from '../../support/cluster/ports.ts';
 import { writeReport } from '../write-report.ts';
 import { getFsyncShimUnavailableReason } from './compile-shim.ts';
 import { runPowerCuts } from './run-power-cuts.ts';
@@ -75,7 +74,7 @@ const report = (line: string): void =>
   console.log(`[${((performance.now() - startedMs) / 1000).toFixed(1).padStart(6)} s] ${line}`);
 report(`seed ${seed}`);
 const keep = values['keep'] === true;
-const options = { cuts, seed, nodes, basePort: nextBasePort(), sabotage, keep };
+const options = { cuts, seed, nodes, sabotage, keep };
 const { rows, violations } = await runPowerCuts(options, report);
 const width = Math.max(...rows.map(([name]) => name.length));
 console.log(`\n${rows.map(([name, value]) => `  ${name.padEnd(width)}  ${value}`).join('\n')}\n`);

@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { checkWorkloads, formatWorkloadReportRows } from '../chaos/check-loads.ts';
@@ -25,7 +24,6 @@ export interface PowerCutOptions {
   readonly cuts: number;
   readonly seed: number;
   readonly nodes: number;
-  readonly basePort: number;
   /** Deliberate bug to inject: never sync, or sync only after responding. */
   readonly sabotage: 'no-fsync' | 'late-fsync' | undefined;
   readonly keep: boolean;
@@ -45,7 +43,7 @@ const thinkTimeMs = 3;
 export async function runPowerCuts(options: PowerCutOptions, report: (line: string) => void): Promise<PowerCutResult> {
   const folder = createTemporaryFolder('lockstep-power-');
   if (options.keep) report(`the cluster's folder is ${folder.path}`);
-  const { nodes, basePort, seed, sabotage } = options;
+  const { nodes, seed, sabotage } = options;
   const random = createSeededRandom(seed);
   const clusterOptions = { directory: join(folder.path, 'cluster'), nodes, hasTls: true, hasKv: true };
   const files = await TestCluster.create(clusterOptions);

@@ -55,7 +55,7 @@ const {
   tallies,
   violations: gotThrough,
   failedTrials,
-} = await runRevocationTests({ trials, seed, basePort: 19_200, sabotage: sabotage !== undefined }, report);
+} = await runRevocationTests({ trials, seed, sabotage: sabotage !== undefined }, report);
 const columns = ['trials', 'asked', 'denied', 'inconclusive', 'served'] as const;
 const row = (name: string, cells: readonly (string | number)[]): string =>
   `  ${name.padEnd(16)}${cells.map((cell) => String(cell).padStart(10)).join('')}`;

@@ -1,10 +1,9 @@
 import { expect, test } from 'vitest';
 import { runRevocationTests } from './run-trials.ts';
-import { nextBasePort } from '../../support/cluster/ports.ts';
 
 // Runs 30 trials. `npm run test:system -- revocation` runs 1,000.
 test('denies revoked access on every node, including paused and lagging ones, for every revocation method', async () => {
-  const result = await runRevocationTests({ trials: 30, seed: 7, basePort: nextBasePort() }, () => undefined);
+  const result = await runRevocationTests({ trials: 30, seed: 7 }, () => undefined);
   expect(result.violations).toEqual([]);
   const trialCounts = [...result.tallies].map(([fault, tally]) => [fault, tally.trials]);
   expect(trialCounts).toEqual([

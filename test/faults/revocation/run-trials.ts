@@ -12,7 +12,6 @@ import { runRevocationTest, type RevocationTestClusterAndClients, type Revocatio
 export interface RevocationTestRunOptions {
   readonly trials: number;
   readonly seed: number;
-  readonly basePort: number;
   /** Whether to inject a deliberate bug that serves reads without contacting the leader. */
   readonly sabotage?: boolean;
 }
@@ -48,11 +47,9 @@ export async function runRevocationTests(
   const random = createSeededRandom(options.seed);
   const sabotage = ['--import', new URL('./sabotage.mjs', import.meta.url).href];
   const nodeArguments = options.sabotage === true ? sabotage : [];
-  const { basePort } = options;
   const proxied = await startProxiedCluster({
     directory: folder.path,
     nodes: 3,
-    basePort,
     random,
     report,
     nodeArguments,

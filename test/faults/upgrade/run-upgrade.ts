@@ -25,14 +25,14 @@ interface UpgradeOptions {
 
 interface Run extends UpgradeOptions {
   readonly cluster: TestCluster;
-  readonly load: WriteWorkload<TestNode>;
+  readonly load: WriteWorkload;
 }
 
 /** Runs the upgrade scenario. Throws if a guarantee in docs/operations/upgrade.md is violated. */
 export async function runUpgrade(options: UpgradeOptions): Promise<void> {
   const { oldProgram: program, directory, report } = options;
   const cluster = await TestCluster.start({ directory, nodes: 3, hasKv: true, program });
-  const load = new WriteWorkload(cluster);
+  const load = new WriteWorkload(cluster.nodes);
   const run = { ...options, cluster, load };
   try {
     await load.progress();
@@ -59,9 +59,9 @@ async function upgradeAndDowngrade(run: Run): Promise<void> {
   assert(first !== undefined && second !== undefined && last !== undefined);
   for (const node of [first, second]) await replace(run, node, { by: 'stop', build: 'new' });
   report('using the engines through both builds');
-  await exerciseEngines(cluster, { maker: first, user: last });
-  await exerciseEngines(cluster, { maker: last, user: first });
-  assert.equal(await recordsNewFacts(cluster, first), false);
+  await exerciseEngines({ maker: first, user: last });
+  await exerciseEngines({ maker: last, user: first });
+  assert.equal(await recordsNewFacts(first), false);
   await load.progress(writesForReports);
   assert.match((await first.call('POST', 'sys/cluster/upgrade', { body: {} })).text, /node-3 .* update it/);
   await diagnoseAcrossBuilds(cluster, { current: first, previous: last });
@@ -96,7 +96,7 @@ function requireHealthy({ nodes }: TestCluster): void {
 }
 
 /** Returns whether a node of the new build accepts a default namespace quota, which requires fact version 6. */
-async function recordsNewFacts(cluster: TestCluster, node: TestNode): Promise<boolean> {
+async function recordsNewFacts(node: TestNode): Promise<boolean> {
   const { status, text } = await node.call('POST', 'sys/quotas/namespace-defaults', { body: { max_tokens: 2_000 } });
   if (status < 300) return true;
   assert.match(text, /upgrade finish/);
@@ -104,11 +104,11 @@ async function recordsNewFacts(cluster: TestCluster, node: TestNode): Promise<bo
 }
 
 async function finish({ cluster, load, report }: Run): Promise<void> {
-  assert.equal(await recordsNewFacts(cluster, await cluster.waitForLeader()), false);
+  assert.equal(await recordsNewFacts(await cluster.waitForLeader()), false);
   await load.progress(writesForReports);
   const { status, text } = await (await cluster.waitForLeader()).call('POST', 'sys/cluster/upgrade', { body: {} });
   assert.equal(status, 200, text);
-  assert.equal(await recordsNewFacts(cluster, await cluster.waitForLeader()), true);
+  assert.equal(await recordsNewFacts(await cluster.waitForLeader()), true);
   await exerciseNamespaces(cluster);
   report('the upgrade is finished, and namespaces work');
 }

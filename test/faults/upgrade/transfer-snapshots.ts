@@ -12,15 +12,14 @@ const value = 'x'.repeat(200_000);
 export async function transferSnapshots(oldProgram: string, report: (line: string) => void): Promise<void> {
   const cluster = await TestCluster.create({ nodes: 0 });
   try {
-    const first = await cluster.bootstrap('node-1', oldProgram);
+    const first = await cluster.bootstrap('node-1', { program: oldProgram });
     await first.data('POST', 'sys/mounts/secret', { type: 'kv' });
     for (let i = 0; i < secretCount; i++) await first.data('POST', `secret/${i}`, { value });
     await joinThenRepair(await cluster.createNode('node-2'), first);
     report('a node of the new build joined and was repaired with snapshots of the old build');
     await first.process.stop();
-    await first.open();
-    await first.waitUntilServing();
-    await joinThenRepair(await cluster.createNode('node-3', oldProgram), first);
+    await first.start({ program: undefined });
+    await joinThenRepair(await cluster.createNode('node-3', { program: oldProgram }), first);
     report('a node of the old build joined and was repaired with snapshots of the new build');
     for (const { logged } of cluster.nodes) assert.doesNotMatch(logged, /snapshot-failed|state-differs/);
   } finally {
@@ -33,7 +32,7 @@ async function joinThenRepair(node: TestNode, member: TestNode): Promise<void> {
   await requireSecrets(node);
   await node.process.stop();
   rmSync(join(node.folder, 'data', 'state'), { recursive: true });
-  await node.open({ program: node.program });
+  await node.open();
   await node.until('it is repaired', async () => node.logged.includes('state-refetched'));
   await node.waitUntilServing();
   await requireSecrets(node);

@@ -1,17 +1,13 @@
 import assert from 'node:assert/strict';
 import { isObject } from '@lockstep/contract/fields';
-import type { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 
 type Fields = { readonly [name: string]: unknown };
 type Post = (path: string, body?: Fields) => Promise<Fields>;
 
 /** Creates resources in each engine through one node and uses them through another, which may run a different build. */
-export async function exerciseEngines(
-  cluster: TestCluster,
-  nodes: { readonly maker: TestNode; readonly user: TestNode },
-): Promise<void> {
-  const [make, use] = [postTo(cluster, nodes.maker), postTo(cluster, nodes.user)];
+export async function exerciseEngines(nodes: { readonly maker: TestNode; readonly user: TestNode }): Promise<void> {
+  const [make, use] = [postTo(nodes.maker), postTo(nodes.user)];
   const at = nodes.maker.name;
   for (const type of ['kv', 'pki', 'transit', 'ssh', 'totp']) await make(`sys/mounts/${at}/${type}`, { type });
   for (const type of ['approle', 'userpass']) await make(`sys/auth/${at}/${type}`, { type });
@@ -51,7 +47,7 @@ export async function exerciseEngines(
 }
 
 /** Returns a function that POSTs to the node and returns the response's `auth` or `data`, or throws on failure. */
-function postTo(cluster: TestCluster, node: TestNode): Post {
+function postTo(node: TestNode): Post {
   return async (path, fields = {}) => {
     const { status, text, body } = await node.call('POST', path, { body: fields });
     assert(status < 300, `${path} on ${node.name} returns ${status} ${text}`);

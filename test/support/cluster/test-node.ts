@@ -147,8 +147,13 @@ export class TestNode implements DevNodeFiles {
     if (this.#options.isInProcess === true) return await this.#openInProcess();
     using _cpu = await waitUntil(() => tryLock(cpuLockPorts), 'a free CPU');
     const { length } = this.logged;
-    this.process.start({ ...this.#options, ...options });
+    this.spawn(options);
     await waitUntil(() => this.logged.length > length || !this.isRunning, `${this.name} to load`);
+  }
+
+  /** Starts the node's process at once, outside the CPU budget, for a test that interrupts or measures the start. */
+  spawn(options: NodeStartOptions = {}): void {
+    this.process.start({ ...this.#options, ...options });
   }
 
   /** Starts the node, and waits until it serves requests. */

@@ -9,6 +9,3 @@ export interface RunningBenchmarkCluster extends BenchmarkTarget {
   /** The underlying cluster, for reading resource usage. Set only for Lockstep. */
   readonly cluster?: TestCluster;
 }
-
-/** Base ports for two clusters that run at the same time. */
-export const basePorts: { readonly first: number; readonly second: number } = { first: 18_200, second: 18_300 };

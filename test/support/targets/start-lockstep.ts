@@ -1,32 +1,20 @@
 import { readFileSync } from 'node:fs';
-import { TestCluster } from '../cluster/test-cluster.ts';
+import { TestCluster, type TestClusterOptions } from '../cluster/test-cluster.ts';
 import type { RunningBenchmarkCluster } from './running-target.ts';
 
-export interface LockstepTargetOptions {
-  readonly directory: string;
-  readonly nodes: number;
-  readonly basePort: number;
-  /** Additional Node.js arguments for each node process. */
-  readonly nodeArguments?: readonly string[];
-  /** Path of another checkout's `main.ts` to run instead of this one's. */
-  readonly program?: string;
+export interface LockstepTargetOptions extends TestClusterOptions {
   /** Delay added to each fsync. */
   readonly diskDelayMs?: number | undefined;
 }
 
 /** Starts a local Lockstep cluster with TLS, a file audit device and a static seal. */
-export async function startLockstep(
-  { nodeArguments = [], program, diskDelayMs, ...clusterOptions }: LockstepTargetOptions,
-  report: (line: string) => void,
-): Promise<RunningBenchmarkCluster & { readonly cluster: TestCluster }> {
+export async function startLockstep({
+  diskDelayMs,
+  ...options
+}: LockstepTargetOptions): Promise<RunningBenchmarkCluster & { readonly cluster: TestCluster }> {
   const delay = diskDelayMs === undefined ? [] : ['--import', delayModule(diskDelayMs)];
-  const cluster = await TestCluster.start({
-    ...clusterOptions,
-    hasTls: true,
-    hasKv: true,
-    nodeArguments: [...nodeArguments, ...delay],
-    ...(program === undefined ? {} : { program }),
-  });
+  const nodeArguments = [...(options.nodeArguments ?? []), ...delay];
+  const cluster = await TestCluster.start({ ...options, hasTls: true, hasKv: true, nodeArguments });
   const first = await cluster.waitForLeader();
   return {
     name: 'Lockstep',
@@ -40,7 +28,10 @@ export async function startLockstep(
       await leader.process.kill();
       return leader.name;
     },
-    stop: async () => await cluster.stop(),
+    stop: async () => {
+      await cluster.stop();
+      await cluster.close();
+    },
   };
 }
 

@@ -21,10 +21,7 @@ export interface ServerSetupOptions {
  * Starts a Lockstep cluster and returns the connection details of a follower, or of the leader in a single-node
  * cluster.
  */
-export async function startLockstep(
-  { directory, basePort, cleanups }: ServerSetupOptions,
-  nodes: number,
-): Promise<Server> {
+export async function startLockstep({ directory, cleanups }: ServerSetupOptions, nodes: number): Promise<Server> {
   const choice = { directory: join(directory, 'lockstep'), nodes, hasTls: true, hasKv: true };
   const cluster = await TestCluster.start(choice);
   cleanups.push(() => cluster.stop());
