@@ -6,18 +6,14 @@ import type { MemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import type { Entry, Membership, SnapshotMeta } from '@lockstep/core/raft/types';
 import { openStateDb } from '@lockstep/storage/state-db';
 import { installSnapshotFile } from './snapshot-files.fixture.ts';
-import {
-  openRecordReplayNode,
-  type RecordReplayNode,
-  recordReplayNodeId,
-  waitForCondition,
-} from './recorded-node.fixture.ts';
+import { openRecordReplayNode, type RecordReplayNode, recordReplayNodeId } from './recorded-node.fixture.ts';
 import {
   getRecordedSnapshotPath,
   readRecordedLogEntries,
   readRecording,
   listSavedSnapshots,
 } from './recording.fixture.ts';
+import { waitUntil } from './wait.ts';
 
 export type LogReplayStartPoint = 'the first entry' | 'the snapshot';
 
@@ -56,10 +52,7 @@ export async function playRecording(
     ...(fatalErrors === undefined ? {} : { onFatal: (error: unknown) => void fatalErrors.push(error) }),
     ...(options.diskBudget === undefined ? {} : { diskBudget: options.diskBudget }),
   });
-  await waitForCondition(
-    'the log is applied',
-    () => node.state.appliedIndex >= last.index || fatalErrors?.[0] !== undefined,
-  );
+  await waitUntil(() => node.state.appliedIndex >= last.index || fatalErrors?.[0] !== undefined, 'the log is applied');
   return node;
 }
 

@@ -34,16 +34,15 @@ import { RestoreInstaller } from '@lockstep/server/features/snapshots/restore/re
 import { SealController } from '@lockstep/server/apply/seal-controller';
 import { version } from '@lockstep/server/version';
 import { openStateDb, type StateDb } from '@lockstep/storage/state-db';
-import { DeadlineTracker } from '@lockstep/server/apply/wait';
 import { registerFeatures } from '@lockstep/server/node/register-features';
 import { LoginFailureLog } from '@lockstep/server/request/login/login-failures';
 import { createLogger } from '@lockstep/server/telemetry/log';
+import { waitUntil } from './wait.ts';
 
 /** ID of the only voter in a recorded cluster. */
 export const recordReplayNodeId: NodeId = NodeId(1);
 /** Timeout for any operation while recording or replaying. */
 export const scenarioStepTimeoutMs = 90_000;
-const pollMs = 5;
 
 export interface RecordedRequest {
   readonly operation: Operation;
@@ -129,7 +128,7 @@ export async function openRecordReplayNode(options: RecordReplayNodeOptions): Pr
     logFault: rethrow,
   });
   consensus.campaign();
-  await waitForCondition('the node is the leader', () => consensus.status().raft.role === 'leader');
+  await waitUntil(() => consensus.status().raft.role === 'leader', 'the node is the leader');
   return {
     ...components,
     clusterId: options.clusterId,
@@ -284,21 +283,6 @@ function buildApiRequest(request: RecordedRequest): ApiRequest {
 
 function rethrow(error: unknown): never {
   throw error;
-}
-
-/** Waits for a condition; fails after `scenarioStepTimeoutMs`. */
-export function waitForCondition(description: string, predicate: () => boolean): Promise<void> {
-  return new DeadlineTracker().until<void>(
-    performance.now() + scenarioStepTimeoutMs,
-    (resolve) => {
-      const poll = (): void => {
-        if (predicate()) resolve();
-        else setTimeout(poll, pollMs);
-      };
-      poll();
-    },
-    (_, reject) => reject(new Error(`${description}: timed out after ${scenarioStepTimeoutMs} ms`)),
-  );
 }
 
 async function openFileAudit(

@@ -20,7 +20,7 @@ beforeAll(async () => {
   const { requestOk: must } = createAdvisoryTestClient(cluster, await cluster.waitForLeader());
   for (const type of ['approle', 'userpass']) await must('POST', `sys/auth/${type}`, { type });
   await must('POST', 'sys/mounts/ssh', { type: 'ssh' });
-}, 120_000);
+});
 
 afterAll(() => cluster.close());
 
@@ -43,8 +43,6 @@ const advisories = [
   ...unmountAdvisories,
   ...pkiAdvisories,
 ];
-/** Timeout per test. Some tests create and drop hundreds of database users on a loaded machine. */
-const testTimeoutMs = 240_000;
 
 describe.each([
   ['the leader', () => cluster.waitForLeader()],
@@ -56,6 +54,5 @@ describe.each([
     async (_name, { run: outcome, expected }) => {
       expect(await outcome(createAdvisoryTestClient(cluster, await node()))).toEqual(expected);
     },
-    testTimeoutMs,
   );
 });

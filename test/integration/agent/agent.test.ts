@@ -20,7 +20,7 @@ const spiffe = 'spiffe/role/hosts';
 beforeAll(async () => {
   cluster = await startAgentCluster();
   await cluster.write('secret/data/shared/app', { data: { user: 'app', password: "it's-hunter2" } });
-}, 60_000);
+});
 
 afterAll(async () => {
   await Promise.all(machines.map((machine) => machine.stop()));
@@ -29,7 +29,7 @@ afterAll(async () => {
 
 /** Runs a test on a new machine, and stops its agent afterwards. */
 function itOnMachine(title: string, name: string, test: (machine: Machine) => Promise<void>): void {
-  it(title, { timeout: 60_000 }, async () => {
+  it(title, async () => {
     const machine = await Machine.create(cluster, name);
     machines.push(machine);
     await test(machine);

@@ -23,7 +23,7 @@ const machines: Machine[] = [];
 beforeAll(async () => {
   cluster = await startAgentCluster();
   await cluster.write('sys/policies/acl/fleet', { policy });
-}, 60_000);
+});
 
 afterAll(async () => {
   await Promise.all(machines.map((machine) => machine.stop()));
@@ -40,7 +40,7 @@ async function start(name: string, workloads: JsonObject, hostPolicy = 'fleet'):
   return machine;
 }
 
-describe.concurrent('an agent', { timeout: 60_000 }, () => {
+describe.concurrent('an agent', () => {
   test('informs all workloads through one subscription, whose token cannot read their secret', async () => {
     await cluster.write('secret/data/shared/app', { data: { password: 'first' } });
     const workload = {

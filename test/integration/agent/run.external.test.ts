@@ -7,7 +7,6 @@ import { requireApplied } from '@lockstep/client';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
 import { docCommandEnv } from '../../docs/page-commands.ts';
-import { patience } from '../client/rotation.fixture.ts';
 import { SecretsCluster } from './secrets-cluster.fixture.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-run-'));
@@ -34,7 +33,7 @@ function startProgram(program: string, args: readonly string[], variables: NodeJ
   child.stderr.on('data', (chunk: Buffer) => (output.error += chunk.toString()));
   const ended = once(child, 'close').then(([code, signal]) => ({ status: code ?? signal, ...output }));
   const waitFor = (text: RegExp, stream: 'out' | 'error' = 'out'): Promise<void> =>
-    expect.poll(() => output[stream], patience).toMatch(text);
+    expect.poll(() => output[stream]).toMatch(text);
   return { child, output, ended, waitFor };
 }
 
@@ -48,10 +47,9 @@ function run(options: string, script: string, variables: NodeJS.ProcessEnv = {})
   return lockstep(`run ${options} -- sh -c`, [`${idle}; ${script}`], variables);
 }
 
-const expectNoLeases = (path: string): Promise<void> =>
-  expect.poll(() => cluster.listLeases(path), patience).toEqual([]);
+const expectNoLeases = (path: string): Promise<void> => expect.poll(() => cluster.listLeases(path)).toEqual([]);
 
-describe('lockstep run', { timeout: 60_000 }, () => {
+describe('lockstep run', () => {
   it('passes variables, arguments, stdin and the exit code, but not the token', async () => {
     const script = 'echo "$APP_PASSWORD $APP_PORT $KEPT [$LOCKSTEP_TOKEN$VAULT_TOKEN] $*"; cat; exit 42';
     const variables = { APP_PORT: '1', KEPT: 'kept', VAULT_TOKEN: 'other' };
@@ -141,7 +139,7 @@ describe('lockstep run', { timeout: 60_000 }, () => {
     for (const options of ['-env DB=team/db/creds/app', '-namespace team -env DB=db/creds/app'])
       expect(await run(options, 'test $DB_USERNAME', { LOCKSTEP_TOKEN }).ended).toMatchObject({ status: 0, error: '' });
     const list = () => cluster.admin.request('list', 'team/sys/leases/lookup/db/creds/app');
-    await expect.poll(list, patience).toMatchObject({ code: 'not-found' });
+    await expect.poll(list).toMatchObject({ code: 'not-found' });
   });
 
   it("keeps the command's exit code if the cluster is down at the end, and starts nothing while it is down", async () => {
@@ -194,7 +192,7 @@ describe('lockstep run', { timeout: 60_000 }, () => {
     const creation_statements = `CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}'; SELECT pg_sleep(1)`;
     const path = await cluster.createRole('slow', { creation_statements });
     const { child, ended } = run(`-env DB=${path}`, 'echo started');
-    await expect.poll(() => cluster.listLeases(path), patience).toHaveLength(1);
+    await expect.poll(() => cluster.listLeases(path)).toHaveLength(1);
     child.kill('SIGINT');
     expect(await ended).toMatchObject({ status: 'SIGINT', error: '' });
     expect(await cluster.listLeases(path)).toEqual([]);
@@ -208,13 +206,13 @@ describe('lockstep run', { timeout: 60_000 }, () => {
     const { child, ended } = run(`-env DB=${path}`, 'cat', { LOCKSTEP_TOKEN });
     // A late renewal is sent too, so a slow machine only delays these lines. sources.test.ts checks the effect of a renewal.
     for (const renewal of ['sys/leases/renew', 'auth/token/renew-self'])
-      await expect.poll(() => cluster.node.audited.slice(start), patience).toContain(`"path":"${renewal}"`);
+      await expect.poll(() => cluster.node.audited.slice(start)).toContain(`"path":"${renewal}"`);
     child.stdin.end();
     expect(await ended).toMatchObject({ status: 0 });
   });
 });
 
-describe('lockstep run -restart', { timeout: 60_000 }, () => {
+describe('lockstep run -restart', () => {
   it('restarts for a new value, but not for an unusable one or an outage', async () => {
     const put = (data: { readonly [field: string]: string }) => cluster.write('secret/data/live', { data });
     await put({ key: 'hunter1' });
@@ -261,7 +259,7 @@ describe('lockstep run -restart', { timeout: 60_000 }, () => {
   });
 });
 
-it('lockstep agent opens no debugger on SIGUSR1', { timeout: 60_000 }, async () => {
+it('lockstep agent opens no debugger on SIGUSR1', async () => {
   writeFileSync(join(folder, 'agent.yaml'), 'directory: run\nlogin: { method: approle, role_id: none }\nworkloads: {}');
   const { child, waitFor, ended } = lockstep('agent -config agent.yaml', [], { NODE_OPTIONS: '--inspect-port=0' });
   await waitFor(/"started"/, 'error');
@@ -272,7 +270,7 @@ it('lockstep agent opens no debugger on SIGUSR1', { timeout: 60_000 }, async () 
   expect(await ended).toMatchObject({ status: 0, error: expect.not.stringMatching(/debugger|inspector/i) });
 });
 
-describe('lockstep kv', { timeout: 60_000 }, () => {
+describe('lockstep kv', () => {
   it('copies a secret through .env text', async () => {
     const data = { lower_case: 'a b', PEM: 'one\ntwo\n', MIXED: `'"$\\n`, EMPTY: '' };
     await cluster.write('secret/data/original', { data });

@@ -9,7 +9,6 @@ import { type AuthenticatedClient, type Client, openHttpClient, requireApplied }
 import { requireText } from '@lockstep/client/rotation/responses';
 import { Secret } from '@lockstep/contract/secret';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { patience } from '../client/rotation.fixture.ts';
 import { SecretsCluster } from './secrets-cluster.fixture.ts';
 
 let cluster: SecretsCluster;
@@ -41,7 +40,7 @@ async function open(requester: SourceClient, path: string, options: Partial<Sour
   const getDelayMs = (): number => Math.min(...timers.values());
   const refresh = async (): Promise<void> => {
     [...timers.keys()][0]?.();
-    await expect.poll(() => timers.size, { ...patience, interval: 5 }).toBe(1);
+    await expect.poll(() => timers.size, { interval: 5 }).toBe(1);
   };
   return { source, errors, refresh, getDelayMs };
 }
@@ -164,7 +163,7 @@ describe('a source with a lease', () => {
     const { source: third, errors } = await open(logIn(login, Secret.fromText('invalid')), path, { saved });
     expect(third.revealFields()).not.toEqual(first.revealFields());
     await third.close({ revoke: true });
-    await expect.poll(() => cluster.listLeases(path), patience).toEqual([]);
+    await expect.poll(() => cluster.listLeases(path)).toEqual([]);
     await second.close({ revoke: true });
     expect(errors).toEqual([]);
   });

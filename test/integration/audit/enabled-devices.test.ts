@@ -3,10 +3,11 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import { verifyAuditTrail } from '@lockstep/audit/verify-trail';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { NodeConfig } from '@lockstep/server/node/config';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 
 // Tests audit devices enabled through the API, on a node whose configuration allows them.
 let node: TestNode;
@@ -95,7 +96,7 @@ test('a hung device does not block requests', async () => {
   // Write enough to fill the socket buffers.
   for (let n = 0; n < 40; n++) expect((await node.call('POST', `kv/${n}`, { body })).status).toBe(204);
   for (const socket of sockets) socket.resume();
-}, 120_000);
+});
 
 test('logs the configured headers and always hashes credentials', async () => {
   await node.call('POST', 'sys/config/auditing/request-headers/X-Ticket', { body: {} });
@@ -111,7 +112,7 @@ test('logs the configured headers and always hashes credentials', async () => {
   await node.call('GET', 'auth/token/lookup-self', { headers: { 'X-Ticket': 'OPS-7', 'X-Secret': 'hunter2' } });
   // Poll for the audit line. The server responds as soon as one audit device has written it, and this file may lag.
   const findLine = (): string | undefined => /^.*lookup-self.*\n/m.exec(node.audited.slice(before))?.[0];
-  const line = await vi.waitUntil(findLine, { timeout: 10_000 });
+  const line = await waitUntil(findLine);
   expect(JSON.parse(line).request.headers).toEqual({
     'x-ticket': ['OPS-7'],
     'x-secret': [expect.stringMatching(/^hmac-sha256:/)],

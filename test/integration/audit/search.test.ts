@@ -117,7 +117,7 @@ describe("a namespace's administrator", () => {
       ['a', 'again'],
     ] as const) {
       await admin.in(parent).send('DELETE', `sys/namespaces/${name}`);
-      await expect.poll(() => admin.in(parent).status('GET', `sys/namespaces/${name}`), { timeout: 30_000 }).toBe(404);
+      await expect.poll(() => admin.in(parent).status('GET', `sys/namespaces/${name}`)).toBe(404);
     }
     await admin.write('sys/namespaces/again');
     expect(await search(admin.in('a/again'), '')).toEqual([]);

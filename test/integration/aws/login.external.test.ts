@@ -28,7 +28,7 @@ const write = (path: string, body: { readonly [name: string]: unknown }) =>
 const logIn = async (credentials: AwsCredentials, role: string) =>
   await node.call('POST', 'auth/aws/login', { token: '', body: await sign(credentials, role) });
 
-describe('AWS login', { timeout: 60_000 }, () => {
+describe('AWS login', () => {
   beforeEach((context) => context.skip(motoCommand === undefined, 'moto is not installed (pip install moto[server])'));
   beforeAll(async () => {
     if (motoCommand === undefined) return;
@@ -40,7 +40,7 @@ describe('AWS login', { timeout: 60_000 }, () => {
     );
     const role = { bound_iam_principal_arn: `${homeAccount}:role/shop/web`, token_policies: 'web' };
     expect((await write('role/web', role)).text).toBe('');
-  }, 120_000);
+  });
   afterAll(() => void vi.unstubAllEnvs());
   afterAll(() => Promise.all(motoCommand === undefined ? [] : [aws.close(), node.close()]));
 

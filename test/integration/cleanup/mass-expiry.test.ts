@@ -5,7 +5,6 @@ import type { TestNode } from '../../support/cluster/test-node.ts';
 import { waitUntil } from '../../support/wait.ts';
 import { FakeExternalSystem, getExternalSystemPlugin } from '../leases/interrupted/external-system.fixture.ts';
 
-const timeoutMs = 120_000;
 const external = new FakeExternalSystem();
 let node: TestNode;
 
@@ -19,12 +18,12 @@ beforeAll(async () => {
   const connection = { plugin_name: 'outside', address, username: 'admin', password: 'admin', allowed_roles: '*' };
   await write('database/config/outside', connection);
   await write('database/roles/app', { db_name: 'outside', creation_statements: 'any' });
-}, timeoutMs);
+});
 
 afterAll(async () => {
   await node.close();
   await external.stop();
-}, timeoutMs);
+});
 
 type Fields = { readonly [name: string]: unknown };
 
@@ -58,7 +57,7 @@ async function readGauge(name: string, kind: string): Promise<number> {
   return Number(new RegExp(`^${name}\\{kind="${kind}"\\} (.+)$`, 'm').exec(text)?.[1]);
 }
 
-test('revokes the credentials of many expired tokens, and keeps the others', { timeout: timeoutMs }, async () => {
+test('revokes the credentials of many expired tokens, and keeps the others', async () => {
   const otps = await repeat(revokedTokensPerCleanupMax + 2, async () => await issueOtp(await createToken('1h')));
   const holder = await createToken('1h');
   await repeat(20, async () => await issueOtp(await createToken('1h', holder)));
@@ -78,9 +77,7 @@ test('revokes the credentials of many expired tokens, and keeps the others', { t
   expect(await readGauge('lockstep_expiry_backlog_age_seconds', 'tokens')).toBe(0);
 });
 
-test('a hung database shows as a backlog, and does not delay other leases of the token', {
-  timeout: timeoutMs,
-}, async () => {
+test('a hung database shows as a backlog, and does not delay other leases of the token', async () => {
   const holder = await createToken('1h');
   const before = await list('sys/leases/lookup/ssh/creds/otp');
   // Create enough database leases to fill a whole cleanup batch. They sort before the SSH lease, so the cleanup reaches
@@ -98,5 +95,5 @@ test('a hung database shows as a backlog, and does not delay other leases of the
   expect(await readGauge('lockstep_expiry_backlog', 'jobs')).toBeGreaterThanOrEqual(users);
   expect(await readGauge('lockstep_expiry_backlog_age_seconds', 'jobs')).toBeGreaterThan(590);
   external.release(() => true);
-  await expect.poll(() => external.listAccounts('app').length, { timeout: timeoutMs }).toBe(0);
+  await expect.poll(() => external.listAccounts('app').length).toBe(0);
 });

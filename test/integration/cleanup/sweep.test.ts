@@ -68,14 +68,14 @@ describe('tokens', () => {
     await waitUntil(async () => !(await listAccessors()).some((accessor) => gone.includes(accessor)));
     expect(await listAccessors()).toContain(other.accessor);
     expect((await node.call('GET', 'auth/token/lookup-self', { token: other.client_token })).status).toBe(200);
-  }, 60_000);
+  });
 
   test('sweeps non-expiring descendants of a revoked token', async () => {
     const parent = await newToken({ policies: ['root'] });
     const child = await newToken({ policies: ['root'] }, parent.client_token);
     await node.call('POST', 'auth/token/revoke', { body: { token: parent.client_token } });
     await waitUntil(async () => !(await listAccessors()).includes(child.accessor));
-  }, 60_000);
+  });
 });
 
 test('purges a disabled mount from disk over several transactions', async () => {
@@ -99,4 +99,4 @@ test('purges a disabled mount from disk over several transactions', async () => 
     false,
     false,
   ]);
-}, 60_000);
+});

@@ -15,7 +15,7 @@ import {
   type TlsOptions,
 } from '@lockstep/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { patience, CredentialRotationFixture } from './rotation.fixture.ts';
+import { CredentialRotationFixture } from './rotation.fixture.ts';
 
 let cluster: CredentialRotationFixture;
 beforeAll(async () => {
@@ -77,9 +77,7 @@ function callGrpc(port: number, credentials: grpc.ChannelCredentials): Promise<B
   }).finally(() => client.close());
 }
 
-test.concurrent('moves https, tls and gRPC peers to a new root, and then distrusts the old one', {
-  timeout: 60_000,
-}, async ({ expect }) => {
+test.concurrent('moves https, tls and gRPC peers to a new root, and then distrusts the old one', async ({ expect }) => {
   await using resources = new AsyncDisposableStack();
   await enableRoot('rotated');
   const open = async (ttl: string): Promise<ManagedCertificate> =>
@@ -105,23 +103,21 @@ test.concurrent('moves https, tls and gRPC peers to a new root, and then distrus
     socket.destroy();
     return [raw, Buffer.from(await getHttps(httpsPort, agent), 'base64'), await callGrpc(grpcPort, credentials)];
   };
-  await expect.poll(async () => (await getPresented()).map(hasNewRoot), patience).toEqual([true, true, true]);
+  await expect.poll(async () => (await getPresented()).map(hasNewRoot)).toEqual([true, true, true]);
   expect(countCertificates(history.find(({ cert }) => hasNewRoot(cert))?.ca ?? '')).toBe(2);
 
   // This client still has a certificate from the old root CA, so it can connect only until that root is deleted.
   const staleOptions = { ...stale.tlsOptions(), ca: client.tlsOptions().ca };
   const staleAgent = stale.createAgent({ keepAlive: false, maxCachedSessions: 0 });
   Object.assign(staleAgent.options, staleOptions);
-  await expect.poll(() => getHttps(httpsPort, staleAgent), patience).not.toBe('');
+  await expect.poll(() => getHttps(httpsPort, staleAgent)).not.toBe('');
   await cluster.admin.request('delete', 'rotated/issuer/first');
-  await expect.poll(() => countCertificates(server.tlsOptions().ca), patience).toBe(1);
+  await expect.poll(() => countCertificates(server.tlsOptions().ca)).toBe(1);
   await expect(getHttps(httpsPort, staleAgent)).rejects.toThrow();
-  await expect.poll(async () => (await getPresented()).length, patience).toBe(3);
+  await expect.poll(async () => (await getPresented()).length).toBe(3);
 });
 
-test.concurrent('gives peers time to trust a new issuer before it presents its certificate', {
-  timeout: 60_000,
-}, async ({ expect }) => {
+test.concurrent('gives peers time to trust a new issuer before it presents its certificate', async ({ expect }) => {
   await enableRoot('delayed');
   await cluster.write('delayed/root/rotate/internal', { ...rootFields, issuer_name: 'next' });
   let issueCount = 0;
@@ -143,7 +139,7 @@ test.concurrent('gives peers time to trust a new issuer before it presents its c
   expect(delayMs).toBeGreaterThan(Math.min(500, (expiresMs - issuedMs) / 2) - 20);
 });
 
-test.concurrent('reports failures, keeps the certificate, and recovers', { timeout: 60_000 }, async ({ expect }) => {
+test.concurrent('reports failures, keeps the certificate, and recovers', async ({ expect }) => {
   await enableRoot('flaky');
   const errors: string[] = [];
   const onError = (error: Error): void => void errors.push(inspect(error, { depth: 9 }));
@@ -152,11 +148,11 @@ test.concurrent('reports failures, keeps the certificate, and recovers', { timeo
     throw new Error('listener bug');
   });
   await cluster.admin.request('delete', 'flaky/roles/web');
-  await expect.poll(() => errors.join(), patience).toContain('cannot renew the certificate from flaky/issue/web');
+  await expect.poll(() => errors.join()).toContain('cannot renew the certificate from flaky/issue/web');
   const { cert } = certificate.tlsOptions();
   await cluster.write('flaky/roles/web', { allow_any_name: true, key_type: 'ec' });
-  await expect.poll(() => certificate.tlsOptions().cert, patience).not.toBe(cert);
-  await expect.poll(() => errors.join(), patience).toContain('listener bug');
+  await expect.poll(() => certificate.tlsOptions().cert).not.toBe(cert);
+  await expect.poll(() => errors.join()).toContain('listener bug');
   expect([errors, inspect(certificate, { depth: 9 }), JSON.stringify(certificate)].join()).not.toContain('PRIVATE KEY');
   await certificate.close();
 });
@@ -164,7 +160,7 @@ test.concurrent('reports failures, keeps the certificate, and recovers', { timeo
 test.concurrent.for([
   ['an intermediate CA in its grace period', 'child', '1h'],
   ['a root that is revoked at once', 'root', '0s'],
-] as const)('renews early after a taint of %s', { timeout: 60_000 }, async ([, level, grace], { expect }) => {
+] as const)('renews early after a taint of %s', async ([, level, grace], { expect }) => {
   await using resources = new AsyncDisposableStack();
   const [root, child] = [`tainted-${level}-root`, `tainted-${level}-child`];
   const mount = level === 'root' ? root : child;
@@ -257,7 +253,7 @@ test('an SVID serves mutual TLS, and follows the roots of its trust domain', asy
   await cluster.write('spiffe/rotation/taint', {});
   const isReplaced = ({ ca, cert } = brief.tlsOptions()): boolean =>
     ca !== lasting.tlsOptions().ca && new X509Certificate(cert).checkIssued(new X509Certificate(ca));
-  await expect.poll(() => isReplaced(), patience).toBe(true);
+  await expect.poll(() => isReplaced()).toBe(true);
 });
 
 test('replaces a certificate that is dated in the future', async () => {
@@ -270,7 +266,5 @@ test('replaces a certificate that is dated in the future', async () => {
     one.close(),
   );
   await cluster.write('future/roles/web', { ...role, ttl: '1h' });
-  await expect
-    .poll(() => new X509Certificate(certificate.tlsOptions().cert).validFromDate < new Date(), patience)
-    .toBe(true);
+  await expect.poll(() => new X509Certificate(certificate.tlsOptions().cert).validFromDate < new Date()).toBe(true);
 });

@@ -17,7 +17,7 @@ export interface PoolTestTarget<Pool extends DatabasePool> {
 
 /** Defines the tests of `managePool` that every driver must pass. */
 export function definePoolTests<Pool extends DatabasePool>(getTarget: () => PoolTestTarget<Pool>): void {
-  const options = { timeout: 60_000, concurrent: true };
+  const options = { concurrent: true };
   test('renews the lease, replaces it before its maximum TTL, and revokes it on close', options, () =>
     checkReplacement(getTarget()),
   );

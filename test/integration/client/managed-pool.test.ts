@@ -3,7 +3,7 @@ import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-dat
 import pg from 'pg';
 import { afterAll, beforeAll, test } from 'vitest';
 import { definePoolTests } from './managed-pool.fixture.ts';
-import { patience, CredentialRotationFixture } from './rotation.fixture.ts';
+import { CredentialRotationFixture } from './rotation.fixture.ts';
 
 let cluster: CredentialRotationFixture;
 let server: PostgresqlTestServer;
@@ -35,9 +35,7 @@ definePoolTests<pg.Pool>(() => ({
   },
 }));
 
-test.concurrent('replaces a long lease when its token nears the maximum TTL', { timeout: 60_000 }, async ({
-  expect,
-}) => {
+test.concurrent('replaces a long lease when its token nears the maximum TTL', async ({ expect }) => {
   await cluster.write('database/roles/long', {
     db_name: 'test',
     creation_statements: creationStatements,
@@ -56,13 +54,13 @@ test.concurrent('replaces a long lease when its token nears the maximum TTL', { 
       return createPool(credentials);
     },
   });
-  await expect.poll(() => poolCount, patience).toBeGreaterThan(1);
+  await expect.poll(() => poolCount).toBeGreaterThan(1);
   await database.close();
   await client.logOut();
-  await expect.poll(() => cluster.listLeases('database/creds/long'), patience).toEqual([]);
+  await expect.poll(() => cluster.listLeases('database/creds/long')).toEqual([]);
 });
 
-test.concurrent('leaves no lease if responses with credentials are lost', { timeout: 60_000 }, async ({ expect }) => {
+test.concurrent('leaves no lease if responses with credentials are lost', async ({ expect }) => {
   const path = 'database/creds/lost';
   await cluster.write('database/roles/lost', { db_name: 'test', creation_statements: creationStatements });
   let reads = 0;
@@ -83,7 +81,7 @@ test.concurrent('leaves no lease if responses with credentials are lost', { time
   const database = await managePool({ request }, { role: 'lost', createPool, onError: () => undefined });
   const firstUser = await getCurrentUser(database);
   await database.use(() => Promise.reject(Object.assign(new Error(), { code: '28P01' }))).catch(() => undefined);
-  await expect.poll(() => getCurrentUser(database), patience).not.toBe(firstUser);
+  await expect.poll(() => getCurrentUser(database)).not.toBe(firstUser);
   await database.close();
-  await expect.poll(() => cluster.listLeases(path), patience).toEqual([]);
+  await expect.poll(() => cluster.listLeases(path)).toEqual([]);
 });

@@ -9,7 +9,7 @@ import {
   withNamespace,
 } from '@lockstep/client';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { CredentialRotationFixture, patience } from './rotation.fixture.ts';
+import { CredentialRotationFixture } from './rotation.fixture.ts';
 
 let cluster: CredentialRotationFixture;
 beforeAll(async () => {
@@ -46,7 +46,7 @@ test.each(['gRPC', 'HTTP'])(
   },
 );
 
-test('logs in to a namespace, renews there, and rotates credentials in its child', { timeout: 60_000 }, async () => {
+test('logs in to a namespace, renews there, and rotates credentials in its child', async () => {
   const write = (path: string, data?: JsonObject): Promise<JsonObject> => cluster.write(`shop/${path}`, data);
   await write('dev/sys/mounts/pki', { type: 'pki' });
   await write('dev/pki/root/generate/internal', { common_name: 'Dev', key_type: 'ec' });
@@ -69,9 +69,9 @@ test('logs in to a namespace, renews there, and rotates credentials in its child
   const lookUp = async (): Promise<JsonObject> =>
     requireApplied(await client.request('read', 'auth/token/lookup-self'));
   const { accessor, expire_time: firstExpiry } = await lookUp();
-  await expect.poll(async () => (await lookUp())['expire_time'], patience).not.toBe(firstExpiry);
+  await expect.poll(async () => (await lookUp())['expire_time']).not.toBe(firstExpiry);
   await write('dev/secret/data/app', { data: { changed: true } });
-  await expect.poll(() => secret.value, patience).toEqual({ changed: true });
+  await expect.poll(() => secret.value).toEqual({ changed: true });
 
   await Promise.all([certificate.close(), secret.close()]);
   await dev.logOut();

@@ -10,9 +10,6 @@ import {
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 
-/** Options for `expect.poll` that allow for a busy machine. */
-export const patience: { readonly timeout: number } = { timeout: 18_000 };
-
 /** A node with AppRole logins, for the tests of the client's rotation functions. */
 export class CredentialRotationFixture {
   readonly node: TestNode;

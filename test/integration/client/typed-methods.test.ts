@@ -16,7 +16,7 @@ let client: GrpcClient;
 beforeAll(async () => {
   node = await startGrpcTestNode();
   client = openClient({ addresses: [node.grpc], caFile: node.caFile, token: node.rootToken, deadlineMs: 30_000 });
-}, 120_000);
+});
 afterAll(async () => {
   client.close();
   await node.close();
@@ -46,7 +46,7 @@ async function expectSameAsHttp(
   expect(Object.fromEntries(typed)).toEqual(Object.fromEntries(expected));
 }
 
-describe('typed methods', { timeout: 60_000 }, () => {
+describe('typed methods', () => {
   test('the error codes are those of the server', () => {
     expectTypeOf<ErrorCode>().toEqualTypeOf<ServerErrorCode | 'cancelled'>();
   });
@@ -311,7 +311,7 @@ describe('typed methods', { timeout: 60_000 }, () => {
   });
 });
 
-describe('subscriptions', { timeout: 60_000 }, () => {
+describe('subscriptions', () => {
   const write = (path: string): Promise<unknown> => node.call('POST', `secret/data/${path}`, { body: { data: {} } });
 
   /** Subscribes, and returns a function that waits for the next event's path. */

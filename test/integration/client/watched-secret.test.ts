@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import { watchSecret } from '@lockstep/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { patience, CredentialRotationFixture } from './rotation.fixture.ts';
+import { CredentialRotationFixture } from './rotation.fixture.ts';
 
 let cluster: CredentialRotationFixture;
 beforeAll(async () => {
@@ -17,7 +17,7 @@ const policy = `path "sys/events/subscribe/*" { capabilities = ["read"] }
     subscribe_event_types = ["kv-v2/*"]
   }`;
 
-test('follows writes and deletion across a token revocation and a restart', { timeout: 60_000 }, async () => {
+test('follows writes and deletion across a token revocation and a restart', async () => {
   await put('app', 'first-value');
   const client = await cluster.logIn('watcher', policy);
   const changes: unknown[] = [];
@@ -29,7 +29,7 @@ test('follows writes and deletion across a token revocation and a restart', { ti
   });
   expect(secret.value).toEqual({ key: 'first-value' });
   expect(inspect(secret, { depth: 9 }) + JSON.stringify(secret)).not.toContain('first-value');
-  const expectKey = (key: string | undefined) => expect.poll(() => secret.value?.['key'], patience).toBe(key);
+  const expectKey = (key: string | undefined) => expect.poll(() => secret.value?.['key']).toBe(key);
 
   await put('app', 'second');
   await expectKey('second');
@@ -60,8 +60,8 @@ test('reports a denied subscription and a failing callback, and still reads peri
     onError: ({ message }) => void errors.push(message),
   });
   await put('polled', 'second');
-  await expect.poll(() => secret.value, patience).toEqual({ key: 'second' });
-  await expect.poll(() => errors.join(), patience).toContain('cannot watch secret/data/polled');
+  await expect.poll(() => secret.value).toEqual({ key: 'second' });
+  await expect.poll(() => errors.join()).toContain('cannot watch secret/data/polled');
   expect(errors).toContain('cannot apply a change of secret/data/polled: callback bug');
   await secret.close();
   await client.logOut();

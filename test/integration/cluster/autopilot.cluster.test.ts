@@ -8,7 +8,6 @@ import { callClusterRpc } from '../../support/cluster/cluster-rpc.ts';
 // Tests autopilot and its status API against node processes. Dead server cleanup is tested in `core`, because it would
 // take a minute here.
 const cluster = await TestCluster.create({ nodes: 0 });
-const timeoutMs = 180_000;
 const configuration = 'sys/storage/raft/autopilot/configuration';
 const state = 'sys/storage/raft/autopilot/state';
 let first: TestNode;
@@ -19,8 +18,8 @@ beforeAll(async () => {
   first = await cluster.bootstrap('node-1');
   second = await cluster.createNode('node-2');
   third = await cluster.createNode('node-3');
-}, timeoutMs);
-afterAll(() => cluster.close(), timeoutMs);
+});
+afterAll(() => cluster.close());
 
 interface Server {
   readonly id: string;
@@ -47,7 +46,7 @@ async function readMetric(node: TestNode, name: string): Promise<string | undefi
   return new RegExp(`^${name} (.*)$`, 'm').exec(text)?.[1];
 }
 
-describe('settings', { timeout: timeoutMs }, () => {
+describe('settings', () => {
   test("default to Vault's values over HTTP and gRPC", async () => {
     const defaults = {
       cleanup_dead_servers: false,
@@ -79,7 +78,7 @@ describe('settings', { timeout: timeoutMs }, () => {
   });
 });
 
-describe('a node that joined', { timeout: timeoutMs }, () => {
+describe('a node that joined', () => {
   test('is promoted automatically after the stabilization time, with audit lines and a metric', async () => {
     await second.joinThrough(first);
     await first.until('node-2 votes', async (node) => (await node.listMembers()).includes('node-2 voter'));
@@ -111,7 +110,7 @@ describe('a node that joined', { timeout: timeoutMs }, () => {
   });
 });
 
-describe('autopilot state', { timeout: timeoutMs }, () => {
+describe('autopilot state', () => {
   test("is returned by every node in Vault's format", async () => {
     const all = { voters: 2, non_voters: 1 };
     for (const node of [first, second, third]) {

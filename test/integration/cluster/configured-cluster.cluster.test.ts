@@ -8,7 +8,6 @@ import { NodeImpersonator } from './node-impersonator.fixture.ts';
 import { waitUntil } from '../../support/wait.ts';
 
 // A fourth node joins a statically configured three-node cluster with a token, then an original node leaves.
-const timeoutMs = 240_000;
 let cluster: TestCluster;
 
 beforeAll(async () => {
@@ -16,9 +15,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
-test("an attacker with a stopped node's disk cannot write", {
-  timeout: timeoutMs,
-}, async () => {
+test("an attacker with a stopped node's disk cannot write", async () => {
   const policy = 'path "*" { capabilities = ["read"] }';
   await cluster.getNode(2).stop();
   const attacker = await NodeImpersonator.open(cluster.getNode(2).configFile);
@@ -41,9 +38,7 @@ test("an attacker with a stopped node's disk cannot write", {
   await cluster.getNode(2).until('it writes', (node) => node.data('POST', 'sys/policies/acl/after', { policy }));
 });
 
-test('a node joins a statically configured cluster with a token, becomes a voter and replaces a member', {
-  timeout: timeoutMs,
-}, async () => {
+test('a node joins a statically configured cluster with a token, becomes a voter and replaces a member', async () => {
   const joiningNode = await cluster.createNode('node-4');
   await joiningNode.joinThrough(cluster.getNode(1));
   await joiningNode.waitUntilVoter(joiningNode);

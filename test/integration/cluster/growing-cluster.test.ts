@@ -5,9 +5,7 @@ import { TestCluster } from '../../support/cluster/test-cluster.ts';
 const cluster = await TestCluster.create({ nodes: 0 });
 afterAll(() => cluster.close());
 
-test('a cluster grows from one node to three and keeps serving after the first node leaves', {
-  timeout: 180_000,
-}, async () => {
+test('a cluster grows from one node to three and keeps serving after the first node leaves', async () => {
   const first = await cluster.bootstrap('node-1');
   await first.data('POST', 'sys/mounts/secret', { type: 'kv', options: { version: '2' } });
   await first.data('POST', 'secret/data/kept', { data: { word: 'plover' } });

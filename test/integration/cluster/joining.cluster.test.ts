@@ -9,7 +9,6 @@ import { callClusterRpc } from '../../support/cluster/cluster-rpc.ts';
 
 // Tests node admission, rejection and dry runs. Each node runs in its own process.
 const cluster = await TestCluster.create({ nodes: 0 });
-const timeoutMs = 180_000;
 let first: TestNode;
 let second: TestNode;
 
@@ -18,8 +17,8 @@ beforeAll(async () => {
   // Delay autopilot, so that only the tests promote nodes.
   await first.data('POST', 'sys/storage/raft/autopilot/configuration', { server_stabilization_time: '24h' });
   second = await cluster.createNode('node-2');
-}, timeoutMs);
-afterAll(() => cluster.close(), timeoutMs);
+});
+afterAll(() => cluster.close());
 
 async function createInvitation(fields: { readonly [name: string]: unknown } = {}): Promise<{
   readonly id: string;
@@ -37,7 +36,7 @@ async function sendJoinToken(node: TestNode, token: string, isDryRun = false): P
   );
 }
 
-describe('rejects a joining node', { timeout: timeoutMs }, () => {
+describe('rejects a joining node', () => {
   let candidate: TestNode;
   beforeAll(async () => {
     candidate = await cluster.createNode('candidate');
@@ -45,7 +44,7 @@ describe('rejects a joining node', { timeout: timeoutMs }, () => {
     await candidate.until('it waits', async () =>
       String(await sendJoinToken(candidate, 'none')).includes('join token'),
     );
-  }, timeoutMs);
+  });
 
   test('whose token is malformed, truncated, or has the wrong secret or CA', async () => {
     const { token } = await createInvitation();
@@ -132,7 +131,7 @@ test('a join token never appears in the audit log, node logs or invitation list'
   }
 });
 
-test('limits the number of unused invitations', { timeout: timeoutMs }, async () => {
+test('limits the number of unused invitations', async () => {
   const listInviteIds = async (): Promise<readonly unknown[]> => {
     const { keys } = await first.data('LIST', 'sys/cluster/invites');
     return Array.isArray(keys) ? keys : [];
@@ -147,7 +146,7 @@ test('limits the number of unused invitations', { timeout: timeoutMs }, async ()
   expect((await first.call('POST', 'sys/cluster/invite', { body: {} })).status).toBe(200);
 });
 
-describe('membership change planning', { timeout: timeoutMs }, () => {
+describe('membership change planning', () => {
   test('a dry run returns the same plan over HTTP and gRPC and changes nothing', async () => {
     const before = await first.listMembers();
     const cases: readonly (readonly [string, string, { readonly node?: string }])[] = [
@@ -192,24 +191,20 @@ describe('membership change planning', { timeout: timeoutMs }, () => {
   });
 });
 
-test(
-  "demotion and promotion update a member's intended role",
-  async () => {
-    const isIntendedVoter = async (): Promise<unknown> => {
-      const members: unknown = (await first.data('GET', 'sys/cluster/members'))['members'];
-      return Array.isArray(members) ? members.find(({ name }) => name === 'node-2')?.is_intended_voter : undefined;
-    };
-    await second.waitUntilVoter(first);
-    expect(await isIntendedVoter()).toBe(true);
-    await first.data('POST', 'sys/cluster/demote', { node: 'node-2' });
-    expect(await isIntendedVoter()).toBe(false);
-    await first.data('POST', 'sys/cluster/promote', { node: 'node-2' });
-    expect(await isIntendedVoter()).toBe(true);
-  },
-  timeoutMs,
-);
+test("demotion and promotion update a member's intended role", async () => {
+  const isIntendedVoter = async (): Promise<unknown> => {
+    const members: unknown = (await first.data('GET', 'sys/cluster/members'))['members'];
+    return Array.isArray(members) ? members.find(({ name }) => name === 'node-2')?.is_intended_voter : undefined;
+  };
+  await second.waitUntilVoter(first);
+  expect(await isIntendedVoter()).toBe(true);
+  await first.data('POST', 'sys/cluster/demote', { node: 'node-2' });
+  expect(await isIntendedVoter()).toBe(false);
+  await first.data('POST', 'sys/cluster/promote', { node: 'node-2' });
+  expect(await isIntendedVoter()).toBe(true);
+});
 
-describe('a node whose disk was wiped', { timeout: timeoutMs }, () => {
+describe('a node whose disk was wiped', () => {
   test('does not start if it has its key but no log', async () => {
     const lost = await cluster.createNode('node-4');
     await lost.joinThrough(first);

@@ -6,9 +6,7 @@ import { computePasscode, createMfaUser, getAt, type WriteAsRoot } from '../../s
 const cluster = await TestCluster.create({ nodes: 0 });
 afterAll(() => cluster.close());
 
-test('pending logins, used codes and lockouts hold on every node and after a leader change', {
-  timeout: 180_000,
-}, async () => {
+test('pending logins, used codes and lockouts hold on every node and after a leader change', async () => {
   const first = await cluster.bootstrap('node-1');
   const second = await cluster.createNode('node-2');
   await second.joinThrough(first);

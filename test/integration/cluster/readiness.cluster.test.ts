@@ -6,7 +6,7 @@ import { openTlsSocket } from '../listeners/tls-client.fixture.ts';
 const cluster = await TestCluster.create({ nodes: 0 });
 afterAll(() => cluster.close());
 
-test('a node that waits to join honors uninitcode', { timeout: 180_000 }, async () => {
+test('a node that waits to join honors uninitcode', async () => {
   const node = await cluster.createNode('waiting');
   const getStatus = (query: string): Promise<number | undefined> =>
     new Promise((resolve, reject) => {
@@ -21,7 +21,7 @@ test('a node that waits to join honors uninitcode', { timeout: 180_000 }, async 
   await node.process.kill();
 });
 
-test('a node is ready only while it has a leader and has caught up', { timeout: 180_000 }, async () => {
+test('a node is ready only while it has a leader and has caught up', async () => {
   const first = await cluster.bootstrap('node-1');
   const second = await cluster.createNode('node-2');
   const getStatus = async (query: string): Promise<number> => (await second.call('GET', `sys/health?${query}`)).status;

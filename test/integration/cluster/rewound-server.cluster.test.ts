@@ -11,7 +11,6 @@ import { startWebhookReceiver } from '../events/receiver.fixture.ts';
 
 const hourMs = 3_600_000;
 const errorMs = 4 * 8_760 * hourMs;
-const polling = { timeout: 10_000 };
 const opened = new AsyncDisposableStack();
 let node: TestNode;
 /** Issues the invitation, which needs TLS, and serves as the source Vault. */
@@ -84,7 +83,7 @@ beforeAll(async () => {
     await withProofFile(one.config.dataDirectory, (key) => write('sys/time/rewind', { key }, one));
   }
   isRewound = true;
-}, 60_000);
+});
 afterAll(() => opened.disposeAsync());
 
 test('a subscription continues, and replays events that are dated in the future', async () => {
@@ -100,12 +99,12 @@ test('a subscription continues, and replays events that are dated in the future'
 test('a hold on a forwarded mount ends, also if another mount changes', async () => {
   await write('sys/forwarding/mounts/other');
   advance(60_000);
-  await expect.poll(() => read('sys/forwarding', 'mounts.held/.hold'), polling).toBe(false);
+  await expect.poll(() => read('sys/forwarding', 'mounts.held/.hold')).toBe(false);
 });
 
 test('a webhook is retried', async () => {
   advance(60_000);
-  await expect.poll(() => read('sys/events/webhooks/a', 'delivered'), polling).toBeGreaterThan(0);
+  await expect.poll(() => read('sys/events/webhooks/a', 'delivered')).toBeGreaterThan(0);
 });
 
 test('an MFA lockout keeps its duration', async () => {

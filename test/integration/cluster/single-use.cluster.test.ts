@@ -87,7 +87,7 @@ function raceEveryPair<Credential>(
   const names = Object.keys(ways);
   const pairs = names.flatMap((first, index) => names.slice(index).map((second) => [first, second] as const));
   describe(name, () => {
-    test.concurrent.each(pairs)('is spent by exactly one of %s and %s', { timeout: 60_000 }, async (first, second) => {
+    test.concurrent.each(pairs)('is spent by exactly one of %s and %s', async (first, second) => {
       for (const [left, right] of rounds) {
         const credential = await issue();
         const results = await Promise.all([
@@ -117,13 +117,13 @@ beforeAll(async () => {
   await write('pki/config/cluster', { path: acmeMountUrl });
   await write('pki/config/acme', { enabled: true });
   await enableLogins();
-}, 180_000);
+});
 
 afterAll(async () => {
   for (const client of grpcClients.values()) client.close();
   agent.destroy();
   await Promise.all([cluster.close(), provider.close()]);
-}, 60_000);
+});
 
 async function enableLogins(): Promise<void> {
   for (const path of ['approle', 'mfa']) await write(`sys/auth/${path}`, { type: 'approle' });

@@ -7,14 +7,12 @@ import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 
 // Tests client-visible behavior that spans several components, on one shared three-node cluster.
-/** Time allowed for two background cleanup runs and one election. */
-const sweepTimeoutMs = 20_000;
 let cluster: TestCluster;
 
 beforeAll(async () => {
   cluster = await TestCluster.start({ nodes: 3, hasTls: true, hasKv: true });
   await requestOk('POST', 'sys/mounts/pki', { type: 'pki' });
-}, 60_000);
+});
 
 afterAll(() => cluster.close());
 
@@ -125,11 +123,11 @@ test('sweeps expired tokens and the data of disabled mounts', async () => {
     // Expect at least four deleted storage keys: one for each of the three secrets and one for the token.
     return isGone && Math.max(...swept) >= 4;
   };
-  await expect.poll(isSwept, { timeout: sweepTimeoutMs, interval: 250 }).toBe(true);
+  await expect.poll(isSwept, { interval: 250 }).toBe(true);
   // A new mount at the same path starts empty.
   await requestOk('POST', 'sys/mounts/brief', { type: 'kv', options: { version: '2' } });
   expect((await requestAs(cluster.rootToken, 'GET', 'brief/data/a')).status).toBe(404);
-}, 40_000);
+});
 
 async function countSweptKeys(node: TestNode): Promise<number> {
   const token = cluster.metricsToken;

@@ -11,7 +11,6 @@ import { nextBasePort } from '../../support/cluster/ports.ts';
 const home = mkdtempSync(join(tmpdir(), "a new user's $HOME "));
 const directory = join(home, 'my data');
 const basePort = String(nextBasePort(3));
-const startTimeoutMs = 90_000;
 
 interface DevProcess {
   readonly child: ChildProcess;
@@ -61,11 +60,11 @@ let started: DevProcess;
 beforeAll(async () => {
   started = startDev();
   await waitUntilReady(started);
-}, startTimeoutMs);
+});
 afterAll(async () => {
   await stopDev(started);
   rmSync(home, { recursive: true });
-}, startTimeoutMs);
+});
 
 const listPrintedCommands = (): readonly string[] =>
   (started.output().split('Try, in this checkout:')[1] ?? '')
@@ -73,7 +72,7 @@ const listPrintedCommands = (): readonly string[] =>
     .filter((line) => line.startsWith('  '))
     .map((line) => line.trim());
 
-describe('npm start', { timeout: startTimeoutMs }, () => {
+describe('npm start', () => {
   test('rejects a directory that another cluster is using', async () => {
     const second = startDev();
     await once(second.child, 'exit');

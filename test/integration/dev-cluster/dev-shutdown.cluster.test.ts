@@ -13,7 +13,6 @@ import { waitUntil } from '../../support/wait.ts';
 const checkout = fileURLToPath(new URL('../../../', import.meta.url));
 const program = join(checkout, 'packages', 'cli', 'src', 'main.ts');
 const home = mkdtempSync(join(tmpdir(), 'lockstep-stopped-'));
-const timeoutMs = 120_000;
 
 afterAll(() => rmSync(home, { recursive: true, force: true }));
 
@@ -46,44 +45,32 @@ function isAlive(pid: number): boolean {
 
 const listDataFolders = (): readonly string[] => readdirSync(home).filter((name) => name.startsWith('lockstep-dev-'));
 
-test(
-  'stops the nodes, removes the temporary directory and exits with 0 on SIGINT',
-  async () => {
-    const { child, nodePid, ended } = await startDev('once');
-    expect(listDataFolders()).toHaveLength(1);
-    child.kill('SIGINT');
-    expect(await ended).toEqual([0, null]);
-    expect([isAlive(nodePid), listDataFolders()]).toEqual([false, []]);
-  },
-  timeoutMs,
-);
+test('stops the nodes, removes the temporary directory and exits with 0 on SIGINT', async () => {
+  const { child, nodePid, ended } = await startDev('once');
+  expect(listDataFolders()).toHaveLength(1);
+  child.kill('SIGINT');
+  expect(await ended).toEqual([0, null]);
+  expect([isAlive(nodePid), listDataFolders()]).toEqual([false, []]);
+});
 
-test(
-  'removes the temporary directory without waiting for a hung node on repeated SIGINT',
-  async () => {
-    const { child, nodePid, ended } = await startDev('twice');
-    process.kill(nodePid, 'SIGSTOP');
-    // Send SIGINT repeatedly to force an exit. Two signals may not suffice, because the CLI treats signals in quick
-    // succession as one Ctrl-C.
-    const signalTimer = setInterval(() => child.kill('SIGINT'), pollIntervalMs);
-    expect(await ended).toEqual([130, null]);
-    clearInterval(signalTimer);
-    expect(listDataFolders()).toEqual([]);
-    // Once resumed, the node detects that its parent has exited and exits too.
-    process.kill(nodePid, 'SIGCONT');
-    await waitUntil(() => !isAlive(nodePid));
-  },
-  timeoutMs,
-);
+test('removes the temporary directory without waiting for a hung node on repeated SIGINT', async () => {
+  const { child, nodePid, ended } = await startDev('twice');
+  process.kill(nodePid, 'SIGSTOP');
+  // Send SIGINT repeatedly to force an exit. Two signals may not suffice, because the CLI treats signals in quick
+  // succession as one Ctrl-C.
+  const signalTimer = setInterval(() => child.kill('SIGINT'), 50);
+  expect(await ended).toEqual([130, null]);
+  clearInterval(signalTimer);
+  expect(listDataFolders()).toEqual([]);
+  // Once resumed, the node detects that its parent has exited and exits too.
+  process.kill(nodePid, 'SIGCONT');
+  await waitUntil(() => !isAlive(nodePid));
+});
 
-test(
-  "includes the node's log in the error when startup fails",
-  async () => {
-    const config = { directory: join(home, 'fails'), nodes: 1, basePort: nextBasePort(), plainHttp: true };
-    const nodeArguments = ['--import', 'data:text/javascript,throw new Error("no such package")'];
-    await expect(DevCluster.start(config, { report: () => undefined, nodeArguments })).rejects.toThrow(
-      /node-1 stopped; its log ends with:[^]*no such package/,
-    );
-  },
-  timeoutMs,
-);
+test("includes the node's log in the error when startup fails", async () => {
+  const config = { directory: join(home, 'fails'), nodes: 1, basePort: nextBasePort(), plainHttp: true };
+  const nodeArguments = ['--import', 'data:text/javascript,throw new Error("no such package")'];
+  await expect(DevCluster.start(config, { report: () => undefined, nodeArguments })).rejects.toThrow(
+    /node-1 stopped; its log ends with:[^]*no such package/,
+  );
+});

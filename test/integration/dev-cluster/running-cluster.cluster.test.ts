@@ -21,7 +21,7 @@ let isLeaderKilled = false;
 beforeAll(async () => {
   cluster = await TestCluster.start({ nodes: 3, hasTls: true, hasKv: true });
   pids = new Map(cluster.nodes.map((node) => [node.name, node.process.pid]));
-}, 60_000);
+});
 
 afterAll(() => cluster.close());
 
@@ -345,7 +345,7 @@ test('openssl accepts certificates issued from each node, before and after the l
   await leader.open();
   await leader.waitUntilReady();
   for (const node of cluster.nodes) await issueAndVerify(node, 'ec', 'after');
-}, 60_000);
+});
 
 interface IssuedCertificate {
   readonly certificate: string;

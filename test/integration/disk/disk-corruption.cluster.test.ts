@@ -10,12 +10,11 @@ import { recordFigure } from '../../support/figures.ts';
 
 // Tests that a three-node cluster stays available, and that nodes repair themselves, when disks stall or lose data.
 const hook = join(import.meta.dirname, 'hanging-disk.fixture.ts');
-const timeoutMs = 60_000;
 let cluster: TestCluster;
 
 beforeAll(async () => {
   cluster = await TestCluster.start({ nodes: 3, hasKv: true, nodeArguments: ['--import', hook] });
-}, timeoutMs);
+});
 afterAll(() => cluster.close());
 
 const nodeDirectory = (node: TestNode): string => dirname(node.configFile);
@@ -47,36 +46,30 @@ async function readMetric(node: TestNode, name: string): Promise<number> {
 /** Upper bound of the randomized election timeout. */
 const electionMs = 2 * defaultRaftTimings.tickMs * defaultRaftTimings.electionTicks;
 
-test(
-  'replaces a leader with a stalled disk, and the node recovers',
-  async () => {
-    const leader = await cluster.waitForLeader();
-    await write(leader);
-    const since = performance.now();
-    writeFileSync(join(nodeDirectory(leader), 'HANG'), '');
-    // Start a write, because a node detects a stalled disk only while it is writing.
-    const written = leader
-      .call('POST', 'secret/data/hung', { body: { data: { value: 'hung' } } })
-      .catch(() => undefined);
-    await waitUntil(async () => {
-      const now = await cluster.findLeader();
-      return now !== undefined && now !== leader;
-    });
-    const elapsedMs = performance.now() - since;
-    recordFigure('replacement of a leader with a stalled disk (election timeouts)', elapsedMs / electionMs);
-    expect(readLog(leader)).toContain('"event":"disk-stalled"');
-    const value = await write(other(leader));
-    rmSync(join(nodeDirectory(leader), 'HANG'));
-    await waitUntil(async () => (await read(leader)) === value);
-    await waitUntil(() => Promise.resolve(readLog(leader).includes('"event":"disk-recovered"')));
-    // A write sent during the stall must be readable if it was acknowledged.
-    const outcome = await written;
-    const found = await other(leader).call('GET', 'secret/data/hung');
-    if (outcome?.status === 200) expect(found.status).toBe(200);
-    expect(await readMetric(leader, 'lockstep_log_disk_stalls_total')).toBeGreaterThan(0);
-  },
-  timeoutMs,
-);
+test('replaces a leader with a stalled disk, and the node recovers', async () => {
+  const leader = await cluster.waitForLeader();
+  await write(leader);
+  const since = performance.now();
+  writeFileSync(join(nodeDirectory(leader), 'HANG'), '');
+  // Start a write, because a node detects a stalled disk only while it is writing.
+  const written = leader.call('POST', 'secret/data/hung', { body: { data: { value: 'hung' } } }).catch(() => undefined);
+  await waitUntil(async () => {
+    const now = await cluster.findLeader();
+    return now !== undefined && now !== leader;
+  });
+  const elapsedMs = performance.now() - since;
+  recordFigure('replacement of a leader with a stalled disk (election timeouts)', elapsedMs / electionMs);
+  expect(readLog(leader)).toContain('"event":"disk-stalled"');
+  const value = await write(other(leader));
+  rmSync(join(nodeDirectory(leader), 'HANG'));
+  await waitUntil(async () => (await read(leader)) === value);
+  await waitUntil(() => Promise.resolve(readLog(leader).includes('"event":"disk-recovered"')));
+  // A write sent during the stall must be readable if it was acknowledged.
+  const outcome = await written;
+  const found = await other(leader).call('GET', 'secret/data/hung');
+  if (outcome?.status === 200) expect(found.status).toBe(200);
+  expect(await readMetric(leader, 'lockstep_log_disk_stalls_total')).toBeGreaterThan(0);
+});
 
 /**
  * Stops a node, modifies its data directory and restarts it. Returns the new log output once the node has refetched its
@@ -96,78 +89,66 @@ function currentStatePath(data: string): string {
   return join(data, 'state', readFileSync(join(data, 'state', 'current'), 'utf8').trim());
 }
 
-test(
-  'detects a corrupt value on read and refetches the state from a peer',
-  async () => {
-    const node = other(await cluster.waitForLeader());
-    const value = await write(node);
-    const reading = { until: false };
-    const flip = async (data: string): Promise<void> => {
-      const database = new Level<string, Uint8Array>(currentStatePath(data), {
-        valueEncoding: 'view',
-        compression: false,
-      });
-      await database.open();
-      let changed = 0;
-      for await (const [key, stored] of database.iterator({ gte: 's/', lt: 't' })) {
-        if (!key.includes('disks') || stored.length <= 8) continue;
-        await database.put(key, Uint8Array.from(stored).with(-1, (stored.at(-1) ?? 0) ^ 1));
-        changed++;
-      }
-      await database.close();
-      expect(changed).toBeGreaterThan(0);
-      reading.until = true;
-    };
-    const responses = new Set<unknown>();
-    const watching = waitUntil(async () => {
-      if (!reading.until) return false;
-      const response = await read(node).catch(() => 'none');
-      responses.add(response);
-      return response === value;
+test('detects a corrupt value on read and refetches the state from a peer', async () => {
+  const node = other(await cluster.waitForLeader());
+  const value = await write(node);
+  const reading = { until: false };
+  const flip = async (data: string): Promise<void> => {
+    const database = new Level<string, Uint8Array>(currentStatePath(data), {
+      valueEncoding: 'view',
+      compression: false,
     });
-    const lines = await restartWithDiskChange(node, flip);
-    await watching;
-    expect(lines).toMatch(/"event":"state-corrupt","reason":"a stored value failed its integrity check"/);
-    expect(lines).toContain('"event":"state-refetched"');
-    // A read may fail, but must never return a wrong value.
-    for (const response of responses) expect(['none', 500, 501, 503, value]).toContain(response);
-    const next = await write(node);
-    for (const any of cluster.nodes) expect(await read(any)).toBe(next);
-  },
-  timeoutMs,
-);
+    await database.open();
+    let changed = 0;
+    for await (const [key, stored] of database.iterator({ gte: 's/', lt: 't' })) {
+      if (!key.includes('disks') || stored.length <= 8) continue;
+      await database.put(key, Uint8Array.from(stored).with(-1, (stored.at(-1) ?? 0) ^ 1));
+      changed++;
+    }
+    await database.close();
+    expect(changed).toBeGreaterThan(0);
+    reading.until = true;
+  };
+  const responses = new Set<unknown>();
+  const watching = waitUntil(async () => {
+    if (!reading.until) return false;
+    const response = await read(node).catch(() => 'none');
+    responses.add(response);
+    return response === value;
+  });
+  const lines = await restartWithDiskChange(node, flip);
+  await watching;
+  expect(lines).toMatch(/"event":"state-corrupt","reason":"a stored value failed its integrity check"/);
+  expect(lines).toContain('"event":"state-refetched"');
+  // A read may fail, but must never return a wrong value.
+  for (const response of responses) expect(['none', 500, 501, 503, value]).toContain(response);
+  const next = await write(node);
+  for (const any of cluster.nodes) expect(await read(any)).toBe(next);
+});
 
-test(
-  'refetches a missing state if the log is intact',
-  async () => {
-    const node = other(await cluster.waitForLeader());
-    const value = await write(node);
-    const lines = await restartWithDiskChange(node, async (data) => rmSync(join(data, 'state'), { recursive: true }));
-    expect(lines).toMatch(/"event":"state-corrupt","reason":"the state is missing/);
-    expect(await read(node)).toBe(value);
-  },
-  timeoutMs,
-);
+test('refetches a missing state if the log is intact', async () => {
+  const node = other(await cluster.waitForLeader());
+  const value = await write(node);
+  const lines = await restartWithDiskChange(node, async (data) => rmSync(join(data, 'state'), { recursive: true }));
+  expect(lines).toMatch(/"event":"state-corrupt","reason":"the state is missing/);
+  expect(await read(node)).toBe(value);
+});
 
-test(
-  'refetches a state that is older than the first log entry',
-  async () => {
-    const node = other(await cluster.waitForLeader());
-    await write(node);
-    const older = join(cluster.directory, 'older-state');
-    await node.process.stop();
-    cpSync(join(nodeDirectory(node), 'data', 'state'), older, { recursive: true });
-    await node.open();
-    await node.waitUntilReady();
-    const value = await write(node);
-    await waitUntil(async () => (await read(node)) === value);
-    expect((await node.call('POST', 'sys/storage/raft/compact', { body: {} })).status).toBeLessThan(300);
-    const lines = await restartWithDiskChange(node, async (data) => {
-      rmSync(join(data, 'state'), { recursive: true });
-      cpSync(older, join(data, 'state'), { recursive: true });
-    });
-    expect(lines).toMatch(/"event":"state-corrupt","reason":"it ends at entry \d+, but the log begins after \d+"/);
-    expect(await read(node)).toBe(value);
-  },
-  timeoutMs,
-);
+test('refetches a state that is older than the first log entry', async () => {
+  const node = other(await cluster.waitForLeader());
+  await write(node);
+  const older = join(cluster.directory, 'older-state');
+  await node.process.stop();
+  cpSync(join(nodeDirectory(node), 'data', 'state'), older, { recursive: true });
+  await node.open();
+  await node.waitUntilReady();
+  const value = await write(node);
+  await waitUntil(async () => (await read(node)) === value);
+  expect((await node.call('POST', 'sys/storage/raft/compact', { body: {} })).status).toBeLessThan(300);
+  const lines = await restartWithDiskChange(node, async (data) => {
+    rmSync(join(data, 'state'), { recursive: true });
+    cpSync(older, join(data, 'state'), { recursive: true });
+  });
+  expect(lines).toMatch(/"event":"state-corrupt","reason":"it ends at entry \d+, but the log begins after \d+"/);
+  expect(await read(node)).toBe(value);
+});

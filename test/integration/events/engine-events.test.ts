@@ -57,4 +57,4 @@ test('a lease that cannot be revoked is reported', async () => {
   await write('sys/leases/revoke', { lease_id: id, sync: false });
   expect(summarize(await listener.next())).toBe(`lease/stuck sys/leases/lookup/${id}`);
   listener.close();
-}, 60_000);
+});

@@ -3,7 +3,6 @@ import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { startWebhookReceiver } from './receiver.fixture.ts';
 
 const hook = 'sys/events/webhooks/a';
-const pollOptions = { timeout: 60_000 };
 
 test('a new leader resumes from the replicated position, with the event that was in flight', async () => {
   await using cluster = await TestCluster.start({ nodes: 3, hasKv: true });
@@ -14,14 +13,14 @@ test('a new leader resumes from the replicated position, with the event that was
     node.call('PUT', `secret/data/${name}`, { body: { data: { a: 'b' } } });
   await node.call('PUT', hook, { body: { ...receiver.fields, timeout: 60 } });
   await put('1');
-  await expect.poll(() => node.call('GET', hook), pollOptions).toMatchObject({ body: { data: { delivered: 1 } } });
+  await expect.poll(() => node.call('GET', hook)).toMatchObject({ body: { data: { delivered: 1 } } });
   isResponding = false;
   await put('2');
   await put('3');
-  await expect.poll(receiver.names, pollOptions).toContain('2');
+  await expect.poll(receiver.names).toContain('2');
   const before = receiver.names().length;
   await (await cluster.waitForLeader()).process.kill();
   isResponding = true;
-  await expect.poll(() => [...new Set(receiver.names().slice(before))], pollOptions).toEqual(['2', '3']);
+  await expect.poll(() => [...new Set(receiver.names().slice(before))]).toEqual(['2', '3']);
   expect(new Set(receiver.requests.map(({ headers }) => headers['webhook-id'])).size).toBe(3);
-}, 300_000);
+});

@@ -9,7 +9,6 @@ import { eventHistoryBytesMax } from '@lockstep/server/limits';
 import { webhookSigningKey, startWebhookReceiver } from './receiver.fixture.ts';
 
 const hooks = 'sys/events/webhooks';
-const pollOptions = { timeout: 20_000 };
 const unused = { url: 'http://127.0.0.1:1/', secret: `whsec_${webhookSigningKey.toString('base64')}` };
 let node: TestNode;
 
@@ -35,7 +34,7 @@ async function put(...paths: readonly string[]): Promise<void> {
 
 async function expectStatus(name: string, expected: object): Promise<void> {
   const read = async (): Promise<unknown> => (await node.call('GET', `${hooks}/${name}`)).body['data'];
-  await expect.poll(read, pollOptions).toMatchObject(expected);
+  await expect.poll(read).toMatchObject(expected);
 }
 
 async function createToken(name: string, policy: string): Promise<string> {
@@ -125,7 +124,7 @@ test('bad receivers fail within bounds and delay no other webhook', async () => 
   for (const [at, [error]] of bad.entries())
     await expectStatus(`n${at}`, { state: 'failing', dropped: 1, last_error: expect.stringContaining(error) });
   await put('2');
-  await expect.poll(good.names, pollOptions).toEqual(['1', '2']);
+  await expect.poll(good.names).toEqual(['1', '2']);
 });
 
 test("a webhook has its last writer's current policies, also after that token is revoked", async () => {
@@ -141,7 +140,7 @@ test("a webhook has its last writer's current policies, also after that token is
   await expectStatus('a', { state: 'denied' });
   await put('app/3', 'other/4');
   await write('sys/policies/acl/narrow', { policy: subscribe.replace('app/', 'other/') });
-  await expect.poll(receiver.names, pollOptions).toEqual(['2', '4']);
+  await expect.poll(receiver.names).toEqual(['2', '4']);
 });
 
 test('a restore ends subscriptions, and pauses webhooks until an operator resumes', async () => {
@@ -180,4 +179,4 @@ test('a webhook that falls behind the stored history counts a gap and continues'
   await write(`${hooks}/a`, receiver.fields);
   await expectStatus('a', { state: 'active', delivered: 1, gaps: expect.toSatisfy((gaps: number) => gaps > 0) });
   expect(receiver.names()).toEqual(['kept']);
-}, 120_000);
+});

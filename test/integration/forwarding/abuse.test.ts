@@ -31,7 +31,7 @@ beforeAll(async () => {
     .map((path) => `path "${path}" { capabilities = ["create", "read", "update", "delete"] }`)
     .join('\n');
   await node.call('PUT', 'sys/policies/acl/app', { body: { policy } });
-}, 120_000);
+});
 beforeEach(async () => {
   respond = (response) => response.end('{"sealed":false}');
   await node.call('DELETE', 'sys/forwarding');

@@ -1,14 +1,13 @@
 import { once } from 'node:events';
 import { createServer, get, request as sendRequest } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { buildConsoleHeaders, startConsoleSession } from '../../support/console-session.fixture.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { type ReferenceServer, startOpenBaoIfInstalled } from '../../support/reference-server.ts';
 
 // Tests token revocation and restrictions when a Lockstep node forwards requests to a real OpenBao server.
-vi.setConfig({ testTimeout: 60_000, hookTimeout: 120_000 });
 type Server = 'local' | 'old';
 type Body = { readonly [name: string]: unknown };
 let old: ReferenceServer | undefined;
@@ -161,7 +160,7 @@ test.each(['revoke-self', 'revoke', 'revoke-orphan'])(
     const listStatus = async () => (await node.call('GET', `sys/leases/lookup/${route}?list=true`)).status;
     expect(await listStatus()).toBe(200);
     await node.call('PUT', `auth/token/${route}`, route === 'revoke-self' ? { token } : { body: { token } });
-    await expect.poll(listStatus, { timeout: 10_000 }).toBe(404);
+    await expect.poll(listStatus).toBe(404);
   },
 );
 

@@ -19,10 +19,10 @@ import {
   openRecordReplayNode,
   type RecordReplayNode,
   recordReplayNodeId,
-  waitForCondition,
 } from '../../support/recorded-node.fixture.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { maintainClusterTime } from '@lockstep/server/features/time/maintain-time';
+import { waitUntil } from '../../support/wait.ts';
 
 // The node's clock moves only when a test advances it, and the tests run the leader's background work themselves.
 const folder = createTemporaryFolder('lockstep-backpressure-');
@@ -50,7 +50,7 @@ beforeAll(async () => {
   const image = createEmptyMemoryLogImage({ ...membership, autoLeave: false });
   node = await openRecordReplayNode({ directory: folder.path, clusterId, staticKey, image, startMs });
   node.consensus.proposeControl(bootstrap.controlEntry, () => undefined);
-  await waitForCondition('the node is initialized', () => !node.sealController.isSealed && node.state.appliedIndex > 1);
+  await waitUntil(() => !node.sealController.isSealed && node.state.appliedIndex > 1, 'the node is initialized');
   backpressure = new ExpiryBackpressure(node.host, log);
   const onRemoved = backpressure.removals.recordRemoval;
   const onFault = (error: unknown): void => void faults.push(error);
@@ -180,7 +180,7 @@ test('limits the leases of a lagging mount only, and removes the limit once the 
     const done = jobs.counts.done;
     expect(await countAccepted(5, 'slow/creds/otp', request)).toBe(5);
     node.clock.advance(120_000);
-    await waitForCondition('the leases are removed', () => jobs.counts.done >= done + 5);
+    await waitUntil(() => jobs.counts.done >= done + 5, 'the leases are removed');
     await backpressure.updateLimits();
   }
   expect(await countAccepted(10, 'slow/creds/otp', request)).toBe(4);
@@ -208,7 +208,7 @@ test('removes the other leases of a batch in which one cannot be revoked', async
   const facts = [{ mount, factVersion: node.host.factVersion, fact }];
   await node.host.recordFacts({ facts, expects: [] }, performance.now() + 10_000);
   node.clock.advance(31_000);
-  await expect.poll(() => ids.filter(read), { timeout: 15_000 }).toEqual([]);
+  await expect.poll(() => ids.filter(read)).toEqual([]);
   await expect.poll(() => jobs.counts.failed).toBeGreaterThan(0);
   expect(read(broken.id)).toBeDefined();
 });
@@ -223,5 +223,5 @@ test('runs the steps of a PKI tidy without a scan interval between them', async 
   await write('pki/tidy', { tidy_cert_store: true, safety_buffer: '1s', page_size: 1 });
   const readStatus = async () =>
     (await node.send({ operation: 'read', path: 'pki/tidy-status', token: rootToken })).data;
-  await expect.poll(readStatus, { timeout: 15_000 }).toMatchObject({ state: 'Finished', cert_store_deleted_count: 40 });
+  await expect.poll(readStatus).toMatchObject({ state: 'Finished', cert_store_deleted_count: 40 });
 });

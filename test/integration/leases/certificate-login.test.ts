@@ -10,7 +10,7 @@ let node: TestNode;
 beforeAll(async () => {
   cluster = await TestCluster.start({ hasTls: true, hasKv: true });
   node = await cluster.waitForLeader();
-}, 120_000);
+});
 afterAll(() => cluster.close());
 
 interface Pair {
@@ -75,7 +75,7 @@ test('certificate login requires a trusted CA and an allowed name', async () => 
   expect(await logIn()).toEqual({ status: 400, text: expect.stringContaining('must be supplied') });
   for (const other of [await issue('pki-foreign', 'web.example.com'), await issue('pki-own', 'web.example.org')])
     expect(await logIn(other)).toEqual({ status: 400, text: expect.stringContaining('invalid certificate') });
-}, 60_000);
+});
 
 test('a client that supplies its intermediate CA logs in repeatedly, on one connection or on several', async () => {
   const post = async (path: string, body: { readonly [name: string]: unknown }) =>
@@ -102,7 +102,7 @@ test('a client that supplies its intermediate CA logs in repeatedly, on one conn
       ];
       expect({ maxVersion, keepAlive, statuses }).toEqual({ maxVersion, keepAlive, statuses: [200, 200] });
     }
-}, 60_000);
+});
 
 test('an idempotency key replaces only a token of the same client certificate', async () => {
   const logInOnce = async (client: Pair): Promise<string> =>

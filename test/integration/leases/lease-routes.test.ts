@@ -31,7 +31,7 @@ test('immediately drops an account that is created after its lease was revoked',
   external.release(() => true);
   expect(await pending).toMatchObject({ status: 400, text: expect.stringContaining('lease was revoked while') });
   await waitUntil(async () => external.accounts.size === 0 && (await leaseCount()) === 0);
-}, 60_000);
+});
 
 test('drops an account created after the client disconnected, once the request deadline has passed', async () => {
   external.hold({ pid: process.pid, operation: 'create', role: 'unseen' }, 'received');
@@ -48,7 +48,7 @@ test('drops an account created after the client disconnected, once the request d
   await waitUntil(() => Promise.resolve(external.accounts.size === 1));
   node.advance(70_000);
   await waitUntil(() => Promise.resolve(external.accounts.size === 0));
-}, 60_000);
+});
 
 test.each(['leases/renew', 'leases/revoke', 'renew', 'revoke'])(
   '%s rejects a lease id in the body that differs from the path',
@@ -73,4 +73,4 @@ test('revoking a prefix waits for the database by default, as in Vault', async (
   expect(external.accounts.size).toBe(3);
   const { status } = await node.call('POST', 'sys/leases/revoke-prefix/database/creds/waited');
   expect([status, external.accounts.size]).toEqual([204, 0]);
-}, 60_000);
+});

@@ -14,14 +14,13 @@ import { generateClusterCa, generateNodeKey, issueNodeCertificate } from '@locks
 import { readTestConfig } from '@lockstep/server/node/config.fixture';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { encodePem, parsePemBlocks } from '@lockstep/x509/pem';
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { TestCluster, startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { waitUntil } from '../../support/wait.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { createCertificate, openTlsSocket, sendRequest, type Transport, transports } from './tls-client.fixture.ts';
 
-vi.setConfig({ testTimeout: 120_000, hookTimeout: 60_000 });
 const folder = createTemporaryFolder('lockstep-reload-');
 const at = (path: string): string => join(folder.path, path);
 const dayMs = 86_400_000;

@@ -167,9 +167,7 @@ test('revocation ends the cookie, even if a new token gets the same ID', async (
   await write('auth/token/revoke', { token: 'chosen' });
   expect(await probe(cookie)).toBe(403);
   await expect
-    .poll(async () => (await node.call('POST', 'auth/token/create', { body: { id: 'chosen' } })).status, {
-      timeout: 30_000,
-    })
+    .poll(async () => (await node.call('POST', 'auth/token/create', { body: { id: 'chosen' } })).status)
     .toBe(200);
   expect(await probe(cookie)).toBe(403);
 });

@@ -99,7 +99,7 @@ test('streams count towards the limit until they are cancelled', async () => {
   const open = await Promise.all(Array.from({ length: subscriptionsPerTokenMax }, () => subscribe({}, token)));
   await expect(subscribe({}, token)).rejects.toMatchObject({ code: status.RESOURCE_EXHAUSTED });
   for (const { call } of open) call.cancel();
-  await expect.poll(async () => (await subscribe({}, token)).start, { timeout: 20_000 }).toMatch(/^\d+-0$/);
+  await expect.poll(async () => (await subscribe({}, token)).start).toMatch(/^\d+-0$/);
 });
 
 test('a node that stops ends its streams', async () => {

@@ -50,7 +50,7 @@ beforeAll(async () => {
   client = new Client(node.grpc, credentials, { 'grpc.ssl_target_name_override': 'localhost' });
   auditFile = openSync(node.auditFile, 'r');
   openApi = (await node.call('GET', 'sys/internal/specs/openapi')).body['paths'] as typeof openApi;
-}, 120_000);
+});
 afterAll(async () => {
   client.close();
   closeSync(auditFile);
@@ -207,7 +207,7 @@ describe('protos and routes', () => {
   });
 });
 
-describe('authorization and auditing', { timeout: 60_000 }, () => {
+describe('authorization and auditing', () => {
   const tokensByRules = new Map<string, string>();
 
   /**
@@ -277,7 +277,7 @@ describe('authorization and auditing', { timeout: 60_000 }, () => {
   });
 });
 
-describe('invalid input', { timeout: 60_000 }, () => {
+describe('invalid input', () => {
   beforeAll(async () => {
     // Create the roles, because their routes would otherwise report a missing role before validating the other fields.
     await node.call('POST', 'auth/approle/role/x', { body: {} });

@@ -10,7 +10,7 @@ let node: TestNode;
 
 beforeAll(async () => {
   node = await startGrpcTestNode();
-}, 120_000);
+});
 beforeEach(({ skip }) => skip(!isInstalled, 'grpcurl is not installed'));
 afterAll(async () => await node.close());
 
@@ -30,7 +30,7 @@ function call(method: string, message: object): Promise<string> {
   return grpcurl(['-H', `authorization: Bearer ${node.rootToken}`, '-d', JSON.stringify(message)], method);
 }
 
-describe('grpcurl without proto files', { timeout: 60_000 }, () => {
+describe('grpcurl without proto files', () => {
   test('lists the API without a token, and no internal service', async () => {
     expect((await grpcurl([], 'list')).trim().split('\n')).toEqual(
       ['grpc.health.v1.Health', ...Object.keys(rpcTable)].toSorted(),

@@ -37,7 +37,7 @@ describe.each([
   ['PROXY version 1', 'passthrough', 'send-proxy'],
   ['PROXY version 2', 'passthrough', 'send-proxy-v2'],
   ['X-Forwarded-For', 'termination', ''],
-] as const)('behind HAProxy with %s', { timeout: 60_000 }, (_, mode, keyword) => {
+] as const)('behind HAProxy with %s', (_, mode, keyword) => {
   const resources = new AsyncDisposableStack();
   let node: TestNode;
   let direct: ListenerAddresses;
@@ -66,7 +66,7 @@ describe.each([
     const editConfig = (config: string): string =>
       config.replaceAll('send-proxy-v2', keyword).replace('inter 1s', 'inter 30s');
     balancer = resources.use(await startHaproxy({ mode, directory, nodes: [direct], editConfig }));
-  }, 60_000);
+  });
 
   describe.each(transports)('over %s', (transport) => {
     const send = async (

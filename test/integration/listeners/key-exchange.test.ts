@@ -3,13 +3,11 @@ import { once } from 'node:events';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:tls';
 import { readTestConfig } from '@lockstep/server/node/config.fixture';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { createCertificate, transports } from './tls-client.fixture.ts';
-
-vi.setConfig({ testTimeout: 60_000, hookTimeout: 60_000 });
 
 const readGroups = (names: unknown): string | undefined =>
   readTestConfig({ http: { address: '127.0.0.1:1', tls_key_exchange_preferences: names } }).http.keyExchangeGroups;

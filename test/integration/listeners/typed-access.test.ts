@@ -17,7 +17,6 @@ const login = 'lockstep.auth.v1.LoginService';
 const tokens = 'lockstep.auth.v1.TokenService';
 const leases = 'lockstep.sys.v1.LeaseService';
 const databases = 'lockstep.database.v1.DatabaseService';
-const startTimeoutMs = 120_000;
 
 let node: TestNode;
 let defaultClient: Client;
@@ -37,7 +36,7 @@ beforeAll(async () => {
   ]);
   defaultClient = open();
   await write('sys/policies/acl/web', { policy: 'path "database/creds/reader" { capabilities = ["read"] }' });
-}, startTimeoutMs);
+});
 afterAll(async () => {
   for (const client of opened) client.close();
   await node.close();
@@ -255,7 +254,7 @@ describe('tokens', () => {
   });
 });
 
-test('issues database credentials and manages their leases', { timeout: startTimeoutMs }, async (context) => {
+test('issues database credentials and manages their leases', async (context) => {
   if (!('port' in postgresql)) return context.skip(postgresql.missing);
   await write('sys/mounts/database', { type: 'database' });
   await write('database/config/shop', {

@@ -24,7 +24,7 @@ beforeAll(async () => {
   dev = await team.createTenant('dev');
   for (const session of [root, team]) await session.write('sys/auth/userpass', { type: 'userpass' });
   methodId = await team.writeFor('data.method_id', 'identity/mfa/method/totp', { issuer: 'Team' });
-}, 60_000);
+});
 afterAll(() => node.close());
 
 const createGroup = (owner: Session, body = {}): Promise<string> => owner.writeFor('data.id', 'identity/group', body);

@@ -155,5 +155,5 @@ it("bounds ACME accounts apart from a tenant's other storage", async () => {
   expect(await tenant.status('POST', 'kv/second', secret)).toBe(429);
   expect(await readUsage(tenant, 'unauthenticated_storage_bytes')).toBeLessThanOrEqual(limit);
   await tenant.send('DELETE', 'sys/mounts/pki');
-  await expect.poll(() => readUsage(tenant, 'unauthenticated_storage_bytes'), { timeout: 20_000 }).toBeUndefined();
-}, 30_000);
+  await expect.poll(() => readUsage(tenant, 'unauthenticated_storage_bytes')).toBeUndefined();
+});

@@ -39,7 +39,7 @@ beforeAll(async () => {
     startPostgresql(),
   ]);
   node.clock.advance(Math.max(0, Date.now() - node.clock.wallMs()));
-}, 120_000);
+});
 afterAll(async () => {
   await Promise.all([node.close(), postgres.stop()]);
   rmSync(directory, { recursive: true });
@@ -136,11 +136,9 @@ beforeAll(async () => {
   await send('write', 'sys/leases/resume');
   await send('delete', 'sys/mounts/pki');
   while ((await sweepExpiredRecords(node.host, deadline())).keys > 0);
-}, 60_000);
+});
 
-test('no key, job or database user remains if the leader dies after each step (CVE-2026-42186)', {
-  timeout: 180_000,
-}, async () => {
+test('no key, job or database user remains if the leader dies after each step (CVE-2026-42186)', async () => {
   const { id, user, token } = await createBusyNamespace('doomed');
   expect(await hasUser(user)).toBe(true);
   await send('delete', 'sys/namespaces/doomed');
@@ -158,9 +156,7 @@ test('no key, job or database user remains if the leader dies after each step (C
   await expect(send('read', 'doomed/auth/token/lookup-self', {}, token)).rejects.toThrow('permission denied');
 });
 
-test('a deletion reports a stuck lease, and a forced deletion lists what it leaves behind', {
-  timeout: 180_000,
-}, async () => {
+test('a deletion reports a stuck lease, and a forced deletion lists what it leaves behind', async () => {
   const { id, user, leaseId } = await createBusyNamespace('stuck', ['SELECT 1/0']);
   await send('delete', 'sys/namespaces/stuck');
   const readStatus = async (): Promise<unknown> => (await send('read', 'sys/namespaces/stuck')).data;

@@ -35,7 +35,7 @@ beforeAll(async () => {
   for (const type of ['ssh', 'pki']) await team.write(`sys/mounts/${type}`, { type });
   await team.write('ssh/roles/otp', { key_type: 'otp', default_user: 'web', cidr_list: '127.0.0.0/8' });
   await root.write('sys/policies/acl/operator', { policy: `path "team/*" { capabilities = ${allCapabilities} }` });
-}, 60_000);
+});
 afterAll(() => node.close());
 
 const getTokenId = ({ token }: Session): string =>
@@ -148,7 +148,7 @@ describe('in a locked namespace', () => {
     const expected = /lookup|revoke|destroy$|accessors$|secret-id$|^sys\/leases(?:\/count)?$/;
     expect((await listOpen(rootInTeam)).filter((path) => !expected.test(path))).toEqual([]);
     expect(await rootInTeam.status('POST', 'auth/approle/role/web/secret-id')).toBe(503);
-  }, 60_000);
+  });
 
   test('its own policies neither allow nor deny a revocation', async () => {
     const [operator, intruder] = [await root.logIn('olga', ['operator']), await root.logIn('ivan')];

@@ -40,9 +40,7 @@ async function listIdleReads(): Promise<readonly string[]> {
   return [...reads].sort();
 }
 
-test('start, election and idle time read as many keys with many namespaces as with one', {
-  timeout: 120_000,
-}, async () => {
+test('start, election and idle time read as many keys with many namespaces as with one', async () => {
   node = await startTestNode();
   const root = new Session(node, node.rootToken);
   const create = async (name: string): Promise<void> => {

@@ -67,7 +67,7 @@ beforeAll(async () => {
     describeNodeLocalRoutes(host, attackerId),
     ...listMountedEngines(host, readScope(host, attackerId)),
   ]);
-}, 120_000);
+});
 afterAll(() => node.close());
 
 async function populate(owner: Session): Promise<Ids> {
@@ -200,9 +200,7 @@ async function captureVictimState(): Promise<readonly string[]> {
   return versions;
 }
 
-test("every route treats another namespace's ids like unknown ids, and changes nothing there", {
-  timeout: 120_000,
-}, async () => {
+test("every route treats another namespace's ids like unknown ids, and changes nothing there", async () => {
   const before = await captureVictimState();
   let attacks = 0;
   for (const endpoint of tenantEndpoints) {
@@ -238,7 +236,7 @@ test("every route treats another namespace's ids like unknown ids, and changes n
   expect(await captureVictimState()).toEqual(before);
 });
 
-test('every RPC does the same', { timeout: 120_000 }, async () => {
+test('every RPC does the same', async () => {
   const before = await captureVictimState();
   const descriptors = loadDescriptors();
   const protos = loadProtos(descriptors);
@@ -285,9 +283,7 @@ test('every RPC does the same', { timeout: 120_000 }, async () => {
   expect(await captureVictimState()).toEqual(before);
 });
 
-test('a tenant is denied every built-in route in a sibling and in the root namespace', {
-  timeout: 120_000,
-}, async () => {
+test('a tenant is denied every built-in route in a sibling and in the root namespace', async () => {
   const before = await captureVictimState();
   const ownTokenPaths = /^auth\/token\/(?:.*-self|lookup|renew|revoke|revoke-orphan)$/;
   for (const endpoint of endpoints) {
@@ -305,9 +301,7 @@ test('a tenant is denied every built-in route in a sibling and in the root names
   expect(await captureVictimState()).toEqual(before);
 });
 
-test('routes that expose or change the cluster are refused in a namespace, even to a root token', {
-  timeout: 120_000,
-}, async () => {
+test('routes that expose or change the cluster are refused in a namespace, even to a root token', async () => {
   const available = new Set(tenantEndpoints.map(describeEndpoint));
   const clusterPaths =
     / sys\/(?:audit(?!-query)|cluster|storage|plugins|forwarding|events\/webhooks|config|rotate|rekey|seal$|seals|unseal|init|metrics|monitor|loggers|host-info|key-status|ha-status|version-history|generate-root|break-glass|step-down|leases\/resume|quotas\/(?:rate-limit|lease-count|config))/;

@@ -46,7 +46,7 @@ beforeAll(async () => {
   for (const namespace of ['', 'team/', 'team/web/', 'other/'])
     await write(`${namespace}sys/auth/userpass`, { type: 'userpass' });
   [rootMethod, teamMethod] = [await createMethod('', 'app'), await createMethod('team/', 'app')];
-}, 60_000);
+});
 afterAll(async () => await node.close());
 
 test("an ancestor's enforcement applies below it, and the login is validated only in its own namespace", async () => {

@@ -32,7 +32,7 @@ beforeAll(async () => {
   dev = await team.createTenant('dev');
   await root.write('sys/mounts/kv', { type: 'kv' });
   await root.write('kv/secret', { owner: 'root' });
-}, 60_000);
+});
 afterAll(() => node.close());
 
 const readRule = (path: string): string => `path "${path}" { capabilities = ["read"] }`;

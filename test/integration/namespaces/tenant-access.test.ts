@@ -16,7 +16,7 @@ beforeAll(async () => {
   const databasePlugins = [getExternalSystemPlugin()];
   node = await startTestNode({ change: (config) => ({ ...config, environment, databasePlugins }) });
   postgresql = (await databaseTestServers['PostgreSQL']?.()) ?? expect.unreachable();
-}, 60_000);
+});
 afterAll(async () => {
   await node.close();
   await postgresql.stop();

@@ -49,12 +49,10 @@ it('returns the usage of a deleted namespace to its ancestors', async () => {
   await write('parent/dev/identity/entity', { name: 'ann' });
   await node.stop();
   await node.open();
-  await expect
-    .poll(() => readUsage('parent/'), { timeout: 20_000 })
-    .toMatchObject({ leases: 1, tokens: 1, mounts: 1, namespaces: 1 });
+  await expect.poll(() => readUsage('parent/')).toMatchObject({ leases: 1, tokens: 1, mounts: 1, namespaces: 1 });
   await node.call('DELETE', 'parent/sys/namespaces/dev');
-  await expect.poll(() => Promise.all(['', 'parent/'].map(readUsage)), { timeout: 20_000 }).toEqual(before);
-}, 60_000);
+  await expect.poll(() => Promise.all(['', 'parent/'].map(readUsage))).toEqual(before);
+});
 
 it('sets a quota only from above', async () => {
   await createTeam('above');
@@ -204,4 +202,4 @@ it("bounds the size of a namespace's mount table", async () => {
   expect((await post('wide/sys/mounts/more', mount)).text).toContain('exceed 1048576 bytes');
   expect((await post('wide/sys/mounts/small/tune', config)).text).toContain('exceed 1048576 bytes');
   await write('wide/sys/mounts/kv0/tune', { description: 'shorter' });
-}, 60_000);
+});

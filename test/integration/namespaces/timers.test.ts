@@ -15,7 +15,6 @@ import { observeHost, Session } from './tenants.fixture.ts';
 
 const domain = createTestTrustDomain('other.org');
 const { key, pem } = signTestSvid('URI:spiffe://other.org/server', domain.root);
-const patience = { timeout: 15_000 };
 let sequence = 1;
 const endpoint = createServer({ key, cert: pem }, ({ url }, response) => {
   const number = url === '/changing' ? ++sequence : 1;
@@ -85,7 +84,7 @@ test('a fetch or a check of the parent that finds no change does not rewrite the
   const readFetchTime = () => tenant.read('data.cached_bundle_fetched_at', 'spiffe/federation/other.org');
   const fetchTime = await readFetchTime();
   node.advance(5_000);
-  for (const job of jobs) await expect.poll(() => findJob(tenant, job.key), patience).not.toEqual(job);
+  for (const job of jobs) await expect.poll(() => findJob(tenant, job.key)).not.toEqual(job);
   expect(jobs.map(readVersion)).toEqual(versions);
   expect(await readFetchTime()).not.toBe(fetchTime);
 });
@@ -103,17 +102,17 @@ test("a changing bundle waits for an ancestor's quota, while CAs rotate and leas
   const [issuers, expiry] = [await findJob(tenant, 'issuers'), await findJob(tenant, `lease/${lease}`)];
   await root.write('sys/quotas/namespace/busy', { max_requests_per_second: 1 });
   node.advance(5_000);
-  await expect.poll(() => node.logged.match(/scheduled-job-throttled/g)?.length, patience).toBe(4);
+  await expect.poll(() => node.logged.match(/scheduled-job-throttled/g)?.length).toBe(4);
   const fetches = sequence;
   for (let round = 0; round < 2; round++) {
     const version = readVersion(issuers);
     node.advance(6_000);
-    await expect.poll(() => readVersion(issuers), patience).not.toBe(version);
+    await expect.poll(() => readVersion(issuers)).not.toBe(version);
   }
-  await expect.poll(() => host.state(expiry.mount).get(expiry.key), patience).toBeUndefined();
+  await expect.poll(() => host.state(expiry.mount).get(expiry.key)).toBeUndefined();
   // Each fetch costs 30 s of the quota. Without it, there would be eight more.
   expect(sequence - fetches).toBeLessThan(3);
-}, 60_000);
+});
 
 test('a rate quota forbids CAs that rotate within seconds', async () => {
   const tenant = await createTenant('brief');
@@ -140,7 +139,7 @@ test('a rotation and an orphan scan whose database is unreachable are retried wi
   const jobs = [await findJob(tenant, 'connection/main'), await findJob(tenant, 'sweep/main')];
   node.advance(600_000);
   for (const job of jobs)
-    await expect.poll(() => findDeferral(host.state(internalMountId), job)?.attempts, patience).toBeGreaterThan(1);
+    await expect.poll(() => findDeferral(host.state(internalMountId), job)?.attempts).toBeGreaterThan(1);
   expect(await tenant.read('warnings', 'db/config/main')).toEqual([expect.stringContaining('may not connect')]);
   await node.call('DELETE', 'failing/db/config/main', { token: node.rootToken });
   expect(jobs.filter((job) => host.state(internalMountId).get(jobRetryStorageKey(job)))).toEqual([]);

@@ -56,7 +56,6 @@ async function runLego(kind: string, domain: string, ...command: readonly string
 
 test.for(['http', 'tls'])(
   'lego obtains, renews and revokes a certificate with the %s challenge',
-  { timeout: 90_000 },
   async (kind, { skip }) => {
     if ((await runLego(kind, 'x.example.test', '--version')).includes('exit 127')) skip('lego is not installed');
     if (process.getuid?.() !== 0) skip('ports below 1024 require root');

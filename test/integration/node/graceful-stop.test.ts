@@ -24,9 +24,7 @@ async function beginWrite(node: TestNode, key: string): Promise<() => Promise<un
   };
 }
 
-test('on SIGTERM a leader under load transfers leadership, then finishes its requests', {
-  timeout: 180_000,
-}, async () => {
+test('on SIGTERM a leader under load transfers leadership, then finishes its requests', async () => {
   const leader = await cluster.bootstrap('node-1');
   const followers = [await cluster.createNode('node-2'), await cluster.createNode('node-3')] as const;
   await Promise.all(followers.map((node) => node.joinThrough(leader)));

@@ -11,8 +11,8 @@ import {
   openRecordReplayNode,
   type RecordReplayNode,
   recordReplayNodeId,
-  waitForCondition,
 } from '../../support/recorded-node.fixture.ts';
+import { waitUntil } from '../../support/wait.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-init-'));
 const nodeOptions = {
@@ -50,7 +50,7 @@ test('only the first of two initializations takes effect, even after a restart',
   const voters = { voters: [recordReplayNodeId], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
   const before = await open(createEmptyMemoryLogImage(voters));
   for (const { controlEntry } of [first, second]) before.consensus.proposeControl(controlEntry, () => undefined);
-  await waitForCondition('both are applied', () => !before.sealController.isSealed && before.state.appliedIndex >= 3);
+  await waitUntil(() => !before.sealController.isSealed && before.state.appliedIndex >= 3, 'both are applied');
   const lookup = { operation: 'read', path: 'auth/token/lookup-self', token: first.rootToken.revealText() } as const;
   expect((await before.send(lookup)).data).toMatchObject({ display_name: 'root' });
   await expect(before.send({ ...lookup, token: second.rootToken.revealText() })).rejects.toThrow('permission denied');

@@ -58,7 +58,7 @@ beforeAll(async () => {
   const role = await node.call('GET', 'auth/approle/role/issuer/role-id');
   const secret = await send('auth/approle/role/issuer/secret-id', {});
   login = { role_id: getString(role.body, 'data', 'role_id'), secret_id: getString(secret, 'data', 'secret_id') };
-}, 60_000);
+});
 afterAll(() => node.close());
 
 async function signed(at: number): Promise<JsonBody> {
@@ -79,7 +79,7 @@ async function signed(at: number): Promise<JsonBody> {
   );
 }
 
-test('serves a thousand cert-manager certificate requests', { timeout: 120_000 }, async () => {
+test('serves a thousand cert-manager certificate requests', async () => {
   expect((await node.call('GET', 'sys/health', { token: '' })).status).toBe(200);
   const serials = new Set<string>();
   let next = 0;

@@ -28,7 +28,7 @@ beforeAll(async () => {
   await root.write('sys/loggers', { level: 'warn' });
   await root.write('sys/rekey/init', { secret_shares: 2, secret_threshold: 2 });
   await root.write('sys/generate-root/attempt');
-}, 60_000);
+});
 afterAll(() => node.close());
 
 function call(

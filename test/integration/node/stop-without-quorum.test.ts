@@ -7,7 +7,7 @@ import { startWebhookReceiver } from '../events/receiver.fixture.ts';
 import { requestDeadlineMs } from '@lockstep/server/limits';
 
 // This test blocks the write by removing the quorum. Sealing the node during the write would have the same effect.
-test('a node stops without waiting out a background write that is never applied', { timeout: 120_000 }, async () => {
+test('a node stops without waiting out a background write that is never applied', async () => {
   const { leader, stopFollowers } = await openCluster();
   await stopFollowers();
   // Trigger a background write. The node audits this rejected request, then tries to store the new audit log hash
@@ -18,7 +18,7 @@ test('a node stops without waiting out a background write that is never applied'
   expect(performance.now() - started).toBeLessThan(requestDeadlineMs / 2);
 });
 
-test('a stopping node responds to a write that cannot reach a quorum', { timeout: 120_000 }, async () => {
+test('a stopping node responds to a write that cannot reach a quorum', async () => {
   const { leader, stopFollowers } = await openCluster();
   // Hold back the JWKS response to pause the handler just before its write. The test stops the followers during this
   // pause.

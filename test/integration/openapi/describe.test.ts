@@ -7,7 +7,6 @@ import { serializeOpenApi } from '@lockstep/server/request/describe/openapi';
 
 let node: TestNode;
 let token: string;
-const timeoutMs = 60_000;
 
 beforeAll(async () => {
   node = await startTestNode();
@@ -20,8 +19,8 @@ beforeAll(async () => {
     body: { policies: ['team'], no_default_policy: true },
   });
   token = isObject(created.body['auth']) ? String(created.body['auth']['client_token']) : '';
-}, timeoutMs);
-afterAll(async () => await node?.close(), timeoutMs);
+});
+afterAll(async () => await node?.close());
 
 const fetchPaths = async (callerToken?: string): Promise<{ readonly [path: string]: unknown }> => {
   const { body } = await node.call(
@@ -105,7 +104,7 @@ describe('help', () => {
   });
 });
 
-it('describes more mounts than one step of the work budget allows', { timeout: timeoutMs }, async () => {
+it('describes more mounts than one step of the work budget allows', async () => {
   for (let index = 0; index < 30; index++) await node.call('POST', `sys/mounts/ca${index}`, { body: { type: 'pki' } });
   const paths = Object.keys(await fetchPaths());
   expect(paths.filter((path) => /^\/ca\d+\/issue\/\{role\}$/.test(path))).toHaveLength(30);

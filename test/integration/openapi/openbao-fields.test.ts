@@ -25,8 +25,8 @@ beforeAll(async () => {
   node = await startTestNode();
   await mountEveryEngine(node);
   host = observed.host();
-}, 60_000);
-afterAll(async () => await node?.close(), 60_000);
+});
+afterAll(async () => await node?.close());
 
 /** Returns the fields of the most specific route for an operation, or undefined if it has no route. */
 function findDeclaredFields(routes: RequestFieldsByOperation, operation: string): readonly string[] | undefined {

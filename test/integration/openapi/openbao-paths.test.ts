@@ -44,8 +44,8 @@ const isListed = (endpoint: Endpoint): boolean => absent.some((pattern) => match
 let node: TestNode;
 beforeAll(async () => {
   node = await startTestNode();
-}, 60_000);
-afterAll(async () => await node?.close(), 60_000);
+});
+afterAll(async () => await node?.close());
 
 async function listUnrouted(): Promise<readonly Endpoint[]> {
   const formatRequest = ({ operation, path }: Endpoint): string =>

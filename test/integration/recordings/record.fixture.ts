@@ -15,10 +15,10 @@ import {
   openRecordReplayNode,
   type RecordReplayNode,
   recordReplayNodeId,
-  waitForCondition,
 } from '../../support/recorded-node.fixture.ts';
 import { computeSnapshotDigest, type Recording, writeRecording } from '../../support/recording.fixture.ts';
 import { BackwardCompatibilityScenario } from './scenario.fixture.ts';
+import { waitUntil } from '../../support/wait.ts';
 
 const membership: Membership = {
   voters: [recordReplayNodeId],
@@ -57,10 +57,7 @@ async function recordIn(directory: string, target: { readonly folder: string; re
     startMs: Date.now(),
   });
   first.consensus.proposeControl(bootstrap.controlEntry, () => undefined);
-  await waitForCondition(
-    'the cluster is initialized',
-    () => !first.sealController.isSealed && first.state.appliedIndex > 1,
-  );
+  await waitUntil(() => !first.sealController.isSealed && first.state.appliedIndex > 1, 'the cluster is initialized');
   const scenario = new BackwardCompatibilityScenario(first, rootToken);
   await scenario.runBeforeSnapshot();
   const taken = await writeSnapshotFile(first.state, directory);

@@ -32,8 +32,8 @@ import {
   type RecordedRequest,
   scenarioStepTimeoutMs,
   type RecordReplayNode,
-  waitForCondition,
 } from '../../support/recorded-node.fixture.ts';
+import { waitUntil } from '../../support/wait.ts';
 
 /**
  * Produces every type of fact, log entry and precondition, for backward compatibility tests. When you add a type, add
@@ -309,10 +309,7 @@ export class BackwardCompatibilityScenario {
     const restore = { savedId, timeMs: machine.lastTimeMs(), timeOffsetMs: 0, versionOffset: 0 };
     const data = encodeControlEntry({ seal: undefined, bootstrap: new Uint8Array(0), restore });
     consensus.proposeControl(data, () => undefined);
-    await waitForCondition(
-      'the state is restored',
-      () => state.restored !== undefined && restores.pending === undefined,
-    );
+    await waitUntil(() => state.restored !== undefined && restores.pending === undefined, 'the state is restored');
   }
 
   async #rotateKeyring(): Promise<void> {
@@ -326,7 +323,7 @@ export class BackwardCompatibilityScenario {
       const { state } = sealController.barrier;
       return state.state === 'unsealed' ? state.keyring.activeVersion : 0;
     };
-    await waitForCondition('the keyring is rotated', () => keyVersion() === 2);
+    await waitUntil(() => keyVersion() === 2, 'the keyring is rotated');
   }
 
   async #recordFacts(options: {

@@ -17,8 +17,6 @@ import type { TestNode } from '../../support/cluster/test-node.ts';
 import { waitUntil } from '../../support/wait.ts';
 
 // Tests forced recovery after two of three nodes are permanently lost. The tests share state and run in order.
-/** Generous timeout for cold starts and elections on a busy machine. */
-const readyTimeoutMs = 120_000;
 /** Wall-clock time during recovery, deliberately far earlier than the timestamps in the Raft log. */
 const nowMs = Date.UTC(2020, 0, 1, 3);
 let cluster: TestCluster;
@@ -39,12 +37,12 @@ beforeAll(async () => {
   await survivor().call('POST', 'secret/data/kept', { body: { data: { word: 'plover' } } });
   await enableEngines(admin());
   oldCredentials = await issueCredentials(admin());
-}, readyTimeoutMs);
+});
 
 afterAll(async () => {
   await cluster.close();
   await database.stop();
-}, readyTimeoutMs);
+});
 
 const nodeAt = (index: number): TestNode => cluster.getNode(index);
 const survivor = (): TestNode => cluster.first;
@@ -88,7 +86,7 @@ async function leaseDatabaseUser(): Promise<void> {
   expect((await survivor().call('GET', 'database/creds/app')).status).toBe(200);
 }
 
-test('an unsealed node that missed a key rotation catches up', { timeout: readyTimeoutMs }, async () => {
+test('an unsealed node that missed a key rotation catches up', async () => {
   await nodeAt(2).process.kill();
   await waitUntil(async () => (await survivor().call('POST', 'sys/rotate')).status === 204);
   await Promise.all([survivor().process.stop(), nodeAt(1).process.kill()]);
@@ -109,9 +107,7 @@ test('rejects recovery while the node is running', async () => {
   });
 });
 
-test('a dry run on the last surviving node returns the plan and changes nothing', {
-  timeout: readyTimeoutMs,
-}, async () => {
+test('a dry run on the last surviving node returns the plan and changes nothing', async () => {
   await leaseDatabaseUser();
   await Promise.all(cluster.nodes.map((node) => node.process.kill()));
   rmSync(nodeAt(1).dataDirectory, { recursive: true });
@@ -147,9 +143,7 @@ test('rejects recovery of a quarantined or unused data directory', async () => {
   await expect(nowhere).rejects.toMatchObject({ code: 'not-initialized' });
 });
 
-test('a recovered node starts alone, unseals, keeps its data and reports the recovery', {
-  timeout: readyTimeoutMs,
-}, async () => {
+test('a recovered node starts alone, unseals, keeps its data and reports the recovery', async () => {
   // The node has voted in a promotion whose candidate is lost too.
   writeFileSync(join(survivor().dataDirectory, 'promotion-vote'), JSON.stringify({ candidate: nodeAt(1).id }));
   const done = await recover();
@@ -180,9 +174,7 @@ test('a recovered node starts alone, unseals, keeps its data and reports the rec
   });
 });
 
-test('a recovered cluster changes no external system until an operator resumes it', {
-  timeout: readyTimeoutMs,
-}, async () => {
+test('a recovered cluster changes no external system until an operator resumes it', async () => {
   const users = () => database.query(`SELECT 1 FROM pg_roles WHERE rolname LIKE 'v-%'`);
   const dryRun = () => survivor().call('POST', 'sys/leases/resume', { body: { dry_run: true } });
   await waitUntil(async () => (await dryRun()).text.includes('database/creds/app'));
@@ -196,9 +188,7 @@ test('a recovered cluster changes no external system until an operator resumes i
   await waitUntil(async () => (await users()).length === 0);
 });
 
-test('a recovered node without its state refuses to start and leaves its files intact', {
-  timeout: readyTimeoutMs,
-}, async () => {
+test('a recovered node without its state refuses to start and leaves its files intact', async () => {
   await survivor().process.kill();
   const state = join(survivor().dataDirectory, 'state');
   renameSync(state, `${state}.away`);
@@ -212,9 +202,7 @@ test('a recovered node without its state refuses to start and leaves its files i
   await waitUntil(async () => (await survivor().call('GET', 'secret/data/after')).status === 200);
 });
 
-test('a node that was left behind is fenced only with proof of the keys, even after a key rotation', {
-  timeout: readyTimeoutMs,
-}, async () => {
+test('a node that was left behind is fenced only with proof of the keys, even after a key rotation', async () => {
   renameSync(`${nodeAt(2).dataDirectory}.away`, nodeAt(2).dataDirectory);
   expect((await survivor().call('POST', 'sys/rotate')).status).toBe(204);
   // Without its stored proof, the sealed survivor is like a stolen disk that was recovered.

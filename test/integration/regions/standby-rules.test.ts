@@ -39,7 +39,7 @@ beforeAll(async () => {
       routes,
     })),
   ];
-}, 60_000);
+});
 afterAll(() => node.close());
 
 // If this fails for a new route or fact, choose its rule (`EngineSpec.standby`), and update the file with `vitest -u`.

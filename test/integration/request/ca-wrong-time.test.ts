@@ -35,7 +35,7 @@ test('after a rewind, every mount issues valid certificates below the earlier ro
     }),
     { seed: 53, numRuns: 12 },
   );
-}, 120_000);
+});
 
 async function runIncident(
   mounts: readonly EngineHarness[],

@@ -5,7 +5,7 @@ import type { TestNode } from '../../support/cluster/test-node.ts';
 let node: TestNode;
 beforeAll(async () => {
   node = await startTestNode();
-}, 60_000);
+});
 afterAll(async () => await node.close());
 
 test('an alias must refer to an existing auth mount, including the token mount', async () => {

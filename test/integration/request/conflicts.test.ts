@@ -22,9 +22,9 @@ import {
   type RecordedRequest,
   type RecordReplayNode,
   recordReplayNodeId,
-  waitForCondition,
 } from '../../support/recorded-node.fixture.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
+import { waitUntil } from '../../support/wait.ts';
 
 type Data = NonNullable<RecordedRequest['data']>;
 
@@ -90,7 +90,7 @@ beforeAll(async () => {
   const directory = folder.path;
   node = await openRecordReplayNode({ directory, clusterId, staticKey, image, startMs, mounts: createProbeMount });
   node.consensus.proposeControl(bootstrap.controlEntry, () => undefined);
-  await waitForCondition('the node is initialized', () => !node.sealController.isSealed && node.state.appliedIndex > 1);
+  await waitUntil(() => !node.sealController.isSealed && node.state.appliedIndex > 1, 'the node is initialized');
   await write('sys/policies/acl/client', { policy });
   for (const type of ['pki', 'kv-v2', 'kv', 'transit', 'ssh']) await write(`sys/mounts/${type}`, { type });
   for (const type of ['approle', 'userpass']) await write(`sys/auth/${type}`, { type });
@@ -205,7 +205,7 @@ describe('64 concurrent clients see no contention', () => {
     expect(new Set(logins.map(({ entityId }) => entityId)).size).toBe(1);
   });
 
-  test('when they log in as one user, or give a wrong password', { timeout: 90_000 }, async () => {
+  test('when they log in as one user, or give a wrong password', async () => {
     const logInWith = (password: string) => write('auth/userpass/login/anna', { password }, '');
     await write('auth/userpass/users/anna', { password: 'right' });
     await logInWith('right');

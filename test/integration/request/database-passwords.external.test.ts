@@ -18,7 +18,7 @@ let node: TestNode;
 beforeAll(async () => {
   node = await startTestNode();
   await node.call('POST', 'sys/mounts/database', { body: { type: 'database' } });
-}, 60_000);
+});
 afterAll(async () => {
   await node.close();
 });
@@ -40,14 +40,12 @@ describe.each(Object.entries(databaseTestServers))('%s', (name, start) => {
   let server: DatabaseTestServer | undefined;
   beforeAll(async () => {
     server = await start();
-  }, 120_000);
+  });
   afterAll(async () => {
     await server?.stop();
   });
 
-  test('leaks no password to logs, audit, errors, metrics, process arguments or files', {
-    timeout: 240_000,
-  }, async (context) => {
+  test('leaks no password to logs, audit, errors, metrics, process arguments or files', async (context) => {
     if (server === undefined) return context.skip(`${name} is not installed`);
     const failures: AdminResponse[] = [];
     const expectFailure = async (path: string, body?: { readonly [field: string]: unknown }): Promise<void> => {

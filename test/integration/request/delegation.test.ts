@@ -12,7 +12,7 @@ beforeAll(async () => {
   for (const path of ['ca', 'child']) await send('POST', `shop/sys/mounts/${path}`, { type: 'pki' });
   await send('POST', 'shop/ca/root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '720h' });
   await send('POST', 'shop/ca/delegations/child', { mount: 'child', common_name: 'Child', max_ttl: '60h' });
-}, 60_000);
+});
 afterAll(() => node.close());
 
 async function send(method: string, path: string, body?: Fields): Promise<Fields> {
@@ -25,9 +25,7 @@ test("the parent's certificates are stored and audited, whether a request or the
   await send('POST', 'shop/child/config/rotation', { enabled: true, ttl: '60h', parent: 'ca' });
   expect((await send('GET', 'shop/ca/certs?list=true'))['keys']).toHaveLength(2);
   node.advance(31 * 3600_000);
-  await expect
-    .poll(() => send('GET', 'shop/child/rotation'), { timeout: 30_000 })
-    .toMatchObject({ stage: 'prepared', problem: '' });
+  await expect.poll(() => send('GET', 'shop/child/rotation')).toMatchObject({ stage: 'prepared', problem: '' });
   expect((await send('GET', 'shop/ca/certs?list=true'))['keys']).toHaveLength(3);
 
   const { accessor } = await send('GET', 'shop/sys/mounts/child');
@@ -40,7 +38,7 @@ test("the parent's certificates are stored and audited, whether a request or the
       auth: { display_name: `mount-${String(accessor)}` },
     })),
   );
-}, 60_000);
+});
 
 test('a delegation follows its mount to another path, and does not serve a new mount at the old one', async () => {
   const config = { enabled: true, ttl: '60h', parent: 'ca' };

@@ -1,9 +1,9 @@
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitUntil } from '../../support/wait.ts';
 
 // Checks on three real nodes that security settings are durable. The tests depend on their order.
-const timeoutMs = 240_000;
 let cluster: TestCluster;
 let before: object;
 
@@ -33,7 +33,7 @@ beforeAll(async () => {
     expect([path, status < 300 ? '' : text]).toEqual([path, '']);
   }
   before = await readSettings(leader);
-}, timeoutMs);
+});
 
 afterAll(() => cluster.close());
 
@@ -63,33 +63,22 @@ async function triggerLockout(name: string): Promise<readonly number[]> {
   return statuses;
 }
 
-test(
-  'security settings survive a step-down requested at a follower',
-  async () => {
-    const first = await cluster.waitForLeader();
-    const follower = cluster.nodes.find(({ name }) => name !== first.name) ?? expect.unreachable();
-    expect((await follower.call('PUT', 'sys/step-down')).status).toBe(204);
-    const next = await vi.waitUntil(
-      async () => {
-        const leader = await cluster.findLeader();
-        return leader === undefined || leader.name === first.name ? undefined : leader;
-      },
-      { timeout: timeoutMs / 2, interval: 50 },
-    );
-    expect(await readSettings(next)).toEqual(before);
-    expect(await triggerLockout('bob')).toEqual([200, 400, 400, 400, 400]);
-  },
-  timeoutMs,
-);
+test('security settings survive a step-down requested at a follower', async () => {
+  const first = await cluster.waitForLeader();
+  const follower = cluster.nodes.find(({ name }) => name !== first.name) ?? expect.unreachable();
+  expect((await follower.call('PUT', 'sys/step-down')).status).toBe(204);
+  const next = await waitUntil(async () => {
+    const leader = await cluster.findLeader();
+    return leader === undefined || leader.name === first.name ? undefined : leader;
+  });
+  expect(await readSettings(next)).toEqual(before);
+  expect(await triggerLockout('bob')).toEqual([200, 400, 400, 400, 400]);
+});
 
-test(
-  'security settings survive a crash of all nodes',
-  async () => {
-    await Promise.all(cluster.nodes.map(({ process }) => process.kill()));
-    await cluster.open();
-    for (const node of cluster.nodes) await node.waitUntilReady();
-    for (const node of cluster.nodes) expect(await readSettings(node)).toEqual(before);
-    expect(await triggerLockout('eve')).toEqual([200, 400, 400, 400, 400]);
-  },
-  timeoutMs,
-);
+test('security settings survive a crash of all nodes', async () => {
+  await Promise.all(cluster.nodes.map(({ process }) => process.kill()));
+  await cluster.open();
+  for (const node of cluster.nodes) await node.waitUntilReady();
+  for (const node of cluster.nodes) expect(await readSettings(node)).toEqual(before);
+  expect(await triggerLockout('eve')).toEqual([200, 400, 400, 400, 400]);
+});

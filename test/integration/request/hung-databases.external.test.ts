@@ -7,7 +7,6 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 
-const testTimeoutMs = 300_000;
 /** Exceeds the connection pool size, so that some requests queue. */
 const concurrentRequests = 10;
 /** Long enough for a request to get to its database on a busy machine. */
@@ -27,12 +26,12 @@ beforeAll(async () => {
   const postgresql = servers.get('PostgreSQL') ?? expect.unreachable();
   wire = await FaultInjectingProxy.open(postgresql.port);
   await configure('slow', postgresql, wire.port);
-}, testTimeoutMs);
+});
 afterAll(async () => {
   await node.close();
   await wire.close();
   for (const server of new Set(servers.values())) await server.stop();
-}, testTimeoutMs);
+});
 
 async function configure(name: string, server: DatabaseTestServer, port: number): Promise<void> {
   servers.set(name, server);
@@ -66,13 +65,11 @@ async function getAccount(name: string): Promise<void> {
 async function expectNoOrphans(): Promise<void> {
   for (const server of new Set(servers.values()))
     await expect
-      .poll(async () => (await server.listAccounts()).toSorted(), { timeout: testTimeoutMs / 2, interval: 500 })
+      .poll(async () => (await server.listAccounts()).toSorted(), { interval: 500 })
       .toEqual(issued.get(server) ?? []);
 }
 
-test('requests to hung databases time out while other databases keep issuing accounts', {
-  timeout: testTimeoutMs,
-}, async () => {
+test('requests to hung databases time out while other databases keep issuing accounts', async () => {
   const hanging = ['MariaDB', 'Redis', 'slow'].filter((name) => servers.has(name));
   for (const name of hanging) await getAccount(name);
   const resume = Promise.withResolvers<undefined>();
@@ -101,9 +98,7 @@ test('requests to hung databases time out while other databases keep issuing acc
   await expectNoOrphans();
 });
 
-test('requests to a slow database succeed late or time out, without delaying other databases', {
-  timeout: testTimeoutMs,
-}, async () => {
+test('requests to a slow database succeed late or time out, without delaying other databases', async () => {
   await getAccount('slow');
   // Hold each response from the slow database until a request to the healthy database has succeeded.
   let served = 0;
@@ -125,9 +120,7 @@ test('requests to a slow database succeed late or time out, without delaying oth
   await getAccount('slow');
 });
 
-test('a hung database does not delay lease expiry on another connection of the same mount', {
-  timeout: testTimeoutMs,
-}, async () => {
+test('a hung database does not delay lease expiry on another connection of the same mount', async () => {
   const postgresql = servers.get('PostgreSQL') ?? expect.unreachable();
   const role = { db_name: 'PostgreSQL', creation_statements: [postgresql.creationStatement], default_ttl: 2 };
   await node.call('POST', 'database/roles/brief', { body: role });
@@ -138,9 +131,7 @@ test('a hung database does not delay lease expiry on another connection of the s
   try {
     await node.call('POST', 'sys/leases/revoke-prefix/database/creds/hung', { body: { sync: false } });
     const { username } = JSON.parse((await requestCredentials('brief', '90s')).text).data;
-    await expect
-      .poll(async () => await postgresql.listAccounts(), { timeout: 20_000, interval: 200 })
-      .not.toContain(username);
+    await expect.poll(async () => await postgresql.listAccounts(), { interval: 200 }).not.toContain(username);
   } finally {
     resumed.resolve(undefined);
   }

@@ -5,13 +5,12 @@ import { redirectUri, startProvider, testClient } from '@lockstep/auth/jwt/provi
 import { startLdapServer } from '@lockstep/auth/ldap/slapd.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { computePasscode, createMfaUser, getAt, type WriteAsRoot } from '../../support/login-mfa.fixture.ts';
 import { startOpenBaoIfInstalled } from '../../support/reference-server.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 
-vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
 let node: TestNode;
 let methodId: string;
 

@@ -39,7 +39,7 @@ beforeAll(async () => {
   node = await startGrpcTestNode();
   accessor = String(getAt((await node.call('GET', 'sys/auth')).body, 'data.userpass/.accessor'));
   methodId = await createMethod({ method_name: 'app', qr_size: 0 });
-}, 120_000);
+});
 afterAll(async () => await node.close());
 
 function advance(ms: number): void {
@@ -400,4 +400,4 @@ test('a restore revives neither a pending login nor a used code', async () => {
   advance(2 * periodMs);
   expect(summarize(await validate(id, code(user)))).toMatch(/^400 invalid request ID/);
   expect(summarize(await validate(fresh, code(user)))).toBe('token');
-}, 60_000);
+});

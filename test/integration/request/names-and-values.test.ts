@@ -25,8 +25,8 @@ async function createToken(name: string, policy: string): Promise<string> {
 beforeAll(async () => {
   node = await startTestNode();
   for (const type of ['kv-v1', 'kv-v2', 'ssh']) await write(`sys/mounts/${type}`, { type });
-}, 60_000);
-afterAll(async () => await node?.close(), 60_000);
+});
+afterAll(async () => await node?.close());
 
 it.each([
   ['kv-v1/n', secret],

@@ -3,14 +3,13 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 
-const timeout = 90_000;
 let node: TestNode;
 
 beforeAll(async () => {
   node = await startTestNode();
   await node.call('POST', 'sys/mounts/load', { body: { type: 'kv' } });
   await node.call('POST', 'sys/mounts/transit', { body: { type: 'transit' } });
-}, timeout);
+});
 afterAll(() => node.close());
 
 const openSocket = (): Socket => connect(node.config.http.port, '127.0.0.1').setEncoding('latin1');
@@ -50,7 +49,7 @@ function overload(onShed: () => Promise<void>): Promise<readonly string[]> {
   });
 }
 
-test('sheds the excess writes of one token with 503, stores none of them, and serves others', { timeout }, async () => {
+test('sheds the excess writes of one token with 503, stores none of them, and serves others', async () => {
   const created = await node.call('POST', 'auth/token/create', { body: { policies: ['default'] } });
   const token: string = JSON.parse(created.text).auth.client_token;
   const heads = await overload(async () => {
@@ -71,9 +70,9 @@ test('sheds the excess writes of one token with 503, stores none of them, and se
   expect((await node.call('GET', 'sys/diagnostics')).text).toMatch(/"seconds_since_shedding":\d/);
 });
 
-test('stores nothing for a client that has disconnected', { timeout }, async () => {
+test('stores nothing for a client that has disconnected', async () => {
   const socket = openSocket();
   socket.write(encodeWrite('transit/keys/abandoned', '{"type":"rsa-4096"}'), () => socket.destroy());
-  await expect.poll(() => node.audited, { timeout }).toContain('the client has disconnected');
+  await expect.poll(() => node.audited).toContain('the client has disconnected');
   expect((await node.call('GET', 'transit/keys/abandoned')).status).toBe(404);
 });

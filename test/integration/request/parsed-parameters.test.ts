@@ -62,7 +62,7 @@ beforeAll(async () => {
     (group) => [...new Map(group.map((parameter) => [parameter.name, parameter])).values()],
   );
   cases = distinct.flatMap((parameter) => groupSpellings(parameter).map((spellings) => ({ ...parameter, spellings })));
-}, 120_000);
+});
 
 function listParameters({ path, fields }: Pick<Parameter, 'path' | 'fields'>): readonly Parameter[] {
   const inPath: readonly string[] = path.match(/(?<=:)\w+/g) ?? [];
@@ -158,7 +158,7 @@ test('a rule that denies a parameter, or one spelling of a value, decides alike 
     return rules.flatMap((rule) => findDisagreement(one, rule, one.spellings)).slice(0, 1);
   });
   expect(found).toEqual([]);
-}, 120_000);
+});
 
 test("a rule that allows or requires a parameter decides alike for every spelling that passes Vault's check", () => {
   const found = cases.flatMap((one) => {
@@ -178,4 +178,4 @@ test("a rule that allows or requires a parameter decides alike for every spellin
     );
   });
   expect(found).toEqual([]);
-}, 120_000);
+});

@@ -7,7 +7,6 @@ import { listBodyFields } from '../openapi/request-fields.fixture.ts';
 
 // Sends recognizable fake secrets to every input that accepts a secret, in valid and invalid requests. The secrets must
 // appear nowhere except in successful responses.
-const timeoutMs = 120_000;
 let node: TestNode;
 let count = 0;
 const canaries: string[] = [];
@@ -38,7 +37,7 @@ async function send(
 
 beforeAll(async () => {
   node = await startTestNode();
-}, timeoutMs);
+});
 afterAll(() => node.close());
 
 /** Requests that reach a handler with a secret, or that have one in a free-form body. A new engine needs no entry. */
@@ -91,41 +90,37 @@ async function sendDeclaredSecrets(): Promise<void> {
   }
 }
 
-test(
-  'no secret is in a log, an error, a metric or the audit',
-  async () => {
-    await mountEveryEngine(node);
-    await send('POST', 'transit/keys/key', {});
-    await send('POST', 'auth/approle/role/web', {});
-    errorResponses.length = 0;
-    for (const [path, body] of secretInputs) {
-      await send('POST', path, body());
-      // Send malformed bodies, because a parser's error message may quote its input.
-      await send('POST', path, `{"password": "${canary()}", ${canary()}}`);
-      await send('POST', path, JSON.stringify(canary()));
-      await send('POST', path, { ...body(), ttl: canary() });
-      await send('POST', path, body(), canary());
-    }
-    await sendDeclaredSecrets();
-    const wrapped = await send('GET', 'secret/data/a');
-    expect(JSON.stringify(wrapped)).toContain('canary-');
-    const metrics = await fetch(`${node.http}/v1/sys/metrics`, { headers: { 'X-Vault-Token': node.rootToken } });
-    const outputs = {
-      log: node.logged,
-      audit: readFileSync(node.auditFile, 'utf8'),
-      metrics: await metrics.text(),
-      errors: errorResponses.join('\n'),
-    };
-    expect(errorResponses.length).toBeGreaterThan(secretInputs.length);
-    const leaks = Object.entries(outputs).flatMap(([source, text]) =>
-      text
-        .split('\n')
-        .filter((line) =>
-          canaries.some((item) => line.includes(item) || line.includes(Buffer.from(item).toString('base64'))),
-        )
-        .map((line) => `${source}: ${line.slice(0, 400)}`),
-    );
-    expect(leaks).toEqual([]);
-  },
-  timeoutMs,
-);
+test('no secret is in a log, an error, a metric or the audit', async () => {
+  await mountEveryEngine(node);
+  await send('POST', 'transit/keys/key', {});
+  await send('POST', 'auth/approle/role/web', {});
+  errorResponses.length = 0;
+  for (const [path, body] of secretInputs) {
+    await send('POST', path, body());
+    // Send malformed bodies, because a parser's error message may quote its input.
+    await send('POST', path, `{"password": "${canary()}", ${canary()}}`);
+    await send('POST', path, JSON.stringify(canary()));
+    await send('POST', path, { ...body(), ttl: canary() });
+    await send('POST', path, body(), canary());
+  }
+  await sendDeclaredSecrets();
+  const wrapped = await send('GET', 'secret/data/a');
+  expect(JSON.stringify(wrapped)).toContain('canary-');
+  const metrics = await fetch(`${node.http}/v1/sys/metrics`, { headers: { 'X-Vault-Token': node.rootToken } });
+  const outputs = {
+    log: node.logged,
+    audit: readFileSync(node.auditFile, 'utf8'),
+    metrics: await metrics.text(),
+    errors: errorResponses.join('\n'),
+  };
+  expect(errorResponses.length).toBeGreaterThan(secretInputs.length);
+  const leaks = Object.entries(outputs).flatMap(([source, text]) =>
+    text
+      .split('\n')
+      .filter((line) =>
+        canaries.some((item) => line.includes(item) || line.includes(Buffer.from(item).toString('base64'))),
+      )
+      .map((line) => `${source}: ${line.slice(0, 400)}`),
+  );
+  expect(leaks).toEqual([]);
+});

@@ -25,7 +25,7 @@ beforeAll(async () => {
   await node.call('POST', 'ssh/roles/any', {
     body: { key_type: 'ca', allow_user_certificates: true, allowed_users: '*', default_user: 'a' },
   });
-}, 60_000);
+});
 afterAll(() => node.close());
 
 const dsa = buildSlowDsaPrivateKey(256);

@@ -23,8 +23,8 @@ beforeAll(async () => {
   await write('auth/ldap/groups/ci/cd', { policies: 'teams' });
   await write('sys/mounts/old', { type: 'generic' });
   await write('sys/mounts/named', { type: 'plugin', plugin_name: 'transit' });
-}, 60_000);
-afterAll(async () => await node?.close(), 60_000);
+});
+afterAll(async () => await node?.close());
 
 it.each<[string, string, JsonObject | undefined, number, string]>([
   ['POST', 'sys/health', {}, 405, 'unsupported operation'],

@@ -127,7 +127,7 @@ describe('renewal', () => {
       await write(`auth/ldap/${path}`, { policies: '' });
       expect(await renewalStatuses(auth)).toEqual([400]);
     }
-  }, 60_000);
+  });
 
   test('keeps the explicit maximum TTL that the token was issued with', async () => {
     const { path, login, body } = await createRole('approle', { token_explicit_max_ttl: 600 });

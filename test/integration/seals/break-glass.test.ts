@@ -13,7 +13,7 @@ const update = 'sys/generate-root/update';
 let node: TestNode;
 beforeAll(async () => {
   node = await startTestNode({ init: { recovery_shares: 1, recovery_threshold: 1 } });
-}, 60_000);
+});
 afterAll(() => node.close());
 
 test('generate-root and rekey require a permitted token by default', async () => {
@@ -60,7 +60,7 @@ test('break-glass requires the data directory and the seal, and its token expire
   });
   own.advance(3_601_000);
   await waitUntil(async () => (await own.call('GET', 'sys/mounts', { token })).status === 403);
-}, 60_000);
+});
 
 test('break-glass can delete a rate limit that blocks every request', async ({ onTestFinished }) => {
   const own = await startTestNode();
@@ -76,7 +76,7 @@ test('break-glass can delete a rate limit that blocks every request', async ({ o
   expect((await own.call('GET', 'sys/mounts', { token })).status).toBe(429);
   expect((await own.call('DELETE', quota, { token })).status).toBe(204);
   expect((await own.call('GET', 'sys/mounts', { token })).status).toBe(200);
-}, 60_000);
+});
 
 test('the option is a boolean of the HTTP listener', () => {
   const read = (name: 'http' | 'grpc', value: unknown) =>
@@ -105,4 +105,4 @@ test('an operator without any token restarts a node with the option and generate
     data: { policies: ['root'] },
   });
   expect((await node.call('PUT', 'sys/rekey/init', { token: '' })).status).toBe(403);
-}, 60_000);
+});

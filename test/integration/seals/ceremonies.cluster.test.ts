@@ -10,14 +10,13 @@ let sealed: AzureAutoUnsealNode;
 let azure: AzureAutoUnsealNode['azure'];
 let node: TestNode;
 let keys: readonly string[];
-const startTimeoutMs = 60_000;
 
 beforeAll(async () => {
   sealed = await openAzureAutoUnsealNode({ recovery_shares: 5, recovery_threshold: 3 });
   ({ node, azure, recoveryKeys: keys } = sealed);
-}, startTimeoutMs);
+});
 
-afterAll(async () => await sealed?.close(), startTimeoutMs);
+afterAll(async () => await sealed?.close());
 
 function getStrings(body: AdminResponse['body'], name: string): readonly string[] {
   const value = body[name];
@@ -172,69 +171,57 @@ describe('rekey', () => {
     keys = newKeys;
   });
 
-  test(
-    'keeps auto-unseal working, and the new shares unseal the node',
-    async () => {
-      await callOk('PUT', 'sys/mounts/secret', { type: 'kv', options: { version: '2' } });
-      await callOk('POST', 'secret/data/a', { data: { a: '1' } });
-      await node.stop();
-      await node.start();
-      await callOk('PUT', 'sys/seal');
-      expect(await callForError('PUT', 'sys/unseal', { key: keys[0], migrate: true })).toMatch(
-        /^400 migrate can not be given/,
-      );
-      expect(await callOk('GET', 'sys/seal-status')).toMatchObject({ sealed: true });
-      for (const key of keys) await callOk('PUT', 'sys/unseal', { key });
-      await waitUntil(async () => (await node.call('GET', 'secret/data/a')).status === 200);
-    },
-    startTimeoutMs,
-  );
+  test('keeps auto-unseal working, and the new shares unseal the node', async () => {
+    await callOk('PUT', 'sys/mounts/secret', { type: 'kv', options: { version: '2' } });
+    await callOk('POST', 'secret/data/a', { data: { a: '1' } });
+    await node.stop();
+    await node.start();
+    await callOk('PUT', 'sys/seal');
+    expect(await callForError('PUT', 'sys/unseal', { key: keys[0], migrate: true })).toMatch(
+      /^400 migrate can not be given/,
+    );
+    expect(await callOk('GET', 'sys/seal-status')).toMatchObject({ sealed: true });
+    for (const key of keys) await callOk('PUT', 'sys/unseal', { key });
+    await waitUntil(async () => (await node.call('GET', 'secret/data/a')).status === 200);
+  });
 });
 
 describe('the keyring', () => {
-  test(
-    'rotates under load without failing a request, and older data stays readable',
-    async () => {
-      const before = Number(Object((await callOk('GET', 'sys/key-status'))['data']).term);
-      const statuses = new Set<number>();
-      let isDone = false;
-      const load = Array.from({ length: 8 }, async (_, caller) => {
-        for (let at = 0; !isDone; at++) {
-          const path = `secret/data/load/${caller}-${at % 20}`;
-          statuses.add((await node.call('POST', path, { body: { data: { at } } })).status);
-          statuses.add((await node.call('GET', path)).status);
-        }
-      });
-      for (let rotation = 0; rotation < 10; rotation++) await callOk('PUT', 'sys/rotate');
-      isDone = true;
-      await Promise.all(load);
-      expect([...statuses]).toEqual([200]);
-      expect(await callOk('GET', 'sys/key-status')).toMatchObject({
-        data: { term: before + 10, encryptions: expect.any(Number) },
-      });
-      expect(await callOk('GET', 'secret/data/a')).toMatchObject({ data: { data: { a: '1' } } });
-    },
-    startTimeoutMs,
-  );
+  test('rotates under load without failing a request, and older data stays readable', async () => {
+    const before = Number(Object((await callOk('GET', 'sys/key-status'))['data']).term);
+    const statuses = new Set<number>();
+    let isDone = false;
+    const load = Array.from({ length: 8 }, async (_, caller) => {
+      for (let at = 0; !isDone; at++) {
+        const path = `secret/data/load/${caller}-${at % 20}`;
+        statuses.add((await node.call('POST', path, { body: { data: { at } } })).status);
+        statuses.add((await node.call('GET', path)).status);
+      }
+    });
+    for (let rotation = 0; rotation < 10; rotation++) await callOk('PUT', 'sys/rotate');
+    isDone = true;
+    await Promise.all(load);
+    expect([...statuses]).toEqual([200]);
+    expect(await callOk('GET', 'sys/key-status')).toMatchObject({
+      data: { term: before + 10, encryptions: expect.any(Number) },
+    });
+    expect(await callOk('GET', 'secret/data/a')).toMatchObject({ data: { data: { a: '1' } } });
+  });
 
-  test(
-    'rotates automatically after the configured interval',
-    async () => {
-      expect(await callForError('POST', 'sys/rotate/config', { interval: '1h' })).toMatch(/^400 interval must be/);
-      expect(await callForError('POST', 'sys/rotate/config', { max_operations: 5 })).toMatch(
-        /^400 max_operations must be/,
-      );
-      await callOk('POST', 'sys/rotate/config', { interval: '24h' });
-      expect(await callOk('GET', 'sys/rotate/config')).toMatchObject({
-        data: { enabled: true, interval: '24h0m0s', max_operations: 3_865_470_566 },
-      });
-      const { term } = Object((await callOk('GET', 'sys/key-status'))['data']);
-      node.advance(25 * 3_600_000);
-      await waitUntil(async () => Object((await callOk('GET', 'sys/key-status'))['data']).term === term + 1);
-      expect(node.audited).toContain('autopilot');
-    },
-    startTimeoutMs,
-  );
+  test('rotates automatically after the configured interval', async () => {
+    expect(await callForError('POST', 'sys/rotate/config', { interval: '1h' })).toMatch(/^400 interval must be/);
+    expect(await callForError('POST', 'sys/rotate/config', { max_operations: 5 })).toMatch(
+      /^400 max_operations must be/,
+    );
+    await callOk('POST', 'sys/rotate/config', { interval: '24h' });
+    expect(await callOk('GET', 'sys/rotate/config')).toMatchObject({
+      data: { enabled: true, interval: '24h0m0s', max_operations: 3_865_470_566 },
+    });
+    const { term } = Object((await callOk('GET', 'sys/key-status'))['data']);
+    node.advance(25 * 3_600_000);
+    await waitUntil(async () => Object((await callOk('GET', 'sys/key-status'))['data']).term === term + 1);
+    expect(node.audited).toContain('autopilot');
+  });
 });
 
 describe('seals', () => {
@@ -253,25 +240,21 @@ describe('seals', () => {
     expect(await callForError('PUT', 'sys/seals/shamir')).toMatch(/^400 key shares already exist/);
   });
 
-  test(
-    'can be added and removed online, and any remaining seal unseals the node',
-    async () => {
-      expect(await callOk('DELETE', 'sys/seals/static')).toMatchObject({
-        warnings: [expect.stringContaining('Rekey')],
-      });
-      azure.rotateKey();
-      await callOk('PUT', 'sys/seals/azure');
-      await callOk('DELETE', 'sys/seals/shamir');
-      expect(await callOk('GET', 'sys/seals')).toMatchObject({ data: { keys: ['azure'] } });
-      expect(await callForError('DELETE', 'sys/seals/azure')).toMatch(/^400 "azure" is the only seal/);
-      await node.stop();
-      await node.start();
-      expect(await callOk('GET', 'secret/data/a')).toMatchObject({ data: { data: { a: '1' } } });
-      const { data } = await callOk('PUT', 'sys/seals/shamir', { secret_shares: 1, secret_threshold: 1 });
-      expect(Object(data).keys).toHaveLength(1);
-    },
-    startTimeoutMs,
-  );
+  test('can be added and removed online, and any remaining seal unseals the node', async () => {
+    expect(await callOk('DELETE', 'sys/seals/static')).toMatchObject({
+      warnings: [expect.stringContaining('Rekey')],
+    });
+    azure.rotateKey();
+    await callOk('PUT', 'sys/seals/azure');
+    await callOk('DELETE', 'sys/seals/shamir');
+    expect(await callOk('GET', 'sys/seals')).toMatchObject({ data: { keys: ['azure'] } });
+    expect(await callForError('DELETE', 'sys/seals/azure')).toMatch(/^400 "azure" is the only seal/);
+    await node.stop();
+    await node.start();
+    expect(await callOk('GET', 'secret/data/a')).toMatchObject({ data: { data: { a: '1' } } });
+    const { data } = await callOk('PUT', 'sys/seals/shamir', { secret_shares: 1, secret_threshold: 1 });
+    expect(Object(data).keys).toHaveLength(1);
+  });
 
   test('rejects a seal that denies access, and reports the cause in a metric', async () => {
     azure.failWith = 403;

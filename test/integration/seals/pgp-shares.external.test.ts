@@ -5,7 +5,6 @@ import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 
 // Tests PGP-encrypted key shares and root tokens by decrypting them with GnuPG. The tests share state and run in order.
-const startTimeoutMs = 60_000;
 const gpg: Gpg | undefined = openGpg();
 let publicKeys: readonly string[] = [];
 let node: TestNode;
@@ -36,12 +35,12 @@ beforeAll(async () => {
   const init = { recovery_shares: 2, recovery_threshold: 2, recovery_pgp_keys: publicKeys, root_token_pgp_key: ann };
   node = await startTestNode({ init, readToken: decrypt });
   shares = getStrings(node.initResponse, 'recovery_keys').map((share) => decrypt(share, 'hex'));
-}, startTimeoutMs);
+});
 
 afterAll(async () => {
   await node?.close();
   gpg?.close();
-}, startTimeoutMs);
+});
 
 beforeEach((context) => {
   if (gpg === undefined) context.skip('gpg is not installed');
@@ -99,4 +98,4 @@ test('rotates the root key without shares if only auto-unseal seals protect it',
   await node.stop();
   await node.start();
   expect(await callOk('GET', 'sys/seals')).toMatchObject({ data: { keys: ['static'] } });
-}, 60_000);
+});

@@ -13,9 +13,8 @@ for (const name of ['east', 'west']) writeFileSync(join(folder, name), randomByt
 const schema = createSealsSchema({ file: join(folder, 'node.json'), env: {}, isDev: true, dataDirectory: folder });
 const configure = (name: string, key_file = name): readonly ConfiguredSeal[] =>
   schema.parse({ type: 'static', name, key_file });
-const options = { timeout: 30_000 };
 
-test('a named static seal replaces the one that an earlier build recorded as "static"', options, async () => {
+test('a named static seal replaces the one that an earlier build recorded as "static"', async () => {
   const seals = [...configure('static', 'east')];
   const node = await startTestNode({ change: (config) => ({ ...config, seals }) });
   onTestFinished(() => node.close());
@@ -40,7 +39,7 @@ test('a named static seal replaces the one that an earlier build recorded as "st
   expect((await node.call('GET', 'sys/seals')).body['data']).toMatchObject({ keys: ['west', 'east'] });
 });
 
-test('automatic initialization does not retry invalid seals', options, async () => {
+test('automatic initialization does not retry invalid seals', async () => {
   const seals = [...configure('east'), ...configure('east')];
   await using cluster = await TestCluster.create({ isInProcess: true, change: (config) => ({ ...config, seals }) });
   await cluster.open();

@@ -6,7 +6,6 @@ import { openAzureAutoUnsealNode, type AzureAutoUnsealNode } from '../../support
 
 // Tests restoring a snapshot into a cluster that lacks the original key file. The snapshot has two other seals: Azure
 // Key Vault and key shares.
-const timeoutMs = 120_000;
 const snapshot = 'sys/storage/raft/snapshot';
 let saved: AzureAutoUnsealNode;
 let other: TestNode;
@@ -15,11 +14,11 @@ beforeAll(async () => {
   saved = await openAzureAutoUnsealNode({ recovery_shares: 3, recovery_threshold: 2 });
   const seals = saved.node.config.seals.filter(({ name }) => name === 'azure');
   other = await startTestNode({ change: (config) => ({ ...config, seals }) });
-}, timeoutMs);
+});
 afterAll(async () => {
   await other?.close();
   await saved?.close();
-}, timeoutMs);
+});
 
 async function exchange(
   node: TestNode,
@@ -37,27 +36,23 @@ async function exchange(
   return new Uint8Array(content);
 }
 
-test(
-  'restores a snapshot with the remaining seal if one of two is lost',
-  async () => {
-    const { node } = saved;
-    await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv', options: { version: '2' } } });
-    await node.call('POST', 'secret/data/a', { body: { data: { value: 'kept' } } });
-    // Write during the restore. These writes use the old encryption keys but may be ordered after the restore in the
-    // Raft log.
-    const controller = new AbortController();
-    const writers = Array.from({ length: 4 }, async (_, writer) => {
-      while (!controller.signal.aborted) await other.call('POST', `cubbyhole/${writer}`, { body: { a: 1 } });
-    });
-    await exchange(other, `${snapshot}-force`, await exchange(node, snapshot));
-    controller.abort();
-    await Promise.all(writers);
-    const read = { token: node.rootToken };
-    await waitUntil(async () => (await other.call('GET', 'secret/data/a', read)).status === 200);
-    expect((await other.call('GET', 'secret/data/a', read)).body).toMatchObject({ data: { data: { value: 'kept' } } });
-    expect((await other.call('GET', 'sys/seals', read)).body).toMatchObject({
-      data: { keys: ['static', 'azure', 'shamir'] },
-    });
-  },
-  timeoutMs,
-);
+test('restores a snapshot with the remaining seal if one of two is lost', async () => {
+  const { node } = saved;
+  await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv', options: { version: '2' } } });
+  await node.call('POST', 'secret/data/a', { body: { data: { value: 'kept' } } });
+  // Write during the restore. These writes use the old encryption keys but may be ordered after the restore in the
+  // Raft log.
+  const controller = new AbortController();
+  const writers = Array.from({ length: 4 }, async (_, writer) => {
+    while (!controller.signal.aborted) await other.call('POST', `cubbyhole/${writer}`, { body: { a: 1 } });
+  });
+  await exchange(other, `${snapshot}-force`, await exchange(node, snapshot));
+  controller.abort();
+  await Promise.all(writers);
+  const read = { token: node.rootToken };
+  await waitUntil(async () => (await other.call('GET', 'secret/data/a', read)).status === 200);
+  expect((await other.call('GET', 'secret/data/a', read)).body).toMatchObject({ data: { data: { value: 'kept' } } });
+  expect((await other.call('GET', 'sys/seals', read)).body).toMatchObject({
+    data: { keys: ['static', 'azure', 'shamir'] },
+  });
+});

@@ -15,8 +15,8 @@ beforeAll(async () => {
   other = await startTestNode();
   expect((await other.call('POST', 'sys/mounts/transit', { body: { type: 'transit' } })).status).toBe(204);
   expect((await other.call('POST', 'transit/keys/unseal', { body: {} })).status).toBeLessThan(300);
-}, 60_000);
-afterAll(async () => await other?.close(), 60_000);
+});
+afterAll(async () => await other?.close());
 
 const createSeal = (token: string) =>
   createEnvelopeSeal(

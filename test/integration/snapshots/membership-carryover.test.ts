@@ -59,4 +59,4 @@ test('the cluster CA survives a forced restore, a restart before the unseal and 
   await target.call('PUT', 'sys/unseal', unseal);
   await waitUntil(async () => !existsSync(file));
   expect(await readCaPin()).toBe(pin);
-}, 90_000);
+});

@@ -4,11 +4,12 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { encodeControlEntry } from '@lockstep/server/apply/control-entry';
 import { playRecording } from '../../support/play-recording.fixture.ts';
-import { openRecordReplayNode, type RecordReplayNode, waitForCondition } from '../../support/recorded-node.fixture.ts';
+import { openRecordReplayNode, type RecordReplayNode } from '../../support/recorded-node.fixture.ts';
 import { installSnapshotFile, writeSnapshotFile } from '../../support/snapshot-files.fixture.ts';
 import { readRecordedLogEntries, readRecording, oldestRecording } from '../../support/recording.fixture.ts';
 import { openStateDb } from '@lockstep/storage/state-db';
 import { saveSnapshotToBuffer } from '../../support/save-to-memory.fixture.ts';
+import { waitUntil } from '../../support/wait.ts';
 
 const recording = oldestRecording;
 const { clusterId, rootToken, staticKey, endMs } = readRecording(recording);
@@ -82,19 +83,19 @@ describe('a restore whose file is not available yet', () => {
     const versionBefore = keyVersion();
     proposeRestore(getFileId(file));
     rotate();
-    await waitForCondition('the restore is committed', isPending);
+    await waitUntil(isPending, 'the restore is committed');
     const restoreIndex = node.restores.pending?.index ?? expect.unreachable();
-    await waitForCondition('the next entry is committed', () => node.consensus.status().raft.commit > restoreIndex);
+    await waitUntil(() => node.consensus.status().raft.commit > restoreIndex, 'the next entry is committed');
     expect([node.state.appliedIndex, keyVersion()]).toEqual([before, versionBefore]);
 
     await restart();
-    await waitForCondition('the restore is found in the log again', isPending);
+    await waitUntil(isPending, 'the restore is found in the log again');
     expect(node.state.appliedIndex).toBeLessThan(restoreIndex);
     expect(keyVersion()).toBe(versionBefore);
     await deliverFile(file);
-    await waitForCondition('the restore is installed', () => node.state.appliedIndex > restoreIndex);
+    await waitUntil(() => node.state.appliedIndex > restoreIndex, 'the restore is installed');
     expect(node.state.restored).toMatchObject({ index: restoreIndex, savedId: getFileId(file) });
-    await waitForCondition('the next control entry takes effect', () => keyVersion() === versionBefore + 1);
+    await waitUntil(() => keyVersion() === versionBefore + 1, 'the next control entry takes effect');
     expect(await read()).toEqual({ n: 1 });
     await write(3);
 
@@ -108,10 +109,10 @@ describe('a restore whose file is not available yet', () => {
     await write(1);
     const file = await save();
     proposeRestore('ab'.repeat(32));
-    await waitForCondition('the first is committed', isPending);
+    await waitUntil(isPending, 'the first is committed');
     proposeRestore(getFileId(file));
     await deliverFile(file);
-    await waitForCondition('the second restore is installed', () => node.state.restored?.savedId === getFileId(file));
+    await waitUntil(() => node.state.restored?.savedId === getFileId(file), 'the second restore is installed');
     await write(4);
     expect(await read()).toEqual({ n: 4 });
   });
@@ -125,7 +126,7 @@ test('repeats a restore if the state predates it but the control record is newer
   await write(2);
   const earlier = await writeSnapshotFile(node.state, directory);
   proposeRestore(getFileId(file));
-  await waitForCondition('the restore is installed', () => isRestored() && !isPending());
+  await waitUntil(() => isRestored() && !isPending(), 'the restore is installed');
   const { controlIndex, controlRecord, appliedIndex } = node.state;
   const image = node.image();
   await node.close();
@@ -145,7 +146,7 @@ test('repeats a restore if the state predates it but the control record is newer
   await state.close();
 
   node = await openRecordReplayNode({ ...nodeOptions(), image });
-  await waitForCondition('the log is applied', () => node.state.appliedIndex >= appliedIndex);
+  await waitUntil(() => node.state.appliedIndex >= appliedIndex, 'the log is applied');
   expect(node.state.restored).toMatchObject({ index: appliedIndex });
   expect(await read()).toEqual({ n: 1 });
 });
@@ -156,7 +157,7 @@ test("advances the log time to the restore's time, also after a restart", async 
   await deliverFile(file);
   const later = node.clock.wallMs() + 3_600_000;
   proposeRestore(getFileId(file), later);
-  await waitForCondition('the restore is installed', () => isRestored() && !isPending());
+  await waitUntil(() => isRestored() && !isPending(), 'the restore is installed');
   expect(node.machine.lastTimeMs()).toBe(later);
   await restart();
   expect(node.machine.lastTimeMs()).toBe(later);
@@ -165,7 +166,7 @@ test("advances the log time to the restore's time, also after a restart", async 
 test('drops a pending restore that a newer Raft snapshot covers', async () => {
   await startNode();
   proposeRestore('cd'.repeat(32));
-  await waitForCondition('it is committed', isPending);
+  await waitUntil(isPending, 'it is committed');
   const { index } = node.restores.pending ?? expect.unreachable();
   node.restores.onSnapshotInstalled(node.state.appliedIndex);
   expect(isPending()).toBe(true);

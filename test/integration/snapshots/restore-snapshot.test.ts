@@ -11,7 +11,6 @@ import { RecordSealer } from '@lockstep/seal/record-sealer';
 import { encodeSealConfiguration } from '@lockstep/seal/seal-configuration';
 import { afterEach, describe, expect, test } from 'vitest';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
-import { waitForCondition } from '../../support/recorded-node.fixture.ts';
 import {
   buildChunkAssociatedData,
   SavedSnapshotParser,
@@ -28,6 +27,7 @@ import { encodeFactVersionUpgrade } from '@lockstep/engine-system/fact-version';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
 import { openRestoreTestNode, recordedClusterId, type RestoreTestNode } from '../../support/restoring-node.fixture.ts';
+import { waitUntil } from '../../support/wait.ts';
 
 let restoring: RestoreTestNode;
 afterEach(() => restoring.close());
@@ -399,7 +399,7 @@ describe('a restore', () => {
     node.sealController.submitShare(other.shares[0]!.reveal().toString('hex'));
     node.sealController.submitShare(other.shares[2]!.reveal().toString('hex'));
     expect(node.sealController.isSealed).toBe(false);
-    await waitForCondition('the state is restored', () => node.state.appliedIndex >= index);
+    await waitUntil(() => node.state.appliedIndex >= index, 'the state is restored');
     expect(node.state.restored).toMatchObject({ index });
   });
 });

@@ -6,7 +6,6 @@ import { waitUntil } from '../../support/wait.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
 // Tests restores on three nodes whose free disk space is simulated.
-const timeoutMs = 180_000;
 const ampleBytes = 2 ** 40;
 let cluster: TestCluster;
 let file: Buffer;
@@ -16,7 +15,7 @@ beforeAll(async () => {
   await (await cluster.waitForLeader()).call('POST', 'sys/mounts/secret', { body: { type: 'kv' } });
   await write('saved');
   file = Buffer.from(await (await callSnapshot('GET')).arrayBuffer());
-}, timeoutMs);
+});
 afterAll(() => cluster.close());
 
 async function findFollower(): Promise<TestNode> {
@@ -53,42 +52,34 @@ async function freeDisk(node: TestNode): Promise<void> {
 test.each([
   ['the leader', findLeader, () => /^not enough disk space for .* enlarge the volume/],
   ['one follower', findFollower, (name: string) => new RegExp(`^node ${name}: not enough disk .*nothing was changed$`)],
-])(
-  'refuses a restore if %s lacks space, and keeps serving',
-  async (what, find, message) => {
-    const short = await find();
-    await fillDisk(short);
-    await write(what);
-    const response = await callSnapshot('POST', file);
-    const errors = [expect.stringMatching(message(short.name))];
-    expect([response.status, await response.json()]).toEqual([507, { errors }]);
-    for (const node of cluster.nodes) expect([await read(node), listFiles(node)]).toEqual([{ value: what }, []]);
-    await write('afterwards');
-    await freeDisk(short);
-  },
-  timeoutMs,
-);
+])('refuses a restore if %s lacks space, and keeps serving', async (what, find, message) => {
+  const short = await find();
+  await fillDisk(short);
+  await write(what);
+  const response = await callSnapshot('POST', file);
+  const errors = [expect.stringMatching(message(short.name))];
+  expect([response.status, await response.json()]).toEqual([507, { errors }]);
+  for (const node of cluster.nodes) expect([await read(node), listFiles(node)]).toEqual([{ value: what }, []]);
+  await write('afterwards');
+  await freeDisk(short);
+});
 
-test(
-  "a node that missed a restore fetches a peer's state if the others deleted the file to make room",
-  async () => {
-    const down = await findFollower();
-    await down.stop();
-    expect((await callSnapshot('POST', file)).status).toBe(200);
-    const leader = await cluster.waitForLeader();
-    const follower = cluster.nodes.find((node) => node !== leader && node !== down)!;
-    expect(await read(follower)).toEqual({ value: 'saved' });
-    const other = Buffer.from(await (await callSnapshot('GET')).arrayBuffer());
-    for (const node of [follower, leader]) {
-      expect(listFiles(node)).toHaveLength(1);
-      await fillDisk(node);
-      expect((await callSnapshot('POST', other)).status).toBe(507);
-      expect(listFiles(node)).toEqual([]);
-      await freeDisk(node);
-    }
-    await down.open();
-    await expect.poll(() => read(down), { timeout: timeoutMs }).toEqual({ value: 'saved' });
-    expect(down.logged).toContain('whose file no peer supplies');
-  },
-  timeoutMs,
-);
+test("a node that missed a restore fetches a peer's state if the others deleted the file to make room", async () => {
+  const down = await findFollower();
+  await down.stop();
+  expect((await callSnapshot('POST', file)).status).toBe(200);
+  const leader = await cluster.waitForLeader();
+  const follower = cluster.nodes.find((node) => node !== leader && node !== down)!;
+  expect(await read(follower)).toEqual({ value: 'saved' });
+  const other = Buffer.from(await (await callSnapshot('GET')).arrayBuffer());
+  for (const node of [follower, leader]) {
+    expect(listFiles(node)).toHaveLength(1);
+    await fillDisk(node);
+    expect((await callSnapshot('POST', other)).status).toBe(507);
+    expect(listFiles(node)).toEqual([]);
+    await freeDisk(node);
+  }
+  await down.open();
+  await expect.poll(() => read(down)).toEqual({ value: 'saved' });
+  expect(down.logged).toContain('whose file no peer supplies');
+});

@@ -9,12 +9,11 @@ import type { TestNode } from '../../support/cluster/test-node.ts';
 import { extractSnapshotArchive } from '@lockstep/storage/snapshot-archive/archive';
 
 // Tests snapshot restores on a cluster of three node processes.
-const timeoutMs = 180_000;
 let cluster: TestCluster;
 
 beforeAll(async () => {
   cluster = await TestCluster.start({ nodes: 3, hasTls: true, hasKv: true });
-}, 3 * timeoutMs);
+});
 afterAll(() => cluster.close());
 
 interface RawResponse {
@@ -86,174 +85,140 @@ const readFromAllNodes = async (path: string): Promise<readonly unknown[]> =>
 describe('a cluster', () => {
   let saved: Buffer;
 
-  test(
-    'redirects a restore from a follower to the leader',
-    async () => {
-      const leader = await cluster.waitForLeader();
-      const follower = cluster.nodes.find((node) => node !== leader)!;
-      const body = await save(cluster, follower);
-      const refused = await exchange(cluster, follower, { method: 'POST', path: 'sys/storage/raft/snapshot', body });
-      expect(refused.status).toBe(307);
-      expect(refused.body.toString()).toContain(`this node is not the leader; send the restore to ${leader.http}`);
-    },
-    timeoutMs,
-  );
+  test('redirects a restore from a follower to the leader', async () => {
+    const leader = await cluster.waitForLeader();
+    const follower = cluster.nodes.find((node) => node !== leader)!;
+    const body = await save(cluster, follower);
+    const refused = await exchange(cluster, follower, { method: 'POST', path: 'sys/storage/raft/snapshot', body });
+    expect(refused.status).toBe(307);
+    expect(refused.body.toString()).toContain(`this node is not the leader; send the restore to ${leader.http}`);
+  });
 
-  test(
-    'refuses a chunked restore on a follower, because its client cannot send the file again',
-    async () => {
-      const leader = await cluster.waitForLeader();
-      const follower = cluster.nodes.find((node) => node !== leader)!;
-      const sent = { method: 'POST', body: await save(cluster, follower), headers: { 'Transfer-Encoding': 'chunked' } };
-      const refused = await exchange(cluster, follower, { ...sent, path: 'sys/storage/raft/snapshot' });
-      expect(refused.status).toBe(503);
-      expect(refused.body.toString()).toContain(`this node is not the leader; send the restore to ${leader.http}`);
-    },
-    timeoutMs,
-  );
+  test('refuses a chunked restore on a follower, because its client cannot send the file again', async () => {
+    const leader = await cluster.waitForLeader();
+    const follower = cluster.nodes.find((node) => node !== leader)!;
+    const sent = { method: 'POST', body: await save(cluster, follower), headers: { 'Transfer-Encoding': 'chunked' } };
+    const refused = await exchange(cluster, follower, { ...sent, path: 'sys/storage/raft/snapshot' });
+    expect(refused.status).toBe(503);
+    expect(refused.body.toString()).toContain(`this node is not the leader; send the restore to ${leader.http}`);
+  });
 
-  test(
-    'restores the saved data on every node and accepts new writes',
-    async () => {
-      await put(cluster, 'kept', 'old');
-      saved = await save(cluster, cluster.nodes[2]!);
-      await put(cluster, 'kept', 'new');
-      await put(cluster, 'later', 'gone with the restore');
-      const { status, text } = await restore(cluster, saved);
-      expect(text).toContain('"sealed":false');
-      expect(status).toBe(200);
-      expect(await readFromAllNodes('kept')).toEqual(['old', 'old', 'old']);
-      expect(await readFromAllNodes('later')).toEqual([undefined, undefined, undefined]);
-      await put(cluster, 'after', '1');
-      await put(cluster, 'kept', 'newer');
-      expect(await readFromAllNodes('after')).toEqual(['1', '1', '1']);
-      expect(await readFromAllNodes('kept')).toEqual(['newer', 'newer', 'newer']);
-    },
-    timeoutMs,
-  );
+  test('restores the saved data on every node and accepts new writes', async () => {
+    await put(cluster, 'kept', 'old');
+    saved = await save(cluster, cluster.nodes[2]!);
+    await put(cluster, 'kept', 'new');
+    await put(cluster, 'later', 'gone with the restore');
+    const { status, text } = await restore(cluster, saved);
+    expect(text).toContain('"sealed":false');
+    expect(status).toBe(200);
+    expect(await readFromAllNodes('kept')).toEqual(['old', 'old', 'old']);
+    expect(await readFromAllNodes('later')).toEqual([undefined, undefined, undefined]);
+    await put(cluster, 'after', '1');
+    await put(cluster, 'kept', 'newer');
+    expect(await readFromAllNodes('after')).toEqual(['1', '1', '1']);
+    expect(await readFromAllNodes('kept')).toEqual(['newer', 'newer', 'newer']);
+  });
 
-  test(
-    'treats limited-use and wrapping tokens as spent after a restore',
-    async () => {
-      const leader = await cluster.waitForLeader();
-      const createToken = async (input: object): Promise<string> => {
-        const { body } = await leader.call('POST', 'auth/token/create', { body: { policies: ['default'], ...input } });
-        return (body as { auth: { client_token: string } }).auth.client_token;
-      };
-      const [twoUseToken, unlimitedToken] = [await createToken({ num_uses: 2 }), await createToken({})];
-      const wrap = { 'X-Vault-Wrap-TTL': '5m' };
-      const { body } = await callWithToken(cluster.rootToken, {
-        method: 'GET',
-        path: 'secret/data/kept',
-        headers: wrap,
-      });
-      const { token: wrapping } = (body as { wrap_info: { token: string } }).wrap_info;
-      const unwrap = { method: 'POST', path: 'sys/wrapping/unwrap' };
-      const lookup = { method: 'GET', path: 'auth/token/lookup-self' };
-      const before = await save(cluster, leader);
-      expect((await callWithToken(wrapping, unwrap)).status).toBe(200);
-      for (const status of [200, 200, 403]) expect((await callWithToken(twoUseToken, lookup)).status).toBe(status);
-      expect((await restore(cluster, before)).status).toBe(200);
-      for (const node of cluster.nodes) {
-        expect((await callWithToken(wrapping, { ...unwrap, node })).status).toBe(400);
-        expect((await callWithToken(twoUseToken, { ...lookup, node })).status).toBe(403);
-        expect((await callWithToken(unlimitedToken, { ...lookup, node })).status).toBe(200);
-      }
-      expect((await callWithToken(await createToken({ num_uses: 1 }), lookup)).status).toBe(200);
-    },
-    timeoutMs,
-  );
+  test('treats limited-use and wrapping tokens as spent after a restore', async () => {
+    const leader = await cluster.waitForLeader();
+    const createToken = async (input: object): Promise<string> => {
+      const { body } = await leader.call('POST', 'auth/token/create', { body: { policies: ['default'], ...input } });
+      return (body as { auth: { client_token: string } }).auth.client_token;
+    };
+    const [twoUseToken, unlimitedToken] = [await createToken({ num_uses: 2 }), await createToken({})];
+    const wrap = { 'X-Vault-Wrap-TTL': '5m' };
+    const { body } = await callWithToken(cluster.rootToken, {
+      method: 'GET',
+      path: 'secret/data/kept',
+      headers: wrap,
+    });
+    const { token: wrapping } = (body as { wrap_info: { token: string } }).wrap_info;
+    const unwrap = { method: 'POST', path: 'sys/wrapping/unwrap' };
+    const lookup = { method: 'GET', path: 'auth/token/lookup-self' };
+    const before = await save(cluster, leader);
+    expect((await callWithToken(wrapping, unwrap)).status).toBe(200);
+    for (const status of [200, 200, 403]) expect((await callWithToken(twoUseToken, lookup)).status).toBe(status);
+    expect((await restore(cluster, before)).status).toBe(200);
+    for (const node of cluster.nodes) {
+      expect((await callWithToken(wrapping, { ...unwrap, node })).status).toBe(400);
+      expect((await callWithToken(twoUseToken, { ...lookup, node })).status).toBe(403);
+      expect((await callWithToken(unlimitedToken, { ...lookup, node })).status).toBe(200);
+    }
+    expect((await callWithToken(await createToken({ num_uses: 1 }), lookup)).status).toBe(200);
+  });
 
-  test(
-    'catches up a node that was down during a restore',
-    async () => {
-      const leader = await cluster.waitForLeader();
-      const down = cluster.nodes.find((node) => node !== leader)!;
-      await down.process.kill();
-      await put(cluster, 'while-down', 'gone');
-      expect((await restore(cluster, saved)).status).toBe(200);
-      await put(cluster, 'since', 'there');
-      await down.open();
-      await down.waitUntilReady();
-      expect(await readFromAllNodes('while-down')).toEqual([undefined, undefined, undefined]);
-      expect(await readFromAllNodes('since')).toEqual(['there', 'there', 'there']);
-      expect(await readFromAllNodes('kept')).toEqual(['old', 'old', 'old']);
-    },
-    timeoutMs,
-  );
+  test('catches up a node that was down during a restore', async () => {
+    const leader = await cluster.waitForLeader();
+    const down = cluster.nodes.find((node) => node !== leader)!;
+    await down.process.kill();
+    await put(cluster, 'while-down', 'gone');
+    expect((await restore(cluster, saved)).status).toBe(200);
+    await put(cluster, 'since', 'there');
+    await down.open();
+    await down.waitUntilReady();
+    expect(await readFromAllNodes('while-down')).toEqual([undefined, undefined, undefined]);
+    expect(await readFromAllNodes('since')).toEqual(['there', 'there', 'there']);
+    expect(await readFromAllNodes('kept')).toEqual(['old', 'old', 'old']);
+  });
 
-  test(
-    'restores on all nodes or none if the leader dies during a restore',
-    async () => {
-      const leader = await cluster.waitForLeader();
-      const file = await save(cluster, leader);
-      await put(cluster, 'kept', 'before the restore');
-      const restoring = restore(cluster, file).then(
-        ({ status }) => status,
-        () => undefined,
-      );
-      // Kill the leader as soon as a follower has received the snapshot file. At that point, the leader is about to
-      // propose the restore.
-      const other = cluster.nodes.find((node) => node !== leader)!;
-      const id = await readSavedId(file);
-      await expect
-        .poll(() => existsSync(join(other.dataDirectory, 'restores', `${id}.saved`)), { interval: 1 })
-        .toBe(true);
-      await leader.process.kill();
-      const status = await restoring;
-      await leader.open();
-      await Promise.all(cluster.nodes.map((node) => node.waitUntilReady()));
-      const values = await readFromAllNodes('kept');
-      expect(new Set(values).size).toBe(1);
-      expect(status === 200 ? ['old'] : ['old', 'before the restore']).toContain(values[0]);
-      await put(cluster, 'since', 'there');
-    },
-    timeoutMs,
-  );
+  test('restores on all nodes or none if the leader dies during a restore', async () => {
+    const leader = await cluster.waitForLeader();
+    const file = await save(cluster, leader);
+    await put(cluster, 'kept', 'before the restore');
+    const restoring = restore(cluster, file).then(
+      ({ status }) => status,
+      () => undefined,
+    );
+    // Kill the leader as soon as a follower has received the snapshot file. At that point, the leader is about to
+    // propose the restore.
+    const other = cluster.nodes.find((node) => node !== leader)!;
+    const id = await readSavedId(file);
+    await expect
+      .poll(() => existsSync(join(other.dataDirectory, 'restores', `${id}.saved`)), { interval: 1 })
+      .toBe(true);
+    await leader.process.kill();
+    const status = await restoring;
+    await leader.open();
+    await Promise.all(cluster.nodes.map((node) => node.waitUntilReady()));
+    const values = await readFromAllNodes('kept');
+    expect(new Set(values).size).toBe(1);
+    expect(status === 200 ? ['old'] : ['old', 'before the restore']).toContain(values[0]);
+    await put(cluster, 'since', 'there');
+  });
 
-  test(
-    'keeps the restored state after all nodes are killed and restarted',
-    async () => {
-      await Promise.all(cluster.nodes.map((node) => node.process.kill()));
-      for (const node of cluster.nodes) await node.open();
-      await Promise.all(cluster.nodes.map((node) => node.waitUntilReady()));
-      expect(await readFromAllNodes('since')).toEqual(['there', 'there', 'there']);
-      expect(new Set(await readFromAllNodes('kept')).size).toBe(1);
-    },
-    timeoutMs,
-  );
+  test('keeps the restored state after all nodes are killed and restarted', async () => {
+    await Promise.all(cluster.nodes.map((node) => node.process.kill()));
+    for (const node of cluster.nodes) await node.open();
+    await Promise.all(cluster.nodes.map((node) => node.waitUntilReady()));
+    expect(await readFromAllNodes('since')).toEqual(['there', 'there', 'there']);
+    expect(new Set(await readFromAllNodes('kept')).size).toBe(1);
+  });
 });
 
-test(
-  "another cluster's snapshot requires force, and unseals with its original seal",
-  async () => {
-    await put(cluster, 'moved', 'along');
-    const file = await save(cluster, await cluster.waitForLeader());
-    await using other = await TestCluster.start({ hasTls: true, hasKv: true });
-    await put(other, 'own', 'of the other');
-    const refused = await restore(other, file);
-    expect([refused.status, refused.text]).toEqual([400, expect.stringMatching(/restore it by force/)]);
-    const unopened = await restore(other, file, true);
-    expect([unopened.status, unopened.text]).toEqual([
-      400,
-      expect.stringMatching(/seals that this node can't open \(static\)/),
-    ]);
-    expect(await readValue(other.nodes[0]!, 'own')).toBe('of the other');
+test("another cluster's snapshot requires force, and unseals with its original seal", async () => {
+  await put(cluster, 'moved', 'along');
+  const file = await save(cluster, await cluster.waitForLeader());
+  await using other = await TestCluster.start({ hasTls: true, hasKv: true });
+  await put(other, 'own', 'of the other');
+  const refused = await restore(other, file);
+  expect([refused.status, refused.text]).toEqual([400, expect.stringMatching(/restore it by force/)]);
+  const unopened = await restore(other, file, true);
+  expect([unopened.status, unopened.text]).toEqual([
+    400,
+    expect.stringMatching(/seals that this node can't open \(static\)/),
+  ]);
+  expect(await readValue(other.nodes[0]!, 'own')).toBe('of the other');
 
-    // Give the new cluster the same seal key, as if both used one KMS key.
-    await using destination = await TestCluster.create({ hasTls: true, hasKv: true });
-    copyFileSync(join(cluster.directory, 'seal.key'), join(destination.directory, 'seal.key'));
-    await destination.start();
-    const accepted = await restore(destination, file, true);
-    expect([accepted.status, accepted.text]).toEqual([200, expect.stringMatching(/"sealed":false/)]);
-    // The restore replaced the destination's root token with that of the source cluster.
-    const [node] = destination.nodes;
-    await expect
-      .poll(() => exchange(cluster, node!, { method: 'GET', path: 'secret/data/moved' }, destination.caFile), {
-        timeout: timeoutMs,
-      })
-      .toMatchObject({ status: 200 });
-    expect((await node!.call('GET', 'secret/data/own')).status).toBe(403);
-  },
-  timeoutMs,
-);
+  // Give the new cluster the same seal key, as if both used one KMS key.
+  await using destination = await TestCluster.create({ hasTls: true, hasKv: true });
+  copyFileSync(join(cluster.directory, 'seal.key'), join(destination.directory, 'seal.key'));
+  await destination.start();
+  const accepted = await restore(destination, file, true);
+  expect([accepted.status, accepted.text]).toEqual([200, expect.stringMatching(/"sealed":false/)]);
+  // The restore replaced the destination's root token with that of the source cluster.
+  const [node] = destination.nodes;
+  await expect
+    .poll(() => exchange(cluster, node!, { method: 'GET', path: 'secret/data/moved' }, destination.caFile))
+    .toMatchObject({ status: 200 });
+  expect((await node!.call('GET', 'secret/data/own')).status).toBe(403);
+});

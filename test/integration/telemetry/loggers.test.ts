@@ -37,7 +37,7 @@ test('changes the level of one logger, and reverts it', async () => {
   expect(node.logged.slice(before.length)).not.toContain('request-completed');
 });
 
-test('SIGHUP reloads log_level, and an invalid level changes nothing', { timeout: 90_000 }, async () => {
+test('SIGHUP reloads log_level, and an invalid level changes nothing', async () => {
   const cluster = await TestCluster.create({ nodes: 0 });
   onTestFinished(() => cluster.close());
   const member = await cluster.bootstrap('node-1');

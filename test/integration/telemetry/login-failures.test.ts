@@ -14,7 +14,7 @@ let node: TestNode;
 beforeAll(async () => {
   node = await startTestNode();
   for (const type of ['approle', 'userpass', 'jwt', 'ldap', 'kubernetes']) await write(`sys/auth/${type}`, { type });
-}, 60_000);
+});
 afterAll(() => node.close());
 
 async function write(path: string, body: Fields = {}): Promise<Fields> {
@@ -123,7 +123,7 @@ test('a flood of random credentials is logged within a limit, and does not hide 
   // Allow twice the per-minute log limit, because the failed logins may span two one-minute windows.
   expect(lines.length).toBeLessThanOrEqual(2 * loginFailuresLoggedPerMinuteMax + 1);
   expect(lines.at(-1)).toContain('"user":"bob"');
-}, 60_000);
+});
 
 test('reading the failures needs sudo', async () => {
   await write('sys/policies/acl/reader', { policy: 'path "sys/login-failures" { capabilities = ["read"] }' });

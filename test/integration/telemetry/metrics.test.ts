@@ -114,9 +114,7 @@ describe('reports', () => {
   });
 });
 
-test('counts tokens and entities across pages of keys, and omits them while sealed', {
-  timeout: 60_000,
-}, async () => {
+test('counts tokens and entities across pages of keys, and omits them while sealed', async () => {
   const own = await startTestNode();
   try {
     for (let batch = 0; batch < 20; batch++)

@@ -92,7 +92,7 @@ describe('request tracing', () => {
     const traces = createConfig(await collector.url());
     node = await startTestNode({ change: (config) => ({ ...config, traces }) });
     await node.call('POST', 'sys/mounts/apps', { body: { type: 'kv' } });
-  }, 60_000);
+  });
   afterAll(async () => {
     await node.close();
     collector.close();
@@ -325,4 +325,4 @@ test('the OpenTelemetry Collector accepts the exported traces', async (context) 
     await ended;
     rmSync(folder, { recursive: true });
   }
-}, 90_000);
+});

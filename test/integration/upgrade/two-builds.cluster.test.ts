@@ -13,13 +13,11 @@ import { exitCodeOutdatedBuild } from '@lockstep/server/node/exit-codes';
 // Tests a rolling upgrade to a build that supports a newer fact version. The tests share state and run in order.
 const lockstep = fileURLToPath(new URL('../../../scripts/lockstep', import.meta.url));
 const newer = ['--import', join(import.meta.dirname, 'newer-build.fixture.ts')];
-/** Generous timeout, because cold starts and elections can take minutes on a busy machine. */
-const timeoutMs = 300_000;
 let cluster: TestCluster;
 
 beforeAll(async () => {
   cluster = await TestCluster.start({ nodes: 3, hasKv: true });
-}, timeoutMs);
+});
 afterAll(() => cluster.close());
 
 const nodeAt = (index: number): TestNode => cluster.nodes[index] ?? expect.unreachable();
@@ -49,9 +47,7 @@ async function readOrWriteWord(node: TestNode, value?: string): Promise<unknown>
   return (await node.call('GET', 'tomorrow/word')).body['data'];
 }
 
-test('new features stay disabled and a downgrade works until every node is upgraded', {
-  timeout: timeoutMs,
-}, async () => {
+test('new features stay disabled and a downgrade works until every node is upgraded', async () => {
   await restart(nodeAt(0), newer);
   await restart(nodeAt(1), newer);
   const blocker = `node node-3 runs 0.1.0, which supports fact version ${newestFactVersion}: update it`;
@@ -65,7 +61,7 @@ test('new features stay disabled and a downgrade works until every node is upgra
   expect(written.status).toBe(200);
 });
 
-test('the new engine works on every node after the upgrade is finished', { timeout: timeoutMs }, async () => {
+test('the new engine works on every node after the upgrade is finished', async () => {
   await restart(nodeAt(1), newer);
   await restart(nodeAt(2), newer);
   await waitForBlocker('');
@@ -79,7 +75,7 @@ test('the new engine works on every node after the upgrade is finished', { timeo
   expect(await readOrWriteWord(nodeAt(2))).toEqual({ word: 'hello' });
 });
 
-test('the old build exits with instructions, and the new build keeps working', { timeout: timeoutMs }, async () => {
+test('the old build exits with instructions, and the new build keeps working', async () => {
   const node = nodeAt(2);
   await node.process.stop();
   const ended = new Promise((resolve) => node.process.onUnexpectedExit(resolve));

@@ -13,9 +13,8 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { buildConsoleHeaders } from '../../support/console-session.fixture.ts';
 import { fetchNodeMetrics } from '../../support/node-metrics.ts';
 import { openNodeClient, pkiRoleName, setUpPki } from '../../support/pki-cluster.ts';
-import { waitUntil } from '../../support/wait.ts';
+import { waitTimeoutMs, waitUntil } from '../../support/wait.ts';
 
-const timeoutMs = 45_000;
 let cluster: TestCluster;
 /** The node with two request workers. */
 let node: TestNode;
@@ -34,7 +33,7 @@ function createAgent(): Agent {
 /** Sends a request such as `GET secret/data/a` to the node with workers. */
 async function call(agent: Agent, line: string, body?: Body | Buffer, token = cluster.rootToken): Promise<Response> {
   const [method, path] = line.split(' ');
-  const options = { method, agent, headers: { 'X-Vault-Token': token }, signal: AbortSignal.timeout(timeoutMs) };
+  const options = { method, agent, headers: { 'X-Vault-Token': token }, signal: AbortSignal.timeout(waitTimeoutMs) };
   const sent = request(`${node.http}/v1/${path}`, options).end(Buffer.isBuffer(body) ? body : JSON.stringify(body));
   const [response] = (await once(sent, 'response')) as [IncomingMessage];
   const bytes = await buffer(response);
@@ -102,11 +101,11 @@ beforeAll(async () => {
   await cluster.start();
   await makeLeader(node);
   await connectToBothWorkers();
-}, 4 * timeoutMs);
+});
 
 afterAll(() => cluster.close());
 
-describe('a node with two request workers', { timeout: timeoutMs }, () => {
+describe('a node with two request workers', () => {
   it('shows a write to the other worker at once, in reads and lists', async () => {
     for (let round = 0; round < 40; round++) {
       const [writer, reader] = round % 2 === 0 ? [first, second] : [second, first];

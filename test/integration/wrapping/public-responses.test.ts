@@ -140,5 +140,5 @@ test('a flood fills a bounded share, denies nobody else, and leaves nothing afte
   expect((await send('POST', 'ssh/verify', { body })).status).toBe(429);
   node.advance(shortTtl * 1_000);
   expect(getTtl(await send('POST', 'ssh/verify', { body }))).toBe(shortTtl);
-  await expect.poll(countTokens, { timeout: 20_000 }).toBeLessThan(20);
-}, 60_000);
+  await expect.poll(countTokens).toBeLessThan(20);
+});

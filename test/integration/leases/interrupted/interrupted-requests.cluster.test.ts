@@ -27,8 +27,6 @@ const operations = ['create', 'renew', 'revoke'] as const;
 type Operation = (typeof operations)[number];
 const rows = operations.flatMap((operation) => steps.map(([role, stage]) => [operation, stage, role] as const));
 
-/** Cold starts and elections can take minutes on a heavily loaded machine. */
-const timeoutMs = 300_000;
 const external = new FakeExternalSystem();
 let cluster: TestCluster;
 
@@ -43,12 +41,12 @@ beforeAll(async () => {
   await callOrThrow(node, 'POST', 'database/config/outside', connection);
   for (const [role] of steps)
     await callOrThrow(node, 'POST', `database/roles/${role}`, { db_name: 'outside', creation_statements: 'any' });
-}, timeoutMs);
+});
 
 afterAll(async () => {
   await cluster?.close();
   await external.stop();
-}, timeoutMs);
+});
 
 async function callOrThrow(
   node: TestNode,
@@ -181,35 +179,27 @@ describe('a node killed with requests in flight', () => {
     external.release(() => true);
     await cluster.waitForLeader();
     await Promise.all(round.responses.values());
-  }, timeoutMs);
+  });
 
-  test.each(rows)(
-    '%s: %s',
-    async (operation, _, role) => {
-      expect(await round.responses.get(`${operation} ${role}`)).toBeUndefined();
-      const { witness } = round;
-      if (operation === 'renew') expect(await isActive(witness, round.getCredential(operation, role))).toBe(true);
-      if (operation === 'revoke') {
-        const revoked = round.getCredential(operation, role);
-        // The revocation was never recorded, so the credential stays valid.
-        if (role === 'begun') expect(await isActive(witness, revoked)).toBe(true);
-        else await waitUntil(() => !external.accounts.has(revoked.username), 'the account is revoked');
-      }
-    },
-    timeoutMs,
-  );
+  test.each(rows)('%s: %s', async (operation, _, role) => {
+    expect(await round.responses.get(`${operation} ${role}`)).toBeUndefined();
+    const { witness } = round;
+    if (operation === 'renew') expect(await isActive(witness, round.getCredential(operation, role))).toBe(true);
+    if (operation === 'revoke') {
+      const revoked = round.getCredential(operation, role);
+      // The revocation was never recorded, so the credential stays valid.
+      if (role === 'begun') expect(await isActive(witness, revoked)).toBe(true);
+      else await waitUntil(() => !external.accounts.has(revoked.username), 'the account is revoked');
+    }
+  });
 
-  test(
-    'leaves no external accounts after the leases end',
-    async () => {
-      await revokeAll(round.witness);
-      await waitUntil(() => external.accounts.size === 0, 'no external account is left');
-      await round.node.open();
-      rmSync(round.flag);
-      await round.node.waitUntilReady();
-    },
-    timeoutMs,
-  );
+  test('leaves no external accounts after the leases end', async () => {
+    await revokeAll(round.witness);
+    await waitUntil(() => external.accounts.size === 0, 'no external account is left');
+    await round.node.open();
+    rmSync(round.flag);
+    await round.node.waitUntilReady();
+  });
 });
 
 describe('a node paused with requests in flight until its leases end', () => {
@@ -230,98 +220,77 @@ describe('a node paused with requests in flight until its leases end', () => {
     rmSync(round.flag);
     round.node.process.resume();
     await Promise.all(round.responses.values());
-  }, timeoutMs);
+  });
 
-  test.each(rows)(
-    '%s: %s',
-    async (operation, _, role) => {
-      const response = await round.responses.get(`${operation} ${role}`);
-      if (operation === 'create' && response?.status === 200)
-        expect(await isActive(round.witness, parseCredential(response.body))).toBe(true);
-      if (operation === 'renew') expect(response?.status).not.toBe(200);
-      if (operation !== 'create')
-        expect(await isLeased(round.witness, round.getCredential(operation, role))).toBe(false);
-    },
-    timeoutMs,
-  );
+  test.each(rows)('%s: %s', async (operation, _, role) => {
+    const response = await round.responses.get(`${operation} ${role}`);
+    if (operation === 'create' && response?.status === 200)
+      expect(await isActive(round.witness, parseCredential(response.body))).toBe(true);
+    if (operation === 'renew') expect(response?.status).not.toBe(200);
+    if (operation !== 'create') expect(await isLeased(round.witness, round.getCredential(operation, role))).toBe(false);
+  });
 
-  test(
-    'keeps only the accounts that were returned to clients',
-    async () => {
-      const responses = await Promise.all(steps.flatMap(([role]) => round.responses.get(`create ${role}`) ?? []));
-      const issued = responses.flatMap((response) =>
-        response?.status === 200 ? [parseCredential(response.body).username] : [],
-      );
-      await waitUntil(
-        () => [...external.accounts].every((username) => issued.includes(username)),
-        'the other accounts are revoked',
-      );
-      await revokeAll(round.witness);
-      await waitUntil(() => external.accounts.size === 0, 'no external account is left');
-    },
-    timeoutMs,
-  );
+  test('keeps only the accounts that were returned to clients', async () => {
+    const responses = await Promise.all(steps.flatMap(([role]) => round.responses.get(`create ${role}`) ?? []));
+    const issued = responses.flatMap((response) =>
+      response?.status === 200 ? [parseCredential(response.body).username] : [],
+    );
+    await waitUntil(
+      () => [...external.accounts].every((username) => issued.includes(username)),
+      'the other accounts are revoked',
+    );
+    await revokeAll(round.witness);
+    await waitUntil(() => external.accounts.size === 0, 'no external account is left');
+  });
 });
 
-test(
-  'does not return a token that was revoked before the response',
-  async () => {
-    const [node = expect.unreachable(), witness = expect.unreachable()] = cluster.nodes;
-    await callOrThrow(witness, 'POST', 'sys/auth/userpass', { type: 'userpass' });
-    await callOrThrow(witness, 'POST', 'auth/userpass/users/late', { password: 'late' });
-    const [flag, heldMarker] = ['HOLD', 'HELD'].map((name) => join(dirname(node.configFile), name)) as [string, string];
-    rmSync(heldMarker, { force: true });
-    writeFileSync(flag, '');
-    const response = tryCall(node, 'POST', 'auth/userpass/login/late', { password: 'late' });
-    await waitUntil(() => existsSync(heldMarker), 'the response is held');
-    // Start the timer only after the response is held. The node's own timer starts when the request arrives, so an
-    // earlier start could end the wait before the node's threshold has passed.
-    const startMs = performance.now();
-    await callOrThrow(witness, 'DELETE', 'sys/auth/userpass');
-    await waitUntil(
-      () => performance.now() - startMs > recheckIssuedCredentialsAfterMs,
-      'the revalidation threshold has passed',
-    );
-    rmSync(flag);
-    expect((await response)?.status).toBeGreaterThanOrEqual(400);
-  },
-  timeoutMs,
-);
+test('does not return a token that was revoked before the response', async () => {
+  const [node = expect.unreachable(), witness = expect.unreachable()] = cluster.nodes;
+  await callOrThrow(witness, 'POST', 'sys/auth/userpass', { type: 'userpass' });
+  await callOrThrow(witness, 'POST', 'auth/userpass/users/late', { password: 'late' });
+  const [flag, heldMarker] = ['HOLD', 'HELD'].map((name) => join(dirname(node.configFile), name)) as [string, string];
+  rmSync(heldMarker, { force: true });
+  writeFileSync(flag, '');
+  const response = tryCall(node, 'POST', 'auth/userpass/login/late', { password: 'late' });
+  await waitUntil(() => existsSync(heldMarker), 'the response is held');
+  // Start the timer only after the response is held. The node's own timer starts when the request arrives, so an
+  // earlier start could end the wait before the node's threshold has passed.
+  const startMs = performance.now();
+  await callOrThrow(witness, 'DELETE', 'sys/auth/userpass');
+  await waitUntil(
+    () => performance.now() - startMs > recheckIssuedCredentialsAfterMs,
+    'the revalidation threshold has passed',
+  );
+  rmSync(flag);
+  expect((await response)?.status).toBeGreaterThanOrEqual(400);
+});
 
-test(
-  'a lease is not renewable once its revocation has started',
-  async () => {
-    const leader = await cluster.waitForLeader();
-    const role = { db_name: 'outside', creation_statements: 'any', default_ttl: '1s' };
-    await callOrThrow(leader, 'POST', 'database/roles/short', role);
-    external.hold({ pid: leader.process.pid ?? expect.unreachable(), operation: 'revoke', role: 'short' }, 'received');
-    const { leaseId, username } = parseCredential(await callOrThrow(leader, 'GET', 'database/creds/short'));
-    await external.allArrived();
-    const { data } = await callOrThrow(leader, 'POST', 'sys/leases/lookup', { lease_id: leaseId });
-    expect(data).toMatchObject({ renewable: false });
-    external.release(() => true);
-    await waitUntil(() => !external.accounts.has(username), 'the account is revoked');
-  },
-  timeoutMs,
-);
+test('a lease is not renewable once its revocation has started', async () => {
+  const leader = await cluster.waitForLeader();
+  const role = { db_name: 'outside', creation_statements: 'any', default_ttl: '1s' };
+  await callOrThrow(leader, 'POST', 'database/roles/short', role);
+  external.hold({ pid: leader.process.pid ?? expect.unreachable(), operation: 'revoke', role: 'short' }, 'received');
+  const { leaseId, username } = parseCredential(await callOrThrow(leader, 'GET', 'database/creds/short'));
+  await external.allArrived();
+  const { data } = await callOrThrow(leader, 'POST', 'sys/leases/lookup', { lease_id: leaseId });
+  expect(data).toMatchObject({ renewable: false });
+  external.release(() => true);
+  await waitUntil(() => !external.accounts.has(username), 'the account is revoked');
+});
 
-test(
-  'revokes an account that is created after its mount was disabled',
-  async () => {
-    const [node = expect.unreachable(), witness = expect.unreachable()] = cluster.nodes;
-    external.hold({ pid: node.process.pid ?? expect.unreachable(), operation: 'create', role: 'late' }, 'received');
-    await callOrThrow(witness, 'POST', 'database/roles/late', { db_name: 'outside', creation_statements: 'any' });
-    const response = tryCall(node, 'GET', 'database/creds/late');
-    await external.allArrived();
-    await callOrThrow(witness, 'DELETE', 'sys/mounts/database');
-    await waitUntil(async () => {
-      const listed = await witness.call('GET', 'sys/leases/lookup/database/creds?list=true');
-      return listed.status === 404;
-    }, 'no lease is left');
-    external.release(() => true);
-    await external.allCompleted((call) => call.endsWith(' create late'));
-    expect((await response)?.status).toBeGreaterThanOrEqual(400);
-    await waitUntil(() => external.accounts.size === 0, 'no external account is left');
-  },
-  timeoutMs,
-);
+test('revokes an account that is created after its mount was disabled', async () => {
+  const [node = expect.unreachable(), witness = expect.unreachable()] = cluster.nodes;
+  external.hold({ pid: node.process.pid ?? expect.unreachable(), operation: 'create', role: 'late' }, 'received');
+  await callOrThrow(witness, 'POST', 'database/roles/late', { db_name: 'outside', creation_statements: 'any' });
+  const response = tryCall(node, 'GET', 'database/creds/late');
+  await external.allArrived();
+  await callOrThrow(witness, 'DELETE', 'sys/mounts/database');
+  await waitUntil(async () => {
+    const listed = await witness.call('GET', 'sys/leases/lookup/database/creds?list=true');
+    return listed.status === 404;
+  }, 'no lease is left');
+  external.release(() => true);
+  await external.allCompleted((call) => call.endsWith(' create late'));
+  expect((await response)?.status).toBeGreaterThanOrEqual(400);
+  await waitUntil(() => external.accounts.size === 0, 'no external account is left');
+});
