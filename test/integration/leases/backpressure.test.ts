@@ -22,7 +22,8 @@ import {
 } from '../../support/recorded-node.fixture.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { maintainClusterTime } from '@lockstep/server/features/time/maintain-time';
-import { waitUntil } from '../../support/wait.ts';
+import { waitTimeoutMs, waitUntil } from '../../support/wait.ts';
+import { jobScanIntervalMs } from '@lockstep/server/limits';
 
 // The node's clock moves only when a test advances it, and the tests run the leader's background work themselves.
 const folder = createTemporaryFolder('lockstep-backpressure-');
@@ -217,11 +218,12 @@ test('runs the steps of a PKI tidy without a scan interval between them', async 
   await write('sys/mounts/pki', { type: 'pki' });
   await write('pki/root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '24h' });
   await write('pki/roles/short', { allow_any_name: true, key_type: 'ec', ttl: '30s' });
-  // At one step for each scan interval, these would take longer than the test's timeout.
-  await write('pki/issue-many/short', { requests: Array.from({ length: 40 }, () => ({ common_name: 'a.test' })) });
+  // At one step for each scan interval, these would take longer than the poll waits.
+  const count = waitTimeoutMs / jobScanIntervalMs + 10;
+  await write('pki/issue-many/short', { requests: Array.from({ length: count }, () => ({ common_name: 'a.test' })) });
   node.clock.advance(120_000);
   await write('pki/tidy', { tidy_cert_store: true, safety_buffer: '1s', page_size: 1 });
   const readStatus = async () =>
     (await node.send({ operation: 'read', path: 'pki/tidy-status', token: rootToken })).data;
-  await expect.poll(readStatus).toMatchObject({ state: 'Finished', cert_store_deleted_count: 40 });
+  await expect.poll(readStatus).toMatchObject({ state: 'Finished', cert_store_deleted_count: count });
 });
