@@ -5,8 +5,8 @@ import { type ReferenceServer, startOpenBaoIfInstalled } from '@lockstep/test/su
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { startStaticRoleDatabase } from '@lockstep/test/support/static-role.fixture';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { run } from '../../program.ts';
-import type { MigrationStatus } from './migration-status.ts';
+import { run } from '../program.ts';
+import type { MigrationStatus } from './status/migration-status.ts';
 
 // Follows one migration from a real OpenBao. Each test leaves the source without dependencies.
 vi.setConfig({ testTimeout: 90_000, hookTimeout: 120_000 });
