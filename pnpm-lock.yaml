@@ -388,6 +388,9 @@ importers:
       '@lockstep/dev-cluster':
         specifier: workspace:*
         version: link:../dev-cluster
+      '@lockstep/importer':
+        specifier: workspace:*
+        version: link:../importer
       '@lockstep/policy':
         specifier: workspace:*
         version: link:../policy
@@ -638,6 +641,28 @@ importers:
       '@noble/curves':
         specifier: 'catalog:'
         version: 2.5.1
+
+  packages/importer:
+    dependencies:
+      '@lockstep/client':
+        specifier: workspace:*
+        version: link:../client
+      '@lockstep/contract':
+        specifier: workspace:*
+        version: link:../contract
+      '@lockstep/policy':
+        specifier: workspace:*
+        version: link:../policy
+      '@lockstep/server':
+        specifier: workspace:*
+        version: link:../server
+      '@lockstep/x509':
+        specifier: workspace:*
+        version: link:../x509
+    devDependencies:
+      '@lockstep/test':
+        specifier: workspace:*
+        version: link:../../test
 
   packages/net:
     dependencies:

@@ -17,7 +17,7 @@ const source = join(repositoryRoot, 'packages/cli/src');
 export async function bundleCliForServer(folder: string): Promise<void> {
   await bundle(folder, {
     input: { main: join(source, 'main.ts') },
-    external: (specifier) => !/^([./]|@lockstep\/(agent|client)(\/|$)|commander$)/.test(specifier),
+    external: (specifier) => !/^([./]|@lockstep\/(agent|client|importer)(\/|$)|commander$)/.test(specifier),
   });
 }
 

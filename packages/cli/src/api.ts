@@ -10,7 +10,7 @@ import {
 } from '@lockstep/client/http-exchange';
 import type { subscribeToEvents, SubscriptionResult } from '@lockstep/client/http-events';
 import { download, type StreamRequest, upload } from '@lockstep/client/http-streams';
-import { isRawNumber, parseExactJson } from '@lockstep/contract/json';
+import { getObjectField, parseExactJson } from '@lockstep/contract/json';
 import { standbyWarningPrefix } from '@lockstep/contract/standby-rules';
 import {
   remoteErrorExitCode,
@@ -325,16 +325,6 @@ function parseBody(text: string, request: string): JsonObject {
   }
 }
 
-/** Returns the named field if it is an object. */
-export function getObjectField(body: JsonObject, name: string): JsonObject | undefined {
-  const value = body[name];
-  return isObject(value) ? value : undefined;
-}
-
-export function isObject(value: unknown): value is JsonObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value) && !isRawNumber(value);
-}
-
 /** Sends a list request. Returns undefined for an empty list, for which a node responds with 404. */
 export async function listIfAny(api: ApiClient, path: string, query?: JsonObject): Promise<NodeResponse | undefined> {
   try {
@@ -356,15 +346,4 @@ export function readFile(source: string): string {
   } catch (cause) {
     throw createLocalError(`cannot read the file ${source} (${getErrorCode(cause)})`);
   }
-}
-
-export function getStringArrayField(object: JsonObject, name: string): readonly string[] {
-  const value = object[name];
-  return Array.isArray(value) ? value.filter((item) => typeof item === 'string') : [];
-}
-
-/** Returns the objects in a list field. */
-export function getObjects(data: JsonObject, name: string): readonly JsonObject[] {
-  const list = data[name];
-  return Array.isArray(list) ? list.filter(isObject) : [];
 }

@@ -1,8 +1,8 @@
 import { parseEnvFile } from '@lockstep/agent/format/env-file';
 import { FormatError } from '@lockstep/agent/format/variables';
 import type { Json, JsonObject } from '@lockstep/client/client';
-import { parseExactJson } from '@lockstep/contract/json';
-import { isObject, readFileOrStdin } from './api.ts';
+import { isJsonObject, parseExactJson } from '@lockstep/contract/json';
+import { readFileOrStdin } from './api.ts';
 import { createLocalError } from './failure.ts';
 
 /**
@@ -64,6 +64,7 @@ function parseJsonObject(text: string, source: string): JsonObject {
     // Omit the parser's message, which may quote a secret.
     throw createLocalError(`${source === '-' ? 'stdin' : source.slice(1)} is not valid JSON`);
   }
-  if (!isObject(value)) throw createLocalError(`${source === '-' ? 'stdin' : source.slice(1)} must hold a JSON object`);
+  if (!isJsonObject(value))
+    throw createLocalError(`${source === '-' ? 'stdin' : source.slice(1)} must hold a JSON object`);
   return value;
 }

@@ -1,5 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { type ApiClient, getObjectField } from './api.ts';
+import { getObjectField } from '@lockstep/contract/json';
+import type { ApiClient } from './api.ts';
 import { CliError, createLocalError } from './failure.ts';
 import { formatValue } from './output.ts';
 

@@ -23,21 +23,6 @@ export function formatColumn(heading: string, values: readonly string[]): string
   return `${[heading, dashes(heading), ...values].join('\n')}\n`;
 }
 
-/** Formats a table with one column per heading. */
-export function formatMultiColumnTable(headings: readonly string[], rows: readonly (readonly string[])[]): string {
-  const lines = [headings, headings.map(dashes), ...rows];
-  const widths = headings.map((_, column) => Math.max(...lines.map((line) => (line[column] ?? '').length)) + 4);
-  return lines
-    .map(
-      (line) =>
-        `${line
-          .map((cell, column) => cell.padEnd(widths[column] ?? 0))
-          .join('')
-          .trimEnd()}\n`,
-    )
-    .join('');
-}
-
 export function formatJson(value: Json | undefined): string {
   return `${JSON.stringify(value ?? null, null, 2)}\n`;
 }

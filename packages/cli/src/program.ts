@@ -1,8 +1,15 @@
 // Entry point of the CLI. `command-groups.ts` lists the commands, and each has its own file in `commands/`.
+import { ImportError } from '@lockstep/importer/import-error';
 import { Command, CommanderError, type Option } from 'commander';
 import { connectToRootNamespace, createSessionFactory, getCommandPath } from './command.ts';
 import { commandGroups, helpHeadings } from './command-groups.ts';
-import { localErrorExitCode, CliError, createLocalError, RequestPreviewedError } from './failure.ts';
+import {
+  localErrorExitCode,
+  CliError,
+  createLocalError,
+  remoteErrorExitCode,
+  RequestPreviewedError,
+} from './failure.ts';
 import { addGlobalOptions, findFixedFormat, listGlobalOptions, requireSupportedOptions } from './global-options.ts';
 import { findFormatSetting } from './settings.ts';
 import type { Terminal } from './terminal.ts';
@@ -31,9 +38,10 @@ export async function run(args: readonly string[], terminal: Terminal): Promise<
       terminal.print(error.message);
       return 0;
     }
-    if (!(error instanceof CliError)) throw error;
+    if (!(error instanceof CliError || error instanceof ImportError)) throw error;
     terminal.printError(`Error: ${error.message}\n${error.hint === undefined ? '' : `\n${error.hint}\n`}`);
-    return error.exitCode;
+    if (error instanceof CliError) return error.exitCode;
+    return error.origin === 'local' ? localErrorExitCode : remoteErrorExitCode;
   }
 }
 

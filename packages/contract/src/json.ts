@@ -4,8 +4,26 @@ export interface JsonObject {
   readonly [key: string]: Json | undefined;
 }
 
-export function isJsonObject(value: Json | undefined): value is JsonObject {
+export function isJsonObject(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value) && !isRawNumber(value);
+}
+
+/** Returns the named field if it is an object. */
+export function getObjectField(object: JsonObject, name: string): JsonObject | undefined {
+  const value = object[name];
+  return isJsonObject(value) ? value : undefined;
+}
+
+/** Returns the objects in the named field, or an empty array if the field is not an array. */
+export function getObjectArrayField(object: JsonObject | undefined, name: string): readonly JsonObject[] {
+  const value = object?.[name];
+  return Array.isArray(value) ? value.filter(isJsonObject) : [];
+}
+
+/** Returns the strings in the named field, or an empty array if the field is not an array. */
+export function getStringArrayField(object: JsonObject, name: string): readonly string[] {
+  const value = object[name];
+  return Array.isArray(value) ? value.filter((item) => typeof item === 'string') : [];
 }
 
 /** Returns null for an empty list, as Vault does in some response fields. */

@@ -6,7 +6,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type Acl, buildAcl } from '@lockstep/policy/acl';
 import { compilePolicy } from '@lockstep/policy/compile';
 import { parsePathPattern } from '@lockstep/policy/rule';
-import { getStringArrayField } from '../api.ts';
+import { getStringArrayField } from '@lockstep/contract/json';
 import { namesPerFindingMax } from './limits.ts';
 import { loadPolicyFields } from './load-engines.ts';
 import { listNames, type MigrationContext, reportUnenforcedRestriction } from './migration.ts';

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { JsonObject } from '@lockstep/client/client';
-import { isObject, getStringArrayField } from '../api.ts';
+import { getObjectArrayField, getStringArrayField, isJsonObject } from '@lockstep/contract/json';
 import type { Mount } from './mounts.ts';
 import { forEachConcurrently, type MigrationContext, listNames, reportUnenforcedRestriction } from './migration.ts';
 import { isEmpty } from './objects.ts';
-import { getObjectArrayField, type MigrationClient, getStringField } from './migration-client.ts';
+import { type MigrationClient, getStringField } from './migration-client.ts';
 
 /**
  * The policies, groups and metadata that a user gets by logging in through one entity alias or group alias. IDs are
@@ -39,12 +39,12 @@ async function readAccess(
   mount: Mount,
 ): Promise<ReadonlyMap<string, Access>> {
   const info = (await server.request('GET', 'sys/auth'))?.[mount.path.slice('auth/'.length)];
-  const accessor = isObject(info) ? info['accessor'] : '';
+  const accessor = isJsonObject(info) ? info['accessor'] : '';
   const groups = await readAll(migration, server, 'identity/group/id');
   const access = new Map<string, Access>();
   for (const [id, group] of groups) {
     const { alias } = group;
-    if (isObject(alias) && alias['mount_accessor'] === accessor)
+    if (isJsonObject(alias) && alias['mount_accessor'] === accessor)
       access.set(`group alias "${getStringField(alias, 'name').toLowerCase()}"`, {
         path: `identity/group/name/${getStringField(group, 'name')}`,
         attributes: { groups: withAncestors(groups, [id]) },
@@ -55,7 +55,7 @@ async function readAccess(
       // Ignore external groups that belong to this auth method, because their membership is recomputed at every login.
       const memberships = getStringArrayField(entity, 'direct_group_ids').filter((id) => {
         const source = groups.get(id)?.['alias'];
-        return !isObject(source) || source['mount_accessor'] !== accessor;
+        return !isJsonObject(source) || source['mount_accessor'] !== accessor;
       });
       access.set(`alias "${getStringField(alias, 'name').toLowerCase()}"`, {
         path: `identity/entity/name/${getStringField(entity, 'name')}`,

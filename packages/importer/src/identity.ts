@@ -1,8 +1,8 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { getObjectField, getStringArrayField } from '../api.ts';
+import { getObjectArrayField, getObjectField, getStringArrayField } from '@lockstep/contract/json';
 import { forEachConcurrently, type MigrationContext, listNames, runImportStepAndReportFailure } from './migration.ts';
 import { writeObjectToTarget } from './objects.ts';
-import { getObjectArrayField, type MigrationClient, getStringField } from './migration-client.ts';
+import { type MigrationClient, getStringField } from './migration-client.ts';
 import { readObjectState, recordImport, reportLocalDeletion } from './records.ts';
 
 const entities = 'identity/entity/name';

@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import { remoteErrorExitCode, CliError } from '../failure.ts';
+import { ImportError } from './import-error.ts';
 import { writeJournalPollIntervalMs } from './limits.ts';
 import { type MigrationClient, getStringField } from './migration-client.ts';
 
@@ -12,7 +12,7 @@ export class ForwardedWriteJournalReader {
   readonly #path: string;
   readonly #pending = new Set<string>();
   #cursor = '';
-  #journalError: CliError | undefined;
+  #journalError: ImportError | undefined;
 
   /** @param mount - The mount path, with a trailing slash. */
   constructor(server: MigrationClient, mount: string) {
@@ -63,7 +63,7 @@ export class ForwardedWriteJournalReader {
     try {
       while (!(await Promise.race([ended, setTimeout(writeJournalPollIntervalMs, false)]))) await this.#poll();
     } catch (error) {
-      this.#journalError = new CliError(remoteErrorExitCode, error instanceof Error ? error.message : String(error));
+      this.#journalError = new ImportError('remote', error instanceof Error ? error.message : String(error));
     }
     await work;
     if (this.#journalError !== undefined) throw this.#journalError;

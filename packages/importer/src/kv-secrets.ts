@@ -105,7 +105,7 @@ export async function importKvV2Secret(
     await to.request('DELETE', at);
     return await importKvV2Secret(migration, mount, { path, source, target: 'absent' });
   }
-  for (const [change, numbers] of findDeletionChanges(versions, target)) {
+  for (const [change, numbers] of findDeletionChanges(versions, target, migration.getTimeMs())) {
     if (!migration.overwrites)
       return report.addFinding(
         name,
@@ -128,13 +128,15 @@ export async function importKvV2Secret(
 
 /** Reports the versions that the source can undelete and the target cannot, also if an earlier import copied them. */
 function reportDeletedVersions(
-  { report }: MigrationContext,
+  { report, getTimeMs }: MigrationContext,
   name: string,
   source: readonly Version[],
   target: JsonObject | undefined,
 ): void {
   const kept = new Set(parseVersions(target ?? {}).flatMap(({ number, isDestroyed }) => (isDestroyed ? [] : [number])));
-  const lost = source.filter((version) => isDeleted(version) && !version.isDestroyed && !kept.has(version.number));
+  const lost = source.filter(
+    (version) => isDeleted(version, getTimeMs()) && !version.isDestroyed && !kept.has(version.number),
+  );
   if (lost.length > 0) report.addFinding(name, 'incomplete', describeDeletedVersions(lost.map(({ number }) => number)));
 }
 
@@ -177,7 +179,7 @@ async function importVersions(
     // The version may have been deleted after its metadata was read.
     if (
       !isDestroyed &&
-      !isDeleted(version) &&
+      !isDeleted(version, migration.getTimeMs()) &&
       data === undefined &&
       (await hasVersion(migration.from, { mount, path }, number))
     )
@@ -213,14 +215,15 @@ async function findVersionConflict(
     !source.some(({ number }) => targetVersions.has(number))
   )
     return 'it has no version in common with the source Vault';
+  const nowMs = migration.getTimeMs();
   for (const version of source) {
     const known = targetVersions.get(version.number);
     if (known === undefined) continue;
     if (Date.parse(known.created) !== Date.parse(version.created))
       return `version ${version.number} was written here too, at another time`;
-    if (known.isDestroyed && !version.isDestroyed && !isDeleted(version))
+    if (known.isDestroyed && !version.isDestroyed && !isDeleted(version, nowMs))
       return `version ${version.number} is destroyed here, but readable in the source Vault`;
-    if (migration.trustsTimestamps || isDeleted(known) || known.isDestroyed || version.isDestroyed) continue;
+    if (migration.trustsTimestamps || isDeleted(known, nowMs) || known.isDestroyed || version.isDestroyed) continue;
     const sourceData = await readVersion(migration.from, location, version.number);
     if (sourceData !== undefined && !isJsonEqual(await readVersion(migration.to, location, version.number), sourceData))
       return `version ${version.number} has different content here`;
@@ -232,6 +235,7 @@ async function findVersionConflict(
 function findDeletionChanges(
   source: readonly Version[],
   target: JsonObject | undefined,
+  nowMs: number,
 ): readonly [string, number[]][] {
   const targetVersions = new Map(parseVersions(target ?? {}).map((version) => [version.number, version]));
   const changes: { readonly [change: string]: number[] } = { destroy: [], delete: [], undelete: [] };
@@ -242,15 +246,15 @@ function findDeletionChanges(
     else if (deletion === '' && known.deletion !== '') changes['undelete']?.push(number);
     // The source has a deletion time for this version. Delete the version on the target too, unless it is already
     // deleted there or scheduled for deletion by that time.
-    else if (deletion !== '' && !isDeleted(known) && !(Date.parse(known.deletion) <= Date.parse(deletion)))
+    else if (deletion !== '' && !isDeleted(known, nowMs) && !(Date.parse(known.deletion) <= Date.parse(deletion)))
       changes['delete']?.push(number);
   }
   return Object.entries(changes).filter(([, versions]) => versions.length > 0);
 }
 
 /** Returns whether the deletion time has passed. With `delete_version_after`, it can be in the future. */
-function isDeleted({ deletion }: Version): boolean {
-  return Date.parse(deletion) <= Date.now();
+function isDeleted({ deletion }: Version, nowMs: number): boolean {
+  return Date.parse(deletion) <= nowMs;
 }
 
 /** Returns whether the secret's metadata on `server` still lists `version`. */

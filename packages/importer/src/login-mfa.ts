@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { getObjectField, isObject, getStringArrayField } from '../api.ts';
+import { getObjectField, getStringArrayField, isJsonObject } from '@lockstep/contract/json';
 import { listNames, type MigrationContext, runImportStepAndReportFailure } from './migration.ts';
 import { getStringField, type MigrationClient } from './migration-client.ts';
 import { writeObjectToTarget } from './objects.ts';
@@ -148,7 +148,9 @@ interface AuthMount {
 
 async function listAuthMounts(server: MigrationClient): Promise<readonly AuthMount[]> {
   return Object.entries((await server.request('GET', 'sys/auth')) ?? {}).flatMap(([path, info]) =>
-    isObject(info) ? [{ path, type: getStringField(info, 'type'), accessor: getStringField(info, 'accessor') }] : [],
+    isJsonObject(info)
+      ? [{ path, type: getStringField(info, 'type'), accessor: getStringField(info, 'accessor') }]
+      : [],
   );
 }
 

@@ -1,20 +1,10 @@
 import { setTimeout } from 'node:timers/promises';
 import type { JsonObject } from '@lockstep/client/client';
-import { loadCaPem, parseAddress } from '@lockstep/client/addresses';
 import { buildRequestTarget } from '@lockstep/client/http-client';
-import {
-  sendHttpRequest,
-  type HttpRequestResult,
-  type HttpNodeConnectionPool,
-  openHttpNodeConnectionPool,
-} from '@lockstep/client/http-exchange';
+import { sendHttpRequest, type HttpRequestResult, type HttpNodeConnectionPool } from '@lockstep/client/http-exchange';
 import { parseExactJson } from '@lockstep/contract/json';
-import { buildNamespaceHeader } from '../api.ts';
-import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
+import { ImportError } from './import-error.ts';
 import { importResponseTimeoutMs, importRetryInitialBackoffMs, importRequestAttemptsMax } from './limits.ts';
-import type { ClientSettings } from '../settings.ts';
-
-const portDefault = 8200;
 
 export type HttpMethod = 'GET' | 'LIST' | 'POST' | 'DELETE';
 
@@ -23,7 +13,7 @@ export interface MigrationClient {
   readonly address: string;
   /**
    * Returns the response's `data`, or undefined for a 404. Throws `ResponseError` for other error statuses, and
-   * `CliError` if the server is unreachable.
+   * `ImportError` if the server is unreachable.
    */
   readonly request: (
     method: HttpMethod,
@@ -70,27 +60,6 @@ export function createMigrationClient(options: {
   };
 }
 
-/** Creates a client from CLI settings. `tokenName` is the environment variable to suggest if the token is missing. */
-export function createClientFromSettings(
-  settings: ClientSettings,
-  tokenName: string,
-  headers: { readonly [name: string]: string } = {},
-): MigrationClient {
-  const { address, token, caFile, skipVerify, serverName } = settings;
-  if (token === undefined) throw createLocalError(`no token for ${address}`, `Set ${tokenName}.`);
-  try {
-    const ca = caFile === undefined ? undefined : loadCaPem({ caFile });
-    const tls = { ca, skipVerify, ...(serverName === undefined ? {} : { serverName }) };
-    return createMigrationClient({
-      node: openHttpNodeConnectionPool(parseAddress(address, portDefault), tls),
-      token,
-      headers: { ...buildNamespaceHeader(settings), ...headers },
-    });
-  } catch (error) {
-    throw createLocalError(error instanceof Error ? error.message : String(error));
-  }
-}
-
 type CompletedExchange = Extract<HttpRequestResult, { kind: 'response' }>;
 
 /** Retries on network errors, 429 and 5xx. All import requests are safe to repeat. */
@@ -104,8 +73,8 @@ async function sendWithRetries(
     if (!isRetryable) return result;
     if (attempt === importRequestAttemptsMax) {
       if (result.kind === 'response') return result;
-      throw new CliError(
-        remoteErrorExitCode,
+      throw new ImportError(
+        'remote',
         result.message,
         'Run the same command again to resume when the server is reachable.',
       );
@@ -121,7 +90,7 @@ function parse(body: Buffer, url: string): JsonObject {
     return parseExactJson(body.toString('utf8')) as JsonObject;
   } catch {
     // The parser's message quotes the body, which can hold a secret.
-    throw new CliError(remoteErrorExitCode, `${url} returned invalid JSON`);
+    throw new ImportError('remote', `${url} returned invalid JSON`);
   }
 }
 
@@ -129,10 +98,4 @@ function parse(body: Buffer, url: string): JsonObject {
 export function getStringField(object: JsonObject | null | undefined, name: string): string {
   const value = object?.[name];
   return typeof value === 'string' ? value : '';
-}
-
-/** Returns the objects in the named field if it is an array, otherwise an empty array. */
-export function getObjectArrayField(object: JsonObject | undefined, name: string): readonly JsonObject[] {
-  const value = object?.[name];
-  return Array.isArray(value) ? value.filter((item) => typeof item === 'object' && item !== null) : [];
 }

@@ -1,7 +1,15 @@
 import type { JsonObject } from '@lockstep/client/client';
-import type { PlanStep } from '../declarative/plan.ts';
+import type { FieldDifference } from '@lockstep/contract/diff-fields';
 import type { ImportReport } from './report.ts';
 import { ResponseError, type MigrationClient } from './migration-client.ts';
+
+export interface PlannedWrite {
+  /** Path of the object's namespace with a trailing slash, relative to the namespace of the import. */
+  readonly namespace?: string;
+  readonly path: string;
+  readonly kind: 'create' | 'change' | 'delete';
+  readonly differences: readonly FieldDifference[];
+}
 
 /** The source, target, options and report shared by all steps of an import. */
 export interface MigrationContext {
@@ -12,7 +20,7 @@ export interface MigrationContext {
   /** Identifies the source Vault and its namespace in import records. Without it, objects are not recorded. */
   readonly sourceId?: string;
   /** Runs `write`, or throws `ResponseError` if the step would lock the caller out. */
-  readonly guardWrite?: (step: PlanStep, write: () => Promise<void>) => Promise<void>;
+  readonly guardWrite?: (step: PlannedWrite, write: () => Promise<void>) => Promise<void>;
   readonly report: ImportReport;
   /** With `--raw`, a client for the source's root namespace, which has `sys/raw`. */
   readonly raw?: MigrationClient;
@@ -42,6 +50,8 @@ export interface MigrationContext {
   /** Whether to write an object even if the target has equal fields, because its write-only fields may differ. */
   readonly rewrites?: boolean;
   readonly parallel: number;
+  /** Returns the current time, in milliseconds since the Unix epoch. */
+  readonly getTimeMs: () => number;
   /** Operator-supplied passwords and keys that Vault does not return, by API path. */
   readonly given: ReadonlyMap<string, JsonObject>;
 }

@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { isBuiltInMountType } from '../declarative/list-resources.ts';
+import { isBuiltInMountType } from '@lockstep/contract/mount-type';
 import { importIssuers, importTransitKeys } from './keys.ts';
 import { importableObjectsByAuthType, importableObjectsByEngineType, normalizeAuthType } from './kinds.ts';
 import { importKvSecrets } from './kv-secrets.ts';

@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { getObjectField, getStringArrayField } from '../api.ts';
+import { getObjectField, getStringArrayField } from '@lockstep/contract/json';
 import { importIdentity } from './identity.ts';
 import { importLoginMfa } from './login-mfa.ts';
 import { type MigrationContext, runImportStepAndReportFailure } from './migration.ts';

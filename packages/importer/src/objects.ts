@@ -1,7 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { UndeclaredVaultFieldRule } from '@lockstep/contract/vault-fields';
-import { diffFields, withLegacyFieldNames } from '../declarative/compare.ts';
-import { formatValue } from '../output.ts';
+import { diffFields, withLegacyFieldNames } from '@lockstep/contract/diff-fields';
 import { reportObjectGains } from './access-gains.ts';
 import type { ImportableObjectKind } from './kinds.ts';
 import { loadEngines } from './load-engines.ts';
@@ -215,7 +214,8 @@ function findChangedFields(current: JsonObject, desired: JsonObject): readonly s
 
 /** Returns whether a value is null, empty, zero or false. Vault uses these interchangeably for unset fields. */
 export function isEmpty(value: unknown): boolean {
-  return ['', '[]', '{}', 'n/a', '0', 'false'].includes(formatValue((value ?? null) as JsonObject | null));
+  const text = typeof value === 'string' ? value : JSON.stringify(value ?? false);
+  return ['', '[]', '[""]', '{}', '0', 'false'].includes(text);
 }
 
 /** Returns the folder under which the import report counts a path: `auth/approle/role` for `auth/approle/role/web`. */

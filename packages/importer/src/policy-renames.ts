@@ -1,6 +1,6 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { isPolicyName } from '@lockstep/contract/policy-name';
-import { createLocalError } from '../failure.ts';
+import { ImportError } from './import-error.ts';
 import { loadPolicyFields } from './load-engines.ts';
 import type { MigrationContext } from './migration.ts';
 import type { MigrationClient } from './migration-client.ts';
@@ -44,7 +44,10 @@ function parseRename(text: string): readonly [string, string] {
   const names = text.toLowerCase().split('=');
   const [name = '', localName = ''] = names;
   if (names.length !== 2 || !names.every((one) => isPolicyName(one) && !builtIn.includes(one)))
-    throw createLocalError(`--rename-policy must be OLD=NEW, with policies that are not built in, not "${text}"`);
+    throw new ImportError(
+      'local',
+      `--rename-policy must be OLD=NEW, with policies that are not built in, not "${text}"`,
+    );
   return [name, localName];
 }
 
@@ -57,11 +60,12 @@ async function requireRenamable(
   const exists = async (server: MigrationClient, policy: string): Promise<boolean> =>
     (await server.request('GET', `${acls}/${policy}`)) !== undefined;
   if (renames.has(name))
-    throw createLocalError(
+    throw new ImportError(
+      'local',
       `the policy "${name}" is already renamed to "${renames.get(name)}"`,
       `To undo that, run: lockstep delete ${getRecordPath(`${acls}/${name}`)}`,
     );
-  if (!(await exists(from, name))) throw createLocalError(`the source Vault has no policy "${name}" to rename`);
+  if (!(await exists(from, name))) throw new ImportError('local', `the source Vault has no policy "${name}" to rename`);
   const isRecorded =
     renames.has(localName) || (await readObjectState(migration, `${acls}/${localName}`)) === 'imported';
   if (
@@ -70,7 +74,11 @@ async function requireRenamable(
     (await exists(from, localName)) ||
     (await exists(to, localName))
   )
-    throw createLocalError(`the policy name "${localName}" is in use`, 'Choose a name that neither server has.');
+    throw new ImportError(
+      'local',
+      `the policy name "${localName}" is in use`,
+      'Choose a name that neither server has.',
+    );
 }
 
 function withRenames(

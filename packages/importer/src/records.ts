@@ -1,7 +1,8 @@
 // The cluster's records of what came from the source Vault, below `sys/import`.
-import { remoteErrorExitCode, CliError } from '../failure.ts';
+import { getObjectArrayField } from '@lockstep/contract/json';
+import { ImportError } from './import-error.ts';
 import type { MigrationContext } from './migration.ts';
-import { getObjectArrayField, getStringField, type MigrationClient } from './migration-client.ts';
+import { getStringField, type MigrationClient } from './migration-client.ts';
 
 const mountStates = ['none', 'copied', 'forwarded', 'switched', 'reverted'] as const;
 /** The stage of a mount's migration. This cluster owns a `switched` mount, and the source Vault owns any other. */
@@ -99,5 +100,5 @@ export async function* listRecords(to: MigrationClient, prefix: string): AsyncGe
 /** Throws unless the cluster keeps import records, and the token may read them. */
 export async function requireRecords(to: MigrationClient): Promise<void> {
   if ((await to.request('GET', 'sys/import/objects', undefined, { prefix: 'sys/namespaces/' })) === undefined)
-    throw new CliError(remoteErrorExitCode, `${to.address} is too old for this importer`, 'Upgrade the cluster first.');
+    throw new ImportError('remote', `${to.address} is too old for this importer`, 'Upgrade the cluster first.');
 }

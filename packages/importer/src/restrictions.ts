@@ -1,6 +1,6 @@
-import { getStringArrayField } from '../api.ts';
 import type { JsonObject } from '@lockstep/client/client';
-import { diffFields } from '../declarative/compare.ts';
+import { getObjectArrayField, getStringArrayField } from '@lockstep/contract/json';
+import { diffFields } from '@lockstep/contract/diff-fields';
 import { reportIdentityDifferences } from './compare-identity.ts';
 import { importReportFindingsMax } from './limits.ts';
 import { importMfaEnforcement, importMfaMethod, mfaEnforcementsPath } from './login-mfa.ts';
@@ -11,7 +11,7 @@ import { isEmpty, importObjects } from './objects.ts';
 import { reportIneffectiveDenyRules, importPolicies } from './policies.ts';
 import { ImportReport } from './report.ts';
 import { importSourceDeletions } from './source-deletions.ts';
-import { getObjectArrayField, ResponseError, type MigrationClient, getStringField } from './migration-client.ts';
+import { ResponseError, type MigrationClient, getStringField } from './migration-client.ts';
 
 /**
  * Fields to ignore when comparing the source Vault with Lockstep. They either do not restrict access or were already

@@ -21,7 +21,7 @@ export async function importRevocations(migration: MigrationContext, mount: stri
       const certificate = getStringField(await from.request('GET', path), 'certificate').trim();
       if (certificate === '')
         return report.addFinding(path, 'failed', 'it is revoked, but the source Vault does not return it');
-      if (issuers.has(certificate) || isExpired(certificate)) return;
+      if (issuers.has(certificate) || isExpired(certificate, migration.getTimeMs())) return;
       if (!migration.isDryRun) {
         const revoked = await to.request('POST', `${mount}revoke`, { certificate });
         if (getStringField(revoked, 'state') !== 'revoked')
@@ -55,9 +55,9 @@ async function listSerials(server: MigrationClient, path: string): Promise<reado
   return (await listNames(server, path)).map((serial) => serial.replaceAll('-', ':'));
 }
 
-function isExpired(pem: string): boolean {
+function isExpired(pem: string, nowMs: number): boolean {
   try {
-    return parseUntrustedCertificates(pem, 'certificate').every(({ validTo }) => Date.parse(validTo) < Date.now());
+    return parseUntrustedCertificates(pem, 'certificate').every(({ validTo }) => Date.parse(validTo) < nowMs);
   } catch {
     // Treat a malformed certificate as unexpired. The target server will reject it, and the error will appear in the
     // import report.

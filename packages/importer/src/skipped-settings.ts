@@ -1,4 +1,4 @@
-import { isObject } from '../api.ts';
+import { isJsonObject } from '@lockstep/contract/json';
 import { listSourceMounts } from './mounts.ts';
 import { type MigrationContext, listNames } from './migration.ts';
 import { reportSentinelPolicies } from './restrictions.ts';
@@ -37,7 +37,7 @@ export async function reportSkippedSettings(migration: MigrationContext): Promis
     }
   }
   for (const { path, info } of await listSourceMounts(migration, undefined)) {
-    const tuned = Object.entries(isObject(info['config']) ? info['config'] : {})
+    const tuned = Object.entries(isJsonObject(info['config']) ? info['config'] : {})
       .filter(([name, value]) => !handled.has(name) && !defaults.has(JSON.stringify(value)))
       .map(([name]) => name);
     if (tuned.length > 0) report.addFinding(path, 'incomplete', `this tuning is not copied: ${tuned.join(', ')}`);

@@ -1,4 +1,4 @@
-import { CliError } from '../failure.ts';
+import { ImportError } from './import-error.ts';
 import type { MigrationContext } from './migration.ts';
 import { ResponseError } from './migration-client.ts';
 import { reportMoveAfterSwitch } from './mount-origins.ts';
@@ -37,7 +37,7 @@ async function trySwitch(
   try {
     await switchOverMount({ ...migration, report }, path, logProgress);
   } catch (error) {
-    if (!(error instanceof CliError || error instanceof ResponseError)) throw error;
+    if (!(error instanceof ImportError || error instanceof ResponseError)) throw error;
     report.addFinding(path, 'failed', error.message.split('\n')[0] ?? '');
   }
   migration.report.merge(report, '');

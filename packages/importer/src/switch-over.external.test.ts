@@ -43,7 +43,7 @@ afterAll(async () => {
 
 function createMigration(more: Partial<MigrationContext> = {}): MigrationContext {
   const options = { isDryRun: false, overwrites: false, trustsTimestamps: false, parallel: 4, given: new Map() };
-  return { from: source, to: target, report: new ImportReport(() => {}), ...options, ...more };
+  return { from: source, to: target, report: new ImportReport(() => {}), ...options, getTimeMs: Date.now, ...more };
 }
 
 async function forwardMount(mount: string, type?: string): Promise<void> {

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
-import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
+import { ImportError } from './import-error.ts';
 import { findResourceChangedByWrite } from './changed-resources.ts';
 import { findPathsOnlyIn, getReportPath } from './compare-mount.ts';
 import { getForwardingPath } from './forward-mounts.ts';
@@ -51,7 +51,8 @@ export async function switchOverMount(
   const state = await readMountState(base.to, mount.path);
   if (state === 'forwarded' || state === 'reverted') return await switchForwardedMount(base, mount, logProgress);
   if (state === 'none')
-    throw createLocalError(
+    throw new ImportError(
+      'local',
       `${mount.path} is neither forwarded nor imported, so there is nothing to switch`,
       `To copy it, omit --switch. To forward it, run: lockstep import vault --forward --mount ${mountPath}`,
     );
@@ -63,7 +64,7 @@ export async function switchOverMount(
     requireComplete(context);
     await advanceMountState(base.to, mount.path, 'switched');
     if ((await readMountState(base.to, mount.path)) !== 'switched')
-      throw new CliError(remoteErrorExitCode, `${mount.path} was forwarded during the switch`, 'Switch it again.');
+      throw new ImportError('remote', `${mount.path} was forwarded during the switch`, 'Switch it again.');
   }
   logProgress(
     `${mount.path}: ${state === 'copied' ? 'switched' : 'this cluster already serves it; nothing is copied'}`,
@@ -206,8 +207,8 @@ async function pauseWritesAndSwitch(context: SwitchContext): Promise<void> {
 
 function requireComplete({ migration: { report }, mount }: CopyContext): void {
   if (report.isConsistent && report.isAllMoved) return;
-  throw new CliError(
-    remoteErrorExitCode,
+  throw new ImportError(
+    'remote',
     `not all of ${mount.path} could be moved; the source Vault still serves it\n\n${report.asText(false)}`,
     'Resolve the findings and switch again. To give up a restriction, add --accept-loss with its path.',
   );

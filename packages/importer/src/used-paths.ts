@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { createInterface } from 'node:readline';
 import type { JsonObject } from '@lockstep/client/client';
-import { createLocalError } from '../failure.ts';
+import { ImportError } from './import-error.ts';
 import { auditedApiPathsPerRequestMax, auditedApiPathsToCheckMax } from './limits.ts';
 import type { MigrationContext } from './migration.ts';
 import { getStringField } from './migration-client.ts';
@@ -42,7 +42,8 @@ export async function reportUnsupportedPathsInAuditLog(migration: MigrationConte
       if (batch.length === auditedApiPathsPerRequestMax) await flush();
     }
   } catch (error) {
-    if (error instanceof Error && 'syscall' in error) throw createLocalError(`cannot read ${file}: ${error.message}`);
+    if (error instanceof Error && 'syscall' in error)
+      throw new ImportError('local', `cannot read ${file}: ${error.message}`);
     throw error;
   }
   if (batch.length > 0) await flush();

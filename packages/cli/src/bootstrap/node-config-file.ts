@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import type { JsonObject } from '@lockstep/client/client';
 import { LockstepError } from '@lockstep/contract/errors';
-import { isObject } from '../api.ts';
+import { isJsonObject } from '@lockstep/contract/json';
 import { listConfiguredAddresses } from '../debug/local-files.ts';
 import { createLocalError } from '../failure.ts';
 import { readClusterFileNodes, readNodeConfigFromClusterFile, readSettingsForHost } from './node-from-file.ts';
@@ -11,7 +11,7 @@ export async function readNodeConfigFile(file: string): Promise<JsonObject> {
   const { readConfigFile } = await import('@lockstep/server/node/config-file');
   try {
     const config = readConfigFile(file);
-    if (isObject(config)) return config;
+    if (isJsonObject(config)) return config;
   } catch (error) {
     throw error instanceof LockstepError ? createLocalError(error.message) : error;
   }

@@ -1,5 +1,5 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
-import { isObject } from '../api.ts';
+import { isJsonObject } from '@lockstep/contract/json';
 import { readTextFile } from '../declarative/read-file.ts';
 import { parseStrictYaml } from '../declarative/strict-yaml.ts';
 import { createLocalError } from '../failure.ts';
@@ -86,8 +86,8 @@ function readClusterSection(file: string): {
     throw createLocalError(`${file}: ${name} ${rule}`);
   };
   const content: unknown = parseStrictYaml(file, readTextFile(file)).document.toJS();
-  const cluster = isObject(content) ? content['cluster'] : undefined;
-  if (!isObject(cluster)) return refuse('cluster', 'must list the nodes: nodes: { node-1: node-1.example.com, … }');
+  const cluster = isJsonObject(content) ? content['cluster'] : undefined;
+  if (!isJsonObject(cluster)) return refuse('cluster', 'must list the nodes: nodes: { node-1: node-1.example.com, … }');
   const { nodes, regions, secret_file: secretFile, ...shared } = cluster;
   if (nodes !== undefined && regions !== undefined) return refuse('cluster', 'must have either nodes or regions');
   const { all, common } =
@@ -99,10 +99,10 @@ function readClusterSection(file: string): {
 }
 
 function parseNodes(nodes: Json | undefined, path: readonly string[], refuse: Refuse): readonly NodeEntry[] {
-  if (!isObject(nodes)) return refuse(path.join('.'), 'must map names to hosts: { node-1: node-1.example.com }');
+  if (!isJsonObject(nodes)) return refuse(path.join('.'), 'must map names to hosts: { node-1: node-1.example.com }');
   return Object.entries(nodes).map(([name, input]) => {
     const own = typeof input === 'string' ? defaultListeners(input) : input;
-    if (!isObject(own)) return refuse([...path, name].join('.'), 'must be a host, or a node’s own settings');
+    if (!isJsonObject(own)) return refuse([...path, name].join('.'), 'must be a host, or a node’s own settings');
     return { name, own, path: [...path, name] };
   });
 }
@@ -116,7 +116,7 @@ function parseRegions(
   shared: JsonObject,
   refuse: Refuse,
 ): { readonly all: readonly NodeEntry[]; readonly common: JsonObject } {
-  if (!isObject(regions) || Object.keys(regions).length === 0)
+  if (!isJsonObject(regions) || Object.keys(regions).length === 0)
     return refuse('cluster.regions', 'must map names to regions: { east: { nodes: { … } } }');
   const primary = shared['initial_primary_region'];
   if (primary !== undefined && !Object.keys(regions).some((name) => name === primary))
@@ -126,12 +126,14 @@ function parseRegions(
   const all: NodeEntry[] = [];
   const seals = [shared['seal'] ?? []].flat();
   for (const [region, input] of Object.entries(regions)) {
-    const { nodes, seal, ...settings } = isObject(input) ? input : {};
+    const { nodes, seal, ...settings } = isJsonObject(input) ? input : {};
     const path = ['cluster', 'regions', region];
     // A seal belongs to the region that it is named after, but its name allows fewer characters.
     const sealName = region.toLowerCase().replaceAll(/[._]/g, '-');
     if (seal !== undefined)
-      seals.push(isObject(seal) ? { name: sealName, ...seal } : refuse(`${path.join('.')}.seal`, 'must be one seal'));
+      seals.push(
+        isJsonObject(seal) ? { name: sealName, ...seal } : refuse(`${path.join('.')}.seal`, 'must be one seal'),
+      );
     const entries = parseNodes(nodes, [...path, 'nodes'], refuse).map((entry) => ({
       ...entry,
       own: { ...settings, ...entry.own, ...mergeListeners(settings, entry.own), region },
@@ -153,7 +155,7 @@ function mergeListeners(common: JsonObject, own: JsonObject): JsonObject {
   return Object.fromEntries(
     Object.keys(ports).flatMap((name) => {
       const [shared, specific] = [common[name], own[name]];
-      return isObject(shared) && isObject(specific) ? [[name, { ...shared, ...specific }]] : [];
+      return isJsonObject(shared) && isJsonObject(specific) ? [[name, { ...shared, ...specific }]] : [];
     }),
   );
 }
@@ -168,7 +170,7 @@ function defaultListeners(host: string): JsonObject {
 }
 
 function getApiUrl({ http }: JsonObject): string {
-  if (!isObject(http)) return '';
+  if (!isJsonObject(http)) return '';
   const address = http['advertise'] ?? http['address'];
   return typeof address === 'string' ? `${http['tls_disable'] === true ? 'http' : 'https'}://${address}` : '';
 }

@@ -1,7 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { listConfigProblems } from '@lockstep/server/node/config-problems';
 import { isMap, isNode, isScalar, isSeq } from 'yaml';
-import { getObjectField } from '../api.ts';
+import { getObjectField } from '@lockstep/contract/json';
 import { readTextFile } from '../declarative/read-file.ts';
 import { parseStrictYaml, parseYamlFile } from '../declarative/strict-yaml.ts';
 import type { Terminal } from '../terminal.ts';

@@ -1,6 +1,6 @@
 import * as deviceTypes from '@lockstep/audit/device-types';
 import { type WriteProblem, WriteValidator } from '@lockstep/server/node/write-validator';
-import { isObject } from '../api.ts';
+import { isJsonObject } from '@lockstep/contract/json';
 import { getFullPath } from '../declarative/plan.ts';
 import type { DeclaredResource } from '../declarative/read-file.ts';
 import { defaultQuotasPath } from '../namespaces.ts';
@@ -53,7 +53,7 @@ async function validateResource(
     }
     case 'identity': {
       const { aliases = {}, ...fields } = data;
-      if (!isObject(aliases)) return [{ field: 'aliases', message: 'aliases must map auth methods to names' }];
+      if (!isJsonObject(aliases)) return [{ field: 'aliases', message: 'aliases must map auth methods to names' }];
       const { members: _, member_groups: __, ...groupFields } = fields;
       return await validator.validate(path, path.startsWith('identity/group/') ? groupFields : fields, hidden);
     }

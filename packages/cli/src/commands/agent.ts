@@ -9,10 +9,11 @@ import { shuffleAddresses } from '@lockstep/client/address-selector';
 import { RequestError } from '@lockstep/client/request-error';
 import { tryParseDuration } from '@lockstep/contract/duration';
 import type { Command } from 'commander';
+import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { command } from '../command.ts';
 import type { CommandContext } from '../command-groups.ts';
 import { CliError, createLocalError, localErrorExitCode, remoteErrorExitCode } from '../failure.ts';
-import { formatJson, formatMultiColumnTable } from '../output.ts';
+import { formatJson } from '../output.ts';
 import { type GlobalOptions, resolveClientSettings, resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 

@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
-import { isObject } from '../api.ts';
+import { isJsonObject } from '@lockstep/contract/json';
+import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { command, type SessionFactory } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
-import { formatMultiColumnTable, formatJson, printResponse, formatValue } from '../output.ts';
+import { formatJson, printResponse, formatValue } from '../output.ts';
 
 /** Builds the Vault-compatible `audit enable`, `audit disable` and `audit list` commands. */
 export function buildAuditDeviceCommands(connect: SessionFactory): readonly Command[] {
@@ -56,8 +57,8 @@ function listCommand(connect: SessionFactory): Command {
       const { api, format, terminal } = connect(self);
       const { data = {} } = await api.call('read', 'sys/audit');
       const rows = Object.entries(data).map(([path, device]) => {
-        const { type, description, options } = isObject(device) ? device : {};
-        const destination = isObject(options)
+        const { type, description, options } = isJsonObject(device) ? device : {};
+        const destination = isJsonObject(options)
           ? (options['file_path'] ?? options['address'] ?? options['uri'])
           : undefined;
         return [path, formatValue(type), formatValue(destination), formatValue(description)];

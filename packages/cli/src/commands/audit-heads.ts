@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import type { RecordedChainHead } from '@lockstep/audit/verify-trail';
 import type { Command } from 'commander';
-import { isObject } from '../api.ts';
+import { isJsonObject } from '@lockstep/contract/json';
 import { command, type SessionFactory } from '../command.ts';
 import { CliError, createLocalError } from '../failure.ts';
 import { formatJson } from '../output.ts';
@@ -57,14 +57,14 @@ function readHeadsFile(file: string): unknown {
 
 /** Parses the output of `audit heads` or the raw API response. */
 function parseHeads(input: unknown, from: string): readonly RecordedChainHead[] {
-  const members = isObject(input) && isObject(input['data']) ? input['data'] : input;
-  const heads: unknown = isObject(members) ? members['heads'] : undefined;
+  const members = isJsonObject(input) && isJsonObject(input['data']) ? input['data'] : input;
+  const heads: unknown = isJsonObject(members) ? members['heads'] : undefined;
   if (!Array.isArray(heads) || !heads.every(isHead)) throw createLocalError(`${from} contains no audit heads`);
   return heads;
 }
 
 function isHead(input: unknown): input is RecordedChainHead {
-  if (!isObject(input)) return false;
+  if (!isJsonObject(input)) return false;
   const texts = ['node', 'device', 'run', 'hash', 'time'].map((name) => input[name]);
   if (!['string', 'undefined'].includes(typeof input['node_name'])) return false;
   return texts.every((text) => typeof text === 'string') && Number.isSafeInteger(input['sequence']);

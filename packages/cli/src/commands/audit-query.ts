@@ -1,7 +1,8 @@
 import type { AuditQuery } from '@lockstep/audit/query-trail';
 import type { Command } from 'commander';
 import { tryParseDuration } from '@lockstep/contract/duration';
-import { type ApiClient, isObject } from '../api.ts';
+import { isJsonObject } from '@lockstep/contract/json';
+import type { ApiClient } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { findNamespaceSetting, type GlobalOptions, resolveOutputFormat } from '../settings.ts';
@@ -131,7 +132,7 @@ async function searchCluster(
     if (Array.isArray(data?.['failed_nodes']) && data['failed_nodes'].length > 0) failures.push(...warnings);
     const requests = Array.isArray(data?.['requests']) ? data['requests'] : [];
     for (const request of requests)
-      if (isObject(request))
+      if (isJsonObject(request))
         found.push(Object.fromEntries(Object.entries(request).map(([name, value]) => [name, formatValue(value)])));
     after = formatValue(data?.['next'] ?? '');
   } while (after !== '' && found.length < limit);

@@ -1,9 +1,10 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
-import { isObject } from '../api.ts';
+import { isJsonObject } from '@lockstep/contract/json';
+import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { command, type CommandSession, type SessionFactory } from '../command.ts';
 import { CliError, remoteErrorExitCode } from '../failure.ts';
-import { formatJson, formatMultiColumnTable, formatPrintable, formatTable, formatValue } from '../output.ts';
+import { formatJson, formatPrintable, formatTable, formatValue } from '../output.ts';
 
 /** Fields that a failed login must match, ignoring case. */
 interface LoginFailureFilter {
@@ -62,12 +63,14 @@ async function fetchLoginFailures({
   const { data = {} } = await api.call('read', 'sys/login-failures', { all_nodes: true });
   const { node = '', failures, failed_nodes: failed } = data;
   const warnings = Array.isArray(failed)
-    ? failed.filter(isObject).map(({ name, error }) => `${formatValue(name)} was not searched: ${formatValue(error)}`)
+    ? failed
+        .filter(isJsonObject)
+        .map(({ name, error }) => `${formatValue(name)} was not searched: ${formatValue(error)}`)
     : [`only ${formatValue(node)} was searched, because it runs an older build`];
   for (const warning of warnings) terminal.printError(`Warning: ${warning}.\n`);
   const all = [failures]
     .flat()
-    .filter(isObject)
+    .filter(isJsonObject)
     .map((failure) => ({ node, ...failure }));
   return { all, isComplete: warnings.length === 0 };
 }

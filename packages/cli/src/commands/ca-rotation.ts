@@ -1,6 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
-import { isObject, type NodeResponse } from '../api.ts';
+import { isJsonObject } from '@lockstep/contract/json';
+import type { NodeResponse } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { formatTable, formatValue, printResponse, type TableRow } from '../output.ts';
 
@@ -90,13 +91,13 @@ async function printRotation(
 function listStatusRows({ data = {} }: NodeResponse): readonly TableRow[] {
   const { retiring, tainted, late_reporters: late, failing_federations: failing, ...fields } = data;
   const listIssuers = (name: string, issuers: typeof retiring, verb: string): readonly TableRow[] =>
-    (Array.isArray(issuers) ? issuers.filter(isObject) : []).map(({ issuer_id: id, time }) => [
+    (Array.isArray(issuers) ? issuers.filter(isJsonObject) : []).map(({ issuer_id: id, time }) => [
       name,
       `${formatValue(id)}, to be ${verb} ${time === '' ? 'after its replacement' : `at ${formatValue(time)}`}`,
     ]);
   return [
     ...Object.entries(fields).filter(([, value]) => value !== '' && value !== 0),
-    ...(Array.isArray(late) ? late.filter(isObject) : []).map(
+    ...(Array.isArray(late) ? late.filter(isJsonObject) : []).map(
       ({ name, caller, time }): TableRow => [
         'late_reporter',
         `${name === '' ? '' : `${formatValue(name)} of `}${formatValue(caller)}, last recorded at ${formatValue(time)}`,
@@ -104,7 +105,7 @@ function listStatusRows({ data = {} }: NodeResponse): readonly TableRow[] {
     ),
     ...listIssuers('tainted', tainted, 'revoked'),
     ...listIssuers('retiring', retiring, 'deleted'),
-    ...(Array.isArray(failing) ? failing.filter(isObject) : []).map(
+    ...(Array.isArray(failing) ? failing.filter(isJsonObject) : []).map(
       ({ trust_domain: domain, error, fetched_time: time }): TableRow => [
         'failing_federation',
         `${formatValue(domain)}, ${time === '' ? 'never fetched' : `last fetched at ${formatValue(time)}`}: ${formatValue(error)}`,

@@ -1,9 +1,10 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
-import { isObject, getObjectField } from '../api.ts';
+import { getObjectField, isJsonObject } from '@lockstep/contract/json';
+import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { command, type SessionFactory } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
-import { formatMultiColumnTable, formatJson, printResponse, formatValue } from '../output.ts';
+import { formatJson, printResponse, formatValue } from '../output.ts';
 
 const configuration = 'sys/storage/raft/autopilot/configuration';
 
@@ -76,7 +77,7 @@ function state(connect: SessionFactory): Command {
 }
 
 function formatState(data: JsonObject): string {
-  const servers = Object.values(getObjectField(data, 'servers') ?? {}).filter(isObject);
+  const servers = Object.values(getObjectField(data, 'servers') ?? {}).filter(isJsonObject);
   const rows = servers.map((server) => [
     formatValue(server['id']),
     formatValue(server['name']),

@@ -3,11 +3,12 @@ import { dirname, resolve } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
 import type { RecoveryConfigFileOrDirectory, RecoveryResult } from '@lockstep/server/node/recovery/recover-node';
 import type { Command } from 'commander';
+import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { readNodeConfigFromClusterFile } from '../bootstrap/node-from-file.ts';
 import { command } from '../command.ts';
 import { CliError, createLocalError } from '../failure.ts';
 import { collectRepeatedOption } from '../option-values.ts';
-import { formatMultiColumnTable, formatJson, type TableRow, formatTable } from '../output.ts';
+import { formatJson, type TableRow, formatTable } from '../output.ts';
 import { type GlobalOptions, resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 

@@ -1,10 +1,12 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
-import { type NodeResponse, isObject, getObjectField, getObjects, readFileOrStdin } from '../api.ts';
+import { getObjectArrayField, getObjectField, isJsonObject } from '@lockstep/contract/json';
+import { formatMultiColumnTable } from '@lockstep/contract/text-table';
+import { type NodeResponse, readFileOrStdin } from '../api.ts';
 import { command, type SessionFactory, type CommandSession } from '../command.ts';
 import { createLocalError } from '../failure.ts';
 import { parseWholeNumber } from '../option-values.ts';
-import { formatMultiColumnTable, formatJson, printResponse, formatValue } from '../output.ts';
+import { formatJson, printResponse, formatValue } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 import { buildAutopilotCommand } from './cluster-autopilot.ts';
 import { buildBootstrapCommand } from './cluster-bootstrap.ts';
@@ -63,9 +65,9 @@ function members(connect: SessionFactory): Command {
 }
 
 function formatMembers(data: JsonObject): string {
-  const hasRegions = getObjects(data, 'members').some(({ region = '' }) => region !== '');
+  const hasRegions = getObjectArrayField(data, 'members').some(({ region = '' }) => region !== '');
   const headings = ['Id', 'Name', ...(hasRegions ? ['Region'] : []), 'Role', 'Reachable', 'Behind', 'Peers', 'API'];
-  const rows = getObjects(data, 'members').map((member) => [
+  const rows = getObjectArrayField(data, 'members').map((member) => [
     formatValue(member['id']),
     formatValue(member['name']),
     ...(hasRegions ? [formatValue(member['region'])] : []),
@@ -135,7 +137,7 @@ function invites(connect: SessionFactory): Command {
     }
     const info = getObjectField(response.data ?? {}, 'key_info') ?? {};
     const rows = Object.entries(info).map(([id, value]) => {
-      const invitation = isObject(value) ? value : {};
+      const invitation = isJsonObject(value) ? value : {};
       const use = invitation['used_by'] === '' ? 'nobody' : formatValue(invitation['used_by']);
       return [id, formatValue(invitation['expires_at']), use, formatValue(invitation['note'])];
     });
@@ -257,7 +259,7 @@ function printPlan({ terminal, format, exitWith }: CommandSession, response: Nod
   ]);
   terminal.print(formatMultiColumnTable(heading, rows));
   if (!isDryRun) return;
-  const refusals = getObjects(data, 'refusals').map((refusal) => `  ${formatValue(refusal['text'])}\n`);
+  const refusals = getObjectArrayField(data, 'refusals').map((refusal) => `  ${formatValue(refusal['text'])}\n`);
   terminal.print(
     refusals.length === 0
       ? '\nThe change would succeed. Nothing was changed.\n'

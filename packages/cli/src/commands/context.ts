@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import { parseAddress } from '@lockstep/client/addresses';
 import type { Command } from 'commander';
+import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { command } from '../command.ts';
 import {
   deleteContext,
@@ -13,7 +14,7 @@ import {
 } from '../contexts.ts';
 import { createLocalError } from '../failure.ts';
 import { parseNamespacePath } from '../namespace-path.ts';
-import { formatJson, formatMultiColumnTable } from '../output.ts';
+import { formatJson } from '../output.ts';
 import { type GlobalOptions, resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { defaultPort, isSameAddress } from '../token-source.ts';

@@ -1,12 +1,12 @@
 import { tryParseDuration } from '@lockstep/contract/duration';
+import type { MigrationContext } from '@lockstep/importer/migration';
+import { checkMigration } from '@lockstep/importer/status/check-migration';
+import { formatStatus } from '@lockstep/importer/status/format-status';
+import { quietPeriodDefault } from '@lockstep/importer/status/limits';
+import { getVerdict, type MigrationStatus } from '@lockstep/importer/status/migration-status';
 import type { Command } from 'commander';
 import { command } from '../command.ts';
 import { createLocalError, remoteErrorExitCode } from '../failure.ts';
-import type { MigrationContext } from '../import/migration.ts';
-import { checkMigration } from '../import/status/check-migration.ts';
-import { formatStatus } from '../import/status/format-status.ts';
-import { quietPeriodDefault } from '../import/status/limits.ts';
-import { getVerdict, type MigrationStatus } from '../import/status/migration-status.ts';
 import { formatJson } from '../output.ts';
 import { type GlobalOptions, resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';

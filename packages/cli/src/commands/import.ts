@@ -1,29 +1,24 @@
+import { previewMount } from '@lockstep/importer/compare-mount';
+import { forwardMountsToSourceVault } from '@lockstep/importer/forward-mounts';
+import { importConcurrencyDefault, importConcurrencyMax } from '@lockstep/importer/limits';
+import { loadEngines } from '@lockstep/importer/load-engines';
+import type { MigrationContext } from '@lockstep/importer/migration';
+import { type MigrationClient, ResponseError, getStringField } from '@lockstep/importer/migration-client';
+import { importMounts } from '@lockstep/importer/mounts';
+import { importAll, importChildNamespaces, reportUnforwardedNamespaces } from '@lockstep/importer/namespaces';
+import { applyPolicyRenames } from '@lockstep/importer/policy-renames';
+import { openNamespaceStorage } from '@lockstep/importer/raw/storage';
+import { requireRecords } from '@lockstep/importer/records';
+import { ImportReport } from '@lockstep/importer/report';
+import { switchAllMounts } from '@lockstep/importer/switch-all';
+import { switchOverMount } from '@lockstep/importer/switch-over';
+import { reportUnsupportedPathsInAuditLog } from '@lockstep/importer/used-paths';
 import { type Command, Option } from 'commander';
 import { createApiClient, readFileOrStdin } from '../api.ts';
 import { command } from '../command.ts';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
-import { loadEngines } from '../import/load-engines.ts';
 import { readImportSecretsFile } from '../import/supplied-secrets.ts';
-import { importConcurrencyDefault, importConcurrencyMax } from '../import/limits.ts';
-import { previewMount } from '../import/compare-mount.ts';
-import { forwardMountsToSourceVault } from '../import/forward-mounts.ts';
 import { createLockoutGuard } from '../import/lockout-guard.ts';
-import { importMounts } from '../import/mounts.ts';
-import { applyPolicyRenames } from '../import/policy-renames.ts';
-import { requireRecords } from '../import/records.ts';
-import { switchAllMounts } from '../import/switch-all.ts';
-import type { MigrationContext } from '../import/migration.ts';
-import { importAll, importChildNamespaces, reportUnforwardedNamespaces } from '../import/namespaces.ts';
-import { reportUnsupportedPathsInAuditLog } from '../import/used-paths.ts';
-import { switchOverMount } from '../import/switch-over.ts';
-import { openNamespaceStorage } from '../import/raw/storage.ts';
-import { ImportReport } from '../import/report.ts';
-import {
-  type MigrationClient,
-  ResponseError,
-  createClientFromSettings,
-  getStringField,
-} from '../import/migration-client.ts';
 import { parseNamespacePath } from '../namespace-path.ts';
 import { formatJson } from '../output.ts';
 import {
@@ -35,6 +30,7 @@ import {
 } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { buildImportStatusCommand } from './import-status.ts';
+import { createClientFromSettings } from '../import/create-client.ts';
 
 interface ImportOptions extends GlobalOptions {
   readonly from?: string;
@@ -182,6 +178,7 @@ async function createMigration(options: ImportOptions, terminal: Terminal): Prom
     sourceId: `${getStringField(await sourceRoot.request('GET', 'sys/seal-status'), 'cluster_id')}/${sourceNamespace}`,
     sourceNamespace,
     parallel,
+    getTimeMs: Date.now,
     report: new ImportReport((line) => terminal.printError(`${line}\n`)),
     isDryRun,
     overwrites: options.overwrite === true,

@@ -1,6 +1,6 @@
 import type { Json } from '@lockstep/client/client';
 import type { Command } from 'commander';
-import { isObject } from '../api.ts';
+import { isJsonObject } from '@lockstep/contract/json';
 import { command, type SessionFactory } from '../command.ts';
 import { formatJson, printResponse, toSortedRows, formatTable } from '../output.ts';
 import { parseKeyValueOptions, collectRepeatedOption, parseWholeNumber } from '../option-values.ts';
@@ -32,8 +32,8 @@ function get(connect: SessionFactory): Command {
       }
       const { versions, ...settings } = response.data;
       session.terminal.print(`====== Metadata ======\n${formatTable(toSortedRows(settings))}`);
-      for (const [version, metadata] of Object.entries(isObject(versions) ? versions : {}))
-        if (isObject(metadata))
+      for (const [version, metadata] of Object.entries(isJsonObject(versions) ? versions : {}))
+        if (isJsonObject(metadata))
           session.terminal.print(`\n====== Version ${version} ======\n${formatTable(toSortedRows(metadata))}`);
     },
   );

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
+import { getObjectField } from '@lockstep/contract/json';
 import { command, type CommandSession } from '../command.ts';
-import { getObjectField } from '../api.ts';
 import { CliConnectionError, CliError, createLocalError } from '../failure.ts';
 
 export interface KvMountOption {

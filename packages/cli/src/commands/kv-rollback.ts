@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { getObjectField } from '../api.ts';
+import { getObjectField } from '@lockstep/contract/json';
 import type { SessionFactory } from '../command.ts';
 import { CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { parseWholeNumber } from '../option-values.ts';

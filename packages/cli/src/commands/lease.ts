@@ -1,8 +1,10 @@
 import type { Command } from 'commander';
-import { isObject, listIfAny } from '../api.ts';
+import { isJsonObject } from '@lockstep/contract/json';
+import { formatMultiColumnTable } from '@lockstep/contract/text-table';
+import { listIfAny } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { createLocalError } from '../failure.ts';
-import { formatJson, formatMultiColumnTable, formatPrintable, printResponse, printKeys } from '../output.ts';
+import { formatJson, formatPrintable, printResponse, printKeys } from '../output.ts';
 
 interface RevokeOptions {
   readonly prefix?: boolean;
@@ -94,7 +96,7 @@ function stuck(connect: SessionFactory): Command {
     if (format === 'json') return terminal.print(formatJson(body));
     if (data['paused'] === true)
       terminal.printError('WARNING! Revocations are paused after a restore or recovery: see lockstep lease resume.\n');
-    const leases = [data['leases']].flat().filter(isObject);
+    const leases = [data['leases']].flat().filter(isJsonObject);
     if (leases.length === 0) return terminal.print('No leases are stuck.\n');
     const rows = leases.map(({ namespace = '/', lease_id: id, attempts, first_failure: since, error }) =>
       [namespace, id, attempts, since, error].map(formatPrintable),

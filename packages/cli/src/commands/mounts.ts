@@ -1,10 +1,11 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { type Command, Option } from 'commander';
-import { isObject } from '../api.ts';
+import { isJsonObject } from '@lockstep/contract/json';
+import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { command, type SessionFactory } from '../command.ts';
 import { formatDuration } from '../declarative/duration.ts';
 import { collectRepeatedOption } from '../option-values.ts';
-import { formatMultiColumnTable, formatJson, printResponse, formatValue } from '../output.ts';
+import { formatJson, printResponse, formatValue } from '../output.ts';
 
 interface EnableOptions {
   readonly path?: string;
@@ -176,7 +177,7 @@ function list(connect: SessionFactory, category: MountCategory): Command {
         .toSorted()
         .map((path) => {
           const mount = data[path];
-          return [path, ...columns.map(([, read]) => (isObject(mount) ? read(mount) : ''))];
+          return [path, ...columns.map(([, read]) => (isJsonObject(mount) ? read(mount) : ''))];
         });
       terminal.print(formatMultiColumnTable(['Path', ...columns.map(([heading]) => heading)], rows));
     });
@@ -198,7 +199,7 @@ const detailColumns: readonly Column[] = [
 ];
 
 function formatTtl(config: Json | undefined, name: string): string {
-  const seconds = isObject(config) ? config[name] : undefined;
+  const seconds = isJsonObject(config) ? config[name] : undefined;
   return seconds === undefined || seconds === 0 ? 'system' : formatDuration(seconds);
 }
 

@@ -1,7 +1,8 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Command } from 'commander';
 import type { JsonObject } from '@lockstep/client/client';
-import { type ApiClient, getObjectField, isObject } from '../api.ts';
+import { getObjectField, isJsonObject } from '@lockstep/contract/json';
+import type { ApiClient } from '../api.ts';
 import { command, type CommandSession, type SessionFactory } from '../command.ts';
 import { readIfExists } from '../declarative/kinds/resource-handler.ts';
 import { CliError, remoteErrorExitCode } from '../failure.ts';
@@ -72,7 +73,7 @@ function requireProgress({ stuck_leases: leases, leases_remaining: remaining, fo
       'the deletion waits, because revocations are paused after a restore or recovery',
       'It continues after lockstep lease resume.',
     );
-  const stuck = [leases].flat().filter(isObject);
+  const stuck = [leases].flat().filter(isJsonObject);
   if (stuck.length === 0) return;
   const lines = stuck.map(({ lease_id: id, error }) => `* ${formatValue(id)}: ${formatValue(error)}`);
   throw new CliError(

@@ -1,11 +1,13 @@
 import type { Command } from 'commander';
 import type { JsonObject } from '@lockstep/client/client';
-import { type ApiClient, getObjectField } from '../api.ts';
+import { getObjectField } from '@lockstep/contract/json';
+import { formatMultiColumnTable } from '@lockstep/contract/text-table';
+import type { ApiClient } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { createLocalError } from '../failure.ts';
 import { parseKeyValues } from '../key-values.ts';
 import { defaultQuotasPath, namespaceAccessFields, namespaceQuotaFields, parseDescendantPath } from '../namespaces.ts';
-import { formatJson, formatMultiColumnTable, formatValue, printResponse } from '../output.ts';
+import { formatJson, formatValue, printResponse } from '../output.ts';
 
 interface LimitOptions {
   readonly reset?: boolean;

@@ -1,9 +1,10 @@
 import type { Command } from 'commander';
 import type { JsonObject } from '@lockstep/client/client';
+import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { command, type CommandSession, type SessionFactory } from '../command.ts';
 import { listNamespaces, locateNamespace, parseDescendantPath } from '../namespaces.ts';
 import { collectRepeatedOption, parseKeyValueOptions } from '../option-values.ts';
-import { formatColumn, formatJson, formatMultiColumnTable, formatValue, printResponse } from '../output.ts';
+import { formatColumn, formatJson, formatValue, printResponse } from '../output.ts';
 import { buildNamespaceDeleteCommand } from './namespace-delete.ts';
 import { buildNamespaceAccessCommand, buildNamespaceQuotaCommand } from './namespace-limits.ts';
 

@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
-import { getObjectField, isObject } from '../api.ts';
+import { getObjectField, isJsonObject } from '@lockstep/contract/json';
+import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { command, connectToRootNamespace, type SessionFactory } from '../command.ts';
-import { formatJson, formatMultiColumnTable, formatValue } from '../output.ts';
+import { formatJson, formatValue } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 import { buildRaftAutopilotCommand } from './cluster-autopilot.ts';
 import { buildKeyShareCommands } from './key-shares.ts';
@@ -31,7 +32,7 @@ function listPeers(connect: SessionFactory): Command {
       const { data = {}, body } = await api.call('read', 'sys/storage/raft/configuration');
       const rows = [getObjectField(data, 'config')?.['servers']]
         .flat()
-        .filter(isObject)
+        .filter(isJsonObject)
         .map(({ node_id: id, address, leader, voter }) =>
           [id, address, leader === true ? 'leader' : 'follower', voter].map(formatValue),
         );

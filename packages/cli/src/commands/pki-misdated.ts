@@ -1,10 +1,12 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
-import { type ApiClient, isObject, listIfAny } from '../api.ts';
+import { isJsonObject } from '@lockstep/contract/json';
+import { formatMultiColumnTable } from '@lockstep/contract/text-table';
+import { type ApiClient, listIfAny } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { listNonBuiltInMounts } from '../declarative/list-resources.ts';
 import { createLocalError } from '../failure.ts';
-import { formatJson, formatMultiColumnTable, formatPrintable } from '../output.ts';
+import { formatJson, formatPrintable } from '../output.ts';
 
 interface MisdatedOptions {
   readonly mount?: string;
@@ -62,8 +64,8 @@ async function* searchMount(
         `the server of "${mount}" cannot search for misdated certificates; select another mount with -mount`,
       );
     const { key_info: page, next_after: next } = response?.data ?? {};
-    for (const [serial, details] of Object.entries(isObject(page) ? page : {}))
-      if (isObject(details)) yield [serial, details];
+    for (const [serial, details] of Object.entries(isJsonObject(page) ? page : {}))
+      if (isJsonObject(details)) yield [serial, details];
     if (typeof next !== 'string' || next === after) return;
     after = next;
   }

@@ -1,16 +1,10 @@
 import type { Command } from 'commander';
 import type { JsonObject } from '@lockstep/client/client';
-import { isObject, readFileOrStdin } from '../api.ts';
+import { isJsonObject } from '@lockstep/contract/json';
+import { formatMultiColumnTable } from '@lockstep/contract/text-table';
+import { readFileOrStdin } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
-import {
-  formatMultiColumnTable,
-  formatJson,
-  printResponse,
-  printKeys,
-  formatValue,
-  formatTable,
-  type TableRow,
-} from '../output.ts';
+import { formatJson, printResponse, printKeys, formatValue, formatTable, type TableRow } from '../output.ts';
 import { explainLoginFailures } from './auth-explain.ts';
 
 const requestIdPattern = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
@@ -76,7 +70,7 @@ export function buildPolicyCommand(connect: SessionFactory, test: Command): Comm
 
 /** Formats a denial: the reason, the token and matching rules, and a suggested rule. */
 function formatExplanation(data: JsonObject): string {
-  const rules = Array.isArray(data['matched_rules']) ? data['matched_rules'].filter(isObject) : [];
+  const rules = Array.isArray(data['matched_rules']) ? data['matched_rules'].filter(isJsonObject) : [];
   const rows = rules.map((rule) => [
     rule['decides'] === true ? '*' : '',
     formatValue(rule['policy']),

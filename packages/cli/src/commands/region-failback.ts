@@ -3,7 +3,8 @@ import type { JsonObject } from '@lockstep/client/client';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { LostEntryRange, ReportedRecovery } from '@lockstep/server/node/recovery/read-lost-entries';
 import type { Command } from 'commander';
-import { type ApiClient, getObjects } from '../api.ts';
+import { getObjectArrayField } from '@lockstep/contract/json';
+import type { ApiClient } from '../api.ts';
 import { command, type CommandSession, type SessionFactory } from '../command.ts';
 import { createLocalError } from '../failure.ts';
 import { formatJson, formatValue } from '../output.ts';
@@ -81,7 +82,7 @@ async function failBack(options: FailbackOptions, session: CommandSession): Prom
 
 async function readRecoveries(api: ApiClient): Promise<readonly ReportedRecovery[]> {
   const { data = {} } = await api.call('read', 'sys/cluster/members');
-  return getObjects(data, 'recoveries').map((recovery) => ({
+  return getObjectArrayField(data, 'recoveries').map((recovery) => ({
     removedNodes: [recovery['removed_nodes']].flat().map(Number),
     lastIndex: Number(recovery['last_index']),
     lastTerm: Number(recovery['last_term']),
@@ -91,8 +92,8 @@ async function readRecoveries(api: ApiClient): Promise<readonly ReportedRecovery
 
 function addFindings(findings: Findings, data: JsonObject, { format, terminal }: CommandSession): void {
   findings.unreadableCount += [data['unreadable_indexes'] ?? []].flat().length;
-  for (const transaction of getObjects(data, 'transactions')) {
-    const facts = getObjects(transaction, 'facts');
+  for (const transaction of getObjectArrayField(data, 'transactions')) {
+    const facts = getObjectArrayField(transaction, 'facts');
     findings.transactionCount += 1;
     findings.repeatedCount += facts.filter(({ repeat }) => repeat === true).length;
     if (format === 'json') findings.transactions.push(transaction);

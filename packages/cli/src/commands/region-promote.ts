@@ -2,9 +2,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { JsonObject } from '@lockstep/client/client';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Command } from 'commander';
-import { type ApiClient, getObjects } from '../api.ts';
+import { getObjectArrayField } from '@lockstep/contract/json';
+import { formatMultiColumnTable } from '@lockstep/contract/text-table';
+import type { ApiClient } from '../api.ts';
 import { CliConnectionError, CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
-import { formatJson, formatMultiColumnTable, formatValue } from '../output.ts';
+import { formatJson, formatValue } from '../output.ts';
 import { resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { connectToLocalNode, localNodeCommand, type LocalNodeOptions } from './break-glass.ts';
@@ -87,7 +89,7 @@ async function retryDuringRestart(send: () => Promise<JsonObject>, terminal: Ter
 function formatPlan(data: JsonObject): string {
   const { region, state, survivor, last_index: lastIndex, last_entry_time: time, last_contact: contact } = data;
   if (state === 'primary') return `Region ${formatValue(region)} is already the primary. Nothing was changed.\n`;
-  const rows = getObjects(data, 'members').map((member) => [
+  const rows = getObjectArrayField(data, 'members').map((member) => [
     ...['name', 'last_term', 'last_index', 'last_contact'].map((name) => formatValue(member[name] ?? '')),
     formatValue(member['error'] ?? (member['name'] === survivor ? 'survivor' : '')),
   ]);

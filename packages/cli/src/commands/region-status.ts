@@ -1,14 +1,15 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { getObjects } from '../api.ts';
-import { formatMultiColumnTable, formatValue } from '../output.ts';
+import { getObjectArrayField } from '@lockstep/contract/json';
+import { formatMultiColumnTable } from '@lockstep/contract/text-table';
+import { formatValue } from '../output.ts';
 
 /** Formats the response of `sys/regions`: a table of the regions, one of their members, and what needs attention. */
 export function formatRegionStatus(data: JsonObject): string {
-  const regions = getObjects(data, 'regions');
+  const regions = getObjectArrayField(data, 'regions');
   if (regions.length === 0)
     return "No member has a region. Set region in the nodes' configuration; see docs/operations/regions.md.\n";
   const regionRows = regions.map((region) => {
-    const members = getObjects(region, 'members');
+    const members = getObjectArrayField(region, 'members');
     const reachable = members.filter((member) => member['is_reachable'] === true);
     return [
       formatValue(region['name']),
@@ -19,7 +20,7 @@ export function formatRegionStatus(data: JsonObject): string {
     ];
   });
   const memberRows = regions.flatMap((region) =>
-    getObjects(region, 'members').map((member) => [
+    getObjectArrayField(region, 'members').map((member) => [
       formatValue(member['name']),
       formatValue(region['name']),
       `${formatValue(member['role'])}${member['is_leader'] === true ? ', leads' : ''}`,
@@ -45,7 +46,7 @@ export function describePrimary(data: JsonObject): string {
       ? 'The cluster names no primary, so all regions can vote.'
       : `The primary is ${formatValue(primary)}.`;
   const name = formatValue(next === '' ? primary : next);
-  const target = getObjects(data, 'regions').find((region) => region['name'] === name) ?? {};
+  const target = getObjectArrayField(data, 'regions').find((region) => region['name'] === name) ?? {};
   return `Switching to ${name}: ${describeSwitchStep(target)}.`;
 }
 
@@ -53,25 +54,25 @@ function describeSwitchStep(target: JsonObject): string {
   const { role, switch_blocked_reason: reason = 'it has no members' } = target;
   if (role === 'primary') return "demoting the other regions' voters";
   if (reason !== '') return `waiting, because ${formatValue(reason)}`;
-  const members = getObjects(target, 'members');
+  const members = getObjectArrayField(target, 'members');
   if (members.some((member) => member['is_leader'] === true)) return 'replacing the voters';
   return members.some((member) => member['role'] === 'voter') ? 'transferring leadership' : 'promoting one member';
 }
 
 function listWarnings(data: JsonObject): readonly string[] {
   const { members_without_region: unplaced, waiver_expire_time: waiverEnd = '' } = data;
-  const sealProblems = getObjects(data, 'regions').flatMap(({ name, seal_problems: problems = [] }) =>
+  const sealProblems = getObjectArrayField(data, 'regions').flatMap(({ name, seal_problems: problems = [] }) =>
     [problems].flat().map((problem) => `Seals of ${formatValue(name)}: ${formatValue(problem)}.`),
   );
-  const misplaced = getObjects(data, 'regions').flatMap((region) =>
-    getObjects(region, 'members')
+  const misplaced = getObjectArrayField(data, 'regions').flatMap((region) =>
+    getObjectArrayField(region, 'members')
       .filter(({ configured_region: configured }) => configured !== '' && configured !== region['name'])
       .map(
         ({ name, configured_region: configured }) =>
           `${formatValue(name)} is configured for region ${formatValue(configured)}. It moves there once it is unsealed and is not a voter.`,
       ),
   );
-  const members = getObjects(data, 'regions').flatMap((region) => getObjects(region, 'members'));
+  const members = getObjectArrayField(data, 'regions').flatMap((region) => getObjectArrayField(region, 'members'));
   const isSingleCopy = members.length === 1 && [unplaced ?? []].flat().length === 0;
   return [
     ...(isSingleCopy ? ['There is a single copy of the data until another node has joined.'] : []),

@@ -1,16 +1,11 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
-import { type NodeResponse, getObjectField, isObject } from '../api.ts';
+import { getObjectField, isJsonObject } from '@lockstep/contract/json';
+import { formatMultiColumnTable } from '@lockstep/contract/text-table';
+import type { NodeResponse } from '../api.ts';
 import { command, type SessionFactory, type CommandSession } from '../command.ts';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
-import {
-  formatMultiColumnTable,
-  formatJson,
-  printResponse,
-  type TableRow,
-  formatValue,
-  formatTable,
-} from '../output.ts';
+import { formatJson, printResponse, type TableRow, formatValue, formatTable } from '../output.ts';
 import { parseWholeNumber } from '../option-values.ts';
 import { readPgpKeys } from './pgp-key-files.ts';
 import { listUnhealthyMembers } from '../unhealthy-members.ts';
@@ -236,7 +231,7 @@ function unseal(connect: SessionFactory): Command {
           ? await api.call('write', 'sys/unseal', { reset: true })
           : await api.call('write', 'sys/unseal', { key: await readKeyShare(input, terminal) });
       if (format === 'json') terminal.print(formatJson(response.body));
-      else terminal.print(formatTable(statusRows(isObject(response.data) ? response.data : {}, {})));
+      else terminal.print(formatTable(statusRows(isJsonObject(response.data) ? response.data : {}, {})));
     });
 }
 
@@ -269,7 +264,7 @@ function sealList(connect: SessionFactory): Command {
       const { api, format, terminal } = connect(self);
       const { data = {}, body } = await api.call('read', 'sys/seals');
       if (format === 'json') return terminal.print(formatJson(body));
-      const seals = Array.isArray(data['seals']) ? data['seals'].filter(isObject) : [];
+      const seals = Array.isArray(data['seals']) ? data['seals'].filter(isJsonObject) : [];
       const names = ['name', 'type', 'shares', 'threshold', 'on_this_node'];
       const rows = seals.map((item) => names.map((name) => formatValue(item[name])));
       terminal.print(formatMultiColumnTable(['Name', 'Type', 'Shares', 'Threshold', 'On this node'], rows));

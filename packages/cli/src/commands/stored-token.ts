@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
-import { type ApiClient, getStringArrayField } from '../api.ts';
+import { getStringArrayField } from '@lockstep/contract/json';
+import type { ApiClient } from '../api.ts';
 import { command, type CommandSession, type SessionFactory } from '../command.ts';
 import { readContext, writeContext } from '../contexts.ts';
 import { CliError, createLocalError } from '../failure.ts';

@@ -2,10 +2,11 @@ import type { JsonObject } from '@lockstep/client/client';
 import { formatGoDuration } from '@lockstep/contract/duration';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Command } from 'commander';
-import { isObject } from '../api.ts';
+import { isJsonObject } from '@lockstep/contract/json';
+import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { command } from '../command.ts';
 import { createLocalError } from '../failure.ts';
-import { formatJson, formatMultiColumnTable, formatValue } from '../output.ts';
+import { formatJson, formatValue } from '../output.ts';
 import { resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { connectToLocalNode, localNodeCommand, type LocalNodeOptions } from './break-glass.ts';
@@ -64,7 +65,7 @@ export async function requestRewind(options: RewindOptions, terminal: Terminal):
 function formatClocks(data: JsonObject): string {
   const rows = [data['clocks']]
     .flat()
-    .filter(isObject)
+    .filter(isJsonObject)
     .map(({ name, time }) => [formatValue(name), formatValue(time)]);
   return formatMultiColumnTable(['Clock', 'Time'], [['cluster time', formatValue(data['cluster_time'])], ...rows]);
 }

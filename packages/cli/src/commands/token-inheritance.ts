@@ -1,5 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { type ApiClient, getStringArrayField, type NodeResponse } from '../api.ts';
+import { getStringArrayField } from '@lockstep/contract/json';
+import type { ApiClient, NodeResponse } from '../api.ts';
 import { CliError } from '../failure.ts';
 
 /**

@@ -1,8 +1,9 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
-import { isObject } from '../api.ts';
+import { isJsonObject } from '@lockstep/contract/json';
+import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { command, type SessionFactory } from '../command.ts';
-import { formatMultiColumnTable, formatJson, formatValue } from '../output.ts';
+import { formatJson, formatValue } from '../output.ts';
 
 const path = 'sys/cluster/upgrade';
 
@@ -40,7 +41,7 @@ function finish(connect: SessionFactory): Command {
 }
 
 function formatStatus(data: JsonObject): string {
-  const members = Array.isArray(data['members']) ? data['members'].filter(isObject) : [];
+  const members = Array.isArray(data['members']) ? data['members'].filter(isJsonObject) : [];
   const rows = members.map(({ id, name, program, fact_version: supportedVersion }) => [
     formatValue(id),
     formatValue(name),

@@ -1,5 +1,6 @@
 import type { JsonObject, Operation } from '@lockstep/client/client';
-import { type ApiClient, getObjectField, getStringArrayField } from '../api.ts';
+import { getObjectField, getStringArrayField } from '@lockstep/contract/json';
+import type { ApiClient } from '../api.ts';
 import { CliError } from '../failure.ts';
 
 interface Mount {

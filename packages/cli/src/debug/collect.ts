@@ -1,5 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { type ApiClient, isObject } from '../api.ts';
+import { isJsonObject } from '@lockstep/contract/json';
+import type { ApiClient } from '../api.ts';
 import { CliError } from '../failure.ts';
 import { formatJson, formatValue } from '../output.ts';
 
@@ -23,7 +24,7 @@ const pickFromEach =
   (...names: readonly string[]) =>
   (data: JsonObject): JsonObject =>
     Object.fromEntries(
-      Object.entries(data).flatMap(([key, value]) => (isObject(value) ? [[key, pick(...names)(value)]] : [])),
+      Object.entries(data).flatMap(([key, value]) => (isJsonObject(value) ? [[key, pick(...names)(value)]] : [])),
     );
 
 const membersSource: Source = { file: 'members.json', path: 'sys/cluster/members' };
@@ -87,7 +88,7 @@ export async function collectSupportBundle(
     collect(contents, () => api, 'cluster', membersSource),
     ...clusterSources.map((source) => collect(contents, () => api, 'cluster', source)),
   ]);
-  const listed = [members].flat().filter(isObject);
+  const listed = [members].flat().filter(isJsonObject);
   const nodes: { readonly address: string; readonly folder: string }[] = [];
   const addNode = (address: string, name = address.replace(/^\w+:\/\//, '')): string => {
     const folder = `nodes/${nodes.length + 1}-${name.replaceAll(/[^\w.-]/g, '_').slice(0, folderLengthMax)}`;
@@ -126,7 +127,7 @@ async function collectThroughCluster(contents: Contents, api: ApiClient, folder:
     const { data = {} } = await api.call('read', `sys/diagnostics/bundle/${id}`);
     for (const source of nodeSources) {
       const response = data[source.path];
-      if (typeof response === 'string' || isObject(response))
+      if (typeof response === 'string' || isJsonObject(response))
         contents.files.set(`${folder}/${source.file}`, formatFile(source, response));
     }
   } catch (error) {

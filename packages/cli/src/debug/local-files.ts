@@ -1,6 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import type { Json } from '@lockstep/contract/json';
-import { getObjectField, isObject } from '../api.ts';
+import { getObjectField, isJsonObject, type Json } from '@lockstep/contract/json';
 
 /**
  * Matches the names of settings that are safe to include in a support bundle. All other text values are redacted, so
@@ -21,7 +20,7 @@ export function sanitizeNodeConfig(config: JsonObject): JsonObject {
 function sanitizeSetting(name: string, value: Json): Json {
   if (freeFormSetting.test(name)) return '[redacted]';
   if (Array.isArray(value)) return value.map((item) => sanitizeSetting(name, item));
-  if (isObject(value)) return sanitizeNodeConfig(value);
+  if (isJsonObject(value)) return sanitizeNodeConfig(value);
   const isPublic =
     typeof value === 'string'
       ? publicSetting.test(name) && plainText.test(value)
@@ -31,7 +30,7 @@ function sanitizeSetting(name: string, value: Json): Json {
 
 /** Returns the API addresses of the nodes that a node configuration lists. */
 export function listConfiguredAddresses(config: JsonObject): readonly string[] {
-  const members = [config['members']].flat().filter(isObject);
+  const members = [config['members']].flat().filter(isJsonObject);
   const autoJoin = getObjectField(config, 'auto_join') ?? getObjectField(config, 'gather');
   return [...members.map((member) => member['api_address']), autoJoin?.['nodes']]
     .flat()

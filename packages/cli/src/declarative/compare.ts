@@ -1,35 +1,21 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Json, JsonObject } from '@lockstep/client/client';
-import { tryParseDuration } from '@lockstep/contract/duration';
-import { isObject } from '../api.ts';
-import { formatValue } from '../output.ts';
+import { type FieldDifference, isEquivalent, normalizeList } from '@lockstep/contract/diff-fields';
+import { isJsonObject } from '@lockstep/contract/json';
 import { isGeneratedValue } from './values.ts';
 
-export interface FieldDifference {
-  readonly field: string;
-  readonly now: Json | undefined;
-  readonly wanted: Json;
-}
-
-/** Returns the declared fields that differ from their current values. Undeclared fields are ignored. */
-export function diffFields(current: JsonObject, desired: JsonObject): readonly FieldDifference[] {
-  return Object.entries(desired).flatMap(([field, value]) => {
-    if (value === undefined || isEquivalent(current[field], value)) return [];
-    return [{ field, now: current[field], wanted: value }];
-  });
-}
-
-/** Like {@link diffFields}, but a map also differs if it has a key that is not declared. */
+/** Like `diffFields`, but a map also differs if it has a key that is not declared. */
 export function diffFieldsIncludingExtraMapKeys(current: JsonObject, desired: JsonObject): readonly FieldDifference[] {
   return Object.entries(desired).flatMap(([field, wanted]) => {
     const now = current[field];
-    if (wanted === undefined || (isEquivalent(now, wanted) && !hasUndeclaredKey(now, wanted))) return [];
-    return [{ field, now, wanted }];
+    if (wanted === undefined) return [];
+    const isEqual = isGeneratedValue(wanted) ? isSet(now) : isEquivalent(now, wanted) && !hasUndeclaredKey(now, wanted);
+    return isEqual ? [] : [{ field, now, wanted }];
   });
 }
 
 function hasUndeclaredKey(current: Json | undefined, desired: Json): boolean {
-  if (!isObject(current) || !isObject(desired)) return false;
+  if (!isJsonObject(current) || !isJsonObject(desired)) return false;
   // Treat a key with an empty string as present, because SSH extensions such as `permit-pty` always have empty values.
   return Object.entries(current).some(
     ([key, value]) => !Object.hasOwn(desired, key) && (value === '' || normalizeList(value).length > 0),
@@ -46,52 +32,12 @@ export function pickChangedFields(current: JsonObject, desired: JsonObject): Jso
 /** Compares fields literally. Used for secret values, in which `60` and `1m` are different. */
 export function diffFieldsWithoutNormalizing(current: JsonObject, desired: JsonObject): readonly FieldDifference[] {
   return Object.entries(desired).flatMap(([field, value = null]) => {
-    const isEqual = isGeneratedValue(value)
-      ? isEquivalent(current[field], value)
-      : isDeepStrictEqual(current[field], value);
+    const isEqual = isGeneratedValue(value) ? isSet(current[field]) : isDeepStrictEqual(current[field], value);
     return isEqual ? [] : [{ field, now: current[field], wanted: value }];
   });
 }
 
-const legacyNames = ['policies', 'ttl', 'max_ttl', 'period', 'num_uses', 'bound_cidrs'];
-
-/**
- * Adds Vault's legacy field names to a read response, such as `policies` for `token_policies`. Auth roles accept these
- * names but do not always return them.
- */
-export function withLegacyFieldNames(read: JsonObject): JsonObject {
-  const older = legacyNames.filter((name) => `token_${name}` in read);
-  return { ...Object.fromEntries(older.map((name) => [name, read[`token_${name}`]])), ...read };
-}
-
-/** Returns whether the server treats two values as equal, such as `1h` and 3600, or "true" and true. */
-function isEquivalent(current: Json | undefined, desired: Json): boolean {
-  if (isGeneratedValue(desired)) return current !== undefined && current !== null && current !== '';
-  if (Array.isArray(desired) || Array.isArray(current))
-    return JSON.stringify(normalizeList(current)) === JSON.stringify(normalizeList(desired));
-  if (typeof desired === 'object' && desired !== null) {
-    const existing =
-      typeof current === 'object' && current !== null && !Array.isArray(current) ? (current as JsonObject) : {};
-    return diffFields(existing, desired as JsonObject).length === 0;
-  }
-  if (normalizeText(current) === normalizeText(desired)) return true;
-  const [a, b] = [tryParseDuration(current), tryParseDuration(desired)];
-  return a !== undefined && a === b;
-}
-
-function normalizeList(value: Json | undefined): readonly string[] {
-  if (value === undefined || value === null || value === '') return [];
-  const parts = Array.isArray(value) ? value.map(normalizeElement) : normalizeText(value).split(',');
-  return parts.map((part) => part.trim()).sort();
-}
-
-/** Normalizes a list's element. The order of an object's keys does not matter. */
-function normalizeElement(value: Json): string {
-  return isObject(value)
-    ? JSON.stringify(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
-    : normalizeText(value);
-}
-
-function normalizeText(value: Json | undefined): string {
-  return formatValue(value ?? '').trim();
+/** Any existing value satisfies a `generate` reference. */
+function isSet(value: Json | undefined): boolean {
+  return value !== undefined && value !== null && value !== '';
 }

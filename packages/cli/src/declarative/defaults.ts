@@ -1,5 +1,5 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
-import { isObject } from '../api.ts';
+import { isJsonObject } from '@lockstep/contract/json';
 import { formatValue } from '../output.ts';
 import { getNestedObject, isConfigurationPath, type RouteSchema } from './writable-paths.ts';
 
@@ -38,7 +38,7 @@ function resolveDefault(
   if (isGenerated === true) return current[name];
   if (typeof sameAs === 'string') return resolveOther(sameAs);
   const selected =
-    typeof selectedBy === 'string' && isObject(values) ? values[formatValue(resolveOther(selectedBy))] : value;
+    typeof selectedBy === 'string' && isJsonObject(values) ? values[formatValue(resolveOther(selectedBy))] : value;
   return selected ?? getNestedObject(fields, name)['default'] ?? getZeroValue(current[name]);
 }
 
@@ -52,7 +52,7 @@ export function getCanonicalFieldName(fields: JsonObject, name: string): string 
 /** Returns the empty value of the same type as `value`, such as `false` or `[]`. */
 export function getZeroValue(value: Json | undefined): Json {
   if (Array.isArray(value)) return [];
-  if (isObject(value)) return {};
+  if (isJsonObject(value)) return {};
   if (typeof value === 'boolean') return false;
   if (typeof value === 'number') return 0;
   return /^(\d+[hms])+$/.test(formatValue(value ?? '')) ? '0s' : '';

@@ -3,7 +3,8 @@ import type { Json, JsonObject } from '@lockstep/client/client';
 import { defaultPolicyName, defaultPolicyText } from '@lockstep/policy/built-in';
 import { parseUntrustedCertificates } from '@lockstep/x509/untrusted-key';
 import { stringify } from 'yaml';
-import { type ApiClient, getObjectField, isObject } from '../api.ts';
+import { getObjectField, isJsonObject } from '@lockstep/contract/json';
+import type { ApiClient } from '../api.ts';
 import { CliError } from '../failure.ts';
 import { listNamespaces, namespaceQuotaFields, defaultQuotasPath } from '../namespaces.ts';
 import { formatValue } from '../output.ts';
@@ -79,7 +80,7 @@ async function exportSections(api: ApiClient, context: ExportContext): Promise<J
     identity: await exportIdentities(
       api,
       Object.values(mfa)
-        .filter(isObject)
+        .filter(isJsonObject)
         .flatMap(({ entities = [] }) => entities),
     ),
     mfa,
@@ -133,14 +134,14 @@ function mountFields({ type, description, options, config }: JsonObject): JsonOb
     type,
     description,
     options,
-    config: isObject(config) ? omitEmpty(toTuneRequestConfig(config), [0, false]) : {},
+    config: isJsonObject(config) ? omitEmpty(toTuneRequestConfig(config), [0, false]) : {},
   });
 }
 
 /** Removes credentials from an audit device's options, which may include an `Authorization` header. */
 function withoutCredentials(options: Json | undefined): JsonObject {
   return Object.fromEntries(
-    Object.entries(isObject(options) ? options : {}).filter(([name, value]) => !looksLikeCredential(name, value)),
+    Object.entries(isJsonObject(options) ? options : {}).filter(([name, value]) => !looksLikeCredential(name, value)),
   );
 }
 
@@ -247,10 +248,10 @@ function emptyResource(path: string): Parameters<typeof genericResourceHandler.r
 function getWritableFields(current: JsonObject, { fields }: WritablePath): JsonObject {
   const details = current['connection_details'];
   const isWritable = (name: string): boolean =>
-    (name in fields && !(`token_${name}` in fields)) || (isObject(details) && name in details);
+    (name in fields && !(`token_${name}` in fields)) || (isJsonObject(details) && name in details);
   const isDefault = (name: string, value: Json | undefined): boolean => {
     const field = fields[name];
-    return isObject(field) && 'default' in field && formatValue(field['default']) === formatValue(value);
+    return isJsonObject(field) && 'default' in field && formatValue(field['default']) === formatValue(value);
   };
   const different = Object.entries(current).filter(([name, value]) => isWritable(name) && !isDefault(name, value));
   return omitEmpty(Object.fromEntries(different), [0, '0s']);

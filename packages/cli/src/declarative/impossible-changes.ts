@@ -1,5 +1,5 @@
+import type { FieldDifference } from '@lockstep/contract/diff-fields';
 import type { ApiClient } from '../api.ts';
-import type { FieldDifference } from './compare.ts';
 import type { DeclaredResource } from './read-file.ts';
 import { getNestedObject, readRouteSchema } from './writable-paths.ts';
 

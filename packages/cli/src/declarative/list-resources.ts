@@ -1,12 +1,9 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { type ApiClient, getStringArrayField, isObject } from '../api.ts';
+import { getStringArrayField, isJsonObject } from '@lockstep/contract/json';
+import { isBuiltInMountType } from '@lockstep/contract/mount-type';
+import type { ApiClient } from '../api.ts';
 import { CliError } from '../failure.ts';
 import { formatValue } from '../output.ts';
-
-/** Returns whether every namespace has a mount of this type. Outside the root namespace, the types start with `ns_`. */
-export function isBuiltInMountType(type: string): boolean {
-  return /^(?:ns_)?(?:system|identity|cubbyhole|token|agent_registry)$/.test(type);
-}
 
 export const builtInPolicies: ReadonlySet<string> = new Set(['root', 'default']);
 
@@ -21,7 +18,7 @@ export async function listNonBuiltInMounts(
   const { data = {} } = await api.call('read', table);
   return Object.fromEntries(
     Object.entries(data).flatMap(([path, mount]) =>
-      isObject(mount) && !isBuiltInMountType(formatValue(mount['type'])) ? [[path.replace(/\/$/, ''), mount]] : [],
+      isJsonObject(mount) && !isBuiltInMountType(formatValue(mount['type'])) ? [[path.replace(/\/$/, ''), mount]] : [],
     ),
   );
 }

@@ -1,12 +1,8 @@
 import type { JsonObject } from '@lockstep/client/client';
+import { diffFields, type FieldDifference } from '@lockstep/contract/diff-fields';
 import type { ApiClient } from '../api.ts';
 import { CliError, createLocalError } from '../failure.ts';
-import {
-  type FieldDifference,
-  diffFields,
-  diffFieldsIncludingExtraMapKeys,
-  diffFieldsWithoutNormalizing,
-} from './compare.ts';
+import { diffFieldsIncludingExtraMapKeys, diffFieldsWithoutNormalizing } from './compare.ts';
 import { caResourceHandler } from './kinds/certificate-authorities.ts';
 import { identityResourceHandler } from './kinds/identity.ts';
 import type { ResourceHandler } from './kinds/resource-handler.ts';

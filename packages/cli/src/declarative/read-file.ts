@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
 import { isMap, isNode, isScalar } from 'yaml';
-import { isObject } from '../api.ts';
+import { isJsonObject } from '@lockstep/contract/json';
 import { type CliError, createLocalError } from '../failure.ts';
 import { defaultQuotasPath, namespaceAccessFields, namespaceQuotaFields, unlimitedQuotas } from '../namespaces.ts';
 import { formatValue } from '../output.ts';
@@ -190,13 +190,13 @@ function parseNamespace(name: string, entries: readonly Entry[]): readonly Decla
   const { value: metadata = {}, at: metadataPlace } = readSetting('custom_metadata');
   if (prunes !== undefined && typeof prunes !== 'boolean')
     throw createLocalError(`${prunePlace}: prune must be true or false`);
-  if (!isObject(metadata) || Object.values(metadata).some((item) => typeof item !== 'string'))
+  if (!isJsonObject(metadata) || Object.values(metadata).some((item) => typeof item !== 'string'))
     throw createLocalError(`${metadataPlace}: custom_metadata must map keys to text; quote numbers`);
   const hidden = new Set<string>();
   const parseLimits = (kind: 'quotas' | 'access', folder: string, fields: readonly string[]): DeclaredResource[] => {
     const { value: data, at } = readSetting(kind);
     if (data === undefined) return [];
-    if (!isObject(data) || Object.keys(data).some((field) => !fields.includes(field)))
+    if (!isJsonObject(data) || Object.keys(data).some((field) => !fields.includes(field)))
       throw createLocalError(`${at}: ${kind} must be a map with the fields ${fields.join(', ')}`);
     return [{ kind, path: `${folder}/${name}`, data, hidden, place: at }];
   };
@@ -306,7 +306,7 @@ interface Item {
 }
 
 function parseResource(section: ResourceSection, item: Item): DeclaredResource {
-  if (section === 'secrets' || !isObject(item.given)) return parseResourceFields(section, item);
+  if (section === 'secrets' || !isJsonObject(item.given)) return parseResourceFields(section, item);
   // A field without a value has its default, like an omitted one. The server would read `null` as false or empty.
   const declared = Object.entries(item.given).filter(([, value]) => value !== null);
   const { ignore_changes: ignored = [], ...given } = Object.fromEntries(declared);
@@ -324,7 +324,7 @@ function parseResourceFields(
     if (typeof input !== 'string') throw createLocalError(`${place}: policy ${name} must be text`);
     return { kind: 'policy', path: `sys/policies/acl/${name}`, data: { policy: input }, hidden, place };
   }
-  if (!isObject(input)) throw createLocalError(`${place}: ${name} must have fields`);
+  if (!isJsonObject(input)) throw createLocalError(`${place}: ${name} must have fields`);
   if (section === 'secrets' || section === 'objects') {
     const values = resolveFieldValues(input, { place, references, isSecret: section === 'secrets' });
     return { kind: section === 'secrets' ? 'secret' : 'object', path: name, ...values, place };

@@ -1,5 +1,6 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
-import { type ApiClient, isObject } from '../api.ts';
+import { isJsonObject } from '@lockstep/contract/json';
+import type { ApiClient } from '../api.ts';
 import { namespaceAccessFields, namespaceQuotaFields } from '../namespaces.ts';
 import { formatValue } from '../output.ts';
 import { mfaEnforcementDefaults, mfaMethodDefaults } from './kinds/mfa.ts';
@@ -149,7 +150,7 @@ function widenFieldTypes(fields: JsonObject): JsonObject {
   return Object.fromEntries(
     Object.entries(fields).map(([name, field]) => [
       name,
-      isObject(field)
+      isJsonObject(field)
         ? {
             description: field['description'] ?? '',
             anyOf: [getAcceptedTypes(field), { $ref: '#/definitions/reference' }],

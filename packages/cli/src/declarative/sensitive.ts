@@ -1,5 +1,6 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
-import { type ApiClient, getObjectField, getStringArrayField } from '../api.ts';
+import { getObjectField, getStringArrayField } from '@lockstep/contract/json';
+import type { ApiClient } from '../api.ts';
 import { readEngineTypes } from '../engine-types.ts';
 import { formatValue } from '../output.ts';
 import { getChildNamespace, getMountPath, type PlanStep } from './plan.ts';

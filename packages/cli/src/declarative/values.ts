@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import type { Json, JsonObject } from '@lockstep/client/client';
-import { isObject } from '../api.ts';
+import { isJsonObject } from '@lockstep/contract/json';
 import { CliError, createLocalError } from '../failure.ts';
 
 /** Sources for the `env` and `file` references in a cluster file. */
@@ -41,7 +41,7 @@ export function resolveFieldValues(
   const hidden = new Set<string>();
   const unresolved = new Map<string, CliError>();
   const entries = Object.entries(input).map(([name, value]) => {
-    const found = isObject(value) ? resolveReference(name, value, context) : undefined;
+    const found = isJsonObject(value) ? resolveReference(name, value, context) : undefined;
     if (found !== undefined) hidden.add(name);
     if (!(found instanceof CliError)) return [name, found ?? value ?? null];
     unresolved.set(name, found);

@@ -1,5 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { type ApiClient, getStringArrayField, isObject } from '../api.ts';
+import { getStringArrayField, isJsonObject } from '@lockstep/contract/json';
+import type { ApiClient } from '../api.ts';
 import { readIfExists } from './kinds/resource-handler.ts';
 
 /** An API path that can be both read and written, according to the cluster's OpenAPI document. */
@@ -33,7 +34,7 @@ export async function listWritablePaths(api: ApiClient): Promise<readonly Writab
   const { data = {} } = await api.call('read', 'sys/internal/specs/openapi');
   return Object.entries(getNestedObject(data, 'paths')).flatMap(([template, path]) => {
     const at = template.slice(1);
-    if (!isObject(path) || !('get' in path) || excludedPaths.some((pattern) => pattern.test(at))) return [];
+    if (!isJsonObject(path) || !('get' in path) || excludedPaths.some((pattern) => pattern.test(at))) return [];
     const fields = getNestedObject(path, 'post', 'requestBody', 'content', 'application/json', 'schema', 'properties');
     const folder = collectionItem.exec(at)?.groups?.['folder'];
     if (Object.keys(fields).length === 0 || (folder === undefined && !configuration.test(at))) return [];
@@ -92,5 +93,5 @@ export function isConfigurationPath(template: string): boolean {
 
 /** Returns the object at a sequence of keys, or an empty object if there is none. */
 export function getNestedObject(from: JsonObject, ...names: readonly string[]): JsonObject {
-  return names.reduce<JsonObject>((at, name) => (isObject(at[name]) ? at[name] : {}), from);
+  return names.reduce<JsonObject>((at, name) => (isJsonObject(at[name]) ? at[name] : {}), from);
 }

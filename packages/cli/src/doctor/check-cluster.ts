@@ -1,5 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { type ApiClient, isObject } from '../api.ts';
+import { isJsonObject } from '@lockstep/contract/json';
+import type { ApiClient } from '../api.ts';
 import { CliError } from '../failure.ts';
 import { formatValue } from '../output.ts';
 import { diagnoseCluster } from './cluster.ts';
@@ -88,7 +89,7 @@ async function probeMembers(api: ApiClient, { members }: JsonObject): Promise<re
   const probes = await Promise.all(
     [members]
       .flat()
-      .filter(isObject)
+      .filter(isJsonObject)
       .map(({ name, api_address: address }) =>
         probeNode(api, { name: formatValue(name), address: formatValue(address) }),
       ),

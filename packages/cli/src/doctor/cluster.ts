@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { isObject, getObjectField } from '../api.ts';
+import { getObjectField, isJsonObject } from '@lockstep/contract/json';
 import { formatValue } from '../output.ts';
 import { listUnhealthyMembers } from '../unhealthy-members.ts';
 import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
@@ -60,7 +60,7 @@ function upgradeFindings({
 }
 
 function sealFinding({ seals }: JsonObject): DoctorFinding {
-  const all = Array.isArray(seals) ? seals.filter(isObject) : [];
+  const all = Array.isArray(seals) ? seals.filter(isJsonObject) : [];
   return createOkFinding(
     `the cluster can be unsealed by ${all.map((seal) => formatValue(seal['name'])).join(', or ')}`,
   );

@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { getObjectField, isObject } from '../api.ts';
+import { getObjectField, isJsonObject } from '@lockstep/contract/json';
 import { formatValue } from '../output.ts';
 import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 import { diagnoseDisks, diagnoseNode } from './node.ts';
@@ -42,7 +42,7 @@ function listExpiries(node: JsonObject): readonly number[] {
 }
 
 function listObjects(parent: JsonObject | undefined, field: string): readonly JsonObject[] {
-  return [parent?.[field]].flat().filter(isObject);
+  return [parent?.[field]].flat().filter(isJsonObject);
 }
 
 function diagnoseMember(node: JsonObject, now: Date): readonly DoctorFinding[] {

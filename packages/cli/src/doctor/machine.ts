@@ -1,7 +1,7 @@
 import { existsSync, statfsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
-import { isObject } from '../api.ts';
+import { isJsonObject } from '@lockstep/contract/json';
 import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 
 const auditBytesMin = 1024 ** 3;
@@ -13,7 +13,7 @@ const auditBytesMin = 1024 ** 3;
  */
 export function diagnoseLocalFiles(configFile: string, config: JsonObject): readonly DoctorFinding[] {
   const resolvePath = (path: string): string => resolve(dirname(configFile), path);
-  const audits = (Array.isArray(config['audit']) ? config['audit'] : []).filter(isObject);
+  const audits = (Array.isArray(config['audit']) ? config['audit'] : []).filter(isJsonObject);
   const privatePaths = listSettings(config).flatMap(([name, value]) => {
     if (credentialSetting.test(name)) return [resolve(configFile)];
     // These files may be missing: a join token can be deleted after use, and an audit log is created at the first
@@ -39,7 +39,7 @@ const credentialSetting = /^(token|secret_key|session_token|client_secret|author
 /** Returns the name and value of every string setting, at any depth. */
 function listSettings(section: JsonObject): readonly (readonly [name: string, value: string])[] {
   return Object.entries(section).flatMap(([name, value]) =>
-    typeof value === 'string' ? [[name, value] as const] : [value].flat().filter(isObject).flatMap(listSettings),
+    typeof value === 'string' ? [[name, value] as const] : [value].flat().filter(isJsonObject).flatMap(listSettings),
   );
 }
 

@@ -1,5 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { type ApiClient, getObjects } from '../api.ts';
+import { getObjectArrayField } from '@lockstep/contract/json';
+import type { ApiClient } from '../api.ts';
 import { formatValue } from '../output.ts';
 import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 import { readAndDiagnose } from './read-and-diagnose.ts';
@@ -12,7 +13,7 @@ const guide = 'docs/operations/regions.md';
 
 /** Checks that each region could take over. A cluster without regions has no findings. */
 export async function checkRegions(api: ApiClient, members: JsonObject): Promise<readonly DoctorFinding[]> {
-  if (!getObjects(members, 'members').some(({ region = '' }) => region !== '')) return [];
+  if (!getObjectArrayField(members, 'members').some(({ region = '' }) => region !== '')) return [];
   const request = { path: 'sys/regions', subject: 'the state of the regions' };
   return await readAndDiagnose(api, request, async ({ data = {} }) => [
     ...(await findSecondLeaders(api, data)),
@@ -22,7 +23,7 @@ export async function checkRegions(api: ApiClient, members: JsonObject): Promise
 
 /** Diagnoses the response of `sys/regions`. */
 export function diagnoseRegions(status: JsonObject): readonly DoctorFinding[] {
-  const regions = getObjects(status, 'regions');
+  const regions = getObjectArrayField(status, 'regions');
   const hasOthers = regions.length > 1;
   return [
     ...diagnoseLayout(status, regions),
@@ -54,7 +55,7 @@ function diagnoseLayout(status: JsonObject, regions: readonly JsonObject[]): rea
       'lockstep delete sys/regions/waiver',
     );
   const countVoters = (region: JsonObject): number =>
-    getObjects(region, 'members').filter(({ role }) => role === 'voter').length;
+    getObjectArrayField(region, 'members').filter(({ role }) => role === 'voter').length;
   const total = regions.reduce((sum, region) => sum + countVoters(region), 0);
   const decisive = regions.find((region) => countVoters(region) * 2 >= total);
   if (primary === '' && regions.length > 1 && decisive !== undefined)
@@ -68,7 +69,7 @@ function diagnoseLayout(status: JsonObject, regions: readonly JsonObject[]): rea
 function diagnoseStandby(region: JsonObject): DoctorFinding {
   const standby = `standby region ${formatValue(region['name'])}`;
   const lag = `lags by ${formatValue(region['lag_entries'])} entries (${formatValue(region['lag_seconds'])}s)`;
-  const members = getObjects(region, 'members');
+  const members = getObjectArrayField(region, 'members');
   const command = 'lockstep region status';
   if (members.filter((member) => member['is_reachable'] === true).length * 2 <= members.length)
     return createProblemFinding(
@@ -87,7 +88,7 @@ function diagnoseSeals(status: JsonObject): DoctorFinding {
   const { name, seals = [], can_unseal_alone: canUnseal, seal_problems = [] } = status;
   const region = `region ${formatValue(name)}`;
   const problems = [seal_problems].flat().map(formatValue).join('; ');
-  const fix = getObjects(status, 'members').some((member) => member['is_reachable'] !== true)
+  const fix = getObjectArrayField(status, 'members').some((member) => member['is_reachable'] !== true)
     ? 'restore its unreachable nodes, and run lockstep doctor again'
     : `give each of its nodes a working seal that is named after it, and run lockstep seal add NAME   (${guide})`;
   if (canUnseal !== true) return createProblemFinding(`${region} is not known to unseal alone: ${problems}`, fix);
@@ -97,7 +98,7 @@ function diagnoseSeals(status: JsonObject): DoctorFinding {
 
 function diagnoseMemberRegions(region: JsonObject): readonly DoctorFinding[] {
   const { name: recorded } = region;
-  return getObjects(region, 'members')
+  return getObjectArrayField(region, 'members')
     .filter(({ configured_region: configured = '' }) => configured !== '' && configured !== recorded)
     .map(({ name, configured_region: configured }) =>
       createWarningFinding(

@@ -1,5 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { type ApiClient, getObjectField, isObject, type NodeResponse } from '../api.ts';
+import { getObjectField, isJsonObject } from '@lockstep/contract/json';
+import type { ApiClient, NodeResponse } from '../api.ts';
 import { formatValue } from '../output.ts';
 import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 import { readAndDiagnose } from './read-and-diagnose.ts';
@@ -18,7 +19,7 @@ export async function checkAuthorities(api: ApiClient, now: Date): Promise<reado
   const findings: DoctorFinding[] = [];
   const diagnosedPaths = new Set<string>();
   for (const [path, mount] of Object.entries(getObjectField(data, 'secret') ?? {})) {
-    const type = isObject(mount) ? mount['type'] : undefined;
+    const type = isJsonObject(mount) ? mount['type'] : undefined;
     if (type !== 'pki' && type !== 'spiffe') continue;
     const diagnose = ({ data: status = {}, warnings }: NodeResponse): readonly DoctorFinding[] => {
       diagnosedPaths.add(`${path}rotation`);
@@ -50,7 +51,7 @@ function diagnoseConditions(data: JsonObject, diagnosedPaths: ReadonlySet<string
   const { conditions, omitted } = data;
   const findings = [conditions]
     .flat()
-    .filter(isObject)
+    .filter(isJsonObject)
     .flatMap(({ path, condition }) => {
       const fullPath = formatValue(path);
       if (diagnosedPaths.has(fullPath)) return [];

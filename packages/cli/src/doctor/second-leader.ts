@@ -1,5 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { type ApiClient, getObjects } from '../api.ts';
+import { getObjectArrayField } from '@lockstep/contract/json';
+import type { ApiClient } from '../api.ts';
 import { formatValue } from '../output.ts';
 import { createProblemFinding, type DoctorFinding } from './finding.ts';
 import { fetchHealth } from './node.ts';
@@ -15,8 +16,8 @@ const probeTimeoutMs = 3_000;
  */
 export async function findSecondLeaders(api: ApiClient, status: JsonObject): Promise<readonly DoctorFinding[]> {
   const excluded = [status['excluded_addresses'] ?? []].flat().map(formatValue);
-  const unreachable = getObjects(status, 'regions')
-    .flatMap((region) => getObjects(region, 'members'))
+  const unreachable = getObjectArrayField(status, 'regions')
+    .flatMap((region) => getObjectArrayField(region, 'members'))
     .flatMap((member) => (member['is_reachable'] === true ? [] : formatValue(member['api_address'])));
   const addresses = [...new Set([...excluded, ...unreachable])].filter((address) => URL.canParse(address));
   if (addresses.length === 0) return [];

@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
+import { getStringField } from '@lockstep/importer/migration-client';
 import { type ReferenceServer, startOpenBaoIfInstalled } from '@lockstep/test/support/reference-server';
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from '../program.ts';
-import { getStringField } from './migration-client.ts';
 
 // Imports from a real OpenBao into a real node. Set IMPORTED_SECRETS to change the number of secrets.
 const secrets = Number(process.env['IMPORTED_SECRETS'] ?? 60);

@@ -1,7 +1,9 @@
+import type { MigrationContext } from '@lockstep/importer/migration';
+import { ResponseError } from '@lockstep/importer/migration-client';
+import { ImportError } from '@lockstep/importer/import-error';
 import type { ApiClient } from '../api.ts';
 import { findCallerLockoutInPlan } from '../declarative/lockout/find-lockout.ts';
-import type { MigrationContext } from './migration.ts';
-import { ResponseError } from './migration-client.ts';
+import { CliError, localErrorExitCode } from '../failure.ts';
 
 type Guard = NonNullable<MigrationContext['guardWrite']>;
 
@@ -11,7 +13,7 @@ const restrictingPath = /^(?:sys\/policies\/acl|identity\/mfa\/login-enforcement
 /** Returns a guard that refuses a write if the lockout check of `lockstep apply` would. */
 export function createLockoutGuard(api: ApiClient): Guard {
   const checkAndWrite: Guard = async (step, write) => {
-    const lockout = await findCallerLockoutInPlan(api, [step]);
+    const lockout = await findCallerLockoutInPlan(api, [step]).catch(rethrowAsImportError);
     if (lockout !== undefined)
       throw new ResponseError(0, `${lockout}; import it as another administrator, or pass --force`);
     await write();
@@ -24,4 +26,10 @@ export function createLockoutGuard(api: ApiClient): Guard {
     turn = written.catch(() => undefined);
     await written;
   };
+}
+
+/** The importer continues with the next mount only after an error of its own. */
+function rethrowAsImportError(error: unknown): never {
+  if (!(error instanceof CliError)) throw error;
+  throw new ImportError(error.exitCode === localErrorExitCode ? 'local' : 'remote', error.message, error.hint);
 }

@@ -1,7 +1,7 @@
 import { tmpdir } from 'node:os';
+import type { ImportFinding } from '@lockstep/importer/report';
 import type { ReferenceServer } from '@lockstep/test/support/reference-server';
 import { run } from '../program.ts';
-import type { ImportFinding } from './report.ts';
 
 /** Runs `lockstep import`. `text` has a line for each finding, with its kind, path and reason, or else the error. */
 export async function runImportCommand(

@@ -1,12 +1,12 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { MigrationStatus } from '@lockstep/importer/status/migration-status';
 import { type ReferenceServer, startOpenBaoIfInstalled } from '@lockstep/test/support/reference-server';
 import { openRealNode, type RealNode } from '@lockstep/test/support/real-node.fixture';
 import { startStaticRoleDatabase } from '@lockstep/test/support/static-role.fixture';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { run } from '../program.ts';
-import type { MigrationStatus } from './status/migration-status.ts';
 
 // Follows one migration from a real OpenBao. Each test leaves the source without dependencies.
 vi.setConfig({ testTimeout: 90_000, hookTimeout: 120_000 });

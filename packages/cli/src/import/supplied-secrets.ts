@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import type { Json, JsonObject } from '@lockstep/client/client';
+import { isJsonObject } from '@lockstep/contract/json';
 import { parseStrictYaml } from '../declarative/strict-yaml.ts';
 import { createLocalError } from '../failure.ts';
 
@@ -13,10 +14,10 @@ export function readImportSecretsFile(
 ): ReadonlyMap<string, JsonObject> {
   if (file === undefined) return new Map();
   const input: unknown = parseStrictYaml(file, readText(file)).document.toJS();
-  if (!isObject(input)) throw createLocalError(`${file} must map API paths to fields`);
+  if (!isJsonObject(input)) throw createLocalError(`${file} must map API paths to fields`);
   return new Map(
     Object.entries(input).map(([path, fields]) => {
-      if (!isObject(fields)) throw createLocalError(`${file}: ${path} must have fields`);
+      if (!isJsonObject(fields)) throw createLocalError(`${file}: ${path} must have fields`);
       const values = Object.entries(fields).map(([name, value]) => [name, resolveValue(`${path}.${name}`, value)]);
       return [path, Object.fromEntries(values) as JsonObject];
     }),
@@ -25,7 +26,7 @@ export function readImportSecretsFile(
   function resolveValue(name: string, value: Json | undefined): Json {
     // The server would read `null` as an empty value, and erase the stored secret.
     if (value === undefined || value === null) throw createLocalError(`${file}: ${name} has no value`);
-    if (!isObject(value)) return value;
+    if (!isJsonObject(value)) return value;
     const { env, file: source } = value;
     if (typeof source === 'string') return readText(source).replace(/\n$/, '');
     const found = typeof env === 'string' ? environment[env] : undefined;
@@ -33,10 +34,6 @@ export function readImportSecretsFile(
       throw createLocalError(`${file}: ${name} requires an environment variable that is not set`);
     return found;
   }
-}
-
-function isObject(value: unknown): value is JsonObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function readText(file: string): string {

@@ -1,16 +1,25 @@
+import {
+  importableObjectsByAuthType,
+  importableObjectsByEngineType,
+  normalizeAuthType,
+} from '@lockstep/importer/kinds';
+import { isJsonEqual, importKvV1Secret, walkSecrets } from '@lockstep/importer/kv-secrets';
+import { importConcurrencyDefault } from '@lockstep/importer/limits';
+import {
+  forEachConcurrently,
+  type MigrationContext,
+  runImportStepAndReportFailure,
+} from '@lockstep/importer/migration';
+import { ResponseError, type MigrationClient } from '@lockstep/importer/migration-client';
+import { type Mount, parseMounts, getKvVersion } from '@lockstep/importer/mounts';
+import { importObject, importObjects } from '@lockstep/importer/objects';
+import { importPolicy } from '@lockstep/importer/policies';
+import { ImportReport } from '@lockstep/importer/report';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
-import { importConcurrencyDefault } from '../import/limits.ts';
-import { importableObjectsByAuthType, importableObjectsByEngineType, normalizeAuthType } from '../import/kinds.ts';
-import { isJsonEqual, importKvV1Secret, walkSecrets } from '../import/kv-secrets.ts';
-import { type Mount, parseMounts, getKvVersion } from '../import/mounts.ts';
-import { forEachConcurrently, type MigrationContext, runImportStepAndReportFailure } from '../import/migration.ts';
-import { importObject, importObjects } from '../import/objects.ts';
-import { importPolicy } from '../import/policies.ts';
-import { ImportReport } from '../import/report.ts';
-import { ResponseError, type MigrationClient, createClientFromSettings } from '../import/migration-client.ts';
 import type { ClientSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { type UnsealMethod, withRestoredNode } from './temporary-node.ts';
+import { createClientFromSettings } from '../import/create-client.ts';
 
 export interface RestorePathsOptions {
   readonly file: string;
@@ -40,7 +49,7 @@ export async function restorePaths(
     if ((await from.request('GET', 'sys/mounts')) === undefined)
       throw createLocalError(`the snapshot has no namespace ${settings.namespace}`);
     const { isDryRun, overwrites } = options;
-    const rest = { parallel: importConcurrencyDefault, trustsTimestamps: false, given: new Map() };
+    const rest = { parallel: importConcurrencyDefault, trustsTimestamps: false, given: new Map(), getTimeMs: Date.now };
     const migration: MigrationContext = { from, to, report, isDryRun, overwrites, ...rest };
     for (const path of options.paths)
       await runImportStepAndReportFailure(report, path, () => restorePath(migration, path.replace(/^\/+/, '')));

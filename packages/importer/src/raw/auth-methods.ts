@@ -1,6 +1,6 @@
 // Reads the passwords, CRLs and configuration secrets of auth methods.
 import type { JsonObject } from '@lockstep/client/client';
-import { getObjectField } from '../../api.ts';
+import { getObjectField } from '@lockstep/contract/json';
 import { getStringField } from '../migration-client.ts';
 import { writeObjectToTarget } from '../objects.ts';
 import {

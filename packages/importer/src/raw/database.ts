@@ -102,7 +102,7 @@ async function reportImminentRotations(migration: MigrationContext, mount: RawMo
     );
   await mapConcurrently(await listNames(mount.from, at), mount.parallel, async (name) => {
     const nextMs = await readNextRotationMs(mount, name);
-    if (nextMs > Date.now() + staticRotationMarginMs) return;
+    if (nextMs > migration.getTimeMs() + staticRotationMarginMs) return;
     const reason = `the source Vault rotates it at ${new Date(nextMs).toISOString()}, too soon to hand it over: switch after that`;
     reportUnenforcedRestriction(migration, `${at}/${name}`, reason);
   });

@@ -3,7 +3,7 @@
 import { hash } from 'node:crypto';
 import type { JsonObject } from '@lockstep/client/client';
 import { bytes, embed, message, repeatedEmbed, text, uint, WireError } from '@lockstep/contract/wire';
-import { getObjectField } from '../../api.ts';
+import { getObjectField } from '@lockstep/contract/json';
 import { forEachConcurrently, listNames, type MigrationContext } from '../migration.ts';
 import { getStringField, type MigrationClient } from '../migration-client.ts';
 import { readObjectState, recordImport, reportLocalDeletion } from '../records.ts';

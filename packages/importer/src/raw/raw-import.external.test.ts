@@ -57,7 +57,15 @@ function createMigration(more: Partial<MigrationContext> = {}): MigrationContext
       return from.request(method, ...rest);
     },
   };
-  return { from: readOnly, raw: readOnly, to, report: new ImportReport(() => {}), ...options, ...more };
+  return {
+    from: readOnly,
+    raw: readOnly,
+    to,
+    report: new ImportReport(() => {}),
+    ...options,
+    getTimeMs: Date.now,
+    ...more,
+  };
 }
 
 async function importMount(mount: string, more: Partial<MigrationContext> = {}): Promise<readonly ImportFinding[]> {

@@ -1,7 +1,7 @@
 // Reads a source Vault's decrypted storage through `sys/raw`. Entries hold key material, so no error quotes a value.
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { isJsonObject, parseExactJson } from '@lockstep/contract/json';
-import { CliError, remoteErrorExitCode } from '../../failure.ts';
+import { ImportError } from '../import-error.ts';
 import { listNames, type MigrationContext } from '../migration.ts';
 import { getStringField, type MigrationClient, ResponseError } from '../migration-client.ts';
 
@@ -112,7 +112,7 @@ export class StoredObject {
 /**
  * Opens the storage of the namespace that is being imported.
  *
- * @throws {CliError} If `sys/raw` is disabled. The server then responds with 404, as it does for a missing entry.
+ * @throws {ImportError} If `sys/raw` is disabled. The server then responds with 404, as it does for a missing entry.
  */
 export async function openNamespaceStorage(
   server: MigrationClient,
@@ -120,7 +120,7 @@ export async function openNamespaceStorage(
 ): Promise<RawStorage> {
   const root = new RawStorage(server, '');
   const remedy = await diagnoseRawAccess(server);
-  if (remedy !== undefined) throw new CliError(remoteErrorExitCode, `cannot read sys/raw of ${server.address}`, remedy);
+  if (remedy !== undefined) throw new ImportError('remote', `cannot read sys/raw of ${server.address}`, remedy);
   if (sourceNamespace === '') return root;
   const [, parent = '', name = ''] = /^(.*\/)?([^/]+)\/$/.exec(sourceNamespace) ?? [];
   const uuid = getStringField(await server.request('GET', `${parent}sys/namespaces/${name}`), 'uuid');

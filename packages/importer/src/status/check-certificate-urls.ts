@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { getStringArrayField } from '../../api.ts';
+import { getStringArrayField } from '@lockstep/contract/json';
 import { listNames } from '../migration.ts';
 import { getStringField, type MigrationClient } from '../migration-client.ts';
 import type { StatusContext } from './migration-status.ts';

@@ -1,5 +1,5 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
-import { getObjectField, isObject } from '../../api.ts';
+import { getObjectField, isJsonObject } from '@lockstep/contract/json';
 import { getStringField } from '../migration-client.ts';
 import { diagnoseRawAccess } from '../raw/storage.ts';
 import { readRequired, type SourceUse, type StatusContext } from './migration-status.ts';
@@ -13,7 +13,7 @@ export async function checkForwarding(context: StatusContext, quietSeconds: numb
   const { status } = context;
   const forwarding = await readRequired(context.to, 'sys/forwarding/status');
   status.forwarded_mounts.push(...toArray(forwarding['mounts']).map(String));
-  status.recent_uses.push(...toArray(forwarding['uses']).filter(isObject).map(parseUse));
+  status.recent_uses.push(...toArray(forwarding['uses']).filter(isJsonObject).map(parseUse));
   // A switch without `--raw` would keep the passwords and certificates of an earlier import, and miss later ones.
   const isRaw = status.forwarded_mounts.length > 0 && (await diagnoseRawAccess(context.from)) === undefined;
   for (const path of status.forwarded_mounts) {
@@ -108,7 +108,7 @@ async function checkSameServer({ from, status }: StatusContext, source: JsonObje
 export async function checkSeals({ to, status, ignored }: StatusContext): Promise<void> {
   if (ignored.has('sys/seals')) return;
   const { seals } = await readRequired(to, 'sys/seals');
-  for (const seal of toArray(seals).filter(isObject))
+  for (const seal of toArray(seals).filter(isJsonObject))
     if (seal['type'] === 'transit')
       status.findings.push({
         kind: 'unchecked',

@@ -1,5 +1,5 @@
 // Finds keys that would be lost with the source. An import without `--raw` creates their mounts, but cannot copy them.
-import { getObjectField } from '../../api.ts';
+import { getObjectField } from '@lockstep/contract/json';
 import { importConcurrencyDefault } from '../limits.ts';
 import { listNames } from '../migration.ts';
 import { getStringField, type MigrationClient } from '../migration-client.ts';

@@ -1,4 +1,4 @@
-import { getObjectField } from '../../api.ts';
+import { getObjectField } from '@lockstep/contract/json';
 import { getStringField, ResponseError } from '../migration-client.ts';
 import { checkCredentials } from './check-credentials.ts';
 import { checkForwarding, checkSeals } from './check-cluster.ts';

@@ -1,5 +1,5 @@
-import { isObject } from '../../api.ts';
-import { isBuiltInMountType } from '../../declarative/list-resources.ts';
+import { isJsonObject } from '@lockstep/contract/json';
+import { isBuiltInMountType } from '@lockstep/contract/mount-type';
 import { mfaEnforcementsPath } from '../login-mfa.ts';
 import { listNames } from '../migration.ts';
 import { getStringField } from '../migration-client.ts';
@@ -112,7 +112,7 @@ async function checkRotations({ from, to, status }: StatusContext, mount: string
 /** Reports a JWT or OIDC method that fetches its keys from the identity provider of a Vault at the source's address. */
 async function checkIssuer({ from, to, status }: StatusContext, mount: string): Promise<void> {
   const config = await to.request('GET', `${mount}config`);
-  const pairs = [config?.['jwks_pairs']].flat().filter(isObject);
+  const pairs = [config?.['jwks_pairs']].flat().filter(isJsonObject);
   const url = [
     getStringField(config, 'oidc_discovery_url'),
     ...[config, ...pairs].map((pair) => getStringField(pair, 'jwks_url')),

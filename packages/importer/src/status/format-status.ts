@@ -1,4 +1,4 @@
-import { formatMultiColumnTable } from '../../output.ts';
+import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { tableRowsMax } from './limits.ts';
 import { getVerdict, type MigrationStatus, type StatusFinding, type StatusVerdict } from './migration-status.ts';
 

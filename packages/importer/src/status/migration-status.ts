@@ -1,4 +1,4 @@
-import { CliError, remoteErrorExitCode } from '../../failure.ts';
+import { ImportError } from '../import-error.ts';
 import { type MigrationClient, ResponseError } from '../migration-client.ts';
 
 export type StatusFinding = {
@@ -69,7 +69,7 @@ export async function runCheck(
     await check();
   } catch (error) {
     if (!(error instanceof ResponseError)) throw error;
-    if (error.status === 503) throw new CliError(remoteErrorExitCode, `${namespace}${path}: ${error.message}`);
+    if (error.status === 503) throw new ImportError('remote', `${namespace}${path}: ${error.message}`);
     const next = error.status === 403 ? `Use a token with ${permission}.` : 'Fix the error, and run the command again.';
     const problem = error.message.replaceAll(/\s+/g, ' ');
     status.findings.push({ kind: 'unchecked', path: `${namespace}${path}`, problem, next });
@@ -81,7 +81,7 @@ export async function reportUnreachableServer({ status }: StatusContext, checks:
   try {
     await checks();
   } catch (error) {
-    if (!(error instanceof CliError)) throw error;
+    if (!(error instanceof ImportError)) throw error;
     const next = 'Run the command again when both servers are reachable and unsealed.';
     status.findings.push({ kind: 'unchecked', path: 'remaining checks', problem: error.message, next });
   }

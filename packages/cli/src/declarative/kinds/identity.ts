@@ -1,5 +1,6 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
-import { type ApiClient, isObject } from '../../api.ts';
+import { isJsonObject } from '@lockstep/contract/json';
+import type { ApiClient } from '../../api.ts';
 import { CliError } from '../../failure.ts';
 import { formatValue } from '../../output.ts';
 import { pickChangedFields } from '../compare.ts';
@@ -40,7 +41,7 @@ export const identityResourceHandler: ResourceHandler = {
 
 /** Returns the declared alias names by mount path, in the form `auth/userpass`. */
 function normalizeAliases(aliases: Json | undefined): JsonObject {
-  const entries = Object.entries(isObject(aliases) ? aliases : {});
+  const entries = Object.entries(isJsonObject(aliases) ? aliases : {});
   return Object.fromEntries(entries.map(([mount, name]) => [`auth/${mount.replaceAll(/^auth\/|\/$/g, '')}`, name]));
 }
 
@@ -53,7 +54,7 @@ async function replaceAliases(api: ApiClient, path: string, desired: JsonObject)
     const alias = existing.find((item) => item.mount === mount);
     if (alias?.name === name) continue;
     const method = (await api.call('read', 'sys/auth')).data?.[`${mount.slice('auth/'.length)}/`];
-    if (!isObject(method)) throw new CliError(2, `no login method is mounted at ${mount}`);
+    if (!isJsonObject(method)) throw new CliError(2, `no login method is mounted at ${mount}`);
     const fields = { name, canonical_id: owner['id'], mount_accessor: method['accessor'] };
     await api.call('write', alias === undefined ? folder : `${folder}/id/${alias.id}`, fields);
   }
@@ -69,7 +70,7 @@ interface Alias {
 /** Lists the aliases in a read response. An entity can have several aliases, a group at most one. */
 function listAliases({ aliases, alias }: JsonObject): readonly Alias[] {
   return (Array.isArray(aliases) ? aliases : [alias])
-    .filter(isObject)
+    .filter(isJsonObject)
     .flatMap(({ id, name, mount_path: mount }) =>
       typeof mount === 'string' && mount !== ''
         ? [{ id: formatValue(id), name: formatValue(name), mount: mount.replace(/\/$/, '') }]

@@ -1,5 +1,6 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
-import { type ApiClient, getObjectField, isObject } from '../../api.ts';
+import { getObjectField, isJsonObject } from '@lockstep/contract/json';
+import type { ApiClient } from '../../api.ts';
 import { CliError } from '../../failure.ts';
 import { formatValue } from '../../output.ts';
 import { pickChangedFields } from '../compare.ts';
@@ -96,7 +97,7 @@ async function listMethods(api: ApiClient): Promise<ReadonlyMap<string, JsonObje
     if (error instanceof CliError && error.status === 404) return { data: {} };
     throw error;
   });
-  const methods = Object.values(getObjectField(data, 'key_info') ?? {}).filter(isObject);
+  const methods = Object.values(getObjectField(data, 'key_info') ?? {}).filter(isJsonObject);
   return new Map(
     methods.map((method) => {
       const levels = api.namespace.slice(formatValue(method['namespace_path']).length).replaceAll(/[^/]+/g, '..');
@@ -109,7 +110,7 @@ async function listMethods(api: ApiClient): Promise<ReadonlyMap<string, JsonObje
 async function listAuthMounts(api: ApiClient): Promise<ReadonlyMap<string, JsonObject>> {
   const { data = {} } = await api.call('read', 'sys/auth');
   return new Map(
-    Object.entries(data).flatMap(([path, mount]) => (isObject(mount) ? [[path.slice(0, -1), mount]] : [])),
+    Object.entries(data).flatMap(([path, mount]) => (isJsonObject(mount) ? [[path.slice(0, -1), mount]] : [])),
   );
 }
 

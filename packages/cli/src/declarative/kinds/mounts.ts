@@ -1,6 +1,6 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { defaultLockout } from '@lockstep/contract/lockout';
-import { isObject } from '../../api.ts';
+import { isJsonObject } from '@lockstep/contract/json';
 import { CliError } from '../../failure.ts';
 import { formatValue } from '../../output.ts';
 import { pickChangedFields } from '../compare.ts';
@@ -37,7 +37,7 @@ export const mountResourceHandler: ResourceHandler = {
       config: {
         ...pickChangedFields(config, Object.fromEntries(defaults)),
         ...declared,
-        ...(isObject(lockout) ? { user_lockout_config: { ...lockoutDefaults, ...lockout } } : {}),
+        ...(isJsonObject(lockout) ? { user_lockout_config: { ...lockoutDefaults, ...lockout } } : {}),
       },
     };
   },
@@ -54,7 +54,7 @@ export const mountResourceHandler: ResourceHandler = {
     if (current === undefined) return void (await api.call('write', path, data));
     const { config, description } = data;
     await api.call('write', `${path}/tune`, {
-      ...(isObject(config) ? config : {}),
+      ...(isJsonObject(config) ? config : {}),
       ...(description === undefined ? {} : { description }),
     });
   },
@@ -64,7 +64,7 @@ export const mountResourceHandler: ResourceHandler = {
 export const auditDeviceHandler: ResourceHandler = {
   read: async (api, { path }) => {
     const device = (await api.call('read', 'sys/audit')).data?.[`${path.slice('sys/audit/'.length)}/`];
-    return isObject(device) ? device : undefined;
+    return isJsonObject(device) ? device : undefined;
   },
   write: async (api, declared, current) => {
     if (current !== undefined)
@@ -79,7 +79,7 @@ export const auditDeviceHandler: ResourceHandler = {
 /** Converts a mount's `config` from the format of a read response to that of a tune request. */
 export function toTuneRequestConfig(config: JsonObject): JsonObject {
   const stored = config['user_lockout_config'];
-  if (!isObject(stored)) return config;
+  if (!isJsonObject(stored)) return config;
   // Read responses prefix the lockout settings with `user_`, and report a default value as zero.
   const settings = Object.entries(lockoutDefaults).map(([name, value]) => [
     name,

@@ -1,9 +1,10 @@
 import type { JsonObject } from '@lockstep/client/client';
+import { isJsonObject } from '@lockstep/contract/json';
+import { withLegacyFieldNames } from '@lockstep/contract/diff-fields';
 import type { ApiClient } from '../../api.ts';
-import { isObject } from '../../api.ts';
 import { createLocalError } from '../../failure.ts';
 import { formatValue } from '../../output.ts';
-import { pickChangedFields, withLegacyFieldNames } from '../compare.ts';
+import { pickChangedFields } from '../compare.ts';
 import { getCanonicalFieldName, getDefaultsForOmittedFields, getZeroValue } from '../defaults.ts';
 import { resolveGeneratedValues } from '../values.ts';
 import { readRouteSchema, type RouteSchema } from '../writable-paths.ts';
@@ -78,7 +79,7 @@ function toRequestFields(response: JsonObject): JsonObject {
   const { connection_details: details, root_credentials_rotate_statements: statements, groups } = response;
   // An LDAP user's groups are returned sorted, in one string.
   if (typeof groups === 'string') return { ...response, groups: groups.split(',').filter((name) => name !== '') };
-  if (!isObject(details)) return withLegacyFieldNames(response);
+  if (!isJsonObject(details)) return withLegacyFieldNames(response);
   return { ...details, ...response, root_rotation_statements: statements };
 }
 
@@ -97,7 +98,7 @@ export const kvSecretResourceHandler: ResourceHandler = {
     const location = await secretPath(api, path);
     const data = await readIfExists(api, location.read);
     const values = location.isVersioned ? data?.['data'] : data;
-    return isObject(values) ? values : undefined;
+    return isJsonObject(values) ? values : undefined;
   },
   write: async (api, { path, data }, current = {}) => {
     const location = await secretPath(api, path);

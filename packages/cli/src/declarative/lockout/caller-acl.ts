@@ -1,7 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { type Acl, buildAcl } from '@lockstep/policy/acl';
 import { compilePolicy } from '@lockstep/policy/compile';
-import { getObjectField } from '../../api.ts';
+import { getObjectField } from '@lockstep/contract/json';
 import { formatValue } from '../../output.ts';
 import type { PlanStep } from '../plan.ts';
 import { type CallerAuthMethod, removesCallerAlias } from './caller-login.ts';

@@ -1,7 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { getObjectField, isObject } from '../../api.ts';
+import { getObjectField, isJsonObject } from '@lockstep/contract/json';
+import type { FieldDifference } from '@lockstep/contract/diff-fields';
 import { formatValue } from '../../output.ts';
-import type { FieldDifference } from '../compare.ts';
 import { mfaEnforcementFolder } from '../kinds/mfa.ts';
 import type { PlanStep } from '../plan.ts';
 import { getWrittenFields, isSameResource } from './planned-state.ts';
@@ -98,7 +98,7 @@ export function removesCallerAlias(step: PlanStep, owner: JsonObject, logins: re
 }
 
 function listAliases({ aliases, alias }: JsonObject = {}): readonly JsonObject[] {
-  return (Array.isArray(aliases) ? aliases : [alias]).filter(isObject);
+  return (Array.isArray(aliases) ? aliases : [alias]).filter(isJsonObject);
 }
 
 function getAliasMount(alias: JsonObject): string {

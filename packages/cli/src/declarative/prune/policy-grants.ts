@@ -1,5 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { type ApiClient, getStringArrayField } from '../../api.ts';
+import { getStringArrayField } from '@lockstep/contract/json';
+import type { ApiClient } from '../../api.ts';
 import { CliError } from '../../failure.ts';
 import { isIdentityId } from '../kinds/identity.ts';
 import { readIfExists } from '../kinds/resource-handler.ts';

@@ -1,6 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { defaultPolicyName, defaultPolicyText } from '@lockstep/policy/built-in';
-import { type ApiClient, getObjectField, getStringArrayField } from '../../api.ts';
+import { getObjectField, getStringArrayField } from '@lockstep/contract/json';
+import type { ApiClient } from '../../api.ts';
 import { readEngineTypes } from '../../engine-types.ts';
 import { createLocalError } from '../../failure.ts';
 import { formatValue } from '../../output.ts';

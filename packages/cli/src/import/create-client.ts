@@ -1,0 +1,28 @@
+import { loadCaPem, parseAddress } from '@lockstep/client/addresses';
+import { openHttpNodeConnectionPool } from '@lockstep/client/http-exchange';
+import { createMigrationClient, type MigrationClient } from '@lockstep/importer/migration-client';
+import { buildNamespaceHeader } from '../api.ts';
+import { createLocalError } from '../failure.ts';
+import type { ClientSettings } from '../settings.ts';
+import { defaultPort } from '../token-source.ts';
+
+/** Creates a client from CLI settings. `tokenName` is the environment variable to suggest if the token is missing. */
+export function createClientFromSettings(
+  settings: ClientSettings,
+  tokenName: string,
+  headers: { readonly [name: string]: string } = {},
+): MigrationClient {
+  const { address, token, caFile, skipVerify, serverName } = settings;
+  if (token === undefined) throw createLocalError(`no token for ${address}`, `Set ${tokenName}.`);
+  try {
+    const ca = caFile === undefined ? undefined : loadCaPem({ caFile });
+    const tls = { ca, skipVerify, ...(serverName === undefined ? {} : { serverName }) };
+    return createMigrationClient({
+      node: openHttpNodeConnectionPool(parseAddress(address, defaultPort), tls),
+      token,
+      headers: { ...buildNamespaceHeader(settings), ...headers },
+    });
+  } catch (error) {
+    throw createLocalError(error instanceof Error ? error.message : String(error));
+  }
+}
