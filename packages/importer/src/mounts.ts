@@ -1,0 +1,157 @@
+import type { JsonObject } from '@lockstep/client/client';
+import { isBuiltInMountType } from '@lockstep/contract/mount-type';
+import { importIssuers, importTransitKeys } from './keys.ts';
+import { importableObjectsByAuthType, importableObjectsByEngineType, normalizeAuthType } from './kinds.ts';
+import { importKvSecrets } from './kv-secrets.ts';
+import { type MigrationContext, runImportStepAndReportFailure } from './migration.ts';
+import { recordMountOrigin, reportMoveAfterSwitch } from './mount-origins.ts';
+import { importObjects } from './objects.ts';
+import { openRawMountCopier } from './raw/mount-copier.ts';
+import { getStringField } from './migration-client.ts';
+import { advanceMountState, readMountState } from './records.ts';
+import { selectAuditNonHmacKeys } from './audit-keys.ts';
+
+export interface Mount {
+  /** The mount path, with a trailing slash. Auth methods have the `auth/` prefix. */
+  readonly path: string;
+  readonly type: string;
+  readonly info: JsonObject;
+}
+
+export async function listSourceMounts(
+  { from, report }: MigrationContext,
+  only: string | undefined,
+): Promise<readonly Mount[]> {
+  const desired = only === undefined ? undefined : `${only.replace(/^\/+|\/+$/g, '')}/`;
+  const source = [
+    ...parseMounts(await from.request('GET', 'sys/auth'), 'auth/'),
+    ...parseMounts(await from.request('GET', 'sys/mounts'), ''),
+  ].filter(({ path, type }) => !isBuiltInMountType(type) && (desired === undefined || path === desired));
+  if (desired !== undefined && source.length === 0)
+    report.addFinding(desired, 'failed', 'the source Vault has no mount there');
+  return source;
+}
+
+/** Returns the target's mounts by path. */
+export async function listTargetMounts({ to }: MigrationContext): Promise<ReadonlyMap<string, Mount>> {
+  return new Map(
+    [
+      ...parseMounts(await to.request('GET', 'sys/auth'), 'auth/'),
+      ...parseMounts(await to.request('GET', 'sys/mounts'), ''),
+    ].map((mount) => [mount.path, mount]),
+  );
+}
+
+/**
+ * Imports secrets engines and auth methods with their contents. `only` restricts this to one mount. A switched mount is
+ * never imported, and a reverted one only if `only` names it.
+ */
+export async function importMounts(migration: MigrationContext, only: string | undefined): Promise<void> {
+  const { to, report } = migration;
+  for (const mount of await listSourceMounts(migration, only))
+    await runImportStepAndReportFailure(report, mount.path, async () => {
+      const state = await readMountState(to, mount.path);
+      if (state === 'switched') return reportSwitchedMount(migration, mount.path, only !== undefined);
+      if (state === 'reverted' && only === undefined) return reportRevertedMount(migration, mount.path);
+      if (only === undefined && (await reportMoveAfterSwitch(migration, mount))) return;
+      await copyMount(migration, mount);
+    });
+}
+
+/** Reports that a command has skipped a switched mount. That is a failure if the command named the mount. */
+export function reportSwitchedMount({ report }: MigrationContext, path: string, isNamed: boolean): void {
+  if (isNamed) report.addFinding(path, 'failed', 'it is switched; to copy or forward it again, revert it first');
+  else report.addFinding(path, 'skipped', 'it is switched');
+}
+
+export function reportRevertedMount({ report }: MigrationContext, path: string): void {
+  report.addFinding(
+    path,
+    'skipped',
+    'it is reverted, and may have changes that the source Vault lacks; name it with --mount',
+  );
+}
+
+/** Copies a mount, whatever its state. */
+export async function copyMount(migration: MigrationContext, mount: Mount): Promise<void> {
+  const ensureMount = (): Promise<boolean> => ensureTargetMount(migration, mount);
+  const copier = await openRawMountCopier(migration, mount);
+  if (copier !== undefined) await copier.copy(migration, { isSwitching: false, ensureMount });
+  else if (await ensureMount()) await importMountContent(migration, mount);
+}
+
+export function parseMounts(listed: JsonObject | undefined, prefix: string): readonly Mount[] {
+  return Object.entries(listed ?? {}).flatMap(([path, info]) => {
+    if (!path.endsWith('/') || typeof info !== 'object' || info === null) return [];
+    const type = getStringField(info as JsonObject, 'type');
+    return [{ path: `${prefix}${path}`, type: type === 'generic' ? 'kv' : type, info: info as JsonObject }];
+  });
+}
+
+/**
+ * Creates the mount on the target if needed. Returns false if its type is unsupported or conflicts with an existing
+ * mount.
+ */
+export async function ensureTargetMount(migration: MigrationContext, mount: Mount): Promise<boolean> {
+  const { to, report, isDryRun } = migration;
+  const { path, type, info } = mount;
+  const isLogin = path.startsWith('auth/');
+  const isKnown = isLogin
+    ? normalizeAuthType(type) in importableObjectsByAuthType
+    : ['kv', 'transit', 'totp'].includes(type) || type in importableObjectsByEngineType;
+  if (!isKnown) {
+    const reason = type === 'spiffe' ? 'SPIFFE mounts cannot be imported' : `Lockstep has no engine "${type}"`;
+    report.addFinding(path, 'cannot-move', `${reason}: leave the mount forwarded`);
+    return false;
+  }
+  const target = (await listTargetMounts(migration)).get(path);
+  if (target !== undefined && (target.type !== type || getKvVersion(target) !== getKvVersion(mount))) {
+    report.addFinding(path, 'differs', `there is another mount here, of type ${target.type}`);
+    return false;
+  }
+  if (!isDryRun) await advanceMountState(to, path, 'copied');
+  await recordMountOrigin(migration, mount);
+  if (target !== undefined) return true;
+  // A switched mount that does not exist was disabled or moved here.
+  if ((await readMountState(to, path)) === 'switched') return false;
+  const config = (info['config'] ?? {}) as JsonObject;
+  const auditKeys = await selectAuditNonHmacKeys(report, mount, config);
+  if (isDryRun) return true;
+  const { default_lease_ttl, max_lease_ttl } = config;
+  await to.request('POST', isLogin ? `sys/${path.slice(0, -1)}` : `sys/mounts/${path.slice(0, -1)}`, {
+    type,
+    description: info['description'] ?? '',
+    config: { default_lease_ttl: default_lease_ttl ?? 0, max_lease_ttl: max_lease_ttl ?? 0, ...auditKeys },
+    ...(type === 'kv' ? { options: { version: getKvVersion(mount) } } : {}),
+  });
+  return true;
+}
+
+export function getKvVersion({ type, info }: Mount): string {
+  return type === 'kv' ? getStringField(info['options'] as JsonObject | null, 'version') || '1' : '';
+}
+
+async function importMountContent(migration: MigrationContext, mount: Mount): Promise<void> {
+  const { path, type } = mount;
+  if (path.startsWith('auth/')) {
+    for (const kind of importableObjectsByAuthType[normalizeAuthType(type)] ?? [])
+      await runImportStepAndReportFailure(migration.report, `${path}${kind.path}`, () =>
+        importObjects(migration, path, kind),
+      );
+    return;
+  }
+  if (type === 'kv') return await importKvSecrets(migration, path, getKvVersion(mount) === '2');
+  if (type === 'transit') return await importTransitKeys(migration, path);
+  if (type === 'totp' || type === 'ssh')
+    migration.report.addFinding(
+      path,
+      'cannot-move',
+      "its keys can't be exported: import it with --raw, or leave it forwarded",
+    );
+  if (type === 'pki')
+    await runImportStepAndReportFailure(migration.report, `${path}issuers`, () => importIssuers(migration, path));
+  for (const kind of importableObjectsByEngineType[type] ?? [])
+    await runImportStepAndReportFailure(migration.report, `${path}${kind.path}`, () =>
+      importObjects(migration, path, kind),
+    );
+}

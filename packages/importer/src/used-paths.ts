@@ -1,0 +1,76 @@
+import { createReadStream } from 'node:fs';
+import { createInterface } from 'node:readline';
+import type { JsonObject } from '@lockstep/client/client';
+import { ImportError } from './import-error.ts';
+import { auditedApiPathsPerRequestMax, auditedApiPathsToCheckMax } from './limits.ts';
+import type { MigrationContext } from './migration.ts';
+import { getStringField } from './migration-client.ts';
+
+const operations: { readonly [audited: string]: string } = {
+  create: 'write',
+  update: 'write',
+  read: 'read',
+  list: 'list',
+  delete: 'delete',
+  patch: 'patch',
+};
+
+/** Streams the source's audit file and reports paths in use that Lockstep does not support. */
+export async function reportUnsupportedPathsInAuditLog(migration: MigrationContext, file: string): Promise<void> {
+  const seen = new Set<string>();
+  let batch: string[] = [];
+  const flush = async (): Promise<void> => {
+    const response = await migration.to.request('POST', 'sys/internal/unsupported', { requests: batch });
+    const unsupported = Array.isArray(response?.['requests']) ? response['requests'].map(String) : [];
+    for (const request of unsupported) {
+      const [operation = '', , mount = '', ...path] = request.split(' ');
+      migration.report.addFinding(
+        `${mount}${path.join(' ')}`,
+        'unsupported',
+        `it is in use (${operation}), and Lockstep has no such path`,
+      );
+    }
+    batch = [];
+  };
+  const lines = createInterface({ input: createReadStream(file), crlfDelay: Number.POSITIVE_INFINITY });
+  try {
+    for await (const line of lines) {
+      const used = parseUsedPath(line);
+      if (used === undefined || seen.has(used) || seen.size >= auditedApiPathsToCheckMax) continue;
+      seen.add(used);
+      batch.push(used);
+      if (batch.length === auditedApiPathsPerRequestMax) await flush();
+    }
+  } catch (error) {
+    if (error instanceof Error && 'syscall' in error)
+      throw new ImportError('local', `cannot read ${file}: ${error.message}`);
+    throw error;
+  }
+  if (batch.length > 0) await flush();
+}
+
+/**
+ * Extracts the operation, mount and path of a successful request from an audit log line. Ignores KV and cubbyhole
+ * mounts, because they accept any path.
+ */
+function parseUsedPath(line: string): string | undefined {
+  const entry = parseLine(line);
+  if (entry?.['type'] !== 'response' || getStringField(entry, 'error') !== '') return undefined;
+  const request = entry['request'] as JsonObject | undefined;
+  const [type, mount, path] = ['mount_type', 'mount_point', 'path'].map((name) => getStringField(request, name));
+  const operation = operations[getStringField(request, 'operation')];
+  if (!type || !mount || path?.startsWith(mount) !== true || operation === undefined) return undefined;
+  return type === 'kv' || type === 'cubbyhole'
+    ? undefined
+    : `${operation} ${type} ${mount} ${path.slice(mount.length)}`;
+}
+
+/** Parses an audit line. Returns undefined for a truncated or invalid line. */
+function parseLine(line: string): JsonObject | undefined {
+  try {
+    const entry: unknown = JSON.parse(line);
+    return typeof entry === 'object' && entry !== null ? (entry as JsonObject) : undefined;
+  } catch {
+    return undefined;
+  }
+}
