@@ -1,6 +1,5 @@
 import { pickPorts } from '@lockstep/dev-cluster/free-ports';
-import { waitUntil } from '../wait.ts';
-import { tryLock } from './machine-lock.ts';
+import { takeLock } from './machine-lock.ts';
 
 /** The blocks end below the ephemeral range, where the kernel could give a restarting node's port to a connection. */
 const blocks = { firstPort: 10_000, count: 44, size: 500 } as const;
@@ -8,7 +7,7 @@ const portsPerNode = 10;
 
 // This process owns one block until it exits. The block's first port is the lock.
 const blockPorts = Array.from({ length: blocks.count }, (_, at) => blocks.firstPort + at * blocks.size);
-const { index } = await waitUntil(() => tryLock(blockPorts), 'a free block of ports');
+const { index } = await takeLock(blockPorts);
 let offset = portsPerNode;
 
 /** Returns the first of `10 * nodeCount` ports that no other test process uses. */

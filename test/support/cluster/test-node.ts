@@ -9,7 +9,7 @@ import { type NodeConfig, readConfig } from '@lockstep/server/node/config';
 import type { RunningNode } from '@lockstep/server/node/open-node';
 import { createLogger } from '@lockstep/server/telemetry/log';
 import { type Truthy, waitTimeoutMs, waitUntil } from '../wait.ts';
-import { tryLock } from './machine-lock.ts';
+import { takeLock } from './machine-lock.ts';
 
 export interface JsonFields {
   readonly [name: string]: unknown;
@@ -145,7 +145,7 @@ export class TestNode implements DevNodeFiles {
   /** Starts the node, and resolves when it has loaded or exited. `options` replace the cluster's for this start. */
   async open(options: NodeStartOptions = {}): Promise<void> {
     if (this.#options.isInProcess === true) return await this.#openInProcess();
-    using _cpu = await waitUntil(() => tryLock(cpuLockPorts), 'a free CPU');
+    using _cpu = await takeLock(cpuLockPorts);
     const { length } = this.logged;
     this.spawn(options);
     await waitUntil(() => this.logged.length > length || !this.isRunning, `${this.name} to load`);
