@@ -115,8 +115,10 @@ describe('a sealed record', () => {
 
   it('round-trips any plaintext at any location', () => {
     const opener = createOpener();
+    // Any code point except a surrogate. The unit 'binary' has the same range, but takes over a second to set up.
+    const unit = fc.nat(0x10_ffff - 0x800).map((n) => String.fromCodePoint(n < 0xd800 ? n : n + 0x800));
     fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 2000 }), fc.string({ unit: 'binary', maxLength: 300 }), (plain, where) => {
+      fc.property(fc.uint8Array({ maxLength: 2000 }), fc.string({ unit, maxLength: 300 }), (plain, where) => {
         const sealed = createSealer().seal(where, plain);
         expect(sealed.length).toBe(plain.length + recordOverheadBytes);
         expect(opener.open(where, sealed)).toEqual(Buffer.from(plain));
