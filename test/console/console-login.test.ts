@@ -1,12 +1,8 @@
 import { testClient, startProvider, type TestProvider } from '@lockstep/auth/jwt/provider.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
-import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { nextBasePort } from '../support/cluster/ports.ts';
-import { TestNode } from '../support/cluster/test-node.ts';
+import { TestCluster } from '../support/cluster/test-cluster.ts';
+import type { TestNode } from '../support/cluster/test-node.ts';
 import { computePasscode, getAt } from '../support/login-mfa.fixture.ts';
-import { mkdtempSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import {
@@ -30,13 +26,8 @@ let shares: readonly unknown[] = [];
 
 beforeAll(async () => {
   if (executable === undefined) return;
-  const files = await openClusterFiles({
-    directory: mkdtempSync(join(tmpdir(), 'lockstep-gates-')),
-    nodes: 1,
-    basePort: nextBasePort(),
-    plainHttp: true,
-  });
-  node = new TestNode(files, { change: (config) => ({ ...config, seals: [] }) });
+  const cluster = await TestCluster.create({ isInProcess: true, change: (config) => ({ ...config, seals: [] }) });
+  node = cluster.first;
   await node.open();
   browser = await openBrowser(executable);
   const context = await browser.newContext({ ignoreHTTPSErrors: true, locale: 'en-GB' });

@@ -26,16 +26,16 @@ afterAll(async () => {
 });
 
 async function execute(program: string, args: readonly string[], cwd = folder): Promise<string> {
-  const { files, caFile, rootToken } = cluster.node;
+  const { http, grpc, caFile, rootToken } = cluster.node;
   const env = {
     ...docCommandEnv,
     PATH: `${folder}:${docCommandEnv.PATH}`,
     HOME: folder,
-    LOCKSTEP_ADDR: files.http,
-    LOCKSTEP_GRPC_ADDRS: files.grpc,
+    LOCKSTEP_ADDR: http,
+    LOCKSTEP_GRPC_ADDRS: grpc,
     LOCKSTEP_CACERT: caFile,
     LOCKSTEP_TOKEN: rootToken,
-    VAULT_ADDR: files.http,
+    VAULT_ADDR: http,
     VAULT_CACERT: caFile,
   };
   return (await promisify(execFile)(program, args, { cwd, env, timeout: timeout - 5_000 })).stdout;

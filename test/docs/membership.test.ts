@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { readStartConfig } from '@lockstep/server/node/config';
 import { TestCluster } from '../support/cluster/test-cluster.ts';
-import type { TestNode } from '../support/cluster/test-node.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 import { startNodeControlServer } from './node-control-server.ts';
@@ -22,9 +21,6 @@ beforeAll(async () => {
   }
 });
 afterAll(() => cluster.close(), timeoutMs);
-
-const getNode = (name: string): TestNode =>
-  cluster.nodes.find((node) => node.name === name) ?? expect.unreachable(`there is no ${name}`);
 
 const shellStubs = `
 lockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }
@@ -49,13 +45,12 @@ test('the example configuration is valid', () => {
 test('every command of docs/operations/membership.md and docs/operations/upgrade.md works', {
   timeout: timeoutMs,
 }, async () => {
-  const first = getNode('node-1');
+  const first = cluster.getNode('node-1');
   let script = extractShellScript(page + readFileSync(join(repositoryRoot, 'docs/operations/upgrade.md'), 'utf8'))
     .replaceAll('/etc/lockstep/node.json', first.configFile)
-    .replaceAll('/var/lib/lockstep', join(first.folder, 'data'));
-  for (const { name, address } of cluster.nodes)
-    script = script.replaceAll(`https://${name}.example.com:8200`, address);
-  const control = await startNodeControlServer(getNode);
+    .replaceAll('/var/lib/lockstep', first.dataDirectory);
+  for (const { name, http } of cluster.nodes) script = script.replaceAll(`https://${name}.example.com:8200`, http);
+  const control = await startNodeControlServer((name) => cluster.getNode(name));
   const env = {
     ...docCommandEnv,
     HOME: cluster.directory,
@@ -91,6 +86,6 @@ test('every command of docs/operations/membership.md and docs/operations/upgrade
     readFileSync(join(cluster.directory, 'init.json'), 'utf8'),
   );
   cluster.rootToken = token;
-  expect(await getNode('node-3').listMembers()).toEqual(['node-2 voter', 'node-3 voter', 'node-4 voter']);
-  expect((await getNode('node-4').data('GET', 'sys/cluster/members'))['removed']).toHaveLength(2);
+  expect(await cluster.getNode('node-3').listMembers()).toEqual(['node-2 voter', 'node-3 voter', 'node-4 voter']);
+  expect((await cluster.getNode('node-4').data('GET', 'sys/cluster/members'))['removed']).toHaveLength(2);
 });

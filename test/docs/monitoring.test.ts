@@ -2,8 +2,7 @@ import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pickPorts } from '@lockstep/dev-cluster/free-ports';
-import { nextBasePort } from '../support/cluster/ports.ts';
+import { reservePorts } from '../support/cluster/ports.ts';
 import { TestCluster } from '../support/cluster/test-cluster.ts';
 import { expect, test } from 'vitest';
 import { extractShellScript } from './page-commands.ts';
@@ -38,21 +37,20 @@ test('Prometheus, set up as in docs/operations/monitoring.md, has data for every
   for (const tool of ['prometheus', 'promtool'])
     if (spawnSync(tool, ['--version']).status !== 0) skip(`${tool} is not installed`);
   await using resources = new AsyncDisposableStack();
-  const cluster = resources.adopt(await TestCluster.create({ nodes: 0 }), (nodes) => nodes.close());
+  const cluster = resources.use(await TestCluster.create({ nodes: 0 }));
   const node = await cluster.bootstrap('node-1');
   const cwd = cluster.directory;
   copyFileSync(node.caFile, join(cwd, 'ca.pem'));
   copyFileSync(join(repositoryRoot, 'deploy/monitoring/alerts.yaml'), join(cwd, 'alerts.yaml'));
   const script = extractShellScript(page)
-    .replace(/targets: .*/, `targets: ['${new URL(node.address).host}']`)
+    .replace(/targets: .*/, `targets: ['${new URL(node.http).host}']`)
     .replace('15s', '1s');
   const [hash] = execFileSync('bash', ['-c', script], { cwd, encoding: 'utf8' }).split('\n');
   await node.process.stop();
   node.configure({ metrics_token_sha256: hash, region: 'east', initial_primary_region: 'east' });
   await node.open();
 
-  const [ports] = await pickPorts(1, nextBasePort());
-  const address = `127.0.0.1:${ports?.http}`;
+  const address = `127.0.0.1:${(await reservePorts()).http}`;
   const prometheus = spawn(
     'prometheus',
     ['--config.file=prometheus.yaml', '--storage.tsdb.path=series', `--web.listen-address=${address}`],

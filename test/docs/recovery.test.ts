@@ -1,8 +1,7 @@
 import { execFile } from 'node:child_process';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { bootstrapCluster } from '@lockstep/server/node/bootstrap/bootstrap-cluster';
 import { TestCluster } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -11,40 +10,18 @@ import { startNodeControlServer } from './node-control-server.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 
 // Runs the commands of docs/operations/recovery.md after killing two of three nodes and deleting their data.
-const cluster = await TestCluster.create({ nodes: 0 });
+const cluster = await TestCluster.create({ nodes: 0, hasKv: true });
 const timeoutMs = 240_000;
 let survivor: TestNode;
 let replacement: TestNode;
 
-async function joinAsVoter(node: TestNode, member: TestNode): Promise<void> {
-  const { token } = await member.data('POST', 'sys/cluster/invite', { note: node.name });
-  writeFileSync(join(node.folder, 'join-token'), String(token));
-  node.configure({ join_token_file: 'join-token' });
-  await node.open();
-  await node.waitUntilServing();
-  await member.until(`${node.name} votes`, async () => {
-    if ((await listMemberRoles(member)).includes(`${node.name} voter`)) return true;
-    await member.call('POST', 'sys/cluster/promote', { body: { node: node.name } });
-    return false;
-  });
-}
-
-async function listMemberRoles(node: TestNode): Promise<readonly string[]> {
-  const { members } = await node.data('GET', 'sys/cluster/members');
-  const all: readonly { readonly name: string; readonly role: string }[] = Array.isArray(members) ? members : [];
-  return all.map(({ name, role }) => `${name} ${role}`);
-}
-
 beforeAll(async () => {
-  survivor = await cluster.createNode('node-1');
-  await bootstrapCluster(survivor.configFile, { nowMs: Date.now(), isDryRun: false });
-  await survivor.open();
-  await survivor.until('it leads', async () => (await survivor.call('GET', 'sys/leader')).body['is_self'] === true);
-  cluster.rootToken = String((await survivor.data('PUT', 'sys/init', {}))['root_token']);
-  await survivor.waitUntilServing();
-  await survivor.data('POST', 'sys/mounts/secret', { type: 'kv', options: { version: '2' } });
+  survivor = await cluster.bootstrap('node-1');
   const lost = [await cluster.createNode('node-2'), await cluster.createNode('node-3')];
-  for (const node of lost) await joinAsVoter(node, survivor);
+  for (const node of lost) {
+    await node.joinThrough(survivor);
+    await node.waitUntilVoter(survivor);
+  }
   await survivor.data('POST', 'secret/data/app/db', { data: { password: 'kept' } });
   for (const node of lost) {
     await node.process.kill();
@@ -66,7 +43,7 @@ ssh() { curl -sSf "$MACHINES/$3/replacement"; }
 test('every command of docs/operations/recovery.md does what the page says', { timeout: timeoutMs }, async () => {
   const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs/operations/recovery.md'), 'utf8'))
     .replaceAll('/etc/lockstep/node.json', survivor.configFile)
-    .replaceAll('https://node-1.example.com:8200', survivor.address);
+    .replaceAll('https://node-1.example.com:8200', survivor.http);
   const control = await startNodeControlServer((name) => (name === 'replacement' ? replacement : survivor));
   const env = {
     ...docCommandEnv,
@@ -101,7 +78,7 @@ test('every command of docs/operations/recovery.md does what the page says', { t
   expect(stdout).toContain(`"command": "lockstep cluster recover --config ${survivor.configFile}"`);
   await replacement.waitUntilServing();
   expect((await replacement.data('GET', 'secret/data/app/db'))['data']).toEqual({ password: 'kept' });
-  expect((await listMemberRoles(survivor)).map((role) => role.split(' ')[0])).toEqual(
+  expect((await survivor.listMembers()).map((role) => role.split(' ')[0])).toEqual(
     expect.arrayContaining(['node-1', 'node-4']),
   );
 });

@@ -4,6 +4,7 @@ import { cpSync, existsSync, globSync, mkdtempSync, readdirSync, readFileSync, w
 import { join, relative } from 'node:path';
 import { startLedger } from '@lockstep/database-plugin/example/ledger-server.fixture';
 import { startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
+import { callClusterRpc } from '../support/cluster/cluster-rpc.ts';
 import { TestCluster } from '../support/cluster/test-cluster.ts';
 import { beforeAll, describe, expect, inject, test } from 'vitest';
 import { extractShellScript } from '../docs/page-commands.ts';
@@ -31,7 +32,7 @@ describe.each([
 
   test('runs a node with a request worker, gRPC and the console, which exits with 0 on SIGTERM', async () => {
     await using resources = new AsyncDisposableStack();
-    const cluster = resources.adopt(await TestCluster.create({ nodes: 0 }), (nodes) => nodes.close());
+    const cluster = resources.use(await TestCluster.create({ nodes: 0 }));
     const node = await cluster.createNode('node-1');
     node.configure({ dev: false, disk: { ballast_bytes: 0 }, request_workers: 1 });
     await bash('lockstep cluster bootstrap --config node.json', node.folder, env);
@@ -56,7 +57,7 @@ describe.each([
     await node.data('POST', 'sys/auth/userpass', { type: 'userpass' });
     await node.data('POST', 'auth/userpass/users/ann', { password: 'ann-password' });
     await node.data('POST', 'auth/userpass/login/ann', { password: 'ann-password' });
-    expect(JSON.stringify(await node.grpc('Members', {}))).toContain('node-1');
+    expect(JSON.stringify(await callClusterRpc(node, 'Members', {}))).toContain('node-1');
     const script = /src="(\/ui\/[^"]+\.js)"/.exec((await node.call('GET', '../ui/')).text)?.[1];
     expect((await node.call('GET', `..${script}`)).status).toBe(200);
     server.kill('SIGTERM');

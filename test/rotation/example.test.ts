@@ -1,15 +1,12 @@
 // Runs the services of examples/services under load while every credential that they hold is replaced.
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempDisposableSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type JsonObject, openClient, requireApplied } from '@lockstep/client';
-import { nextBasePort } from '../support/cluster/ports.ts';
+import { nextBasePort, reservePorts } from '../support/cluster/ports.ts';
 import { TestCluster } from '../support/cluster/test-cluster.ts';
 import { enableDatabaseEngine, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
-import { pickPorts } from '@lockstep/dev-cluster/free-ports';
 import pg from 'pg';
 import { expect, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
@@ -28,15 +25,14 @@ test('the example survives ten lifetimes, a CA rotation and a leader kill', { ti
   annotate,
 }) => {
   await using resources = new AsyncDisposableStack();
-  const folder = resources.use(mkdtempDisposableSync(join(tmpdir(), 'lockstep-rotation-'))).path;
-  const config = { directory: join(folder, 'cluster'), nodes: 3, hasTls: true, hasKv: true };
-  const cluster = resources.adopt(await TestCluster.start(config), (one) => one.stop());
+  const cluster = resources.use(await TestCluster.start({ nodes: 3, hasTls: true, hasKv: true }));
+  const folder = cluster.directory;
   const postgresql = await startDevPostgresql(nextBasePort());
   if ('missing' in postgresql) throw new Error(postgresql.missing);
   resources.defer(postgresql.stop);
   await enableDatabaseEngine(cluster, postgresql);
 
-  const { caFile } = cluster.files;
+  const { caFile } = cluster;
   const leader = await cluster.waitForLeader();
   const cliEnv = { VAULT_ADDR: leader.http, VAULT_CACERT: caFile, VAULT_TOKEN: cluster.rootToken };
   await promisify(execFile)(join(exampleFolder, 'setup.sh'), [folder], {
@@ -52,7 +48,7 @@ test('the example survives ten lifetimes, a CA rotation and a leader kill', { ti
     await write(`auth/approle/role/${name}`, { token_ttl: ttlSeconds, token_max_ttl: 4 * ttlSeconds });
   }
 
-  const [ports = expect.unreachable()] = await pickPorts(1, nextBasePort());
+  const ports = await reservePorts();
   const env = {
     LOCKSTEP_GRPC_ADDRS: addresses.join(','),
     VAULT_CACERT: caFile,

@@ -1,26 +1,31 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { nextBasePort } from '@lockstep/test/support/cluster/ports';
-import { TestNode } from '@lockstep/test/support/cluster/test-node';
-import { waitUntil } from '@lockstep/test/support/wait';
+import { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
+import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import type { NodeConfig } from '@lockstep/server/node/config';
 import { readTestConfig } from '@lockstep/server/node/config.fixture';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { haproxyProgram, readDocumentedProxySettings, startHaproxy } from '@lockstep/test/support/haproxy.fixture';
-import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
-import { run } from './program.ts';
+import { type CliResult, createTerminal, runCli } from './run-cli.fixture.ts';
 
 // Plants faults on different nodes, and compares the diagnostic commands through HAProxy and through each node. The nodes
 // advertise API addresses at which nothing listens, so no command can bypass the address that it was given. The tests
 // share one cluster, and run in order.
-const { path: directory, remove } = createTemporaryFolder('lockstep-diagnosis-');
+const { proxy = {} } = readTestConfig({
+  http: { address: '127.0.0.1:1', ...readDocumentedProxySettings('passthrough') },
+}).http;
+const change = (config: NodeConfig): NodeConfig => ({
+  ...config,
+  http: { ...config.http, proxy },
+  members: config.members.map((member, index) => ({ ...member, apiAddress: `https://127.0.0.${index + 1}:1` })),
+});
 const resources = new AsyncDisposableStack();
-const patience = { timeout: 60_000, interval: 500 };
-let nodes: readonly TestNode[] = [];
-let [balancer, rootToken, bundleCount] = ['', '', 0];
-const getNode = (number: number): TestNode => nodes[number - 1] ?? expect.unreachable();
+const cluster = resources.use(await TestCluster.create({ nodes: 3, hasTls: true, isInProcess: true, change }));
+const { directory, nodes } = cluster;
+const patience = { interval: 500 };
+let [balancer, bundleCount] = ['', 0];
+const getNode = (number: number): TestNode => cluster.getNode(number - 1);
 
 beforeEach(({ skip }) => {
   if (haproxyProgram === undefined) skip('haproxy is not installed');
@@ -28,54 +33,19 @@ beforeEach(({ skip }) => {
 
 beforeAll(async () => {
   if (haproxyProgram === undefined) return;
-  const cluster = await openClusterFiles({ directory, nodes: 3, basePort: nextBasePort(), plainHttp: false });
-  const { proxy = {} } = readTestConfig({
-    http: { address: '127.0.0.1:1', ...readDocumentedProxySettings('passthrough') },
-  }).http;
-  const change = (config: NodeConfig): NodeConfig => ({
-    ...config,
-    http: { ...config.http, proxy },
-    members: config.members.map((member, index) => ({ ...member, apiAddress: `https://127.0.0.${index + 1}:1` })),
-  });
-  nodes = cluster.nodes.map((files) => new TestNode({ ...cluster, nodes: [files] }, { change }));
-  resources.defer(async () => void (await Promise.all(nodes.map((node) => node.stop()))));
-  await Promise.all(nodes.map((node) => node.open()));
-  await waitUntil(async () => {
-    for (const node of nodes)
-      if (rootToken === '' && (await node.call('GET', 'sys/leader')).body['is_self'] === true)
-        rootToken = String((await node.call('PUT', 'sys/init', { body: {} })).body['root_token']);
-    return rootToken !== '';
-  });
-  for (const node of nodes) {
-    node.rootToken = rootToken;
-    await waitUntil(async () => (await node.call('GET', 'sys/health?standbyok=true')).status === 200);
-  }
+  await cluster.start();
+  for (const node of nodes) await node.waitUntilReady();
   const backends = cluster.nodes.map(({ http, grpc }) => ({ http: new URL(http).host, grpc }));
   const editConfig = (config: string): string => config.replace('mode tcp', 'mode tcp\n    timeout check 30s');
   const haproxy = resources.use(await startHaproxy({ mode: 'passthrough', directory, nodes: backends, editConfig }));
   balancer = `https://${haproxy.http}`;
 }, 120_000);
 
-afterAll(async () => {
-  await resources.disposeAsync();
-  remove();
-});
+afterAll(() => resources.disposeAsync());
 
-async function lockstep(
-  address: string,
-  command: string,
-  token = rootToken,
-): Promise<{ code: number; out: string; err: string }> {
-  const output = { out: '', err: '' };
-  const code = await run(command.split(' '), {
-    print: (text) => void (output.out += text),
-    printError: (text) => void (output.err += text),
-    readStdin: async () => '',
-    promptHidden: undefined,
-    environment: { LOCKSTEP_ADDR: address, LOCKSTEP_TOKEN: token, LOCKSTEP_CACERT: join(directory, 'ca.pem') },
-    homeDirectory: directory,
-  });
-  return { code, ...output };
+function lockstep(address: string, command: string, token = cluster.rootToken): Promise<CliResult> {
+  const environment = { LOCKSTEP_ADDR: address, LOCKSTEP_TOKEN: token, LOCKSTEP_CACERT: cluster.caFile };
+  return runCli(command, createTerminal(directory, environment));
 }
 
 /** Returns the findings as lines. It normalizes the measured times, which differ from run to run. */
@@ -116,7 +86,7 @@ async function diagnoseEverywhere(serving: readonly TestNode[]): ReturnType<type
   };
   await expect.poll(checkEachBackend, patience).toEqual([0, 0, 0]);
   const found = await diagnose(balancer);
-  for (const { files } of serving) expect(await diagnose(files.http), files.name).toEqual(found);
+  for (const { name, http } of serving) expect(await diagnose(http), name).toEqual(found);
   return found;
 }
 
@@ -168,7 +138,7 @@ describe('diagnosis through HAProxy alone', { timeout: 180_000 }, () => {
     expect(refused.err).toMatch(/did not reach the leader.*Nothing was changed\. Run the command on the leader/s);
     const { code, err } = await lockstep(balancer, `snapshot restore ${file}`);
     expect(code, err).toBe(0);
-    for (const node of nodes) await waitUntil(async () => (await node.call('GET', 'sys/mounts')).status === 200);
+    for (const node of nodes) await node.waitUntilServing();
   });
 
   test('audits a query on the node that received it, and on no other', async () => {
@@ -181,7 +151,7 @@ describe('diagnosis through HAProxy alone', { timeout: 180_000 }, () => {
     getNode(1).advance(30_000);
     const certificate = join(directory, 'node-2', 'listener.pem');
     writeFileSync(certificate, readFileSync(join(directory, 'node-1', 'listener.pem')));
-    await getNode(2).reloadCertificates();
+    await getNode(2).server.reloadCertificates();
     getNode(3).freeBytes = 900 * 1024 ** 2;
     await waitForFinding('its disk is low');
     const { doctor, logins } = await diagnoseEverywhere(nodes);
@@ -214,7 +184,7 @@ describe('diagnosis through HAProxy alone', { timeout: 180_000 }, () => {
   test('without a quorum, doctor probes the nodes of a cluster file', async () => {
     await getNode(2).call('PUT', 'sys/seal');
     await getNode(1).stop();
-    const entries = nodes.map(({ files }) => [files.name, { http: { address: new URL(files.http).host } }]);
+    const entries = nodes.map(({ name, http }) => [name, { http: { address: new URL(http).host } }]);
     const file = join(directory, 'cluster.yaml');
     writeFileSync(file, JSON.stringify({ cluster: { nodes: Object.fromEntries(entries) } }));
     const { code, out, err } = await lockstep(balancer, `doctor -f ${file}`);

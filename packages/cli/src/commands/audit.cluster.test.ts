@@ -23,13 +23,13 @@ afterAll(() => cluster.close());
 /** Runs an `audit` command against node-2, which is not the leader. */
 async function audit(...args: readonly string[]) {
   const result = { out: '', err: '' };
-  const { address, caFile } = second;
+  const { http, caFile } = second;
   const code = await run(['audit', ...args], {
     print: (text) => (result.out += text),
     printError: (text) => (result.err += text),
     readStdin: async () => '',
     promptHidden: undefined,
-    environment: { LOCKSTEP_ADDR: address, LOCKSTEP_CACERT: caFile, LOCKSTEP_TOKEN: cluster.rootToken },
+    environment: { LOCKSTEP_ADDR: http, LOCKSTEP_CACERT: caFile, LOCKSTEP_TOKEN: cluster.rootToken },
     homeDirectory: cluster.directory,
   });
   return { code, ...result };

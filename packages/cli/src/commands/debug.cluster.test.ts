@@ -1,41 +1,20 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { openClusterFiles } from '@lockstep/dev-cluster/cluster-files';
-import { nextBasePort } from '@lockstep/test/support/cluster/ports';
-import { TestNode } from '@lockstep/test/support/cluster/test-node';
+import { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
+import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { waitUntil } from '@lockstep/test/support/wait';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { run } from '../program.ts';
 
 // Tests `monitor`, `auth explain` and `debug` on one cluster. The last tests stop its nodes.
-const directory = mkdtempSync(join(tmpdir(), 'lockstep-debug-'));
+const cluster = await TestCluster.create({ nodes: 3, isInProcess: true });
+const { directory, nodes } = cluster;
 const canary = 'canary-5d1e77b0';
-let nodes: readonly TestNode[] = [];
-let rootToken = '';
-const nodeAt = (index: number): TestNode => nodes[index] ?? expect.unreachable();
+const nodeAt = (index: number): TestNode => cluster.getNode(index);
 
-beforeAll(async () => {
-  const cluster = await openClusterFiles({ directory, nodes: 3, basePort: nextBasePort(), plainHttp: true });
-  nodes = cluster.nodes.map((files) => new TestNode({ ...cluster, nodes: [files] }, {}));
-  await Promise.all(nodes.map((node) => node.open()));
-  await waitUntil(async () => {
-    for (const node of nodes)
-      if (rootToken === '' && (await node.call('GET', 'sys/leader')).body['is_self'] === true)
-        rootToken = String((await node.call('PUT', 'sys/init', { body: {} })).body['root_token']);
-    return rootToken !== '';
-  });
-  for (const node of nodes) {
-    node.rootToken = rootToken;
-    await waitUntil(async () => (await node.call('GET', 'sys/mounts')).status === 200);
-  }
-}, 90_000);
-
-afterAll(async () => {
-  await Promise.all(nodes.map((node) => node.stop()));
-  await nodeAt(0).close();
-});
+beforeAll(() => cluster.start());
+afterAll(() => cluster.close());
 
 function startCli(args: readonly string[], environment: { readonly [name: string]: string } = {}) {
   const output = { out: '', err: '' };
@@ -44,7 +23,7 @@ function startCli(args: readonly string[], environment: { readonly [name: string
     printError: (text) => void (output.err += text),
     readStdin: async () => `${nodeAt(0).logged}password=${canary}\n{"type":"request","data":"${canary}"}\n`,
     promptHidden: undefined,
-    environment: { LOCKSTEP_ADDR: nodeAt(0).http, LOCKSTEP_TOKEN: rootToken, ...environment },
+    environment: { LOCKSTEP_ADDR: nodeAt(0).http, LOCKSTEP_TOKEN: cluster.rootToken, ...environment },
     homeDirectory: directory,
   });
   return { output, exit };
@@ -92,7 +71,7 @@ describe('diagnostic commands', { timeout: 90_000 }, () => {
   test('debug collects from every node, without secrets', async () => {
     await runCli(['secrets', 'enable', '-path=app', `-description=${canary}`, 'kv']);
     await runCli(['write', `app/${canary}`, `password=${canary}`]);
-    await nodeAt(1).call('GET', `auth/token/lookup/${rootToken}`);
+    await nodeAt(1).call('GET', `auth/token/lookup/${cluster.rootToken}`);
     const config = join(directory, 'secret-config.json');
     const seal = { type: 'transit', token: canary, address: `https://user:${canary}@127.0.0.1:1` };
     writeFileSync(
@@ -102,10 +81,10 @@ describe('diagnostic commands', { timeout: 90_000 }, () => {
     const bundle = join(directory, 'healthy.tar.gz');
     expect(await runCli(['debug', `-output=${bundle}`, `-config=${config}`, '-log-file=-'])).toContain('3 of 3 nodes');
     expect(JSON.parse(extract(bundle, 'index.json')).missing).toEqual([]);
-    for (const { files } of nodes) expect(extract(bundle, 'nodes/*/log.jsonl')).toContain(`"node":"${files.name}"`);
+    for (const { name } of nodes) expect(extract(bundle, 'nodes/*/log.jsonl')).toContain(`"node":"${name}"`);
     expect(extract(bundle, 'local/config.json')).toContain('"transit"');
     const everything = extract(bundle, '*');
-    for (const secret of [canary, rootToken, 'PRIVATE KEY']) expect(everything).not.toContain(secret);
+    for (const secret of [canary, cluster.rootToken, 'PRIVATE KEY']) expect(everything).not.toContain(secret);
     expect(statSync(bundle).mode & 0o777).toBe(0o600);
     const before = readFileSync(bundle);
     expect(await startCli(['debug', `-output=${bundle}`]).exit).toBe(1);
@@ -114,7 +93,7 @@ describe('diagnostic commands', { timeout: 90_000 }, () => {
 
   test('debug takes the cluster file, and omits its secrets and resources', async () => {
     const [file, bundle] = [join(directory, 'cluster.yaml'), join(directory, 'from-cluster-file.tar.gz')];
-    const entries = nodes.map(({ files }) => [files.name, { http: { address: new URL(files.http).host } }]);
+    const entries = nodes.map(({ name, http }) => [name, { http: { address: new URL(http).host } }]);
     const seal = { type: 'transit', token: canary };
     const cluster = { secret_file: 'secret', seal, nodes: Object.fromEntries(entries) };
     writeFileSync(file, JSON.stringify({ cluster, policies: { [canary]: '' } }));
@@ -163,7 +142,7 @@ describe('diagnostic commands', { timeout: 90_000 }, () => {
     expect(extract(bundle, 'nodes/*/metrics.txt')).toContain('vault_raft_state_leader');
     expect(extract(bundle, 'local/log.txt')).toContain('quorum-lost');
     expect(extract(bundle, 'index.json')).toContain('ECONNREFUSED');
-    for (const secret of [canary, rootToken, nodeAt(0).metricsToken])
+    for (const secret of [canary, cluster.rootToken, nodeAt(0).metricsToken])
       expect(extract(bundle, '*')).not.toContain(secret);
   });
 });

@@ -1,7 +1,21 @@
 // Three real nodes under random clock steps, restarts, changes of leader, rewinds and restores. The seed chooses the
 // steps; their timing is real. No CA reaches its true expiry during a run.
 import { expect, test } from 'vitest';
-import { type ClockCluster, hourMs, openClockCluster, yearMs } from './time.fixture.ts';
+import type { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
+import {
+  accepts,
+  hourMs,
+  issue,
+  listKeys,
+  restart,
+  rewind,
+  run,
+  setClocks,
+  startPkiCluster,
+  tryRun,
+  waitForValidCertificate,
+  yearMs,
+} from './time.fixture.ts';
 import { createSeededRandom } from '@lockstep/test/support/random';
 import { pickRandom, waitUntil } from '@lockstep/test/support/wait';
 
@@ -12,46 +26,46 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
   'keeps every CA key, and recovers with one command (seed %d)',
   { timeout: 600_000 },
   async (seed) => {
-    await using cluster = await openClockCluster(3);
-    const root = await cluster.run('read -field=certificate pki-root/cert/ca');
+    await using cluster = await startPkiCluster(3);
+    const root = await run(cluster, 'read -field=certificate pki-root/cert/ca');
     const tokens = await takeRandomSteps(cluster, createSeededRandom(seed));
-    cluster.setClocks(0);
-    await cluster.rewind();
-    await cluster.waitForValidCertificate(root);
-    const fresh = await cluster.run('token create -field=token -policy=default -ttl=10m');
-    expect(await cluster.accepts(fresh)).toBe(true);
-    for (const node of cluster.nodes) node.advance(11 * 60_000);
-    await waitUntil(async () => !(await cluster.accepts(fresh)));
-    for (const token of tokens) expect(await cluster.accepts(token)).toBe(false);
+    setClocks(cluster, 0);
+    await rewind(cluster);
+    await waitForValidCertificate(cluster, root);
+    const fresh = await run(cluster, 'token create -field=token -policy=default -ttl=10m');
+    expect(await accepts(cluster, fresh)).toBe(true);
+    cluster.advance(11 * 60_000);
+    await waitUntil(async () => !(await accepts(cluster, fresh)));
+    for (const token of tokens) expect(await accepts(cluster, token)).toBe(false);
   },
 );
 
 /** Checks the keys after each step. Returns tokens of ten minutes that were issued on the way. */
-async function takeRandomSteps(cluster: ClockCluster, random: () => number): Promise<readonly string[]> {
+async function takeRandomSteps(cluster: TestCluster, random: () => number): Promise<readonly string[]> {
   const pick = <T>(items: readonly T[]): T => pickRandom(items, random);
-  let keys = await cluster.listKeys();
+  let keys = await listKeys(cluster);
   const snapshots: { readonly file: string; readonly keys: readonly string[] }[] = [];
   const save = async (): Promise<void> => {
     const file = `${cluster.directory}/snapshot-${snapshots.length}`;
     snapshots.push({ file, keys });
-    await cluster.run(`snapshot save ${file}`);
+    await run(cluster, `snapshot save ${file}`);
   };
   const restore = async (command: string): Promise<void> => {
     const snapshot = pick(snapshots);
-    await cluster.run(`${command} ${snapshot.file}`);
+    await run(cluster, `${command} ${snapshot.file}`);
     ({ keys } = snapshot);
   };
   const withError = (errorMs: number, step: () => Promise<unknown>): Promise<unknown> => {
-    cluster.setClocks(errorMs);
+    setClocks(cluster, errorMs);
     return step();
   };
-  const restartAll = (): Promise<unknown> => withError(pick(errorsMs), () => cluster.restart());
+  const restartAll = (): Promise<unknown> => withError(pick(errorsMs), () => restart(cluster));
   const steps = [
     restartAll,
     restartAll,
-    () => withError(pick(errorsMs), () => cluster.restart([pick(cluster.nodes)])),
-    () => withError(pick(errorsMs), () => cluster.tryRun('step-down')),
-    () => withError(0, () => cluster.rewind()),
+    () => withError(pick(errorsMs), () => restart(cluster, [pick(cluster.nodes)])),
+    () => withError(pick(errorsMs), () => tryRun(cluster, 'step-down')),
+    () => withError(0, () => rewind(cluster)),
     () => withError(0, () => restore('snapshot restore -rewind-time')),
     () => restore('snapshot restore'),
     save,
@@ -60,12 +74,12 @@ async function takeRandomSteps(cluster: ClockCluster, random: () => number): Pro
   const tokens: string[] = [];
   for (let count = 0; count < stepsPerRun; count++) {
     await pick(steps)();
-    await cluster.waitUntilReady();
-    await waitUntil(async () => (await cluster.issue()).length > 0);
+    for (const node of cluster.nodes) await node.waitUntilServing();
+    await waitUntil(async () => (await issue(cluster)).length > 0);
     tokens.push(
-      await cluster.run(`token create -field=token -policy=default -ttl=10m -type=${pick(['batch', 'service'])}`),
+      await run(cluster, `token create -field=token -policy=default -ttl=10m -type=${pick(['batch', 'service'])}`),
     );
-    const found = await cluster.listKeys();
+    const found = await listKeys(cluster);
     expect(found).toEqual(expect.arrayContaining([...keys]));
     keys = found;
   }

@@ -8,6 +8,7 @@ import { resolveClientSettings } from '../../settings.ts';
 import { type ClusterFileHarness, openClusterFileHarness } from '../cluster-file.fixture.ts';
 import { applyPlanStep, buildPlan } from '../plan.ts';
 import { findUndeclaredResources } from './undeclared.ts';
+import { createTerminal } from '../../run-cli.fixture.ts';
 
 let cluster: ClusterFileHarness;
 beforeAll(async () => {
@@ -127,18 +128,8 @@ test('--prune keeps static roles, deletable transit keys, CRLs and KV secrets', 
 });
 
 function connect(): ApiClient {
-  const { files, rootToken: token } = cluster.node;
-  const ignore = (): void => undefined;
-  const terminal = {
-    print: ignore,
-    printError: ignore,
-    readStdin: async () => '',
-    promptHidden: undefined,
-    homeDirectory: '',
-  };
-  return createApiClient(
-    resolveClientSettings({ address: files.http }, { ...terminal, environment: { VAULT_TOKEN: token } }),
-  );
+  const { http: address, rootToken } = cluster.node;
+  return createApiClient(resolveClientSettings({ address }, createTerminal('', { VAULT_TOKEN: rootToken })));
 }
 const common = { data: {}, hidden: new Set<string>(), place: '' };
 
