@@ -1,67 +1,51 @@
 // `npm run demo` starts three nodes, issues certificates and PostgreSQL users, kills the leader, and verifies that no
-// write was lost and no user was leaked.
+// write was lost and no user was leaked. It exits with 1 if the cluster fails a check, and with 2 if it cannot finish.
 import { parseArgs } from 'node:util';
-import { runDemo } from './run-demo.ts';
+import { type DemoOptions, runDemo } from './run-demo.ts';
 
-const usage = `usage: npm run demo -- [--rounds N] [--seed N] [--sabotage ack-before-quorum]
+const usage = `usage: npm run demo -- [--rounds N] [--sabotage ack-before-quorum]
 
   --rounds 1    number of consecutive leader kills
-  --seed N      seed for the timing of the kills; by default a new one, which is printed
   --sabotage ack-before-quorum
                 run a build of the node that acknowledges before a quorum has the write: the demo must fail
 `;
 
-function fail(message: string): never {
-  console.error(`demo: ${message}\n\n${usage}`);
+const nextSteps = `Next, run \`npm start\` for a cluster of your own, and deliver its secrets to a program:
+
+  lockstep run    starts a command with secrets in its environment           docs/delivery/run.md
+  lockstep agent  writes secrets and certificates to files, and renews them  docs/delivery/agent.md
+`;
+
+function parseOptions(): DemoOptions {
+  const { values } = parseArgs({
+    options: { rounds: { type: 'string' }, sabotage: { type: 'string' }, help: { type: 'boolean', short: 'h' } },
+  });
+  if (values.help === true) {
+    console.log(usage);
+    process.exit(0);
+  }
+  if (values.sabotage !== undefined && values.sabotage !== 'ack-before-quorum')
+    throw new Error(`unknown sabotage "${values.sabotage}"\n\n${usage}`);
+  const rounds = Number(values.rounds ?? 1);
+  if (!Number.isSafeInteger(rounds) || rounds < 1 || rounds > 1000)
+    throw new Error('--rounds must be a whole number from 1 to 1000');
+  return { rounds, isSabotaged: values.sabotage !== undefined };
+}
+
+function report(line: string): void {
+  console.log(`[${process.uptime().toFixed(1).padStart(5)} s] ${line}`);
+}
+
+// Run the exit handlers, which delete the cluster's files. The nodes and PostgreSQL stop with this process.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(2));
+try {
+  const { rows, failures, lost } = await runDemo(parseOptions(), report);
+  const width = Math.max(...rows.map(([name]) => name.length));
+  console.log(`\n${rows.map(([name, value]) => `  ${name.padEnd(width)}  ${value}\n`).join('')}`);
+  console.log(failures.length === 0 ? nextSteps : failures.map((failure) => `FAILED: ${failure}`).join('\n'));
+  console.log(`${lost} lost`);
+  process.exit(failures.length === 0 ? 0 : 1);
+} catch (error) {
+  console.error(`demo: ${error instanceof Error ? error.message : String(error)}`);
   process.exit(2);
 }
-
-function readArguments(): {
-  rounds?: string | undefined;
-  seed?: string | undefined;
-  sabotage?: string | undefined;
-  help?: boolean | undefined;
-} {
-  try {
-    return parseArgs({
-      options: {
-        rounds: { type: 'string' },
-        seed: { type: 'string' },
-        sabotage: { type: 'string' },
-        help: { type: 'boolean', short: 'h' },
-      },
-    }).values;
-  } catch (error) {
-    return fail(error instanceof Error ? error.message : String(error));
-  }
-}
-
-const values = readArguments();
-if (values.help === true) {
-  console.log(usage);
-  process.exit(0);
-}
-if (values.sabotage !== undefined && values.sabotage !== 'ack-before-quorum')
-  fail(`unknown sabotage "${values.sabotage}"`);
-const rounds = Number(values.rounds ?? 1);
-if (!Number.isSafeInteger(rounds) || rounds < 1 || rounds > 1000)
-  fail('--rounds must be a whole number from 1 to 1000');
-const seed = Number(values.seed ?? Date.now() % 2 ** 31);
-if (!Number.isSafeInteger(seed) || seed < 0) fail('--seed must be a non-negative integer');
-
-const startedMs = performance.now();
-const report = (line: string): void =>
-  console.log(`[${((performance.now() - startedMs) / 1000).toFixed(1).padStart(5)} s] ${line}`);
-report(`seed ${seed}`);
-const result = await runDemo({ rounds, seed, sabotage: values.sabotage !== undefined }, report).catch(
-  (error: unknown) => {
-    // Exit with 2 if the demo cannot run. Status 1 means that the cluster failed a check.
-    console.error(`demo: ${error instanceof Error ? error.message : String(error)}`);
-    return process.exit(2);
-  },
-);
-const width = Math.max(...result.rows.map(([name]) => name.length));
-console.log(`\n${result.rows.map(([name, value]) => `  ${name.padEnd(width)}  ${value}`).join('\n')}\n`);
-for (const failure of result.failures) console.log(`FAILED: ${failure}`);
-console.log(`${result.lost} lost`);
-process.exit(result.failures.length === 0 ? 0 : 1);

@@ -1,192 +1,93 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { availableParallelism, tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
-import { Histogram } from '@lockstep/test/support/histogram';
-import { setUpPki } from '@lockstep/test/support/pki-cluster';
-import { createSeededRandom } from '@lockstep/test/support/random';
-import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
-import { startDatabaseUserWorkload } from './database-users.ts';
-import { CertificateLoadGenerator } from './issuance-load.ts';
-import { type LeaderKillResult, killLeader, failoverTimeoutMs } from './kill-round.ts';
-import { CertificateLedger } from '@lockstep/test/faults/chaos/ledger';
-import { findLostCertificates } from '@lockstep/test/faults/chaos/read-back';
-import { verifyCertificates } from './verify-certificates.ts';
+import { CertificateLoad, setUpPki } from './certificate-load.ts';
+import { openClients } from './clients.ts';
+import { type Findings, startDatabaseUsers } from './database-users.ts';
+import { killLeader } from './kill-leader.ts';
+import { findLostCertificates, verifySignatures } from './verify-certificates.ts';
 
 export interface DemoOptions {
   readonly rounds: number;
-  readonly seed: number;
-  readonly sabotage: boolean;
+  readonly isSabotaged: boolean;
 }
 
-export interface DemoResult {
-  readonly rows: readonly (readonly [string, string])[];
-  /** Failed checks. Empty if the demo passed. */
-  readonly failures: readonly string[];
+export interface DemoResult extends Findings {
   readonly lost: number;
 }
 
-const acknowledgedMin = 5_000;
-const acknowledgedAfterKillMin = 500;
-/** Range of the random delay before each round's kill. */
-const killAfterMs = { least: 1_000, span: 1_500 };
-const settleMs = 500;
+// Each phase lasts for a number of certificates, not for a time, so that a slow machine runs the same checks.
+/** Certificates that are issued before the rate is measured, while V8 is still optimizing the nodes' code. */
+const warmUpCount = 1_500;
+const measuredCount = 1_000;
+/** Maximum number of failures of one kind to print. */
+const failuresMax = 5;
 const sabotageUrl = new URL('../../test/faults/chaos/ack-before-quorum.mjs', import.meta.url).href;
 
-/** Starts three nodes, kills the leader while issuing certificates, and verifies every acknowledged certificate. */
+/** Starts three nodes and PostgreSQL, runs the demo, and stops them. */
 export async function runDemo(options: DemoOptions, report: (line: string) => void): Promise<DemoResult> {
-  const folder = createTemporaryFolder('lockstep-demo-');
-  const nodeArguments = options.sabotage ? ['--import', sabotageUrl] : [];
-  // Start PostgreSQL concurrently with the nodes, which take longer.
-  const postgresql = startDevPostgresql(28_400);
-  const cluster = await DevCluster.start(
-    { directory: folder.path, nodes: 3, basePort: 28_200, plainHttp: false },
-    { report, nodeArguments },
-  );
+  const directory = mkdtempSync(join(tmpdir(), 'lockstep-demo-'));
+  // Retry, because the nodes are still writing if the demo is interrupted.
+  process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }));
+  const [cluster, postgresql] = await Promise.all([
+    DevCluster.start(
+      { directory, nodes: 3, basePort: 28_200, plainHttp: false },
+      { report, nodeArguments: options.isSabotaged ? ['--import', sabotageUrl] : [] },
+    ),
+    startDevPostgresql(28_400),
+  ]);
   try {
-    const [caCertificate, users] = await Promise.all([
-      setUpPki(cluster),
-      startDatabaseUserWorkload(cluster, postgresql, { random: createSeededRandom(options.seed + 1), report }),
+    if ('missing' in postgresql) report(`continuing without PostgreSQL: ${postgresql.missing}`);
+    const [admin] = openClients(cluster, cluster.nodes);
+    const caCertificate = await setUpPki(admin);
+    const users = 'port' in postgresql ? await startDatabaseUsers(cluster, admin, postgresql) : undefined;
+    const load = new CertificateLoad(cluster);
+    const rows = await runLoad(cluster, load, options.rounds, report);
+    await Promise.all([load.stop(), users?.stop()]);
+    const { certificates } = load;
+    report(`reading ${certificates.size} certificates from each node, and verifying their signatures`);
+    const [lost, signatures, database] = await Promise.all([
+      findLostCertificates(cluster, certificates),
+      verifySignatures(caCertificate, [...certificates.values()]),
+      users?.check(),
     ]);
-    const ledger = new CertificateLedger();
-    const latencies = new Histogram();
-    const started = performance.now();
-    const load = new CertificateLoadGenerator(cluster, { ledger, latencies });
-    const { rounds, afterKill, steadyRate } = await runKillRounds(options, { cluster, ledger, started }, report);
-    await users.stop();
-    while (ledger.certificates.size < acknowledgedMin && ledger.msSinceAcknowledged < failoverTimeoutMs)
-      await pause(100);
-    await load.stop();
-    report(`${ledger.certificates.size} certificates acknowledged; reading each from each node`);
-    const [lost, verified, database] = await Promise.all([
-      findLostCertificates(cluster, ledger.certificates),
-      verifyCertificates(caCertificate, [...ledger.certificates.values()]),
-      users.check(),
-    ]);
-    report(`verified ${verified.accepted} certificates with ${verified.verifier}`);
+    report('finished');
     return {
-      failures: [
-        ...listFailoverFailures(ledger, rounds, afterKill),
-        ...listCertificateFailures(lost, verified, ledger),
-        ...database.failures,
-      ],
       lost: lost.length,
-      rows: formatRows({
-        ledger,
-        latencies,
-        rounds,
-        steadyRate,
-        lost: lost.length,
-        verifiedBy: verified.verifier,
-        nodes: cluster.nodes.length,
-        databaseRows: database.rows,
-      }),
+      failures: [lost, signatures.failures, database?.failures ?? []].flatMap((list) => list.slice(0, failuresMax)),
+      rows: [
+        ['certificates issued', `${certificates.size}, verified with ${signatures.verifier}`],
+        ...rows,
+        ['errors that a service saw', String(load.errorCount)],
+        ...(database?.rows ?? [['PostgreSQL users', 'none: it could not be started here']]),
+        ['certificates lost', String(lost.length)],
+      ],
     };
   } finally {
     await cluster.stop();
-    const started = await postgresql;
-    if ('port' in started) await started.stop();
-    folder.remove();
+    if ('port' in postgresql) await postgresql.stop();
   }
 }
 
-interface KillResults {
-  readonly rounds: readonly LeaderKillResult[];
-  /** Number of certificates issued successfully after each leader kill. */
-  readonly afterKill: readonly number[];
-  /** Certificates per second before the first kill. */
-  readonly steadyRate: number;
-}
-
-async function runKillRounds(
-  options: DemoOptions,
-  {
-    cluster,
-    ledger,
-    started,
-  }: { readonly cluster: DevCluster; readonly ledger: CertificateLedger; readonly started: number },
+/** Measures the steady rate, and then kills the leader once in each round. */
+async function runLoad(
+  cluster: DevCluster,
+  load: CertificateLoad,
+  rounds: number,
   report: (line: string) => void,
-): Promise<KillResults> {
-  const random = createSeededRandom(options.seed);
-  let steadyRate: number | undefined;
-  const rounds: LeaderKillResult[] = [];
-  const afterKill: number[] = [];
-  for (let round = 1; round <= options.rounds; round++) {
-    if (options.rounds > 1) report(`round ${round} of ${options.rounds}`);
-    await pause(killAfterMs.least + random() * killAfterMs.span);
-    steadyRate ??= ledger.certificates.size / ((performance.now() - started) / 1_000);
-    rounds.push(await killLeader(cluster, ledger, report));
-    await pause(settleMs);
-    afterKill.push(ledger.sinceKill);
-  }
-  return { rounds, afterKill, steadyRate: steadyRate ?? 0 };
-}
-
-function listFailoverFailures(
-  ledger: CertificateLedger,
-  rounds: readonly LeaderKillResult[],
-  afterKill: readonly number[],
-): readonly string[] {
-  const failures: string[] = [];
-  if (ledger.certificates.size < acknowledgedMin)
-    failures.push(`only ${ledger.certificates.size} requests were acknowledged, of at least ${acknowledgedMin}`);
-  rounds.forEach((round, at) => {
-    if (round.writeGapMs === undefined)
-      failures.push(`kill ${at + 1}: no write succeeded within ${failoverTimeoutMs} ms`);
-    if ((afterKill[at] ?? 0) < acknowledgedAfterKillMin)
-      failures.push(
-        `kill ${at + 1}: only ${afterKill[at]} acknowledged after it, of at least ${acknowledgedAfterKillMin}`,
-      );
-    if (!round.installedSnapshot) failures.push(`kill ${at + 1}: the killed node did not come back by a snapshot`);
-  });
-  return failures;
-}
-
-function listCertificateFailures(
-  lost: readonly string[],
-  verified: { readonly accepted: number; readonly errors: readonly string[] },
-  ledger: CertificateLedger,
-): readonly string[] {
-  const failures = lost.slice(0, 5).map((serial) => `lost: ${serial}`);
-  if (lost.length > failures.length) failures.push(`lost: ${lost.length - failures.length} more`);
-  if (verified.accepted !== ledger.certificates.size)
-    failures.push(
-      `${ledger.certificates.size - verified.accepted} certificates do not verify: ${verified.errors.join('; ')}`,
-    );
-  return failures;
-}
-
-interface Measurements {
-  readonly ledger: CertificateLedger;
-  readonly latencies: Histogram;
-  readonly rounds: readonly LeaderKillResult[];
-  /** Certificates per second before the first kill. */
-  readonly steadyRate: number;
-  readonly lost: number;
-  readonly verifiedBy: string;
-  readonly nodes: number;
-  readonly databaseRows: DemoResult['rows'];
-}
-
-function formatRows(measured: Measurements): readonly (readonly [string, string])[] {
-  const { ledger, latencies, rounds, steadyRate, lost } = measured;
-  const last = rounds.at(-1);
+): Promise<Findings['rows']> {
+  report(`issuing ${warmUpCount} certificates to warm up, then measuring ${measuredCount}`);
+  await load.measure(warmUpCount);
+  const { perSecond } = await load.measure(measuredCount);
+  const firstLeader = (await cluster.waitForLeader()).name;
+  const kills = [];
+  for (let round = 0; round < rounds; round++) kills.push(await killLeader(cluster, load, report));
+  const longestGapMs = Math.max(...kills.map((kill) => kill.longestGapMs));
   return [
-    ['nodes', String(measured.nodes)],
-    [
-      'leader before and after',
-      rounds.length === 1
-        ? `${last?.leaderBefore} → ${last?.leaderAfter}`
-        : `${rounds[0]?.leaderBefore} → ${last?.leaderAfter}, ${rounds.length} kills`,
-    ],
-    ['certificates issued', `${ledger.certificates.size}, verified with ${measured.verifiedBy}`],
-    ['errors that a service saw', String(ledger.refused + ledger.unknown)],
-    ['rate before the kill', `${Math.round(steadyRate)} a second`],
-    ['time for one, p50 / p99', `${latencies.quantile(0.5).toFixed(1)} ms / ${latencies.quantile(0.99).toFixed(1)} ms`],
-    ['longest wait, for the new leader', `${(ledger.longestGapMs / 1_000).toFixed(1)} s`],
-    ...measured.databaseRows,
-    ['certificates lost', String(lost)],
+    ['rate after warm-up', `${Math.round(perSecond)} a second; nodes and clients share ${availableParallelism()} CPUs`],
+    ['leader before and after', `${firstLeader} → ${kills.at(-1)?.leader}${rounds > 1 ? `, ${rounds} kills` : ''}`],
+    ['longest wait, for the new leader', `${(longestGapMs / 1_000).toFixed(1)} s`],
   ];
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }

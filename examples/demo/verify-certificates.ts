@@ -1,97 +1,96 @@
-import { spawn, spawnSync } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
+import type { Client } from '@lockstep/client';
+import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
+import { openClients } from './clients.ts';
 
-export interface CertificateVerificationResult {
-  readonly verifier: 'openssl' | 'node';
-  readonly accepted: number;
-  /** The first few verification errors. */
-  readonly errors: readonly string[];
+/** Certificates in one page of a list, and in one call of openssl. */
+const batchSize = 500;
+/** Number of certificates that are also read one by one from each node. */
+const singleReadCount = 120;
+
+/** Returns a message for each acknowledged certificate that is missing or different on a node. */
+export async function findLostCertificates(
+  cluster: DevCluster,
+  certificates: ReadonlyMap<string, string>,
+): Promise<readonly string[]> {
+  return (await Promise.all(cluster.nodes.map((node) => findLostOnNode(cluster, node, [...certificates])))).flat();
 }
 
-/** Files per openssl invocation: well below the argument limit, but enough to amortize process startup. */
-const filesPerCall = 500;
-/** Maximum concurrent openssl processes. Kept low to leave CPU time for the cluster's nodes. */
-const verifiersMax = 2;
+async function findLostOnNode(
+  cluster: DevCluster,
+  node: DevNode,
+  certificates: readonly (readonly [serial: string, pem: string])[],
+): Promise<readonly string[]> {
+  const [http, grpc] = openClients(cluster, [node]);
+  const pickClient = (turn: number): Client => (turn % 2 === 0 ? http : grpc);
+  const listed = await listCertificates(pickClient);
+  const lost = new Set(certificates.filter(([serial, pem]) => listed.get(serial) !== pem.trim()));
+  const step = Math.ceil(certificates.length / singleReadCount);
+  const reads = certificates
+    .filter((_, index) => index % step === 0)
+    .map(async (certificate, turn) => {
+      const [serial, pem] = certificate;
+      const read = await pickClient(turn).request('read', `pki/cert/${serial}`);
+      if (read.kind !== 'applied' || String(read.data['certificate']).trim() !== pem.trim()) lost.add(certificate);
+    });
+  await Promise.all(reads);
+  for (const client of [http, grpc]) client.close();
+  return [...lost].map(([serial]) => `certificate ${serial} is missing or differs on ${node.name}`);
+}
+
+/** Returns every stored certificate (PEM) by its serial number. */
+async function listCertificates(pickClient: (page: number) => Client): Promise<ReadonlyMap<string, string>> {
+  const stored = new Map<string, string>();
+  for (let page = 0, after = ''; ; page++) {
+    const outcome = await pickClient(page).request('list', 'pki/certs/detailed', { limit: batchSize, after });
+    if (outcome.kind !== 'applied') throw new Error(`listing certificates failed: ${outcome.message}`);
+    for (const [serial, { certificate }] of Object.entries(outcome.data['key_info'] ?? {})) {
+      stored.set(serial, String(certificate).trim());
+      after = serial;
+    }
+    // Every page but the last has a warning that the list is truncated.
+    if (outcome.warnings === undefined) return stored;
+  }
+}
 
 /** Verifies PEM certificates against the CA, using openssl if it is installed and `node:crypto` otherwise. */
-export async function verifyCertificates(
+export async function verifySignatures(
   caCertificate: string,
   certificates: readonly string[],
-): Promise<CertificateVerificationResult> {
-  return spawnSync('openssl', ['version']).status === 0
-    ? await verifyWithOpenssl(caCertificate, certificates)
-    : verifyWithNode(caCertificate, certificates);
-}
-
-async function verifyWithOpenssl(
-  caCertificate: string,
-  certificates: readonly string[],
-): Promise<CertificateVerificationResult> {
-  const folder = mkdtempSync(join(tmpdir(), 'lockstep-verify-'));
-  try {
-    await writeFile(join(folder, 'ca.pem'), caCertificate);
-    const waiting = splitIntoChunks(certificates).entries();
-    const lines: string[] = [];
-    const verifier = async (): Promise<void> => {
-      for (const [at, chunk] of waiting) lines.push(...(await opensslVerify(folder, { at, chunk })));
-    };
-    await Promise.all(Array.from({ length: verifiersMax }, verifier));
-    const accepted = lines.filter((line) => line.endsWith(': OK')).length;
-    return {
-      verifier: 'openssl',
-      accepted,
-      errors: lines.filter((line) => line !== '' && !line.endsWith(': OK')).slice(0, 5),
-    };
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
-}
-
-function splitIntoChunks(certificates: readonly string[]): readonly (readonly string[])[] {
-  return Array.from({ length: Math.ceil(certificates.length / filesPerCall) }, (_, at) =>
-    certificates.slice(at * filesPerCall, (at + 1) * filesPerCall),
-  );
-}
-
-/** Runs `openssl verify` on one chunk and returns its output lines. */
-async function opensslVerify(
-  folder: string,
-  options: { readonly at: number; readonly chunk: readonly string[] },
-): Promise<readonly string[]> {
-  const files = options.chunk.map((_, at) => `${options.at}-${at}.pem`);
-  for (const [at, certificate] of options.chunk.entries()) await writeFile(join(folder, files[at] ?? ''), certificate);
-  return (await runOpenssl(folder, files)).split('\n');
-}
-
-function runOpenssl(folder: string, files: readonly string[]): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const child = spawn('openssl', ['verify', '-CAfile', 'ca.pem', ...files], {
-      cwd: folder,
-      stdio: ['ignore', 'pipe', 'pipe'],
-    });
-    let output = '';
-    const keep = (chunk: Buffer): void => {
-      output += chunk.toString();
-    };
-    child.stdout.on('data', keep);
-    child.stderr.on('data', keep);
-    child.on('error', reject);
-    child.on('close', () => resolve(output));
-  });
-}
-
-function verifyWithNode(caCertificate: string, certificates: readonly string[]): CertificateVerificationResult {
+): Promise<{ readonly verifier: 'openssl' | 'node'; readonly failures: readonly string[] }> {
+  if (spawnSync('openssl', ['version']).status === 0)
+    return { verifier: 'openssl', failures: await verifyWithOpenssl(caCertificate, certificates) };
   const issuer = new X509Certificate(caCertificate);
-  const errors: string[] = [];
-  let accepted = 0;
-  for (const pem of certificates) {
-    const certificate = new X509Certificate(pem);
-    if (certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey)) accepted += 1;
-    else errors.push(`certificate ${certificate.serialNumber} does not verify`);
-  }
-  return { verifier: 'node', accepted, errors: errors.slice(0, 5) };
+  const failures = certificates
+    .map((pem) => new X509Certificate(pem))
+    .filter((certificate) => !certificate.checkIssued(issuer) || !certificate.verify(issuer.publicKey))
+    .map(({ serialNumber }) => `certificate ${serialNumber} does not verify`);
+  return { verifier: 'node', failures };
+}
+
+async function verifyWithOpenssl(caCertificate: string, certificates: readonly string[]): Promise<readonly string[]> {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'lockstep-verify-'));
+  writeFileSync(join(folder.path, 'ca.pem'), caCertificate);
+  const failures: string[] = [];
+  let next = 0;
+  const verifyBatches = async (): Promise<void> => {
+    while (next < certificates.length) {
+      const files = certificates.slice(next, next + batchSize).map((pem) => {
+        const file = `${next++}.pem`;
+        writeFileSync(join(folder.path, file), pem);
+        return file;
+      });
+      // openssl exits with an error unless every certificate is valid.
+      await promisify(execFile)('openssl', ['verify', '-CAfile', 'ca.pem', ...files], { cwd: folder.path }).catch(
+        (error: { readonly stderr: string }) => failures.push(`openssl: ${error.stderr.slice(0, 200)}`),
+      );
+    }
+  };
+  await Promise.all([verifyBatches(), verifyBatches()]);
+  return failures;
 }

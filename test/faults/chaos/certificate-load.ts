@@ -39,7 +39,7 @@ export class CertificateWorkload {
       ttl: '24h',
     });
     if (outcome.kind === 'applied') {
-      this.ledger.recordAcknowledged(outcome.data.serial_number, outcome.data.certificate);
+      this.ledger.certificates.set(outcome.data.serial_number, outcome.data.certificate);
       return true;
     }
     this.ledger[outcome.kind]++;
@@ -67,7 +67,7 @@ export class CertificateWorkload {
         continue;
       }
       serials.push(outcome.data.serial_number);
-      this.ledger.recordAcknowledged(outcome.data.serial_number, outcome.data.certificate);
+      this.ledger.certificates.set(outcome.data.serial_number, outcome.data.certificate);
     }
     const hasUnknown = outcomes.some(({ kind }) => kind === 'unknown');
     this.#issues.push({ commonName, serials, hasUnknown });

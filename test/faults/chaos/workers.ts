@@ -16,7 +16,6 @@ export interface Workloads {
 
 export function createWorkloads(random: () => number): Workloads {
   const [registers, certificates] = [new KvRegisterWorkload(random), new CertificateWorkload()];
-  certificates.ledger.resetGapTimer();
   return { registers, certificates, grants: new AccessRevocationWorkload(random) };
 }
 

@@ -19,7 +19,7 @@ export interface ExternalDatabase {
   }) => Promise<string | undefined>;
 }
 
-/** Wraps the PostgreSQL server used by the demo and `npm start`. */
+/** Wraps a server from `startDevPostgresql`. */
 export function wrapDevPostgresql({ port, login }: DevPostgresql): ExternalDatabase {
   return {
     name: 'PostgreSQL',
