@@ -6,8 +6,8 @@ import {
   normalizeAuthType,
 } from './kinds.ts';
 import { importKvSettings, importKvV1Secret, importKvV2Secret, walkSecrets } from './kv-secrets.ts';
-import { type Mount, getKvVersion } from './mounts.ts';
-import { type MigrationContext, listNames } from './migration.ts';
+import { getKvVersion } from './mounts.ts';
+import { type MigrationContext, listNames, type Mount } from './migration.ts';
 import { importObject } from './objects.ts';
 import type { MigrationClient } from './migration-client.ts';
 

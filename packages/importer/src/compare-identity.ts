@@ -1,8 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { JsonObject } from '@lockstep/client/client';
 import { getObjectArrayField, getStringArrayField, isJsonObject } from '@lockstep/contract/json';
-import type { Mount } from './mounts.ts';
-import { forEachConcurrently, type MigrationContext, listNames, reportUnenforcedRestriction } from './migration.ts';
+import {
+  forEachConcurrently,
+  type MigrationContext,
+  listNames,
+  reportUnenforcedRestriction,
+  type Mount,
+} from './migration.ts';
 import { isEmpty } from './objects.ts';
 import { type MigrationClient, getStringField } from './migration-client.ts';
 

@@ -1,7 +1,7 @@
 import { findResourceChangedByWrite, listResourcePaths } from './changed-resources.ts';
-import { type MigrationContext, runImportStepAndReportFailure } from './migration.ts';
+import { type MigrationContext, runImportStepAndReportFailure, type Mount } from './migration.ts';
 import type { MigrationClient } from './migration-client.ts';
-import { copyMount, listSourceMounts, type Mount } from './mounts.ts';
+import { copyMount, listSourceMounts } from './mounts.ts';
 import { readMountState } from './records.ts';
 
 /** Runs the dry run of one mount, in any state. For a switched mount, it shows what a revert would change for clients. */

@@ -1,7 +1,7 @@
 import { compareMount } from './compare-mount.ts';
-import { type MigrationContext, runImportStepAndReportFailure } from './migration.ts';
+import { type MigrationContext, runImportStepAndReportFailure, type Mount } from './migration.ts';
 import { reportMoveAfterSwitch } from './mount-origins.ts';
-import { listSourceMounts, listTargetMounts, type Mount, reportSwitchedMount } from './mounts.ts';
+import { listSourceMounts, listTargetMounts, reportSwitchedMount } from './mounts.ts';
 import { readMountState } from './records.ts';
 
 /**

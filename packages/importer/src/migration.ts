@@ -128,3 +128,10 @@ export async function listNames(server: MigrationClient, path: string): Promise<
   const { keys = [] } = (await server.request('LIST', path)) ?? {};
   return Array.isArray(keys) ? keys.map(String) : [];
 }
+
+export interface Mount {
+  /** The mount path, with a trailing slash. Auth methods have the `auth/` prefix. */
+  readonly path: string;
+  readonly type: string;
+  readonly info: JsonObject;
+}

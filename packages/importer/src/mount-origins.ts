@@ -1,7 +1,6 @@
 // Records the path at which each of the source Vault's mounts was copied. A mount keeps its UUID when it is moved.
-import type { MigrationContext } from './migration.ts';
+import type { MigrationContext, Mount } from './migration.ts';
 import { getStringField } from './migration-client.ts';
-import type { Mount } from './mounts.ts';
 import { listRecords, readMountState, readObjectState, recordImport } from './records.ts';
 
 /** A record's path continues with the UUID and the mount's path. */

@@ -3,20 +3,13 @@ import { isBuiltInMountType } from '@lockstep/contract/mount-type';
 import { importIssuers, importTransitKeys } from './keys.ts';
 import { importableObjectsByAuthType, importableObjectsByEngineType, normalizeAuthType } from './kinds.ts';
 import { importKvSecrets } from './kv-secrets.ts';
-import { type MigrationContext, runImportStepAndReportFailure } from './migration.ts';
+import { type MigrationContext, runImportStepAndReportFailure, type Mount } from './migration.ts';
 import { recordMountOrigin, reportMoveAfterSwitch } from './mount-origins.ts';
 import { importObjects } from './objects.ts';
 import { openRawMountCopier } from './raw/mount-copier.ts';
 import { getStringField } from './migration-client.ts';
 import { advanceMountState, readMountState } from './records.ts';
 import { selectAuditNonHmacKeys } from './audit-keys.ts';
-
-export interface Mount {
-  /** The mount path, with a trailing slash. Auth methods have the `auth/` prefix. */
-  readonly path: string;
-  readonly type: string;
-  readonly info: JsonObject;
-}
 
 export async function listSourceMounts(
   { from, report }: MigrationContext,

@@ -4,8 +4,14 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { defaultPolicyText } from '@lockstep/policy/built-in';
 import { type CompiledPolicy, compilePolicy, wildcardSyntax } from '@lockstep/policy/compile';
 import { reportLocalOnlyPolicies, reportPolicyGains } from './access-gains.ts';
-import { type Mount, parseMounts, ensureTargetMount } from './mounts.ts';
-import { forEachConcurrently, type MigrationContext, listNames, reportUnenforcedRestriction } from './migration.ts';
+import { parseMounts, ensureTargetMount } from './mounts.ts';
+import {
+  forEachConcurrently,
+  type MigrationContext,
+  listNames,
+  reportUnenforcedRestriction,
+  type Mount,
+} from './migration.ts';
 import { writeObjectToTarget } from './objects.ts';
 import { type MigrationClient, getStringField } from './migration-client.ts';
 

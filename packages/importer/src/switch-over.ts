@@ -11,9 +11,9 @@ import {
   switchoverWritePauseSeconds,
   waitForInFlightWritesMs,
 } from './limits.ts';
-import { copyMount, type Mount, ensureTargetMount, listSourceMounts } from './mounts.ts';
+import { copyMount, ensureTargetMount, listSourceMounts } from './mounts.ts';
 import { openRawMountCopier, type RawMountCopier } from './raw/mount-copier.ts';
-import { forEachConcurrently, type MigrationContext, runImportStepAndReportFailure } from './migration.ts';
+import { forEachConcurrently, type MigrationContext, runImportStepAndReportFailure, type Mount } from './migration.ts';
 import { ImportReport } from './report.ts';
 import { compareEngineSettings, checkMountRestrictionsPreserved } from './restrictions.ts';
 import { advanceMountState, readMountState } from './records.ts';

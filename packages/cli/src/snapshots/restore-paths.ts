@@ -9,9 +9,10 @@ import {
   forEachConcurrently,
   type MigrationContext,
   runImportStepAndReportFailure,
+  type Mount,
 } from '@lockstep/importer/migration';
 import { ResponseError, type MigrationClient } from '@lockstep/importer/migration-client';
-import { type Mount, parseMounts, getKvVersion } from '@lockstep/importer/mounts';
+import { parseMounts, getKvVersion } from '@lockstep/importer/mounts';
 import { importObject, importObjects } from '@lockstep/importer/objects';
 import { importPolicy } from '@lockstep/importer/policies';
 import { ImportReport } from '@lockstep/importer/report';

@@ -1,5 +1,4 @@
 import { importableObjectsByAuthType, normalizeAuthType } from '../kinds.ts';
-import type { Mount } from '../mounts.ts';
 import { createSecretIdCollection } from './approle.ts';
 import { createCrlCollection, createUserCollection, secretReadersByAuthType } from './auth-methods.ts';
 import {
@@ -14,6 +13,7 @@ import { createPkiImporter } from './pki.ts';
 import { createSshCollections } from './ssh.ts';
 import { createTotpCollection } from './totp.ts';
 import { createTransitImporter } from './transit.ts';
+import type { Mount } from '../migration.ts';
 
 type CreateImporter = (mount: RawMount) => RawImporter;
 

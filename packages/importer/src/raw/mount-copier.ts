@@ -1,8 +1,7 @@
 import { hash } from 'node:crypto';
 import { rawEntriesAlwaysReadMax } from '../limits.ts';
-import { forEachConcurrently, listNames, type MigrationContext } from '../migration.ts';
+import { forEachConcurrently, listNames, type MigrationContext, type Mount } from '../migration.ts';
 import { getStringField, ResponseError } from '../migration-client.ts';
-import type { Mount } from '../mounts.ts';
 import { mapConcurrently, type RawCollection, type RawEntry, type RawImporter } from './collection.ts';
 import { findRawImporter } from './importers.ts';
 import { openNamespaceStorage, StorageFormatError } from './storage.ts';

@@ -1,9 +1,9 @@
 import { isJsonObject } from '@lockstep/contract/json';
 import { isBuiltInMountType } from '@lockstep/contract/mount-type';
 import { mfaEnforcementsPath } from '../login-mfa.ts';
-import { listNames } from '../migration.ts';
+import { listNames, type Mount } from '../migration.ts';
 import { getStringField } from '../migration-client.ts';
-import { type Mount, parseMounts } from '../mounts.ts';
+import { parseMounts } from '../mounts.ts';
 import { checkCertificateUrls, getHost } from './check-certificate-urls.ts';
 import { checkKeys } from './check-keys.ts';
 import { readRequired, runCheck, type StatusContext } from './migration-status.ts';
