@@ -27,9 +27,7 @@ import { buildAgentConfig, listSetupWrites, secretId } from './cluster-setup.fix
 const run = promisify(execFile);
 const stepTimeoutMs = 300_000;
 
-test('no connection fails while everything rotates, and no lease is left', { timeout: 900_000 }, async ({
-  annotate,
-}) => {
+test('no connection fails while everything rotates, and no lease is left', async ({ annotate }) => {
   await installClient(createGoInstallation('workload-api'));
   await using resources = new AsyncDisposableStack();
   const story = await Story.start(resources);
@@ -61,7 +59,7 @@ test('no connection fails while everything rotates, and no lease is left', { tim
   expect((await story.listAccounts()).length).toBeLessThanOrEqual(2);
   await story.revokeAgent();
   // The current lease would be valid for longer than this.
-  await expect.poll(() => story.listAccounts(), { timeout: 10_000 }).toEqual([]);
+  await expect.poll(() => story.listAccounts()).toEqual([]);
   await expect.poll(() => story.listLeases(), { timeout: 5_000 }).toEqual([]);
 });
 

@@ -29,13 +29,13 @@ beforeAll(async () => {
   const sha256 = createHash('sha256').update(readFileSync(program)).digest('hex');
   kind = openPlugin({ name: 'vault-redis', path: program, sha256 });
   node = await startTestNode({ change: (config) => ({ ...config, pluginDirectory: join(folder, 'plugins') }) });
-}, timeoutMs);
+});
 afterAll(async () => {
   await kind?.close();
   await node?.close();
   await redis?.stop();
   rmSync(folder, { recursive: true });
-}, timeoutMs);
+});
 
 beforeEach((context) => {
   if (program === undefined)
@@ -57,9 +57,9 @@ const kit = createConformanceChecks(() => {
     generateUsername: () => `V_${generateAlphanumeric(randomBytes, 12)}`,
   };
 });
-test.for(kit)("Vault's plugin for Redis: $name", { timeout: timeoutMs }, async ({ run }) => await run());
+test.for(kit)("Vault's plugin for Redis: $name", async ({ run }) => await run());
 
-test('every command of docs/engines/vault-plugins.md does what the page says', { timeout: timeoutMs }, async () => {
+test('every command of docs/engines/vault-plugins.md does what the page says', async () => {
   const { port, admin } = redis ?? expect.unreachable();
   const { http, rootToken } = node ?? expect.unreachable();
   const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs/engines/vault-plugins.md'), 'utf8'))

@@ -48,15 +48,15 @@ beforeAll(async () => {
   await logIn(session.page, auth.client_token);
   const started = await starting;
   if (!('missing' in started)) database = started;
-}, 300_000);
+});
 afterAll(async () => {
   await browser?.close();
   await node?.close();
   await database?.stop();
-}, 60_000);
+});
 
 function browserTest(name: string, test: (page: Page) => Promise<void>): void {
-  it(name, { timeout: 4 * timeoutMs }, async (context) => {
+  it(name, async (context) => {
     if (executable === undefined) context.skip('chromium is not installed');
     if (name.includes('database') && database === undefined) context.skip('PostgreSQL can not run here');
     await test(session.page);
@@ -415,9 +415,7 @@ describe('namespaces', () => {
     for (const name of [...links, 'Cluster']) {
       await open(page, `#/${name.toLowerCase()}`);
       await page.getByRole('heading', { level: 1, name }).waitFor();
-      await expect
-        .poll(() => page.locator('main').textContent(), { timeout: timeoutMs })
-        .not.toMatch(/Loading|Checking/);
+      await expect.poll(() => page.locator('main').textContent()).not.toMatch(/Loading|Checking/);
       expect(await page.getByRole('alert').allInnerTexts(), name).toEqual([]);
       expect(await page.getByText('Not checked').count()).toBe(0);
     }
@@ -464,7 +462,7 @@ describe('namespaces', () => {
     await fill(page, { 'Max leases': '7' });
     await readClusterFile(page);
     reload.resolve();
-    await expect.poll(() => field(page, 'Max mounts').inputValue(), { timeout: timeoutMs }).toBe('5');
+    await expect.poll(() => field(page, 'Max mounts').inputValue()).toBe('5');
     await page.unrouteAll({ behavior: 'wait' });
     expect(await field(page, 'Max leases').inputValue()).toBe('7');
     expect(await field(page, 'Cluster file YAML').isVisible()).toBe(true);

@@ -33,15 +33,15 @@ beforeAll(async () => {
   const context = await browser.newContext({ ignoreHTTPSErrors: true, locale: 'en-GB' });
   context.setDefaultTimeout(timeoutMs);
   session = await openConsolePage(context, node.http);
-}, 300_000);
+});
 afterAll(async () => {
   await browser?.close();
   await provider?.close();
   await node?.close();
-}, 60_000);
+});
 
 function browserTest(name: string, test: (page: Page) => Promise<void>): void {
-  it(name, { timeout: 2 * timeoutMs }, async (context) => {
+  it(name, async (context) => {
     if (executable === undefined) context.skip('chromium is not installed');
     await test(session.page);
     expect(session.errors).toEqual([]);

@@ -51,17 +51,17 @@ beforeAll(async () => {
   context.setDefaultTimeout(timeoutMs);
   session = await openConsolePage(context, consoleNode.http);
   await logIn(session.page, cluster.rootToken);
-}, 300_000);
+});
 afterAll(async () => {
   if (executable === undefined) return;
   await browser?.close();
   await cluster?.stop();
   await database?.stop();
   rmSync(folder, { recursive: true, force: true });
-}, 60_000);
+});
 
 function browserTest(name: string, test: (page: Page) => Promise<void>): void {
-  it(name, { timeout: 2 * timeoutMs }, async (context) => {
+  it(name, async (context) => {
     if (executable === undefined) context.skip('chromium is not installed');
     if (name.includes('database') && database === undefined) context.skip('PostgreSQL can not run here');
     await test(session.page);
@@ -301,9 +301,7 @@ describe('other pages', () => {
     await write('fleet/config', { trust_domain: 'example.org', jwt_signing_algorithm: 'ES256' });
     await write('fleet/config', { key_lifetime: '30h' });
     await write('fleet/federation/partner.example', { endpoint_url: 'https://127.0.0.1:1/', defer_bundle_fetch: true });
-    await expect
-      .poll(async () => (await consoleNode.call('GET', 'fleet/rotation')).text, { timeout: 20_000 })
-      .toContain('partner.example');
+    await expect.poll(async () => (await consoleNode.call('GET', 'fleet/rotation')).text).toContain('partner.example');
     await open(page, '#/home');
     await page.getByText('fleet/ cannot fetch the bundle of partner.example').waitFor();
     await open(page, '#/engines/fleet');

@@ -41,15 +41,15 @@ beforeAll(async () => {
   await write('sys/auth/userpass', { type: 'userpass' });
   for (const name of ['ada', 'bob'])
     await write(`auth/userpass/users/${name}`, { password: 'pw', token_policies: 'web' });
-}, 300_000);
+});
 afterAll(async () => {
   await browser?.close();
   await node?.close();
-}, 60_000);
+});
 
 /** Runs a test in a new browser profile. */
 function browserTest(name: string, test: (page: Page) => Promise<void>): void {
-  it(name, { timeout: 180_000 }, async (context) => {
+  it(name, async (context) => {
     if (executable === undefined) context.skip('chromium is not installed');
     const { page, errors } = await openSeparateConsolePage(browser, node.http);
     await test(page);

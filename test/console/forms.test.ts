@@ -97,7 +97,7 @@ beforeAll(async () => {
       Object.fromEntries(required.map((field) => [field.name, pickOtherInput(field, '')]));
     await request(getResourcePath(resource), { method: 'POST', body });
   }
-}, 120_000);
+});
 afterAll(() => node.close());
 
 it('finds the roles, users and configurations of each mount', () => {
@@ -155,7 +155,7 @@ function isDerived(name: string, edited: string): boolean {
 }
 
 describe('editing', () => {
-  it('changes only the edited field, for each field of each resource', { timeout: 240_000 }, async () => {
+  it('changes only the edited field, for each field of each resource', async () => {
     const unexpected: string[] = [];
     let edits = 0;
     const editEveryField = async (resource: ResourceRef): Promise<void> => {
@@ -237,7 +237,7 @@ describe('editing', () => {
 });
 
 describe('cluster file', () => {
-  it('has no drift from the resources that it declares', { timeout: 120_000 }, async () => {
+  it('has no drift from the resources that it declares', async () => {
     const { id } = await read(find('identity/entity/name', 'sample'));
     const { accessor } = (await request('sys/auth/userpass')).data;
     await createResource(request, find('identity/entity-alias/id'), {
@@ -257,7 +257,7 @@ describe('cluster file', () => {
     expect(await runWithClusterFile(node, ['drift'], yaml, url)).toBe('ok');
   });
 
-  it('refers to environment variables instead of containing secrets', { timeout: 120_000 }, async () => {
+  it('refers to environment variables instead of containing secrets', async () => {
     const key = `-----BEGIN PRIVATE KEY-----\n${secret}`;
     const yaml = formatClusterFile([
       declareResource(find('auth/userpass/users', 'mia'), undefined, { password: secret, token_ttl: '1h' })!,

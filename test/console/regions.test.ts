@@ -5,7 +5,7 @@ import { TestCluster } from '../support/cluster/test-cluster.ts';
 import { expect, test } from 'vitest';
 import { findChromium, logIn, openBrowser, openSeparateConsolePage } from './browser.ts';
 
-test('the cluster page shows each region, and a standby that is lost', { timeout: 300_000 }, async ({ skip }) => {
+test('the cluster page shows each region, and a standby that is lost', async ({ skip }) => {
   const executable = findChromium() ?? skip('chromium is not installed');
   await using resources = new AsyncDisposableStack();
   const directory = resources.use(mkdtempDisposableSync(join(tmpdir(), 'lockstep-console-'))).path;

@@ -21,14 +21,14 @@ beforeAll(async () => {
   [node, browser] = await Promise.all([startTestNode(), openBrowser(executable)]);
   session = await openSeparateConsolePage(browser, node.http);
   await logIn(session.page, node.rootToken);
-}, 300_000);
+});
 afterAll(async () => {
   await browser?.close();
   await node?.close();
-}, 60_000);
+});
 
 function browserTest(name: string, test: (page: Page) => Promise<void>): void {
-  it(name, { timeout: 120_000 }, async (context) => {
+  it(name, async (context) => {
     if (executable === undefined) context.skip('chromium is not installed');
     await test(session.page);
     expect(session.errors).toEqual([]);

@@ -8,7 +8,7 @@ import { startTestNode } from '../support/cluster/test-cluster.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 
-test('every command of docs/delivery/agent.md does what the page says', { timeout: 300_000 }, async () => {
+test('every command of docs/delivery/agent.md does what the page says', async () => {
   const node = await startTestNode();
   const { path: folder } = createTemporaryFolder('lockstep-docs-');
   onTestFinished(() => node.close());

@@ -12,7 +12,6 @@ import { listOperations, renderApiPages, renderSudoPaths } from './api-pages.ts'
 import { renderPublicRoutes } from './public-routes.ts';
 
 // Checks the files that derive from a node's routes. `npm run generate -- api-docs` regenerates them.
-const timeoutMs = 120_000;
 let node: TestNode;
 let features: HostFeatures;
 
@@ -24,12 +23,10 @@ beforeAll(async () => {
     expect((await node.call('POST', path, { body: { type } })).status, path).toBe(204);
   for (const kind of listMountTypes('secret')) await enable(`sys/mounts/${kind}`, kind);
   for (const kind of listMountTypes('auth')) await enable(`sys/auth/${kind}`, kind);
-}, timeoutMs);
-afterAll(async () => await node?.close(), timeoutMs);
+});
+afterAll(async () => await node?.close());
 
-it('the API reference lists every path and field, and the CLI knows which paths need sudo', {
-  timeout: timeoutMs,
-}, async () => {
+it('the API reference lists every path and field, and the CLI knows which paths need sudo', async () => {
   const { body } = await node.call('GET', 'sys/internal/specs/openapi');
   const paths = Object.entries(isObject(body['paths']) ? body['paths'] : {}).filter(
     ([path]) => !path.startsWith('/secret/') && !path.startsWith('/sys/internal/help'),

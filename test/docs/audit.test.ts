@@ -12,47 +12,42 @@ import { repositoryRoot } from '../../scripts/source-tree.ts';
 // Runs the commands of docs/operations/audit.md on a node that allows audit devices in one directory.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-audit-page-'));
 const devices = join(directory, 'devices');
-const timeoutMs = 180_000;
 let node: TestNode;
 
 beforeAll(async () => {
   mkdirSync(devices);
   const auditBounds = { directory: devices, addresses: [], allowsPrefix: false, rotation: undefined };
   node = await startTestNode({ change: (config) => ({ ...config, auditBounds }) });
-}, timeoutMs);
+});
 
 afterAll(async () => {
   await node?.close();
   rmSync(directory, { recursive: true, force: true });
-}, timeoutMs);
+});
 
-test(
-  'every command of docs/operations/audit.md does what the page says',
-  async () => {
-    const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs/operations/audit.md'), 'utf8'));
-    const env = {
-      ...docCommandEnv,
-      HOME: directory,
-      COMMAND_LINE: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
-      LOCKSTEP_ADDR: node.http,
-      LOCKSTEP_TOKEN: node.rootToken,
-      DEVICES: devices,
-      AUDIT: node.auditFile,
-    };
-    const command = 'lockstep() { node "$COMMAND_LINE" "$@"; }';
-    const execution = promisify(execFile)('bash', ['-c', `${command}\n${script}`], { cwd: directory, env });
-    const { stdout, stderr } = await execution.catch((error: unknown) => {
-      throw new Error(`the commands of the page failed: ${JSON.stringify(error, undefined, 2)}`);
-    });
-    expect(stdout).toContain('Success! Enabled the file audit device at: second/');
-    expect(stdout).toMatch(/^second\/ +file +\S+second\.log/m);
-    expect(stdout.match(/, 1 run of device file of node \d+, 0 problems$/gm)).toHaveLength(2);
-    // Expect the results of three audit searches: through the node, in the audit files, and with JSON output.
-    const found = stdout.match(/update {2}sys\/config\/auditing\/request-headers\/X-Request-Id {2}succeeded$/gim);
-    expect(found).toHaveLength(2);
-    expect(stdout).toMatch(/"requests": \[\s+\{/);
-    expect(stdout).toMatch(/^hash +hmac-sha256:/m);
-    expect(stderr).not.toContain('WARNING');
-  },
-  timeoutMs,
-);
+test('every command of docs/operations/audit.md does what the page says', async () => {
+  const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs/operations/audit.md'), 'utf8'));
+  const env = {
+    ...docCommandEnv,
+    HOME: directory,
+    COMMAND_LINE: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
+    LOCKSTEP_ADDR: node.http,
+    LOCKSTEP_TOKEN: node.rootToken,
+    DEVICES: devices,
+    AUDIT: node.auditFile,
+  };
+  const command = 'lockstep() { node "$COMMAND_LINE" "$@"; }';
+  const execution = promisify(execFile)('bash', ['-c', `${command}\n${script}`], { cwd: directory, env });
+  const { stdout, stderr } = await execution.catch((error: unknown) => {
+    throw new Error(`the commands of the page failed: ${JSON.stringify(error, undefined, 2)}`);
+  });
+  expect(stdout).toContain('Success! Enabled the file audit device at: second/');
+  expect(stdout).toMatch(/^second\/ +file +\S+second\.log/m);
+  expect(stdout.match(/, 1 run of device file of node \d+, 0 problems$/gm)).toHaveLength(2);
+  // Expect the results of three audit searches: through the node, in the audit files, and with JSON output.
+  const found = stdout.match(/update {2}sys\/config\/auditing\/request-headers\/X-Request-Id {2}succeeded$/gim);
+  expect(found).toHaveLength(2);
+  expect(stdout).toMatch(/"requests": \[\s+\{/);
+  expect(stdout).toMatch(/^hash +hmac-sha256:/m);
+  expect(stderr).not.toContain('WARNING');
+});

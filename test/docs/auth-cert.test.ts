@@ -10,9 +10,7 @@ import { expect, test } from 'vitest';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 
-const timeoutMs = 120_000;
-
-test('every command of docs/auth/cert.md does what the page says', { timeout: timeoutMs }, async () => {
+test('every command of docs/auth/cert.md does what the page says', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-cert-'));
   const ca = await TestCertificate.root('authority', Date.now());
   const web = await ca.issue({ commonName: 'web.example.com' });

@@ -14,14 +14,14 @@ const directory = mkdtempSync(join(tmpdir(), 'lockstep-docs-'));
 let node: TestNode;
 beforeEach(async () => {
   node = await startTestNode();
-}, 60_000);
+});
 afterEach(() => node.close());
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 test.for([
   { page: 'docs/engines/pki.md', output: 'imported_issuers' },
   { page: 'docs/engines/ca-rotation.md', output: 'to be revoked at' },
-])('every command of $page does what the page says', { timeout: 240_000 }, async ({ page, output }, { skip }) => {
+])('every command of $page does what the page says', async ({ page, output }, { skip }) => {
   if (spawnSync('openssl', ['version']).status !== 0) skip('there is no openssl command');
   const script = extractShellScript(readFileSync(join(repositoryRoot, page), 'utf8'));
   // Pass the CLI path in a variable, because it may contain shell metacharacters.

@@ -22,14 +22,14 @@ let servers: readonly (DatabaseTestServer | undefined)[] = [];
 beforeAll(async () => {
   node = await startTestNode();
   servers = await Promise.all(Object.values(databaseTestServers).map((start) => start()));
-}, timeoutMs);
+});
 afterAll(async () => {
   await node.close();
   for (const server of servers) await server?.stop();
   rmSync(folder, { recursive: true });
-}, timeoutMs);
+});
 
-test('every command of docs/engines/database.md does what the page says', { timeout: timeoutMs }, async (context) => {
+test('every command of docs/engines/database.md does what the page says', async (context) => {
   const [postgresql, mariadb, redis] = servers;
   if (postgresql === undefined || mariadb === undefined || redis === undefined)
     return context.skip('MariaDB and Redis are not installed');

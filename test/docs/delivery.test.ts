@@ -6,7 +6,6 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { SecretsCluster } from '../integration/agent/secrets-cluster.fixture.ts';
-import { patience } from '../integration/client/rotation.fixture.ts';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 
 const timeout = 180_000;
@@ -19,7 +18,7 @@ beforeAll(async () => {
   // A shell function would not do, because `kill $!` must reach the program.
   const launcher = `#!/bin/sh\nexec node "${join(repositoryRoot, 'packages/cli/src/main.ts')}" "$@"\n`;
   writeFileSync(join(folder, 'lockstep'), launcher, { mode: 0o755 });
-}, timeout);
+});
 afterAll(async () => {
   await cluster.close();
   rmSync(folder, { recursive: true });
@@ -41,28 +40,28 @@ async function execute(program: string, args: readonly string[], cwd = folder): 
   return (await promisify(execFile)(program, args, { cwd, env, timeout: timeout - 5_000 })).stdout;
 }
 
-test("the README's first screen has a working example of lockstep run", { timeout }, async () => {
+test("the README's first screen has a working example of lockstep run", async () => {
   const script = extractShellScript(readPage('README.md').split('\n').slice(0, 20).join('\n'));
   expect(script).toMatch(/printed=.*lockstep run/);
   await execute('bash', ['-c', script]);
 });
 
-test('scripts/lockstep run adds nothing to the environment', { timeout }, async () => {
+test('scripts/lockstep run adds nothing to the environment', async () => {
   await cluster.write('secret/data/checkout', { data: { KEY: 'value' } });
   const print = ['sh', '-c', 'echo "$PATH $UV_THREADPOOL_SIZE"'];
   const args = ['run', '-env', 'secret/checkout', '--', ...print];
   expect(await execute(join(repositoryRoot, 'scripts/lockstep'), args)).toBe(await execute('env', print));
 });
 
-test('every command of docs/delivery/run.md does what the page says', { timeout }, async () => {
+test('every command of docs/delivery/run.md does what the page says', async () => {
   const path = await cluster.createRole('orders');
   const output = await execute('bash', ['-c', extractShellScript(readPage('docs/delivery/run.md'))]);
   expect(output).toMatch(/^v-root-orders-/m);
   expect(output).toContain("API_KEY=example\nGREETING='good morning'\n");
-  await expect.poll(() => cluster.listLeases(path), patience).toEqual([]);
+  await expect.poll(() => cluster.listLeases(path)).toEqual([]);
 });
 
-test('the examples of docs/delivery/README.md deliver the secret', { timeout }, async (context) => {
+test('the examples of docs/delivery/README.md deliver the secret', async (context) => {
   if ((await execute('bash', ['-c', 'command -v vault || true'])) === '') return context.skip('vault is not installed');
   await cluster.admin.request('delete', 'sys/auth/approle');
   const page = readPage('docs/delivery/README.md');

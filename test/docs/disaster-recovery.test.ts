@@ -27,7 +27,7 @@ beforeAll(async () => {
   kms = await startTestNode();
   await kms.call('POST', 'sys/mounts/transit', { body: { type: 'transit' } });
   await kms.call('POST', 'transit/keys/unseal');
-}, timeout);
+});
 
 afterAll(async () => {
   for (const servers of started) await servers.stop();
@@ -62,11 +62,7 @@ async function createCluster(name: string, resources: string) {
     findLines,
     read: (file: string) => readFileSync(join(folder, file), 'utf8'),
     waitForEvent: (event: string, count = 1) =>
-      expect
-        .poll(() => findLines(`"${event}"`).length >= count || servers.log.slice(-15).join('\n'), {
-          timeout: timeout / 2,
-        })
-        .toBe(true),
+      expect.poll(() => findLines(`"${event}"`).length >= count || servers.log.slice(-15).join('\n')).toBe(true),
     growTo: (count: number) => {
       const listed = Object.fromEntries(nodes.slice(0, count).map((node) => [node.data_dir, node]));
       const cluster = { nodes: listed, secret_file: 'secret', seal, disk: { ballast_bytes: 0 } };
@@ -107,7 +103,7 @@ async function createCluster(name: string, resources: string) {
   };
 }
 
-test('an administrator who lost the admin policy regains access', { timeout }, async () => {
+test('an administrator who lost the admin policy regains access', async () => {
   const cluster = await createCluster('old', /```yaml\n(.*?)```/s.exec(readPage('cluster-file.md'))?.[1] ?? '');
   cluster.growTo(1);
   await cluster.waitForEvent('first-start-done');
@@ -119,7 +115,7 @@ test('an administrator who lost the admin policy regains access', { timeout }, a
   await cluster.servers.stop();
 });
 
-test('a new cluster restores the snapshot, grows and stops without false errors', { timeout }, async () => {
+test('a new cluster restores the snapshot, grows and stops without false errors', async () => {
   const cluster = await createCluster('new', '');
   cluster.growTo(3);
   await cluster.waitForEvent('first-start-done');

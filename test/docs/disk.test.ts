@@ -53,42 +53,38 @@ beforeAll(async () => {
   await call('POST', 'sys/mounts/secret', { type: 'kv', options: { version: '2' } });
   writeFileSync(join(data, 'ballast'), 'nothing');
   await waitUntil(async () => (await call('GET', 'sys/health')).body['disk'] === 'full');
-}, readyTimeoutMs);
+});
 
 afterAll(async () => {
   await node?.close();
   rmSync(directory, { recursive: true, force: true });
-}, readyTimeoutMs);
+});
 
-test(
-  'every command of docs/operations/disk.md does what the page says',
-  async () => {
-    const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs/operations/disk.md'), 'utf8'))
-      .replaceAll('https://node-1.example.com:8200', files.nodes[0]?.http ?? '')
-      .replaceAll('/var/lib/lockstep', data);
-    // Pass the CLI path in a variable, because it may contain shell metacharacters.
-    const command = 'lockstep() { node "$COMMAND_LINE" "$@"; }';
-    const env = {
-      ...docCommandEnv,
-      HOME: directory,
-      COMMAND_LINE: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
-      LOCKSTEP_CACERT: files.caFile,
-      LOCKSTEP_TOKEN: rootToken,
-    };
-    const execution = promisify(execFile)('bash', ['-c', `${command}\n${script}`], { cwd: directory, env });
-    const { stdout, stderr } = await execution.catch((error: unknown) => {
-      // The output is safe to print: it can only contain a test token.
-      throw new Error(`the page's commands failed: ${JSON.stringify(error, undefined, 2)}`);
-    });
-    expect(stdout).toContain('"disk":"full"');
-    expect(stdout).toContain('"quarantined":false');
-    expect(stdout).toContain('"state":"ok"');
-    expect(stdout).toContain('lockstep_disk_level 2');
-    expect(stdout).toContain('lockstep_state_corrupt 0');
-    // The write may be rejected until the node detects the freed space.
-    if (stderr !== '') expect(stderr).toMatch(/507 \(disk-full\)/);
-    const response = await call('GET', 'secret/data/app/db');
-    expect(response.body['data']).toMatchObject({ data: { password: 'second' } });
-  },
-  readyTimeoutMs,
-);
+test('every command of docs/operations/disk.md does what the page says', async () => {
+  const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs/operations/disk.md'), 'utf8'))
+    .replaceAll('https://node-1.example.com:8200', files.nodes[0]?.http ?? '')
+    .replaceAll('/var/lib/lockstep', data);
+  // Pass the CLI path in a variable, because it may contain shell metacharacters.
+  const command = 'lockstep() { node "$COMMAND_LINE" "$@"; }';
+  const env = {
+    ...docCommandEnv,
+    HOME: directory,
+    COMMAND_LINE: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
+    LOCKSTEP_CACERT: files.caFile,
+    LOCKSTEP_TOKEN: rootToken,
+  };
+  const execution = promisify(execFile)('bash', ['-c', `${command}\n${script}`], { cwd: directory, env });
+  const { stdout, stderr } = await execution.catch((error: unknown) => {
+    // The output is safe to print: it can only contain a test token.
+    throw new Error(`the page's commands failed: ${JSON.stringify(error, undefined, 2)}`);
+  });
+  expect(stdout).toContain('"disk":"full"');
+  expect(stdout).toContain('"quarantined":false');
+  expect(stdout).toContain('"state":"ok"');
+  expect(stdout).toContain('lockstep_disk_level 2');
+  expect(stdout).toContain('lockstep_state_corrupt 0');
+  // The write may be rejected until the node detects the freed space.
+  if (stderr !== '') expect(stderr).toMatch(/507 \(disk-full\)/);
+  const response = await call('GET', 'secret/data/app/db');
+  expect(response.body['data']).toMatchObject({ data: { password: 'second' } });
+});

@@ -16,7 +16,7 @@ let node: TestNode;
 
 beforeAll(async () => {
   node = await startTestNode();
-}, timeoutMs);
+});
 afterAll(async () => {
   await node.close();
   rmSync(folder, { recursive: true });
@@ -35,29 +35,25 @@ test.for([
   ['operations/namespace-limits.md', '104857600'],
   ['operations/quotas.md', 'block_interval    300'],
   ['engines/ssh.md', 'Type: ssh-ed25519-cert-v01@openssh.com user certificate'],
-])(
-  'every command of docs/%s does what the page says',
-  { timeout: timeoutMs },
-  async ([page = '', expected = ''], context) => {
-    const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs', page), 'utf8'));
-    const shellWrapper = 'lockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }\n';
-    const env = {
-      ...docCommandEnv,
-      HOME: folder,
-      LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
-      LOCKSTEP_ADDR: node.http,
-      LOCKSTEP_TOKEN: node.rootToken,
-    };
-    const run = promisify(execFile);
-    if (
-      page === 'engines/ssh.md' &&
-      (await run('bash', ['-c', 'command -v ssh-keygen'], { env }).catch(() => undefined)) === undefined
-    )
-      return context.skip('ssh-keygen is not installed');
-    const execution = run('bash', ['-c', `${shellWrapper}${script}`], { cwd: folder, env, timeout: timeoutMs - 5_000 });
-    const { stdout } = await execution.catch((error: unknown) => {
-      throw new Error(`the page's commands failed: ${JSON.stringify(error, undefined, 2)}`);
-    });
-    expect(stdout).toContain(expected);
-  },
-);
+])('every command of docs/%s does what the page says', async ([page = '', expected = ''], context) => {
+  const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs', page), 'utf8'));
+  const shellWrapper = 'lockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }\n';
+  const env = {
+    ...docCommandEnv,
+    HOME: folder,
+    LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
+    LOCKSTEP_ADDR: node.http,
+    LOCKSTEP_TOKEN: node.rootToken,
+  };
+  const run = promisify(execFile);
+  if (
+    page === 'engines/ssh.md' &&
+    (await run('bash', ['-c', 'command -v ssh-keygen'], { env }).catch(() => undefined)) === undefined
+  )
+    return context.skip('ssh-keygen is not installed');
+  const execution = run('bash', ['-c', `${shellWrapper}${script}`], { cwd: folder, env, timeout: timeoutMs - 5_000 });
+  const { stdout } = await execution.catch((error: unknown) => {
+    throw new Error(`the page's commands failed: ${JSON.stringify(error, undefined, 2)}`);
+  });
+  expect(stdout).toContain(expected);
+});

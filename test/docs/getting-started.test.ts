@@ -21,9 +21,9 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
-test('docs/tutorial.md gives no error, and prints what it says', { timeout: 180_000 }, () => runTutorial(installation));
+test('docs/tutorial.md gives no error, and prints what it says', () => runTutorial(installation));
 
-test('docs/operations/production.md installs a healthy cluster', { timeout: 360_000 }, async () => {
+test('docs/operations/production.md installs a healthy cluster', async () => {
   const pack = `tar -czf lockstep-0-linux-${process.arch}.tar.gz lockstep && sha256sum *.tar.gz > SHA256SUMS`;
   execFileSync('sh', ['-c', pack], { cwd: folder });
   // This archive is not signed.

@@ -23,13 +23,13 @@ beforeAll(async () => {
   });
   // Link the client's dependencies instead of running npm install.
   symlinkSync(join(repositoryRoot, 'packages/client/node_modules'), join(folder, 'node_modules'));
-}, timeoutMs);
+});
 afterAll(async () => {
   await node.close();
   rmSync(folder, { recursive: true });
 });
 
-test('every command of docs/reference/grpc.md does what the page says', { timeout: timeoutMs }, async () => {
+test('every command of docs/reference/grpc.md does what the page says', async () => {
   const shellWrapper = `lockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }\n`;
   const env = {
     ...docCommandEnv,

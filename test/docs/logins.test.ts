@@ -57,7 +57,7 @@ beforeAll(async () => {
   closeAll = async () => {
     await Promise.all([node.close(), api.close(), provider.close()]);
   };
-}, timeoutMs);
+});
 afterAll(async () => {
   await closeAll();
   rmSync(folder, { recursive: true });
@@ -103,21 +103,21 @@ async function run(page: string, extraEnv: { readonly [name: string]: string } =
   return stdout;
 }
 
-test('docs/auth/approle.md', { timeout: timeoutMs }, async () => {
+test('docs/auth/approle.md', async () => {
   const printed = await run('auth/approle.md');
   expect(printed).toMatch(/^token_policies +\[build default\]$/m);
   expect(printed).toMatch(/"client_token":"hvs\./);
   expect(printed).toContain('Success! Data deleted');
 });
 
-test('docs/auth/tokens.md', { timeout: timeoutMs }, async () => {
+test('docs/auth/tokens.md', async () => {
   const printed = await run('auth/tokens.md');
   expect(printed).toMatch(/^display_name +token-nightly$/m);
   expect(printed).toMatch(/^creation_path +auth\/token\/create-orphan$/m);
   expect(printed).toMatch(/^seen +yesterday$/m);
 });
 
-test('docs/auth/kubernetes.md', { timeout: timeoutMs }, async () => {
+test('docs/auth/kubernetes.md', async () => {
   mkdirSync(join(folder, 'pod-of-web'));
   writeFileSync(join(folder, 'pod-of-web', 'token'), readFileSync(join(folder, 'web-token')));
   const printed = await run('auth/kubernetes.md', { LOCKSTEP_POD_FILES: join(folder, 'pod-of-web') });
@@ -125,18 +125,18 @@ test('docs/auth/kubernetes.md', { timeout: timeoutMs }, async () => {
   expect(printed).toMatch(/"client_token":"hvs\./);
 });
 
-test('docs/engines/cert-manager.md', { timeout: timeoutMs }, async () => {
+test('docs/engines/cert-manager.md', async () => {
   await run('engines/cert-manager.md');
   expect(readFileSync(join(folder, 'shop.pem'), 'utf8')).toContain('BEGIN CERTIFICATE');
 });
 
-test('docs/auth/jwt.md', { timeout: timeoutMs }, async () => {
+test('docs/auth/jwt.md', async () => {
   const printed = await run('auth/jwt.md');
   expect(printed).toMatch(/^token_policies +\[default people\]$/m);
   expect(printed).toMatch(/^token_policies +\[default deploy\]$/m);
 });
 
-test('docs/auth/ldap.md', { timeout: timeoutMs }, async ({ skip }) => {
+test('docs/auth/ldap.md', async ({ skip }) => {
   const directory = await startLdapServer();
   if (directory === undefined) return skip('slapd is not installed');
   const files = {
@@ -153,7 +153,7 @@ test('docs/auth/ldap.md', { timeout: timeoutMs }, async ({ skip }) => {
   }
 });
 
-test('docs/auth/identity.md', { timeout: timeoutMs }, async () => {
+test('docs/auth/identity.md', async () => {
   const printed = await run('auth/identity.md');
   expect(printed).toContain(`"issuer":"${node.http}/v1/identity/oidc"`);
   expect(printed).toMatch(/^active +true$/m);
@@ -162,7 +162,7 @@ test('docs/auth/identity.md', { timeout: timeoutMs }, async () => {
   expect(payload).toMatchObject({ aud: 'shop', name: 'ann', groups: ['web'] });
 });
 
-test('docs/auth/userpass.md', { timeout: timeoutMs }, async () => {
+test('docs/auth/userpass.md', async () => {
   const printed = await run('auth/userpass.md');
   expect(printed).toMatch(/^token_policies +\[default web\]$/m);
 });

@@ -20,7 +20,7 @@ beforeAll(async () => {
     if (name === 'node-2' || name === 'node-4') node.configure({ join_token_file: 'join-token' });
   }
 });
-afterAll(() => cluster.close(), timeoutMs);
+afterAll(() => cluster.close());
 
 const shellStubs = `
 lockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }
@@ -42,9 +42,7 @@ test('the example configuration is valid', () => {
   expect(start).toMatchObject({ kind: 'dynamic', config: { advertised: { peer: 'node-1.example.com:8201' } } });
 });
 
-test('every command of docs/operations/membership.md and docs/operations/upgrade.md works', {
-  timeout: timeoutMs,
-}, async () => {
+test('every command of docs/operations/membership.md and docs/operations/upgrade.md works', async () => {
   const first = cluster.getNode('node-1');
   let script = extractShellScript(page + readFileSync(join(repositoryRoot, 'docs/operations/upgrade.md'), 'utf8'))
     .replaceAll('/etc/lockstep/node.json', first.configFile)

@@ -31,9 +31,9 @@ async function hasData(address: string, { expr, legendFormat = '' }: Query): Pro
   return data?.result.some(({ metric }) => labels.every((label) => label in metric)) ?? false;
 }
 
-test('Prometheus, set up as in docs/operations/monitoring.md, has data for every panel, alert and listed metric', {
-  timeout: 180_000,
-}, async ({ skip }) => {
+test('Prometheus, set up as in docs/operations/monitoring.md, has data for every panel, alert and listed metric', async ({
+  skip,
+}) => {
   for (const tool of ['prometheus', 'promtool'])
     if (spawnSync(tool, ['--version']).status !== 0) skip(`${tool} is not installed`);
   await using resources = new AsyncDisposableStack();
@@ -68,5 +68,5 @@ test('Prometheus, set up as in docs/operations/monitoring.md, has data for every
     const found = await Promise.all(queries.map((query) => hasData(address, query)));
     return queries.filter((_query, at) => found[at] !== true);
   };
-  await expect.poll(findEmptyQueries, { timeout: 60_000, interval: 500 }).toEqual([]);
+  await expect.poll(findEmptyQueries, { interval: 500 }).toEqual([]);
 });

@@ -23,14 +23,14 @@ beforeAll(async () => {
   const databasePlugins = [{ name: 'ledger', path: join(folder, 'ledger', 'plugin.ts'), sha256 }];
   ledger = await startLedger({ username: 'admin', password: 'change-me' });
   node = await startTestNode({ change: (config) => ({ ...config, databasePlugins }) });
-}, timeoutMs);
+});
 afterAll(async () => {
   await node.close();
   await ledger.stop();
   rmSync(folder, { recursive: true });
 });
 
-test('every command of docs/engines/database-plugins.md does what the page says', { timeout: timeoutMs }, async () => {
+test('every command of docs/engines/database-plugins.md does what the page says', async () => {
   const shellWrapper = `lockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }\n`;
   const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs/engines/database-plugins.md'), 'utf8'))
     .replace('lockstep plugin check', `sed -i s/127.0.0.1:7070/${ledger.address}/ ledger/check.json\n$&`)

@@ -11,7 +11,6 @@ import { repositoryRoot } from '../../scripts/source-tree.ts';
 
 // Runs the commands of docs/operations/recovery.md after killing two of three nodes and deleting their data.
 const cluster = await TestCluster.create({ nodes: 0, hasKv: true });
-const timeoutMs = 240_000;
 let survivor: TestNode;
 let replacement: TestNode;
 
@@ -29,9 +28,9 @@ beforeAll(async () => {
   }
   replacement = await cluster.createNode('node-4');
   replacement.configure({ join_token_file: 'join-token' });
-}, timeoutMs);
+});
 
-afterAll(() => cluster.close(), timeoutMs);
+afterAll(() => cluster.close());
 
 const shellStubs = `
 lockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }
@@ -40,7 +39,7 @@ scp() { cp "$1" "$REPLACEMENT/join-token"; }
 ssh() { curl -sSf "$MACHINES/$3/replacement"; }
 `;
 
-test('every command of docs/operations/recovery.md does what the page says', { timeout: timeoutMs }, async () => {
+test('every command of docs/operations/recovery.md does what the page says', async () => {
   const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs/operations/recovery.md'), 'utf8'))
     .replaceAll('/etc/lockstep/node.json', survivor.configFile)
     .replaceAll('https://node-1.example.com:8200', survivor.http);

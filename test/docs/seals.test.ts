@@ -11,19 +11,18 @@ import { repositoryRoot } from '../../scripts/source-tree.ts';
 // Runs the commands in the seal and key rotation documentation, in order. The test node uses an Azure Key Vault seal.
 // Recovery shares are stored in the working directory.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-seal-pages-'));
-const timeoutMs = 180_000;
 let sealed: AzureAutoUnsealNode;
 
 beforeAll(async () => {
   sealed = await openAzureAutoUnsealNode({ recovery_shares: 3, recovery_threshold: 2 });
   writeFileSync(join(directory, 'ann.pub'), annsKey);
   sealed.recoveryKeys.forEach((share, at) => writeFileSync(join(directory, `share-${at + 1}`), `${share}\n`));
-}, timeoutMs);
+});
 
 afterAll(async () => {
   await sealed?.close();
   rmSync(directory, { recursive: true, force: true });
-}, timeoutMs);
+});
 
 /** PGP public key of the test user Ann, in the format of `gpg --export ann | base64`. */
 const annsKey =
@@ -53,25 +52,17 @@ async function run(page: string): Promise<string> {
   return stdout;
 }
 
-test(
-  'every command of docs/operations/seals.md does what the page says',
-  async () => {
-    const printed = await run('operations/seals.md');
-    expect(printed).toMatch(/^azure +azurekeyvault .*true$/m);
-    expect(printed).toContain('Success! static can no longer unseal the cluster.');
-    expect(printed).toMatch(/^Sealed +false$/m);
-  },
-  timeoutMs,
-);
+test('every command of docs/operations/seals.md does what the page says', async () => {
+  const printed = await run('operations/seals.md');
+  expect(printed).toMatch(/^azure +azurekeyvault .*true$/m);
+  expect(printed).toContain('Success! static can no longer unseal the cluster.');
+  expect(printed).toMatch(/^Sealed +false$/m);
+});
 
-test(
-  'every command of docs/operations/key-rotation.md does what the page says',
-  async () => {
-    const printed = await run('operations/key-rotation.md');
-    expect(printed).toMatch(/^term +2$/m);
-    expect(printed).toMatch(/^interval +2160h0m0s$/m);
-    expect(printed).toMatch(/policies +\[root\]/);
-    expect(printed).toMatch(/"keys_base64": \{\s+"[0-9a-f]{40}": \[/);
-  },
-  timeoutMs,
-);
+test('every command of docs/operations/key-rotation.md does what the page says', async () => {
+  const printed = await run('operations/key-rotation.md');
+  expect(printed).toMatch(/^term +2$/m);
+  expect(printed).toMatch(/^interval +2160h0m0s$/m);
+  expect(printed).toMatch(/policies +\[root\]/);
+  expect(printed).toMatch(/"keys_base64": \{\s+"[0-9a-f]{40}": \[/);
+});

@@ -15,8 +15,6 @@ import { repositoryRoot } from '../../scripts/source-tree.ts';
 // Runs the commands of docs/operations/snapshots.md on two single-node clusters with Shamir seals.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-docs-'));
 const readyTimeoutMs = 60_000;
-/** Timeout for the whole page, which starts about twenty CLI processes and a temporary node. */
-const pageTimeoutMs = 240_000;
 const pollIntervalMs = 20;
 const nodes: RunningNode[] = [];
 let old: ClusterFiles;
@@ -73,39 +71,35 @@ beforeAll(async () => {
     await call(old, 'PUT', 'sys/unseal', { key: share });
   }
   await call(old, 'POST', 'sys/mounts/secret', { type: 'kv', options: { version: '2' } });
-}, readyTimeoutMs);
+});
 
 afterAll(async () => {
   for (const node of nodes) await node.close();
   rmSync(directory, { recursive: true, force: true });
-}, readyTimeoutMs);
+});
 
-test(
-  'every command of docs/operations/snapshots.md does what the page says',
-  async () => {
-    const caBundle = join(directory, 'authorities.pem');
-    writeFileSync(caBundle, `${readFileSync(old.caFile, 'utf8')}\n${readFileSync(fresh.caFile, 'utf8')}`);
-    const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs/operations/snapshots.md'), 'utf8'))
-      .replaceAll('https://old.example.com:8200', old.nodes[0]?.http ?? '')
-      .replaceAll('https://new.example.com:8200', fresh.nodes[0]?.http ?? '');
-    // Pass the CLI path in a variable, because it may contain shell metacharacters.
-    const command = 'lockstep() { node "$COMMAND_LINE" "$@"; }';
-    const env = {
-      ...docCommandEnv,
-      HOME: directory,
-      COMMAND_LINE: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
-      LOCKSTEP_CACERT: caBundle,
-      LOCKSTEP_TOKEN: rootToken,
-      TOKEN_OF_THE_OLD_CLUSTER: rootToken,
-    };
-    const execution = promisify(execFile)('bash', ['-c', `${command}\n${script}`], { cwd: directory, env });
-    const { stdout } = await execution.catch((error: unknown) => {
-      // The output is safe to print: it can only contain a test token.
-      throw new Error(`the page's commands failed: ${JSON.stringify(error, undefined, 2)}`);
-    });
-    expect(stdout).toContain('all hold');
-    expect(stdout).toMatch(/sealed\s+true/);
-    expect(stdout).toContain('Every node is sealed now.');
-  },
-  pageTimeoutMs,
-);
+test('every command of docs/operations/snapshots.md does what the page says', async () => {
+  const caBundle = join(directory, 'authorities.pem');
+  writeFileSync(caBundle, `${readFileSync(old.caFile, 'utf8')}\n${readFileSync(fresh.caFile, 'utf8')}`);
+  const script = extractShellScript(readFileSync(join(repositoryRoot, 'docs/operations/snapshots.md'), 'utf8'))
+    .replaceAll('https://old.example.com:8200', old.nodes[0]?.http ?? '')
+    .replaceAll('https://new.example.com:8200', fresh.nodes[0]?.http ?? '');
+  // Pass the CLI path in a variable, because it may contain shell metacharacters.
+  const command = 'lockstep() { node "$COMMAND_LINE" "$@"; }';
+  const env = {
+    ...docCommandEnv,
+    HOME: directory,
+    COMMAND_LINE: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
+    LOCKSTEP_CACERT: caBundle,
+    LOCKSTEP_TOKEN: rootToken,
+    TOKEN_OF_THE_OLD_CLUSTER: rootToken,
+  };
+  const execution = promisify(execFile)('bash', ['-c', `${command}\n${script}`], { cwd: directory, env });
+  const { stdout } = await execution.catch((error: unknown) => {
+    // The output is safe to print: it can only contain a test token.
+    throw new Error(`the page's commands failed: ${JSON.stringify(error, undefined, 2)}`);
+  });
+  expect(stdout).toContain('all hold');
+  expect(stdout).toMatch(/sealed\s+true/);
+  expect(stdout).toContain('Every node is sealed now.');
+});

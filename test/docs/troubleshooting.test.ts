@@ -7,7 +7,7 @@ import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 
-test('the commands of docs/operations/troubleshooting.md work', { timeout: 240_000 }, async () => {
+test('the commands of docs/operations/troubleshooting.md work', async () => {
   const node = await startTestNode();
   onTestFinished(() => node.close());
   const cwd = dirname(node.configFile);

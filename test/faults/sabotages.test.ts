@@ -19,10 +19,7 @@ const load = (nodeArguments: readonly string[]): { readonly status: number | nul
     encoding: 'utf8',
   });
 
-/** Loading takes about 500 ms, but much longer on a busy machine. */
-const loadWithinMs = 60_000;
-
-test('fails if a patched module is never loaded', { timeout: loadWithinMs }, () => {
+test('fails if a patched module is never loaded', () => {
   const patch =
     "import { patchSources } from '../support/patch-sources.ts'; patchSources([{ module: '/nowhere.ts', from: 'a', to: 'b' }]);";
   const { status, stderr } = load([
@@ -35,7 +32,7 @@ test('fails if a patched module is never loaded', { timeout: loadWithinMs }, () 
 
 // Check that each bug-injection patch still matches the source. An outdated patch crashes the node, and a fault test
 // could mistake that crash for the injected bug.
-test.each(sabotages)('%s applies to the current sources', { timeout: loadWithinMs }, (file) => {
+test.each(sabotages)('%s applies to the current sources', (file) => {
   const { status, stderr } = load(['--import', `./${file}`]);
   expect(stderr).toBe('');
   expect(status).toBe(0);

@@ -11,7 +11,6 @@ import { bash } from '../install/release.fixture.ts';
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-image-'));
 const sudo = process.env['SUDO'] ?? '';
 const buildah = `${sudo} buildah --root ${folder}/storage --runroot ${folder}/run --storage-driver vfs`;
-const timeout = 20 * 60_000;
 
 beforeAll(async () => {
   mkdirSync(join(folder, 'release'));
@@ -23,8 +22,8 @@ beforeAll(async () => {
     `${buildah} from --pull-never --name node localhost/lockstep`,
   ])
     await bash(script, folder);
-}, timeout);
-afterAll(async () => void (await bash(`${sudo} rm -rf --one-file-system ${folder}`, tmpdir())), timeout);
+});
+afterAll(async () => void (await bash(`${sudo} rm -rf --one-file-system ${folder}`, tmpdir())));
 
 /** Runs a script in the container. Its network has only loopback, and its processes end with the script. */
 async function runInContainer(script: string, options = ''): Promise<string> {
@@ -37,9 +36,7 @@ async function runInContainer(script: string, options = ''): Promise<string> {
   );
 }
 
-test('its default command runs a node as user 1000, which stores a secret and exits with 0 on SIGTERM', {
-  timeout,
-}, async () => {
+test('its default command runs a node as user 1000, which stores a secret and exits with 0 on SIGTERM', async () => {
   const { Entrypoint, Cmd } = JSON.parse(await bash(`${buildah} inspect --type image lockstep`, folder)).OCIv1.config;
   const config = {
     node: { name: 'node-1' },
@@ -69,7 +66,7 @@ test('its default command runs a node as user 1000, which stores a secret and ex
   expect(output).toBe('1000 stored\n');
 });
 
-test('runs the CSI driver as root, and has the programs that mount its volumes', { timeout }, async () => {
+test('runs the CSI driver as root, and has the programs that mount its volumes', async () => {
   const script = `
     mkdir -p /tmp/kubelet/{pods,plugins/csi.lockstep,plugins_registry} /tmp/volume
     lockstep csi-driver -node-name=node-1 -kubelet-directory=/tmp/kubelet >&2 &

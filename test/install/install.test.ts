@@ -38,10 +38,9 @@ describe.each([
     await bash('lockstep cluster bootstrap --config node.json', node.folder, env);
     const server = spawn('lockstep', ['server', '--config', node.configFile], { env, stdio: 'ignore' });
     resources.defer(() => void server.kill('SIGKILL'));
-    const pollOptions = { timeout: 60_000 };
-    await expect.poll(() => node.data('GET', 'sys/leader'), pollOptions).toMatchObject({ is_self: true });
+    await expect.poll(() => node.data('GET', 'sys/leader')).toMatchObject({ is_self: true });
     cluster.rootToken = String((await node.data('PUT', 'sys/init', {}))['root_token']);
-    await expect.poll(() => node.call('GET', 'sys/mounts'), pollOptions).toMatchObject({ status: 200 });
+    await expect.poll(() => node.call('GET', 'sys/mounts')).toMatchObject({ status: 200 });
 
     // The request worker runs this login.
     await node.data('POST', 'sys/auth/approle', { type: 'approle' });

@@ -8,23 +8,17 @@ import { Client, credentials, Metadata, type MethodDefinition, status } from '@g
 import { csi, type PublishRequest } from '@lockstep/agent/csi/messages';
 import { workloadApi } from '@lockstep/agent/socket/messages';
 import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
-import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { parse as parseYaml } from 'yaml';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { docCommandEnv, extractShellScript } from '../docs/page-commands.ts';
-import {
-  type ControlPlane,
-  controlPlaneTimeoutMs,
-  getString,
-  startControlPlane,
-} from '../kubernetes/control-plane.fixture.ts';
+import { type ControlPlane, getString, startControlPlane } from '../kubernetes/control-plane.fixture.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import { DriverProcess } from './driver-process.fixture.ts';
 import { findIsolationGap } from './isolation.fixture.ts';
 import { nodeName, startKubelet } from './real-kubelet.fixture.ts';
 
-vi.setConfig({ testTimeout: 2 * controlPlaneTimeoutMs, hookTimeout: 3 * controlPlaneTimeoutMs });
 const isolationGap = findIsolationGap();
 const pods = '/api/v1/namespaces/shop/pods';
 const volumesDirectory = '/var/lib/kubelet/plugins/csi.lockstep/volumes';

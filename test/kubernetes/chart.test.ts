@@ -7,7 +7,7 @@ import { request } from 'node:https';
 import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { promisify } from 'node:util';
-import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { extractShellScript } from '../docs/page-commands.ts';
 import { pause } from '../support/wait.ts';
@@ -16,7 +16,6 @@ import { type ControlPlane, controlPlaneTimeoutMs, getString, startControlPlane 
 import { Kubelet, dnsCacheTtlMs } from './kubelet.fixture.ts';
 
 const timeoutMs = 3 * controlPlaneTimeoutMs;
-vi.setConfig({ testTimeout: timeoutMs + 10_000, hookTimeout: controlPlaneTimeoutMs });
 const controllers = ['statefulset', 'job', 'disruption', 'serviceaccount', 'root-ca-cert-publisher', 'pvc-protection'];
 const upgrade = 'helm upgrade vault deploy/helm/lockstep -n vault --reuse-values';
 const readPage = (name: string): string => readFileSync(join(repositoryRoot, 'docs/operations', name), 'utf8');

@@ -6,7 +6,7 @@ import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { expect, onTestFinished, test } from 'vitest';
 import { startOpenBaoIfInstalled } from '../support/reference-server.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
-import { controlPlaneTimeoutMs, startControlPlane } from './control-plane.fixture.ts';
+import { startControlPlane } from './control-plane.fixture.ts';
 
 const cli = join(import.meta.dirname, '../../packages/cli/src/main.ts');
 const roles = {
@@ -16,7 +16,7 @@ const roles = {
   unselected: { bound_service_account_namespace_selector: 'matchLabels:\n  enabled: false\n' },
 };
 
-test('imported roles accept the same tokens as in OpenBao', { timeout: controlPlaneTimeoutMs }, async ({ skip }) => {
+test('imported roles accept the same tokens as in OpenBao', async ({ skip }) => {
   const [plane, bao, node] = await Promise.all([startControlPlane(), startOpenBaoIfInstalled(), startTestNode()]);
   onTestFinished(async () => {
     await Promise.all([plane?.close(), bao?.close(), node.close()]);

@@ -1,20 +1,13 @@
 // Logs in to a real node with tokens from a real API server.
 import { createPublicKey, randomUUID } from 'node:crypto';
 import { rootCertificates } from 'node:tls';
-import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
-import {
-  type ControlPlane,
-  controlPlaneTimeoutMs,
-  getString,
-  type KubernetesObject,
-  startControlPlane,
-} from './control-plane.fixture.ts';
+import { type ControlPlane, getString, type KubernetesObject, startControlPlane } from './control-plane.fixture.ts';
 
 type Fields = { readonly [name: string]: unknown };
 
-vi.setConfig({ testTimeout: controlPlaneTimeoutMs, hookTimeout: controlPlaneTimeoutMs });
 const accountsPath = '/api/v1/namespaces/shop/serviceaccounts';
 const rbacPath = '/apis/rbac.authorization.k8s.io/v1';
 let started: ControlPlane | undefined;

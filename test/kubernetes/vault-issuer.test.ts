@@ -4,21 +4,14 @@ import { createPrivateKey, randomUUID, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import { type ChainSample, verifyChains } from '../support/verify-chains.ts';
-import {
-  type ControlPlane,
-  controlPlaneTimeoutMs,
-  getString,
-  type KubernetesObject,
-  startControlPlane,
-} from './control-plane.fixture.ts';
+import { type ControlPlane, getString, type KubernetesObject, startControlPlane } from './control-plane.fixture.ts';
 
 /** Timeout for building cert-manager. The first build takes several minutes, and later ones use Go's build cache. */
 const buildTimeoutMs = 20 * 60_000;
-vi.setConfig({ testTimeout: 2 * controlPlaneTimeoutMs, hookTimeout: buildTimeoutMs });
 const corePath = '/api/v1/namespaces/shop';
 const certManagerPath = '/apis/cert-manager.io/v1/namespaces/shop';
 const kubernetesAuth = { kubernetes: { role: 'any-audience', serviceAccountRef: { name: 'issuer' } } };

@@ -4,13 +4,11 @@ import { join } from 'node:path';
 import { TestCluster } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { getAt } from '../support/login-mfa.fixture.ts';
 
 // One node in `east` is the primary, and three in `west` are the standby. The tests share state and run in order.
-const timeout = 300_000;
-vi.setConfig({ testTimeout: timeout, hookTimeout: timeout });
 const regions = ['east', 'west', 'west', 'west'];
 const cluster = await TestCluster.create({ regions, hasTls: true, hasKv: true });
 let database: PostgresqlTestServer;

@@ -6,12 +6,11 @@ import { type Client, type ClientOptions, EpochTracker, openClient, openHttpClie
 import { parseAddress } from '@lockstep/client/addresses';
 import { subscribeToEvents } from '@lockstep/client/http-events';
 import { openHttpNodeConnectionPool } from '@lockstep/client/http-exchange';
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { requestOrThrow } from '../faults/grants/request-or-throw.ts';
 import { RegionCluster } from './region-cluster.fixture.ts';
 
 // `west` is promoted while `east` keeps serving behind a broken link. The tests share state and run in order.
-vi.setConfig({ testTimeout: 120_000, hookTimeout: 600_000 });
 let cluster: RegionCluster;
 
 const caLifetimeSeconds = 20;
@@ -77,7 +76,7 @@ test.each(['standalone', 'child'])(
   async (mount) => {
     const client = cluster.openClient('west', { fallbackAddresses: [] });
     const mint = (): Promise<unknown> => client.request('write', `${mount}/role/web/mintjwt`, { audience: 'api' });
-    await expect.poll(mint, { timeout: 30_000 }).toMatchObject({ kind: 'applied' });
+    await expect.poll(mint).toMatchObject({ kind: 'applied' });
     // The events of further rotations would reach the subscriptions below.
     for (const region of ['east', 'west'])
       await requestOrThrow(cluster.openClient(region, { fallbackAddresses: [] }), ['delete', `sys/mounts/${mount}`]);

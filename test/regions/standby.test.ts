@@ -140,7 +140,6 @@ test('without the standby, ordinary writes succeed, revocations warn, and keys n
 test('without the standby, a CA rotates, a password waits, and both report the cause until it returns', async () => {
   const readConditions = async (): Promise<unknown> => (await send('read', 'sys/mount-conditions')).data['conditions'];
   const readWarnings = async (path: string): Promise<unknown> => (await send('read', path)).warnings;
-  const patience = { timeout: 90_000, interval: 200 };
   await send('write', 'sys/mounts/spiffe', { type: 'spiffe' });
   const config = { key_lifetime: '10s', bundle_refresh_hint: '1s', jwt_signing_algorithm: 'ES256' };
   await send('write', 'spiffe/config', { trust_domain: 'example.org', ...config });
@@ -153,12 +152,12 @@ test('without the standby, a CA rotates, a password waits, and both report the c
     { path: 'spiffe/', condition: 'ca-not-replicated' },
     { path: 'database/', condition: 'awaiting-standby' },
   ];
-  await expect.poll(readConditions, patience).toEqual(expect.arrayContaining(conditions));
-  await expect.poll(() => readWarnings('spiffe/rotation'), patience).toEqual(notReplicated);
+  await expect.poll(readConditions).toEqual(expect.arrayContaining(conditions));
+  await expect.poll(() => readWarnings('spiffe/rotation')).toEqual(notReplicated);
   expect(await readWarnings('database/static-roles/fixed')).toEqual([expect.stringContaining('"west" is unreachable')]);
   await reconnect();
-  await expect.poll(readConditions, patience).toEqual([]);
-  await expect.poll(() => readWarnings('database/static-roles/fixed'), patience).toBeUndefined();
+  await expect.poll(readConditions).toEqual([]);
+  await expect.poll(() => readWarnings('database/static-roles/fixed')).toBeUndefined();
   await send('delete', 'sys/mounts/spiffe');
 });
 

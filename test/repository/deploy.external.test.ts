@@ -261,7 +261,7 @@ describe('the chart', () => {
     expect(metadata.labels).not.toMatchObject(render(context, values, 'Service').selector);
   });
 
-  it('has a liveness probe that fails only while the CSI driver is blocked', { timeout: 60_000 }, async (context) => {
+  it('has a liveness probe that fails only while the CSI driver is blocked', async (context) => {
     const kubeletDirectory = createTemporaryFolder('lockstep-probe-').path;
     mkdirSync(join(kubeletDirectory, 'plugins_registry'));
     const { spec } = render(context, { csiDriver: { enabled: true, kubeletDirectory } }, 'DaemonSet').template;

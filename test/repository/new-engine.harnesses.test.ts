@@ -10,7 +10,6 @@ import type * as fuzzRoutes from '../faults/fuzz/routes.ts';
 import type * as testCluster from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
 
-const timeoutMs = 300_000;
 const copy = mkdtempSync(join(tmpdir(), 'lockstep-generate-'));
 const changedFiles = new Map<string, readonly string[]>();
 let node: TestNode;
@@ -33,7 +32,7 @@ beforeAll(async () => {
   node = await (await importFromCopy<typeof testCluster>('test/support/cluster/test-cluster.ts')).startTestNode();
   await write('sys/mounts/greeting', { type: 'greeting' });
   await write('sys/auth/badge', { type: 'badge' });
-}, timeoutMs);
+});
 afterAll(async () => {
   await node?.close();
   rmSync(copy, { recursive: true, force: true });
@@ -105,20 +104,20 @@ it('refuses a name of two words', () => {
   expect(spawnSync(process.execPath, ['scripts/new.ts', 'auth', 'smart', 'card'], { cwd: copy }).status).toBe(2);
 });
 
-it('generates code that compiles and passes its tests and the repository rules', { timeout: timeoutMs }, () => {
+it('generates code that compiles and passes its tests and the repository rules', () => {
   run('node_modules/typescript/bin/tsc', '-b', 'packages/engine-greeting', 'packages/auth');
   const generated = ['packages/engine-greeting', 'packages/auth/src/badge'];
   const rules = ['test/repository/layers.test.ts', 'test/repository/tidy.test.ts', 'canonical-routes.test.ts'];
   run('node_modules/vitest/vitest.mjs', 'run', '--reporter=dot', ...generated, ...rules);
 });
 
-it('adds the routes to the API reference', { timeout: timeoutMs }, () => {
+it('adds the routes to the API reference', () => {
   run('scripts/generate.ts', 'api-docs');
   const page = readFileSync(join(copy, 'docs/reference/api.md'), 'utf8');
   for (const path of ['greeting/items/{name}', 'auth/badge/login']) expect(page).toContain(`| \`${path}\` | [POST](`);
 });
 
-it('adds every kind of fact to a new recording', { timeout: timeoutMs }, () => {
+it('adds every kind of fact to a new recording', () => {
   run('scripts/generate.ts', 'recording');
   run('node_modules/vitest/vitest.mjs', 'run', '--reporter=dot', 'recordings/recorded.test.ts');
 });

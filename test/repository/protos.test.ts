@@ -39,7 +39,7 @@ it('the peer service is declared with the paths that nodes call', () => {
   ]);
 });
 
-describe('buf', { timeout: 60_000 }, () => {
+describe('buf', () => {
   it('finds no lint errors', () => {
     expect(() => runBuf(['lint'])).not.toThrow();
   });

@@ -14,13 +14,12 @@ import { Machine, startAgentCluster } from '../integration/agent/agent.fixture.t
 import type { SecretsCluster } from '../integration/agent/secrets-cluster.fixture.ts';
 import { pause } from '../support/wait.ts';
 
-const patience = { timeout: 90_000, interval: 200 };
 const spiffe = 'spiffe/role/hosts';
 let cluster: SecretsCluster;
 
 beforeAll(async () => {
   cluster = await startAgentCluster();
-}, 90_000);
+});
 afterAll(() => cluster.close());
 
 const getArguments = (machine: Machine, ...args: readonly string[]): string[] => [
@@ -45,9 +44,7 @@ function startProcess(machine: Machine): ChildProcess {
 const countRequests = (pattern: RegExp): number =>
   cluster.node.audited.split('\n').filter((line) => line.includes('"type":"request"') && pattern.test(line)).length;
 
-test('keeps an account and an SVID usable through their rotations and a kill, and leaves no lease', {
-  timeout: 300_000,
-}, async () => {
+test('keeps an account and an SVID usable through their rotations and a kill, and leaves no lease', async () => {
   const machine = await Machine.create(cluster, 'rotating');
   const role = await cluster.createRole('rotating', { default_ttl: 12, max_ttl: 20 });
   const metrics = `127.0.0.1:${nextBasePort()}`;
@@ -75,7 +72,7 @@ test('keeps an account and an SVID usable through their rotations and a kill, an
       expect(svid.validToDate.getTime()).toBeGreaterThan(Date.now());
       passwords.add(account['password']);
       serials.add(svid.serialNumber);
-      await pause(patience.interval);
+      await pause(200);
     }
   };
   await useUntil(2);
@@ -101,10 +98,10 @@ test('keeps an account and an SVID usable through their rotations and a kill, an
   const exited = once(agent, 'exit');
   await runCommand(machine, 'revoke');
   expect(await exited).toEqual([0, null]);
-  await expect.poll(() => cluster.listLeases(role), patience).toEqual([]);
+  await expect.poll(() => cluster.listLeases(role)).toEqual([]);
 });
 
-test('logs in with the renewed certificate of the host', { timeout: 200_000 }, async () => {
+test('logs in with the renewed certificate of the host', async () => {
   const machine = await Machine.create(cluster, 'certified');
   const issue = async (common_name: string): Promise<string> => {
     const issued = await cluster.write('pki/issue/web', { common_name, key_type: 'ec' });
@@ -123,16 +120,14 @@ test('logs in with the renewed certificate of the host', { timeout: 200_000 }, a
     const token = JSON.parse(machine.read('.agent/host/state').split('\n')[1] ?? '').tokens.at(-1).id;
     return await cluster.admin.request('read', 'auth/token/lookup-self', {}, { token });
   };
-  await expect.poll(getName, patience).toMatchObject({ data: { meta: { common_name: 'first' } } });
+  await expect.poll(getName).toMatchObject({ data: { meta: { common_name: 'first' } } });
   await issue('second');
-  await expect.poll(getName, patience).toMatchObject({ data: { meta: { common_name: 'second' } } });
+  await expect.poll(getName).toMatchObject({ data: { meta: { common_name: 'second' } } });
   agent.kill('SIGTERM');
   expect(await once(agent, 'exit')).toEqual([0, null]);
 });
 
-test('serves a hundred workloads with a few connections, and mints their SVIDs in batches', {
-  timeout: 300_000,
-}, async () => {
+test('serves a hundred workloads with a few connections, and mints their SVIDs in batches', async () => {
   const machine = await Machine.create(cluster, 'hundred');
   await cluster.write('secret/data/shared/app', { data: { key: 'value' } });
   const workload = { spiffe, files: { 'app.env': { from: 'secret/shared/app', format: 'env' } } };

@@ -18,12 +18,9 @@ import { pause } from '../support/wait.ts';
  */
 const ttlSeconds = 10;
 const lifetimeCount = 10;
-const patience = { timeout: 240_000, interval: 100 };
 const exampleFolder = join(repositoryRoot, 'examples/services');
 
-test('the example survives ten lifetimes, a CA rotation and a leader kill', { timeout: 600_000 }, async ({
-  annotate,
-}) => {
+test('the example survives ten lifetimes, a CA rotation and a leader kill', async ({ annotate }) => {
   await using resources = new AsyncDisposableStack();
   const cluster = resources.use(await TestCluster.start({ nodes: 3, hasTls: true, hasKv: true }));
   const folder = cluster.directory;
@@ -63,7 +60,7 @@ test('the example survives ten lifetimes, a CA rotation and a leader kill', { ti
     const args = [`--env-file=${join(folder, `${name}.env`)}`, join(exampleFolder, `${name}.ts`)];
     const child = resources.adopt(spawn(process.execPath, args, { env }), (one) => void one.kill('SIGKILL'));
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += chunk));
-    await expect.poll(() => output, { timeout: 60_000 }).toContain(`${name} is listening`);
+    await expect.poll(() => output).toContain(`${name} is listening`);
     return child;
   };
   const processes = [await start('orders'), await start('storefront')];
@@ -73,7 +70,7 @@ test('the example survives ten lifetimes, a CA rotation and a leader kill', { ti
   const waitForLifetimes = async (count: number): Promise<void> => {
     // Expect two certificates per lifetime, because each is replaced halfway through.
     const isReached = (): boolean => load.accounts.size > count && load.certificates.size > 2 * count;
-    await expect.poll(() => load.failures.length > 0 || isReached(), patience).toBe(true);
+    await expect.poll(() => load.failures.length > 0 || isReached()).toBe(true);
     expect(load.failures, output).toEqual([]);
   };
 

@@ -47,12 +47,7 @@ function findRestoreSeeds(count: number): readonly number[] {
   return found;
 }
 
-/** These tests take seconds, but can take minutes on a loaded machine. */
-const timeout = 180_000;
-
-test('restores under faults keep nodes consistent and the history linearizable', {
-  timeout,
-}, () => {
+test('restores under faults keep nodes consistent and the history linearizable', () => {
   let restored = 0;
   for (const seed of findRestoreSeeds(3)) {
     const { failure, counts } = simulate({ seed, seconds: 12 });
@@ -62,7 +57,7 @@ test('restores under faults keep nodes consistent and the history linearizable',
   expect(restored).toBeGreaterThan(3);
 });
 
-test('restores can be disabled', { timeout }, () => {
+test('restores can be disabled', () => {
   for (const seed of findRestoreSeeds(1)) {
     const simplified = { without: ['restores'] };
     expect(getFaultAndLoadConfig({ seed, simplified }).restoreMs).toBe(0);

@@ -3,9 +3,7 @@ import { expect, test } from 'vitest';
 import { benchRaft } from './bench-raft.ts';
 
 // Smoke test with real processes and very short phases.
-test('reports every Raft measurement and leaves the nodes with equal states', {
-  timeout: 60_000,
-}, async () => {
+test('reports every Raft measurement and leaves the nodes with equal states', async () => {
   const lines: string[] = [];
   const times = { diskMs: 10, warmUpMs: 20, measureMs: 80 };
   const options = { nodes: 3, times, rounds: 1, bytes: 256, directory: tmpdir() };

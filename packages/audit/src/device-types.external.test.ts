@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Writable } from 'node:stream';
 import type { AuditDeviceWriter } from '@lockstep/contract/audit-device-writer';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createStdoutWriter } from './file/standard-output.ts';
 import { deviceQueueCharsMax } from './limits.ts';
 import type { AuditDeviceType } from './device-type.ts';
@@ -85,10 +85,10 @@ describe('socket device', () => {
     const { received, sockets, address } = await startCollector(endpoint);
     const writer = await open(socketDevice, { address, socket_type: type });
     await writeAll(writer);
-    await vi.waitFor(() => expect(received()).toBe(lines.join('')));
+    await expect.poll(() => received()).toBe(lines.join(''));
     for (const socket of sockets) await new Promise((resolve) => socket.on('close', resolve).end());
     await writer.write('{"n":4}\n');
-    await vi.waitFor(() => expect(received()).toBe(`${lines.join('')}{"n":4}\n`));
+    await expect.poll(() => received()).toBe(`${lines.join('')}{"n":4}\n`);
   });
 
   it('sends one UDP datagram per line and rejects only oversized lines', async () => {
@@ -99,7 +99,7 @@ describe('socket device', () => {
     const writer = await open(socketDevice, { address: `127.0.0.1:${socket.address().port}`, socket_type: 'udp' });
     await expect(writer.write('x'.repeat(70_000))).rejects.toThrow(/does not accept lines longer than 65000 bytes/);
     await writeAll(writer);
-    await vi.waitFor(() => expect(received).toEqual(lines));
+    await expect.poll(() => received).toEqual(lines);
   });
 
   it('times out if the peer stops reading, backs off, then recovers', async () => {
@@ -167,7 +167,7 @@ describe('syslog', () => {
     const { received, address } = await startCollector({ port: 0 });
     await writeAll(await open(syslogDevice, { address: `tcp://${address}`, facility: 'local0', tag: 'vault' }));
     const message = /(\d+) (<134>1 1970-01-01T00:00:00\.000Z \S+ vault \d+ - - \{"n":\d\})/g;
-    await vi.waitFor(() => expect([...received().matchAll(message)]).toHaveLength(3));
+    await expect.poll(() => [...received().matchAll(message)]).toHaveLength(3);
     for (const [, length, text = ''] of received().matchAll(message)) expect(text).toHaveLength(Number(length));
   });
 
@@ -176,11 +176,11 @@ describe('syslog', () => {
     const [socket, received] = [join(folder, 'log'), join(folder, 'heard')];
     const listener = listenForDatagrams(socket, received);
     if (listener === undefined) return context.skip('python3, needed for the fake syslog, is not installed');
-    await vi.waitFor(() => expect(existsSync(socket)).toBe(true), { timeout: 20_000 });
+    await expect.poll(() => existsSync(socket)).toBe(true);
     const { send, drop } = createLocalSyslogSender({ facility: 'AUTH', tag: 'vault', socket }, 5_000);
     await send(lines);
     await drop();
-    await vi.waitFor(() => expect(readFileSync(received, 'utf8').match(/<38>.*vault: \{"n":\d\}/g)).toHaveLength(3));
+    await expect.poll(() => readFileSync(received, 'utf8').match(/<38>.*vault: \{"n":\d\}/g)).toHaveLength(3);
   });
 
   it('fails if there is no local syslog socket', async () => {

@@ -65,7 +65,7 @@ test('lists each request once, newest first, across rotated and compressed files
   const [sinceMs, untilMs] = [Date.parse('2026-03-01T12:00:05Z'), Date.parse('2026-03-01T12:00:07Z')];
   expect(await listRequestIds({ sinceMs, untilMs })).toEqual(expected.filter((id) => /^[45]-/.test(id)));
   expect(await listRequestIds({ displayName: 'dev' })).toEqual([]);
-}, 120_000);
+});
 
 test('pages backwards through a file that spans several search blocks', async () => {
   const trail = await openTrail();
@@ -77,7 +77,7 @@ test('pages backwards through a file that spans several search blocks', async ()
   await trail.close();
   expect(statSync(file).size).toBeGreaterThan(4 * auditSearchBlockBytes);
   expect(await listRequestIds()).toEqual(Array.from({ length: 40 }, (_, n) => String(39 - n)));
-}, 120_000);
+});
 
 test('rejects a malformed or stale cursor', async () => {
   const trail = await openTrail();

@@ -41,7 +41,7 @@ beforeAll(async () => {
     'kv put shared/-address=other.example a=1',
   ])
     await succeed(line);
-}, 60_000);
+});
 afterAll(async () => {
   await node?.close();
   rmSync(home, { recursive: true });

@@ -23,7 +23,6 @@ const change = (config: NodeConfig): NodeConfig => ({
 const resources = new AsyncDisposableStack();
 const cluster = resources.use(await TestCluster.create({ nodes: 3, hasTls: true, isInProcess: true, change }));
 const { directory, nodes } = cluster;
-const patience = { interval: 500 };
 let [balancer, bundleCount] = ['', 0];
 const getNode = (number: number): TestNode => cluster.getNode(number - 1);
 
@@ -39,7 +38,7 @@ beforeAll(async () => {
   const editConfig = (config: string): string => config.replace('mode tcp', 'mode tcp\n    timeout check 30s');
   const haproxy = resources.use(await startHaproxy({ mode: 'passthrough', directory, nodes: backends, editConfig }));
   balancer = `https://${haproxy.http}`;
-}, 120_000);
+});
 
 afterAll(() => resources.disposeAsync());
 
@@ -84,14 +83,14 @@ async function diagnoseEverywhere(serving: readonly TestNode[]): ReturnType<type
     for (const _ of nodes) codes.push((await lockstep(balancer, 'read sys/key-status')).code);
     return codes;
   };
-  await expect.poll(checkEachBackend, patience).toEqual([0, 0, 0]);
+  await expect.poll(checkEachBackend).toEqual([0, 0, 0]);
   const found = await diagnose(balancer);
   for (const { name, http } of serving) expect(await diagnose(http), name).toEqual(found);
   return found;
 }
 
 const waitForFinding = (text: string): Promise<void> =>
-  expect.poll(async () => (await lockstep(getNode(1).http, 'doctor')).out, patience).toContain(text);
+  expect.poll(async () => (await lockstep(getNode(1).http, 'doctor')).out).toContain(text);
 
 async function failLogin(node: TestNode, namespace: string, user: string): Promise<void> {
   await node.call('POST', `${namespace}sys/auth/userpass`, { body: { type: 'userpass' } });
@@ -99,7 +98,7 @@ async function failLogin(node: TestNode, namespace: string, user: string): Promi
   await node.call('POST', `${namespace}auth/userpass/login/${user}`, { body: { password: 'wrong' } });
 }
 
-describe('diagnosis through HAProxy alone', { timeout: 180_000 }, () => {
+describe('diagnosis through HAProxy alone', () => {
   test('finds no fault in a healthy cluster, and notices its first snapshot', async () => {
     await waitForFinding('3 voters, of which 1 more may fail');
     const { doctor, bundle } = await diagnoseEverywhere(nodes);

@@ -8,9 +8,6 @@ import { run } from './program.ts';
 import { createTerminal, runCli } from './run-cli.fixture.ts';
 import { type StubRequest, openTestNode, type StubResponse, type TestNode } from './test-node.fixture.ts';
 
-/** Test timeout that allows `server` and `dev` to load the server package. */
-const serverLoadTimeoutMs = 60_000;
-
 // Runs the CLI against a stub node whose responses each test defines.
 let node: TestNode;
 let requests: StubRequest[] = [];
@@ -152,16 +149,12 @@ describe('usage errors exit with 1 and send no request', () => {
     ['config validate -f /dev/null', 'is not a regular file'],
     ['config validate /dev/null', 'it must be an object'],
     ['dev --dir /dev/null/x', 'the cluster did not start: ENOTDIR'],
-  ])(
-    '%s: %s',
-    async (line, message) => {
-      const result = await lockstep(line);
-      expect(result.err).toContain(message);
-      expect(result).toMatchObject({ code: 1, out: '' });
-      expect(requests).toEqual([]);
-    },
-    serverLoadTimeoutMs,
-  );
+  ])('%s: %s', async (line, message) => {
+    const result = await lockstep(line);
+    expect(result.err).toContain(message);
+    expect(result).toMatchObject({ code: 1, out: '' });
+    expect(requests).toEqual([]);
+  });
 
   test('does not quote stdin in errors', async () => {
     const result = await lockstep('kv put secret/a -', { stdin: '{"password": hunter2}' });

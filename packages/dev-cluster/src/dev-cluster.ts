@@ -77,6 +77,10 @@ export class DevCluster {
     return cluster;
   }
 
+  get caFile(): string {
+    return this.files.caFile;
+  }
+
   get rootToken(): string {
     return this.#rootToken;
   }

@@ -6,7 +6,7 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import type { DevCluster, DevNode } from './dev-cluster.ts';
+import { sendAdminRequest } from './admin-call.ts';
 import { pickPorts } from './free-ports.ts';
 
 /** Exists only in a source checkout, whose dependencies include PostgreSQL. */
@@ -89,17 +89,24 @@ async function stop(child: ChildProcess): Promise<void> {
 }
 
 /** Mounts `database/` with a role `app` whose users can read and write the tables in the `public` schema. */
-export async function enableDatabaseEngine(cluster: DevCluster, database: DevPostgresql): Promise<void> {
-  const node = await cluster.waitForLeader();
-  const mounts = await cluster.call(node, 'GET', 'sys/mounts');
-  if (!('database/' in mounts.body)) await postOrThrow(cluster, node, 'sys/mounts/database', { type: 'database' });
-  await postOrThrow(cluster, node, 'database/config/postgresql', {
+export async function enableDatabaseEngine(
+  cluster: { readonly caFile: string; readonly rootToken: string; waitForLeader(): Promise<{ readonly http: string }> },
+  database: DevPostgresql,
+): Promise<void> {
+  const node = { address: (await cluster.waitForLeader()).http, caFile: cluster.caFile, token: cluster.rootToken };
+  const post = async (path: string, body: { readonly [name: string]: unknown }): Promise<void> => {
+    const { status, text } = await sendAdminRequest({ ...node, method: 'POST', path, body });
+    if (status >= 300) throw new Error(`${path} failed with ${status}: ${text}`);
+  };
+  const mounts = await sendAdminRequest({ ...node, method: 'GET', path: 'sys/mounts' });
+  if (!('database/' in mounts.body)) await post('sys/mounts/database', { type: 'database' });
+  await post('database/config/postgresql', {
     plugin_name: 'postgresql-database-plugin',
     connection_url: `postgresql://{{username}}:{{password}}@127.0.0.1:${database.port}/postgres`,
     ...database.login,
     allowed_roles: 'app',
   });
-  await postOrThrow(cluster, node, 'database/roles/app', {
+  await post('database/roles/app', {
     db_name: 'postgresql',
     creation_statements: [
       `CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}' VALID UNTIL '{{expiration}}'`,
@@ -108,14 +115,4 @@ export async function enableDatabaseEngine(cluster: DevCluster, database: DevPos
     default_ttl: '1h',
     max_ttl: '24h',
   });
-}
-
-async function postOrThrow(
-  cluster: DevCluster,
-  node: DevNode,
-  path: string,
-  body: { readonly [name: string]: unknown },
-): Promise<void> {
-  const response = await cluster.call(node, 'POST', path, body);
-  if (response.status >= 300) throw new Error(`${path} failed with ${response.status}: ${response.text}`);
 }

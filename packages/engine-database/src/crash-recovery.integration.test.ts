@@ -10,7 +10,7 @@ let server: PostgresqlTestServer;
 let engine: EngineHarness;
 beforeAll(async () => {
   server = await startPostgresql();
-}, 60_000);
+});
 afterAll(async () => {
   await engine.close();
   await server.stop();

@@ -10,7 +10,7 @@ let server: PostgresqlTestServer;
 const engines: EngineHarness[] = [];
 beforeAll(async () => {
   server = await startPostgresql();
-}, 60_000);
+});
 afterEach(async () => {
   for (const engine of engines.splice(0)) await engine.close();
 });

@@ -28,7 +28,7 @@ describe.each(Object.entries(databaseTestServers))('%s', (name, start) => {
   beforeAll(async () => {
     server = await start();
     if (server !== undefined) harness = await EngineFaultHarness.start(server);
-  }, 120_000);
+  });
   afterAll(async () => {
     if (server === undefined) return;
     await harness.stop();
@@ -38,20 +38,16 @@ describe.each(Object.entries(databaseTestServers))('%s', (name, start) => {
   const cases = Object.entries(changes).flatMap(([change, run]) =>
     Object.entries(faultScenarios).map(([what, scenario]) => ({ change, what, run, disturbance: scenario })),
   );
-  test.for(cases)(
-    'while $change, $what',
-    { timeout: 300_000 },
-    async ({ change, run, disturbance: scenario }, context) => {
-      if (server === undefined) context.skip(`${name} is not installed`);
-      const first = change === Object.keys(changes)[0] ? 1 : harness.connectingSteps;
-      for (let step = first; step <= stepsMax; step++) {
-        const isMet = await harness.runWithFault(run, scenario, step);
-        await harness.settle();
-        await harness.check();
-        await harness.clear();
-        if (!isMet) return;
-      }
-      expect.unreachable();
-    },
-  );
+  test.for(cases)('while $change, $what', async ({ change, run, disturbance: scenario }, context) => {
+    if (server === undefined) context.skip(`${name} is not installed`);
+    const first = change === Object.keys(changes)[0] ? 1 : harness.connectingSteps;
+    for (let step = first; step <= stepsMax; step++) {
+      const isMet = await harness.runWithFault(run, scenario, step);
+      await harness.settle();
+      await harness.check();
+      await harness.clear();
+      if (!isMet) return;
+    }
+    expect.unreachable();
+  });
 });

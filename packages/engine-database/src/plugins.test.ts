@@ -42,7 +42,7 @@ test('leases, renews and drops accounts through a script plugin', async () => {
     await engine.close();
     await ledger.stop();
   }
-}, 30_000);
+});
 
 test('issues RSA key and client certificate credentials through a Vault plugin', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-keyed-'));
@@ -101,4 +101,4 @@ test('issues RSA key and client certificate credentials through a Vault plugin',
     await system.stop();
     rmSync(folder, { recursive: true });
   }
-}, 120_000);
+});

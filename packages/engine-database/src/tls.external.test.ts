@@ -112,7 +112,7 @@ describe.each(Object.entries(servers))('%s', (name, start) => {
     server = await start({ ...(await trustedCa.issue('server')), ca: trustedCa.certificate });
     client = await trustedCa.issue('lockstep');
     engine = tryEngine(database, { random: randomBytes, startMs: Date.now() });
-  }, 120_000);
+  });
   afterAll(async () => {
     await engine.close();
     await server?.stop();

@@ -60,24 +60,20 @@ async function importKey(name: string, type: string, key: KeyObject | Buffer): P
 const curves = ['secp256k1', 'brainpoolp256r1', 'brainpoolp384r1', 'brainpoolp512r1'].map((curve) => `ecdsa-${curve}`);
 const signers = ['ed448', ...curves, 'slh-dsa-sha2-128f'];
 
-test.each(signers)(
-  'a rotated %s key still signs after a restore and after an import',
-  async (type) => {
-    const name = await create(type);
-    await write(`keys/${name}/rotate`);
-    await write(`restore/${name}-restored`, await read(`backup/${name}`));
-    await importKey(`${name}-imported`, type, createPrivateKey(await exportKey(`signing-key/${name}`, 'pem')));
-    await write(`keys/${name}-public/import`, { type, public_key: await exportKey(`public-key/${name}`, 'pem') });
-    for (const signer of [name, `${name}-restored`, `${name}-imported`]) {
-      const signature = String((await write(`sign/${signer}`, { input }))['signature']).replace(':v2:', ':v1:');
-      const batch_input = [input, ''].map((message) => ({ input: message, signature }));
-      expect(await write(`verify/${name}-public`, { batch_input })).toMatchObject({
-        batch_results: [{ valid: true }, { valid: false }],
-      });
-    }
-  },
-  30_000,
-);
+test.each(signers)('a rotated %s key still signs after a restore and after an import', async (type) => {
+  const name = await create(type);
+  await write(`keys/${name}/rotate`);
+  await write(`restore/${name}-restored`, await read(`backup/${name}`));
+  await importKey(`${name}-imported`, type, createPrivateKey(await exportKey(`signing-key/${name}`, 'pem')));
+  await write(`keys/${name}-public/import`, { type, public_key: await exportKey(`public-key/${name}`, 'pem') });
+  for (const signer of [name, `${name}-restored`, `${name}-imported`]) {
+    const signature = String((await write(`sign/${signer}`, { input }))['signature']).replace(':v2:', ':v1:');
+    const batch_input = [input, ''].map((message) => ({ input: message, signature }));
+    expect(await write(`verify/${name}-public`, { batch_input })).toMatchObject({
+      batch_results: [{ valid: true }, { valid: false }],
+    });
+  }
+});
 
 test('Ed448 returns the signature of RFC 8032 §7.4', async () => {
   const key = hex(

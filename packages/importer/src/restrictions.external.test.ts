@@ -4,7 +4,7 @@ import { openHttpNodeConnectionPool } from '@lockstep/client/http-exchange';
 import { type ReferenceServer, startOpenBaoIfInstalled } from '@lockstep/test/support/reference-server';
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
 import type { TestNode } from '@lockstep/test/support/cluster/test-node';
-import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { importIdentity } from './identity.ts';
 import { importLoginMfa } from './login-mfa.ts';
 import { importMounts } from './mounts.ts';
@@ -15,7 +15,6 @@ import { createMigrationClient, ResponseError, type MigrationClient, getStringFi
 import { switchOverMount } from './switch-over.ts';
 
 // Runs against a real OpenBao and a real node. Each restriction is set only in OpenBao.
-vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
 let old: ReferenceServer | undefined;
 let node: TestNode;
 let source: MigrationClient;

@@ -4,7 +4,7 @@ import { openHttpNodeConnectionPool } from '@lockstep/client/http-exchange';
 import { type ReferenceServer, startOpenBaoIfInstalled } from '@lockstep/test/support/reference-server';
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
 import type { TestNode } from '@lockstep/test/support/cluster/test-node';
-import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { importIdentity } from './identity.ts';
 import { importIssuers } from './keys.ts';
 import { importMounts } from './mounts.ts';
@@ -16,7 +16,6 @@ import { switchOverMount } from './switch-over.ts';
 
 // Tests migrating a mount from a real OpenBao to a real node. Clients write at the worst moment: after the final copy,
 // but before the node takes over the mount.
-vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
 let old: ReferenceServer | undefined;
 let node: TestNode;
 let source: MigrationClient;

@@ -73,7 +73,7 @@ it('closes when its reader only repeats earlier reads', async () => {
   const view = await state.openView('a test');
   view.restartStallTimer(1_000);
   const reread = (): Promise<string> => view.read(0).then(() => 'open', String);
-  await expect.poll(reread, { timeout: 10_000 }).toContain('stopped a test: its reader made no progress for 1s');
+  await expect.poll(reread).toContain('stopped a test: its reader made no progress for 1s');
 });
 
 it('closes when the disk is almost full, and does not open until there is space', async () => {

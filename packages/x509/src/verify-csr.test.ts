@@ -355,7 +355,7 @@ describe('parses a CSR', () => {
     expect(back.output).toMatch(/verify OK/);
   });
 
-  test('with arbitrary alternative names', { timeout: 120_000 }, async () => {
+  test('with arbitrary alternative names', async () => {
     const names = fc.record({
       dns: fc.uniqueArray(fc.domain(), { maxLength: 4 }),
       emails: fc.uniqueArray(fc.emailAddress(), { maxLength: 2 }),

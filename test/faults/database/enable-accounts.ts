@@ -1,7 +1,7 @@
 import type { LoginConfig } from '@lockstep/client/authenticated-client';
-import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { type DevPostgresql, enableDatabaseEngine } from '@lockstep/dev-cluster/dev-postgresql';
 import pg from 'pg';
+import type { TestCluster } from '../../support/cluster/test-cluster.ts';
 
 export const testTableName = 'orders';
 
@@ -16,7 +16,7 @@ path "sys/leases/revoke" { capabilities = ["update"] }
  * Returns an AppRole login that may request these credentials.
  */
 export async function setUpDatabaseCredentials(
-  cluster: DevCluster,
+  cluster: TestCluster,
   postgresql: DevPostgresql,
   shortTtlSeconds: number,
 ): Promise<LoginConfig> {
@@ -28,7 +28,7 @@ export async function setUpDatabaseCredentials(
   await enableDatabaseEngine(cluster, postgresql);
   const node = await cluster.waitForLeader();
   const post = async (path: string, body: { readonly [name: string]: unknown }): Promise<string> => {
-    const response = await cluster.call(node, 'POST', path, body);
+    const response = await node.call('POST', path, { body });
     if (response.status >= 300) throw new Error(`${path} failed with ${response.status}: ${response.text}`);
     return response.text;
   };

@@ -18,4 +18,4 @@ test('denies revoked access on every node, including paused and lagging ones, fo
   const tallies = [...result.tallies.values()];
   const sum = (name: 'asked' | 'denied'): number => tallies.reduce((total, tally) => total + tally[name], 0);
   expect(sum('denied')).toBeGreaterThan(sum('asked') * 0.9);
-}, 120_000);
+});

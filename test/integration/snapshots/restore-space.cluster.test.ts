@@ -50,7 +50,7 @@ async function freeDisk(node: TestNode): Promise<void> {
 }
 
 test.each([
-  ['the leader', findLeader, () => /^not enough disk space for .* enlarge the volume/],
+  ['the leader', () => cluster.waitForLeader(), () => /^not enough disk space for .* enlarge the volume/],
   ['one follower', findFollower, (name: string) => new RegExp(`^node ${name}: not enough disk .*nothing was changed$`)],
 ])('refuses a restore if %s lacks space, and keeps serving', async (what, find, message) => {
   const short = await find();

@@ -46,7 +46,7 @@ test('stays linearizable and makes progress through ten minutes of random pauses
   expect(simulatedMs).toBeGreaterThanOrEqual(600_000);
   expect(counts.applied).toBeGreaterThan(500);
   expect(counts.read).toBeGreaterThan(500);
-}, 120_000);
+});
 
 test.each([
   ['stays down', () => undefined],

@@ -44,7 +44,7 @@ test('keeps every line and the hash chain intact across rotation and compression
   for (let round = 0; round < 40; round++)
     await Promise.all(Array.from({ length: 50 }, (_, n) => trail.record('request', `"n":${round * 50 + n}`)));
   // Wait for background compression to finish.
-  await expect.poll(() => names().filter((name) => !name.endsWith('.gz')), { timeout: 15_000 }).toEqual(['audit.log']);
+  await expect.poll(() => names().filter((name) => !name.endsWith('.gz'))).toEqual(['audit.log']);
   await trail.close();
   const files = names().map((name) => join(folder, name));
   expect(files.length).toBeGreaterThan(10);
@@ -56,7 +56,7 @@ test('keeps every line and the hash chain intact across rotation and compression
     problemCount: 0,
   });
   expect(failures).toEqual([]);
-}, 30_000);
+});
 
 test('rotates by age and on reopen, but never rotates an empty file', async () => {
   const writer = await openFileWriter(file, { rotation: rules({ maxAgeMs: 1000 }) });

@@ -10,7 +10,7 @@ import { type TestLdapServer, startLdapServer } from './slapd.fixture.ts';
 let directory: TestLdapServer | undefined;
 beforeAll(async () => {
   directory = await startLdapServer();
-}, 60_000);
+});
 afterAll(async () => await directory?.stop());
 
 const invalidCredentials = { code: 'invalid-input', message: 'invalid username or password' };

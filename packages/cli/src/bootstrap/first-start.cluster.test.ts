@@ -25,7 +25,6 @@ type Name = (typeof names)[number];
 const processes = new Map<Name, ChildProcess>();
 const addresses = new Map<Name, string>();
 const environment = { MIA_PASSWORD: 'change-me-soon', SHOP_PASSWORD: 'canary-shop' };
-const withinMs = 120_000;
 
 const page = readFileSync(new URL('../../../../docs/operations/cluster-file.md', import.meta.url), 'utf8');
 const example = /```yaml\n(?<file>[\s\S]*?)```/.exec(page)?.groups?.['file'] ?? '';
@@ -83,7 +82,6 @@ async function until(description: string, condition: () => boolean | Promise<boo
   const logs = (): string => names.map((name) => readLog(name).slice(-2_000)).join('\n');
   await expect
     .poll(async () => ((await condition()) ? description : `${description}: not yet\n${logs()}`), {
-      timeout: withinMs,
       interval: 100,
     })
     .toBe(description);
@@ -106,9 +104,7 @@ async function lockstep(
   return { code, out, err };
 }
 
-test('does not bootstrap if an attacker relays the other nodes’ ports to the first node', {
-  timeout: withinMs,
-}, async () => {
+test('does not bootstrap if an attacker relays the other nodes’ ports to the first node', async () => {
   const portOf = (name: Name): number => Number(new URL(addresses.get(name) ?? '').port);
   const relays = names
     .slice(1)
@@ -126,7 +122,7 @@ test('does not bootstrap if an attacker relays the other nodes’ ports to the f
   expect(readLog('node-1')).not.toContain('bootstrapping');
 });
 
-test('the other nodes finish the setup if the bootstrap node is killed', { timeout: withinMs }, async () => {
+test('the other nodes finish the setup if the bootstrap node is killed', async () => {
   // Make the last resource in the cluster file invalid, so that the first-start setup cannot finish yet.
   writeFileSync(
     file,
@@ -153,7 +149,7 @@ test('the other nodes finish the setup if the bootstrap node is killed', { timeo
     expect((await lockstep(name, 'write', '-force', 'sys/init')).err).toMatch(/initializes itself/);
 });
 
-test('every node serves the declared resources to a declared user', { timeout: withinMs }, async () => {
+test('every node serves the declared resources to a declared user', async () => {
   await until('node-3 serves', async () => (await lockstep('node-3', 'status')).code === 0);
   const login = await lockstep(
     'node-3',
@@ -177,7 +173,7 @@ async function areAllVoters(): Promise<boolean> {
   return names.every((name) => new RegExp(`${name} +voter`).test(out));
 }
 
-test('detects and reverts a manual change', { timeout: withinMs }, async () => {
+test('detects and reverts a manual change', async () => {
   await lockstep('node-1', 'delete', 'pki/roles/web');
   expect(await lockstep('node-3', 'drift', '-f', file)).toMatchObject({
     code: 2,
@@ -187,9 +183,7 @@ test('detects and reverts a manual change', { timeout: withinMs }, async () => {
   expect((await lockstep('node-1', 'drift', '-f', file)).code).toBe(0);
 });
 
-test('a bootstrap node that lost its disk creates no second cluster, and rejoins once its old member is removed', {
-  timeout: withinMs,
-}, async () => {
+test('a bootstrap node that lost its disk creates no second cluster, and rejoins once its old member is removed', async () => {
   await kill('node-1');
   rmSync(join(home, 'node-1'), { recursive: true });
   rmSync(join(home, 'node-1.log'));

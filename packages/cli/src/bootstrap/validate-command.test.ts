@@ -5,12 +5,11 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from '../program.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-validate-'));
-const serverLoadTimeoutMs = 60_000;
 beforeAll(async () => {
   writeFileSync(join(folder, 'key'), 'k'.repeat(32), { mode: 0o600 });
   writeFileSync(join(folder, 'short-key'), 'canary', { mode: 0o600 });
   await validate(['mounts: {}']);
-}, serverLoadTimeoutMs);
+});
 afterAll(() => rmSync(folder, { recursive: true }));
 
 /** Validates the texts as the files `0.yaml`, `1.yaml` and so on. */

@@ -7,7 +7,6 @@ import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 
 // The tests run in order: node-3 stops, and then rejoins with a new data directory and its old audit file.
 const cluster = await TestCluster.create({ nodes: 0 });
-const timeout = 180_000;
 let first: TestNode;
 let second: TestNode;
 let third: TestNode;
@@ -17,7 +16,7 @@ beforeAll(async () => {
   [second, third] = [await cluster.createNode('node-2'), await cluster.createNode('node-3')];
   await second.joinThrough(first);
   await third.joinThrough(first);
-}, timeout);
+});
 afterAll(() => cluster.close());
 
 /** Runs an `audit` command against node-2, which is not the leader. */
@@ -35,7 +34,7 @@ async function audit(...args: readonly string[]) {
   return { code, ...result };
 }
 
-test('searches every node, in pages ordered by time', { timeout }, async () => {
+test('searches every node, in pages ordered by time', async () => {
   const sent = [first, third, third, second, first, second, third].map((node, n) => {
     return { node, path: `sys/policies/acl/p${n}` };
   });
@@ -46,7 +45,7 @@ test('searches every node, in pages ordered by time', { timeout }, async () => {
     await expect.poll(() => Date.now(), { interval: 1 }).toBeGreaterThan(doneMs);
   }
   const query = 'sys/audit-query?path=sys/policies/acl/p*&limit=2';
-  await expect.poll(() => second.data('GET', query), { timeout: 30_000 }).toMatchObject({ failed_nodes: [] });
+  await expect.poll(() => second.data('GET', query)).toMatchObject({ failed_nodes: [] });
   const found: unknown[] = [];
   let after = '';
   do {
@@ -60,14 +59,14 @@ test('searches every node, in pages ordered by time', { timeout }, async () => {
   expect([code, out.match(/ node-\d /g)]).toEqual([0, [' node-3 ', ' node-3 ', ' node-3 ']]);
 });
 
-test('names a node that is down, and returns the results of the others', { timeout }, async () => {
+test('names a node that is down, and returns the results of the others', async () => {
   await third.process.stop();
   const { code, out, err } = await audit('query', '--path', 'sys/policies/acl/p*');
   expect([code, out.match(/acl\/p\d/g)]).toEqual([2, ['acl/p0', 'acl/p3', 'acl/p4', 'acl/p5']]);
   expect(err).toMatch(/^WARNING! node-3 was not searched: the node (is unreachable|did not respond)\n$/);
 });
 
-test('verifies a log that spans a replaced data disk, and still detects tampering', { timeout }, async () => {
+test('verifies a log that spans a replaced data disk, and still detects tampering', async () => {
   const node = third;
   const readLines = ({ folder }: TestNode): string[] =>
     readFileSync(join(folder, 'audit.log'), 'utf8').split(/(?<=\n)/);

@@ -39,7 +39,7 @@ async function runCli(args: readonly string[], environment: { readonly [name: st
 const extract = (bundle: string, pattern: string): string =>
   execFileSync('tar', ['-xzOf', bundle, '--wildcards', `lockstep-debug/${pattern}`], { encoding: 'utf8' });
 
-describe('diagnostic commands', { timeout: 90_000 }, () => {
+describe('diagnostic commands', () => {
   test('monitor streams debug events until another node revokes its token', async () => {
     await nodeAt(0).call('PUT', 'sys/policies/acl/logs', {
       body: { policy: 'path "sys/monitor" { capabilities = ["read"] }' },
@@ -132,7 +132,7 @@ describe('diagnostic commands', { timeout: 90_000 }, () => {
 
   test('without a quorum, the node logs an error, and debug collects health, metrics and the local log', async () => {
     await nodeAt(1).stop();
-    await expect.poll(() => nodeAt(0).logged, { timeout: 60_000 }).toMatch(/"level":"error".*"event":"quorum-lost"/);
+    await expect.poll(() => nodeAt(0).logged).toMatch(/"level":"error".*"event":"quorum-lost"/);
     const [bundle, tokenFile] = [join(directory, 'no-quorum.tar.gz'), join(directory, 'token-for-metrics')];
     writeFileSync(tokenFile, nodeAt(0).metricsToken);
     const local = [`-config=${nodeAt(0).configFile}`, '-log-file=-', `-metrics-token-file=${tokenFile}`];

@@ -49,7 +49,7 @@ beforeAll(async () => {
   node = await startTestNode();
   const { code, err } = await withFile('apply', example);
   if (code !== 0) throw new Error(err);
-}, 60_000);
+});
 afterAll(async () => {
   await node.close();
   rmSync(home, { recursive: true });

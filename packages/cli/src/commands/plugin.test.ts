@@ -46,13 +46,13 @@ test('reports each failed check of a nonconforming plugin', async () => {
     /^FAIL {2}an account can log in only with its password and only until it is dropped\n {6}the plugin does not implement createUser$/m,
   );
   expect(out).not.toContain('database_plugins');
-}, 30_000);
+});
 
 test.for([
   ['js', `import 'events'; export const plugin = { verify: () => void require('net') };`],
   ['mts', 'export const plugin: object = { verify() {} };'],
   ['cts', `require('@lockstep/database-plugin/define'); exports.plugin = { verify(): void {} };`],
-] as const)('checks plugin.%s', { timeout: 30_000 }, async ([extension, source]) => {
+] as const)('checks plugin.%s', async ([extension, source]) => {
   await plugin('new', extension);
   rmSync(join(home, extension, 'plugin.ts'));
   writeFileSync(join(home, extension, `plugin.${extension}`), source);

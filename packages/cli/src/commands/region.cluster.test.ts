@@ -9,19 +9,17 @@ import { type CliResult, createTerminal, runCli } from '../run-cli.fixture.ts';
 
 // Tests the API and commands of regions against node processes. Faults during a switch are tested in the simulator.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-regions-'));
-const timeoutMs = 180_000;
-const polling = { timeout: 60_000, interval: 200 };
 let cluster: TestCluster;
 
 beforeAll(async () => {
   const regions = ['east', 'east', 'west', 'west'];
   const config = { directory, nodes: regions.length, regions, hasTls: true, hasKv: true };
   cluster = await TestCluster.start(config);
-}, timeoutMs);
+});
 afterAll(async () => {
   await cluster?.stop();
   rmSync(directory, { recursive: true, force: true });
-}, timeoutMs);
+});
 
 const getNode = (number: number): TestNode => cluster.nodes[number - 1] ?? expect.unreachable();
 
@@ -50,7 +48,7 @@ async function listVoters(): Promise<readonly string[]> {
   return members.flatMap(({ name, role }) => (role === 'voter' ? name : [])).sort();
 }
 
-describe('a cluster in two regions', { timeout: timeoutMs }, () => {
+describe('a cluster in two regions', () => {
   test('shows its regions', async () => {
     const { out } = await lockstep('region status');
     expect(out).toMatch(/^east +primary +2 of 2/m);
@@ -64,7 +62,7 @@ describe('a cluster in two regions', { timeout: timeoutMs }, () => {
       performance: { mode: 'disabled' },
     });
     await expect
-      .poll(() => readWithoutToken(3, 'sys/replication/dr/status'), polling)
+      .poll(() => readWithoutToken(3, 'sys/replication/dr/status'))
       .toMatchObject({ mode: 'secondary', state: 'stream-wals' });
     expect(await readWithoutToken(3, 'sys/health')).toMatchObject({ replication_dr_mode: 'secondary', region: 'west' });
   });
@@ -106,7 +104,7 @@ describe('a cluster in two regions', { timeout: timeoutMs }, () => {
     expect(await lockstep('kv put secret/app a=1')).toMatchObject({ code: 0 });
     const readMetrics = async (): Promise<string> =>
       (await (await cluster.waitForLeader()).call('GET', 'sys/metrics')).text;
-    await expect.poll(readMetrics, polling).toContain('lockstep_region_reachable_members{region="west"} 0');
+    await expect.poll(readMetrics).toContain('lockstep_region_reachable_members{region="west"} 0');
     expect(await readMetrics()).toMatch(/^lockstep_region_lag_seconds\{region="west"\} [1-9]/m);
     expect(await lockstep('region switch west -dry-run')).toMatchObject({
       code: 2,

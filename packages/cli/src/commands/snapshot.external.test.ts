@@ -149,7 +149,7 @@ test('snapshot test restores a snapshot into a temporary node', async () => {
   const refused = await lockstep(['snapshot', 'test', `--config=${other}`, file]);
   expect([refused.code, refused.err]).toEqual([2, expect.stringMatching(/seals that this node can't open/)]);
   await real.close();
-}, 120_000);
+});
 
 test("restore --path restores only the given paths, with the caller's permissions", async () => {
   const real = await startTestNode();
@@ -225,7 +225,7 @@ test("restore --path restores only the given paths, with the caller's permission
     err: expect.stringContaining("can't be restored by itself"),
   });
   await real.close();
-}, 180_000);
+});
 
 describe('save', () => {
   test('does not overwrite an existing file', async () => {

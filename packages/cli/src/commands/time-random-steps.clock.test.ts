@@ -22,23 +22,19 @@ import { pickRandom, waitUntil } from '@lockstep/test/support/wait';
 const errorsMs = [-4 * yearMs, -9 * hourMs, 0, 120_000, 9 * hourMs, yearMs / 5, 2.6 * yearMs, 4 * yearMs];
 const stepsPerRun = 12;
 
-test.each([1, 2, 3, 4, 5, 6, 7, 8])(
-  'keeps every CA key, and recovers with one command (seed %d)',
-  { timeout: 600_000 },
-  async (seed) => {
-    await using cluster = await startPkiCluster(3);
-    const root = await run(cluster, 'read -field=certificate pki-root/cert/ca');
-    const tokens = await takeRandomSteps(cluster, createSeededRandom(seed));
-    setClocks(cluster, 0);
-    await rewind(cluster);
-    await waitForValidCertificate(cluster, root);
-    const fresh = await run(cluster, 'token create -field=token -policy=default -ttl=10m');
-    expect(await accepts(cluster, fresh)).toBe(true);
-    cluster.advance(11 * 60_000);
-    await waitUntil(async () => !(await accepts(cluster, fresh)));
-    for (const token of tokens) expect(await accepts(cluster, token)).toBe(false);
-  },
-);
+test.each([1, 2, 3, 4, 5, 6, 7, 8])('keeps every CA key, and recovers with one command (seed %d)', async (seed) => {
+  await using cluster = await startPkiCluster(3);
+  const root = await run(cluster, 'read -field=certificate pki-root/cert/ca');
+  const tokens = await takeRandomSteps(cluster, createSeededRandom(seed));
+  setClocks(cluster, 0);
+  await rewind(cluster);
+  await waitForValidCertificate(cluster, root);
+  const fresh = await run(cluster, 'token create -field=token -policy=default -ttl=10m');
+  expect(await accepts(cluster, fresh)).toBe(true);
+  cluster.advance(11 * 60_000);
+  await waitUntil(async () => !(await accepts(cluster, fresh)));
+  for (const token of tokens) expect(await accepts(cluster, token)).toBe(false);
+});
 
 /** Checks the keys after each step. Returns tokens of ten minutes that were issued on the way. */
 async function takeRandomSteps(cluster: TestCluster, random: () => number): Promise<readonly string[]> {

@@ -26,7 +26,7 @@ async function restartWithError(cluster: TestCluster, errorMs: number): Promise<
   await waitUntil(async () => (await issue(cluster)).length > 0);
 }
 
-describe('a wrong clock', { timeout: 120_000 }, () => {
+describe('a wrong clock', () => {
   test('does not move the time of a running node', async () => {
     await using cluster = await startPkiCluster(1);
     const token = await createToken(cluster, '-ttl=1h');

@@ -24,7 +24,7 @@ beforeAll(async () => {
   await write('auth/token/roles/child', { allowed_policies: ['web'] });
   await write('auth/token/roles/orphan', { allowed_policies: ['web'], orphan: true });
   adminToken = auth.client_token;
-}, 60_000);
+});
 afterAll(() => node.close());
 
 async function createToken(options: string): Promise<{ readonly warning: string; readonly isAdmin: boolean }> {

@@ -37,37 +37,33 @@ test.for([
   ['bash', 'bash --norc -i', 'source <(lockstep completion bash)'],
   ['zsh', 'zsh -f -i', 'autoload -U compinit; compinit -u; source <(lockstep completion zsh)'],
   ['fish', 'fish --no-config -i', 'set fish_autosuggestion_enabled 0; lockstep completion fish | source'],
-] as const)(
-  '%s completes commands, values, paths and files',
-  { timeout: timeoutMs },
-  async ([name, command, setUp], context) => {
-    if (spawnSync(name, ['--version']).status !== 0) context.skip(`${name} is not installed`);
-    const env = {
-      PATH: `${home}:${process.env['PATH']}`,
-      HOME: home,
-      TERM: 'vt100',
-      VAULT_CLIENT_TIMEOUT: '60',
-      VAULT_ADDR: `http://${node.address}`,
-    };
-    const shell = spawn('script', ['--quiet', '--command', command, '/dev/null'], {
-      cwd: home,
-      env,
-      timeout: timeoutMs,
-    });
-    let output = '';
-    shell.stdout.on('data', (chunk) => (output += String(chunk)));
-    const lines = [
-      setUp,
-      'lockstep kv rollb\t-format=y\tsec\tx\t',
-      'lockstep policy fmt -ca-cert=we\t we\t',
-      // The quote after the tab closes the word if bash has no candidate.
-      ...(name === 'bash' ? ['lockstep kv get "secret/q/\t #"'] : []),
-      'exit',
-    ];
-    shell.stdin.write(lines.map((line) => `${line}\n`).join(''));
-    await once(shell, 'close');
-    expect(output).toContain(`<kv><rollback><-format=yaml><secret/${hostileName}>`);
-    expect(output).toContain('<policy><fmt><-ca-cert=web.hcl><web.hcl>');
-    expect(existsSync(join(home, 'injected'))).toBe(false);
-  },
-);
+] as const)('%s completes commands, values, paths and files', async ([name, command, setUp], context) => {
+  if (spawnSync(name, ['--version']).status !== 0) context.skip(`${name} is not installed`);
+  const env = {
+    PATH: `${home}:${process.env['PATH']}`,
+    HOME: home,
+    TERM: 'vt100',
+    VAULT_CLIENT_TIMEOUT: '60',
+    VAULT_ADDR: `http://${node.address}`,
+  };
+  const shell = spawn('script', ['--quiet', '--command', command, '/dev/null'], {
+    cwd: home,
+    env,
+    timeout: timeoutMs,
+  });
+  let output = '';
+  shell.stdout.on('data', (chunk) => (output += String(chunk)));
+  const lines = [
+    setUp,
+    'lockstep kv rollb\t-format=y\tsec\tx\t',
+    'lockstep policy fmt -ca-cert=we\t we\t',
+    // The quote after the tab closes the word if bash has no candidate.
+    ...(name === 'bash' ? ['lockstep kv get "secret/q/\t #"'] : []),
+    'exit',
+  ];
+  shell.stdin.write(lines.map((line) => `${line}\n`).join(''));
+  await once(shell, 'close');
+  expect(output).toContain(`<kv><rollback><-format=yaml><secret/${hostileName}>`);
+  expect(output).toContain('<policy><fmt><-ca-cert=web.hcl><web.hcl>');
+  expect(existsSync(join(home, 'injected'))).toBe(false);
+});

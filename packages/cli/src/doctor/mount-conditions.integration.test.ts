@@ -6,7 +6,6 @@ import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from '../program.ts';
 
-const patience = { timeout: 20_000 };
 const unreachable = { endpoint_url: 'https://127.0.0.1:1/', defer_bundle_fetch: true };
 const trustDomain = { trust_domain: 'example.org', jwt_signing_algorithm: 'ES256' };
 let node: TestNode;
@@ -34,9 +33,7 @@ async function scrape(): Promise<readonly string[]> {
   return (text.match(/^lockstep_(mount_conditions|spiffe_rotations)\S+ [^0].*/gm) ?? []).toSorted();
 }
 
-test('reports blocked rotations in a namespace until they recover or the mount is disabled', {
-  timeout: 60_000,
-}, async () => {
+test('reports blocked rotations in a namespace until they recover or the mount is disabled', async () => {
   await write('sys/namespaces/shop');
   for (const [path, type] of Object.entries({ top: 'pki', pki: 'pki', spiffe: 'spiffe' }))
     await write(`shop/sys/mounts/${path}`, { type });
@@ -50,7 +47,7 @@ test('reports blocked rotations in a namespace until they recover or the mount i
 
   for (const mount of ['pki', 'spiffe']) await node.call('DELETE', `shop/top/delegations/${mount}`);
   node.advance(61_000);
-  await expect.poll(scrape, patience).toEqual(['lockstep_mount_conditions{condition="rotation-blocked"} 2']);
+  await expect.poll(scrape).toEqual(['lockstep_mount_conditions{condition="rotation-blocked"} 2']);
   const report = await lockstep('doctor');
   for (const mount of ['pki', 'spiffe']) expect(report).toContain(`shop/${mount}/rotation: the CA can't rotate`);
   expect(await lockstep('read shop/spiffe/rotation')).toContain('no delegation');
@@ -60,14 +57,14 @@ test('reports blocked rotations in a namespace until they recover or the mount i
   await write('shop/pki/config/rotation', { parent: 'external' });
   await write('shop/pki/rotation/start');
   node.advance(61_000);
-  await expect.poll(scrape, patience).toEqual(['lockstep_mount_conditions{condition="awaiting-signature"} 1']);
+  await expect.poll(scrape).toEqual(['lockstep_mount_conditions{condition="awaiting-signature"} 1']);
 
   await node.call('DELETE', 'shop/sys/mounts/pki');
   const scrapeLater = (): Promise<readonly string[]> => {
     node.advance(30_000);
     return scrape();
   };
-  await expect.poll(scrapeLater, patience).toEqual([]);
+  await expect.poll(scrapeLater).toEqual([]);
 });
 
 test('reports the stage of a SPIFFE mount, and the bundles that cannot be fetched', async () => {
@@ -78,9 +75,7 @@ test('reports the stage of a SPIFFE mount, and the bundles that cannot be fetche
   await write('spiffe/federation/partner.example', unreachable);
   await write('auth/spiffe/config', { trust_domain: 'partner.example', profile: 'https_web_bundle', ...unreachable });
   const active = 'lockstep_spiffe_rotations{state="active"} 1';
-  await expect
-    .poll(scrape, patience)
-    .toEqual(['lockstep_mount_conditions{condition="bundle-refresh-failed"} 2', active]);
+  await expect.poll(scrape).toEqual(['lockstep_mount_conditions{condition="bundle-refresh-failed"} 2', active]);
   const report = await lockstep('doctor');
   expect(report).toContain('the CA of spiffe/ rotates; the next step is prepare');
   for (const path of ['spiffe/federation/partner.example', 'auth/spiffe/config'])

@@ -4,10 +4,9 @@ import { VaultApi } from '@lockstep/test/support/migration/mount-scenario.fixtur
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
 import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { type ReferenceServer, startOpenBaoIfInstalled } from '@lockstep/test/support/reference-server';
-import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { runImportCommand } from './run-import.fixture.ts';
 
-vi.setConfig({ testTimeout: 180_000, hookTimeout: 120_000 });
 let old: ReferenceServer | undefined;
 let node: TestNode;
 let source: VaultApi;
@@ -148,7 +147,7 @@ test('an entity or alias that was deleted here stays deleted, and a different en
 
 test('the dry run, the import and the switch each report a deleted version', async () => {
   await source.mount('history', 'kv-v2');
-  await vi.waitFor(() => source.write('history/data/a', { data: { n: 1 } }), 30_000);
+  await expect.poll(() => source.write('history/data/a', { data: { n: 1 } }).then(() => true)).toBe(true);
   await source.request('DELETE', 'history/data/a');
   await runImport('vault --forward');
   for (const args of ['--dry-run', '--raw', '--switch'])

@@ -3,10 +3,9 @@ import { VaultApi } from '@lockstep/test/support/migration/mount-scenario.fixtur
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
 import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { type ReferenceServer, startOpenBaoIfInstalled } from '@lockstep/test/support/reference-server';
-import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { runImportCommand } from './run-import.fixture.ts';
 
-vi.setConfig({ testTimeout: 180_000, hookTimeout: 120_000 });
 let old: ReferenceServer | undefined;
 let node: TestNode;
 let source: VaultApi;
@@ -35,7 +34,7 @@ test('a switched mount that the source moves is imported again only by name', as
   for (const args of ['', '--switch --all']) await runImport(args);
   await cluster.request('DELETE', 'auth/apps/role/a');
   await source.write('sys/remount', { from: 'auth/apps', to: 'auth/retired' });
-  await vi.waitFor(() => source.read('auth/retired/role/a'), 30_000);
+  await expect.poll(() => source.read('auth/retired/role/a').then(() => true)).toBe(true);
   for (const args of ['', '--forward', '--switch --all'])
     expect
       .soft(await runImport(args), args)
@@ -83,10 +82,12 @@ test('--switch --all names a namespace, a switch there stops a running import, a
   await runImport('--from-namespace shop --switch --all');
   const late = { body: { n: 1 }, headers: { 'X-Lockstep-Import': 'true' } };
   expect.soft((await node.call('POST', 'shop/kv/a', late)).text).toContain('is switched');
-  await vi.waitFor(async () => {
-    await source.request('DELETE', 'sys/namespaces/shop');
-    await expect(source.read('sys/namespaces/shop')).rejects.toThrow(/404/);
-  }, 30_000);
+  await expect
+    .poll(async () => {
+      await source.request('DELETE', 'sys/namespaces/shop');
+      return await source.read('sys/namespaces/shop').then(() => 'exists', String);
+    })
+    .toMatch(/404/);
   expect((await runImport('--overwrite')).text).toContain('differs sys/namespaces/shop');
   expect(await getStatus('sys/namespaces/shop')).toBe(200);
 });

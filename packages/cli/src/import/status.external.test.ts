@@ -6,11 +6,10 @@ import { type ReferenceServer, startOpenBaoIfInstalled } from '@lockstep/test/su
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
 import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { startStaticRoleDatabase } from '@lockstep/test/support/static-role.fixture';
-import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { run } from '../program.ts';
 
 // Follows one migration from a real OpenBao. Each test leaves the source without dependencies.
-vi.setConfig({ testTimeout: 90_000, hookTimeout: 120_000 });
 const home = mkdtempSync(join(tmpdir(), 'lockstep-import-status-'));
 let started: ReferenceServer | undefined;
 let old: ReferenceServer;

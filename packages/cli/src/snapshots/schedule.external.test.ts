@@ -62,7 +62,7 @@ test('the documented command for a directory saves and tests a snapshot', async 
   let out = '';
   for (const line of commands.filter((item) => !item.includes('s3://'))) out += await lockstep(line);
   expect(out).toMatch(/^saved .*\nverified/);
-}, 120_000);
+});
 
 test('the documented commands for a bucket save, list and restore', async (context) => {
   const server = await startS3(...s3Servers[0]);
@@ -74,8 +74,8 @@ test('the documented commands for a bucket save, list and restore', async (conte
     const [saved = ''] = all(out, /^saved (.*)$/gm);
     const local = line.replace(/https:\S+/, server.options.endpoint).replace(/s3:\S+\.snapshot/, saved);
     // Wait for the next second, because backups are named by the second and are never overwritten.
-    await vi.waitUntil(() => !out.includes(formatBackupName(new Date())), { timeout: 5_000 });
+    await expect.poll(() => out.includes(formatBackupName(new Date()))).toBe(false);
     out += await lockstep(local, node.rootToken);
   }
   expect(out).toMatch(/saved .*\d+ bytes.*snapshot_index/s);
-}, 120_000);
+});

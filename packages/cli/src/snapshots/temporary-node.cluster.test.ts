@@ -95,7 +95,7 @@ test('the temporary node serves only this process, connects to nothing, and leav
   });
   expect([connections, existsSync(left.identity)]).toEqual([0, false]);
   await expect(left.api.call('read', 'sys/health')).rejects.toMatchObject({ status: undefined });
-}, 120_000);
+});
 
 test.each(['SIGINT', 'SIGTERM'] as const)('%s deletes the temporary folder', async (signal) => {
   const script = `const { withTemporaryFolder } = await import('./temporary-folder.ts');

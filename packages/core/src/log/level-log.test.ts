@@ -7,7 +7,7 @@ import { Level } from 'level';
 import { afterEach, describe, expect, test } from 'vitest';
 import { copyOpenLog } from './copy-open-log.fixture.ts';
 import { defaultLogStorageTuning, type LevelLogOptions, type OpenedLog, openLevelLog } from './level-log.ts';
-import { storedEntryBytesMax, syncedIndexSaveIntervalMs } from './limits.ts';
+import { storedEntryBytesMax } from './limits.ts';
 import {
   createBatch,
   compactLog,
@@ -339,7 +339,7 @@ describe('recovery without corruption', () => {
       const bytes = await readFile(join(directory, 'MARKER'));
       return Math.max(...[32, 4096 + 32].map((at) => (at < bytes.length ? Number(bytes.readBigUInt64LE(at)) : 0)));
     };
-    await expect.poll(readMarkerIndex, { timeout: 50 * syncedIndexSaveIntervalMs, interval: 5 }).toBe(3);
+    await expect.poll(readMarkerIndex, { interval: 5 }).toBe(3);
   });
 });
 
@@ -367,7 +367,7 @@ test('compaction reclaims disk space and keeps later entries', async () => {
     );
   await expect.poll(() => getDirectorySize(directory)).toBeGreaterThan(15_000_000);
   await compactLog(store, createSnapshotMeta(last - 2, 1));
-  await expect.poll(() => getDirectorySize(directory), { timeout: 20_000 }).toBeLessThan(2_000_000);
+  await expect.poll(() => getDirectorySize(directory)).toBeLessThan(2_000_000);
   expect(await readRange(store, { from: last - 1, until: last + 1 })).toMatchObject([
     { index: last - 1 },
     { index: last },

@@ -400,7 +400,7 @@ class StorePair {
   }
 }
 
-test('the LevelDB log matches the in-memory log after any sequence of operations', { timeout: 60_000 }, async () => {
+test('the LevelDB log matches the in-memory log after any sequence of operations', async () => {
   await fc.assert(
     fc.asyncProperty(steps, fc.constantFrom(1, 3, entriesPerLogRecordMax), async (plan, entriesMax) => {
       const directory = await newDirectory();

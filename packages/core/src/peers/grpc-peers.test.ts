@@ -21,7 +21,6 @@ import {
   snapshotChunkBytesMax,
   unauthenticatedPeerConnectionsMax,
 } from './limits.ts';
-import { defaultRaftTimings } from '../clocks/timings.ts';
 import { decodeMessages } from './peer-codec.ts';
 import { encodeHello } from './hello.ts';
 import { encodeMessages } from './peer-codec.ts';
@@ -105,8 +104,7 @@ function connectAll(...nodes: readonly TestNode[]): void {
   for (const { peers } of nodes) peers.setPeers(addresses);
 }
 
-const until = (condition: () => unknown): Promise<unknown> =>
-  expect.poll(condition, { timeout: 8000, interval: 5 }).toBeTruthy();
+const until = (condition: () => unknown): Promise<unknown> => expect.poll(condition, { interval: 5 }).toBeTruthy();
 
 function isConnected(node: TestNode, to: NodeId): boolean {
   const isUp = (direction: string): boolean => {
@@ -474,9 +472,8 @@ describe('gRPC peers', () => {
       () => a.log.some((event) => event.kind === 'connected') && b.log.some((event) => event.kind === 'connected'),
     );
     silent.begin();
-    const pollOptions = { timeout: 6 * defaultRaftTimings.keepaliveMs, interval: 20 };
-    await expect.poll(() => [a.disconnected, b.disconnected], pollOptions).toEqual([[n2], [n1]]);
-  }, 20_000);
+    await expect.poll(() => [a.disconnected, b.disconnected]).toEqual([[n2], [n1]]);
+  });
 
   test('a proposal to a node that can’t be reached is reported as lost; a heartbeat is not', async () => {
     const a = await start(n1);

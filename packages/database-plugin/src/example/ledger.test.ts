@@ -108,4 +108,4 @@ test('fails pending calls and restarts the plugin after a crash or hang', async 
   await expect(list()).rejects.toThrow(/exited \(SIGKILL\)/);
   expect(await list()).toEqual(['alice']);
   await plugin.close();
-}, 30_000);
+});

@@ -17,7 +17,6 @@ afterEach(async () => {
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
-const longTimeout = { timeout: 60_000 };
 const deadline = (): AbortSignal => AbortSignal.timeout(50_000);
 
 function open(file: PluginFile): Database {
@@ -51,18 +50,18 @@ test.each([
   ['exits with an error message', "echo 'no such option' >&2; exit 3", /exited \(exit code 3\): no such option/],
   ['prints a secret environment variable', 'echo "panic: $SETTING" >&2; exit 2', /panic: \[secret\]$/],
   ['prints an endless line', 'exec tr "\\0" a < /dev/zero', /must be 1\|5\|unix/],
-])('rejects an executable that %s', longTimeout, async (_name, script, expectedError) => {
+])('rejects an executable that %s', async (_name, script, expectedError) => {
   const file = writePluginExecutable(join(folder, 'script'), `#!/bin/sh\n${script}\n`);
   const verified = open({ ...file, env: ['SETTING=the-setting'] }).verify(deadline());
   await expect(verified).rejects.toMatchObject({ code: 'unavailable', message: expect.stringMatching(expectedError) });
 });
 
-test('times out if the executable never prints a handshake', longTimeout, async () => {
+test('times out if the executable never prints a handshake', async () => {
   const database = open(writePluginExecutable(join(folder, 'silent'), '#!/bin/sh\nexec sleep 1000\n'));
   await expect(database.verify(AbortSignal.timeout(300))).rejects.toThrow(/did not answer in time/);
 });
 
-test('backs off if the plugin crashes on every start', longTimeout, async () => {
+test('backs off if the plugin crashes on every start', async () => {
   const database = open(writePluginExecutable(join(folder, 'dying'), '#!/bin/sh\nexit 1\n'));
   for (const _ of [1, 2, 3]) await expect(database.verify(deadline())).rejects.toThrow(/exited \(exit code 1\)/);
   await expect(database.verify(deadline())).rejects.toThrow(/exited 3 times in a row, and restarts in \d s/);
@@ -83,14 +82,14 @@ test.each([
     '{ NewUser: (request, _reply, done) => done({ code: 13, details: String(request) + "the-admin-password" }) }',
     /^(?!.*(the-password|the-admin)).*failed: .*\[secret\]/s,
   ],
-])('fails the call and recovers if the plugin %s', longTimeout, async (_name, methods, expectedError) => {
+])('fails the call and recovers if the plugin %s', async (_name, methods, expectedError) => {
   const file = writePluginExecutable(join(folder, 'odd'), await buildFakePluginSource(methods));
   const database = open(file);
   await expect(create(database)).rejects.toThrow(expectedError);
   await database.verify(deadline());
 });
 
-test('times out a call without a response and serves later calls', longTimeout, async () => {
+test('times out a call without a response and serves later calls', async () => {
   const methods = '{ NewUser: () => {}, DeleteUser: (_request, reply) => reply(Buffer.alloc(0)) }';
   const database = open(writePluginExecutable(join(folder, 'mute'), await buildFakePluginSource(methods)));
   await database.dropUser({ username: 'v_1', statements: [] }, deadline());
@@ -98,7 +97,7 @@ test('times out a call without a response and serves later calls', longTimeout, 
   await database.dropUser({ username: 'v_1', statements: [] }, deadline());
 });
 
-test('kills and restarts a hung plugin', longTimeout, async () => {
+test('kills and restarts a hung plugin', async () => {
   const methods = '{ NewUser: () => { for (;;); }, DeleteUser: (_request, reply) => reply(Buffer.alloc(0)) }';
   const database = open(writePluginExecutable(join(folder, 'stuck'), await buildFakePluginSource(methods)));
   await database.verify(deadline());
@@ -106,27 +105,23 @@ test('kills and restarts a hung plugin', longTimeout, async () => {
   await database.dropUser({ username: 'v_1', statements: [] }, deadline());
 });
 
-test(
-  'runs only a regular file that matches the pinned hash and is writable only by its owner',
-  longTimeout,
-  async () => {
-    const file = writePluginExecutable(join(folder, 'pinned'), '#!/bin/sh\nexit 1\n');
-    const expectRejected = async (changed: PluginFile, expectedError: RegExp): Promise<void> =>
-      await expect(open(changed).verify(deadline())).rejects.toThrow(expectedError);
-    await expectRejected(
-      { ...file, sha256: '0'.repeat(64) },
-      /has the SHA-256 [0-9a-f]{64} on this node, and 0{64} is pinned/,
-    );
-    symlinkSync(file.path, join(folder, 'link'));
-    await expectRejected({ ...file, path: join(folder, 'link') }, /is a symbolic link/);
-    await expectRejected({ ...file, path: folder }, /is not a regular file/);
-    await expectRejected({ ...file, path: join(folder, 'missing') }, /can't be read/);
-    chmodSync(file.path, 0o722);
-    await expectRejected(file, /writable by group or others/);
-  },
-);
+test('runs only a regular file that matches the pinned hash and is writable only by its owner', async () => {
+  const file = writePluginExecutable(join(folder, 'pinned'), '#!/bin/sh\nexit 1\n');
+  const expectRejected = async (changed: PluginFile, expectedError: RegExp): Promise<void> =>
+    await expect(open(changed).verify(deadline())).rejects.toThrow(expectedError);
+  await expectRejected(
+    { ...file, sha256: '0'.repeat(64) },
+    /has the SHA-256 [0-9a-f]{64} on this node, and 0{64} is pinned/,
+  );
+  symlinkSync(file.path, join(folder, 'link'));
+  await expectRejected({ ...file, path: join(folder, 'link') }, /is a symbolic link/);
+  await expectRejected({ ...file, path: folder }, /is not a regular file/);
+  await expectRejected({ ...file, path: join(folder, 'missing') }, /can't be read/);
+  chmodSync(file.path, 0o722);
+  await expectRejected(file, /writable by group or others/);
+});
 
-test('kills the plugin when the node is killed', longTimeout, async () => {
+test('kills the plugin when the node is killed', async () => {
   const path = join(folder, 'orphan');
   const file = writePluginExecutable(path, '#!/bin/sh\necho $$ > "$PIDS"\nexec sleep 1000\n');
   const pids = join(folder, 'pids');
@@ -136,9 +131,9 @@ test('kills the plugin when the node is killed', longTimeout, async () => {
   writeFileSync(join(folder, 'node.mjs'), node);
   const child = spawn(process.execPath, [join(folder, 'node.mjs')], { stdio: 'ignore' });
   const readPid = (): number => (existsSync(pids) ? Number(readFileSync(pids, 'utf8')) : 0);
-  await expect.poll(readPid, { timeout: 30_000 }).toBeGreaterThan(0);
+  await expect.poll(readPid).toBeGreaterThan(0);
   const pid = readPid();
   child.kill('SIGKILL');
   await once(child, 'exit');
-  await expect.poll(() => isAlive(pid), { timeout: 30_000 }).toBe(false);
+  await expect.poll(() => isAlive(pid)).toBe(false);
 });

@@ -76,11 +76,11 @@ const scripts: { readonly [what: string]: ServerScript } = {
   },
 };
 
-test.each(Object.entries(scripts))('disconnects from %s', { timeout: 60_000 }, async (_, script) => {
+test.each(Object.entries(scripts))('disconnects from %s', async (_, script) => {
   expect(await getVerifyError(script)).toContain('response exceeds');
 });
 
-test('truncates a long server error', { timeout: 60_000 }, async () => {
+test('truncates a long server error', async () => {
   const error = postgresMessage('E', Buffer.concat([Buffer.from('SERROR\0C42601\0M'), filler, Buffer.from('\0\0')]));
   const message = await getVerifyError({ kind: postgresql, responses: [postgresReady, error], chunk: Buffer.alloc(0) });
   expect(message).toMatch(/returned an error: x{1000} \(SQLSTATE 42601\)$/);

@@ -9,7 +9,7 @@ beforeAll(async () => {
   if (started === undefined) return;
   server = started;
   await createAdmin('limited', 'CREATE USER, PROCESS, CONNECTION ADMIN');
-}, 60_000);
+});
 beforeEach((context) => context.skip(server === undefined, 'mariadbd is not installed'));
 afterAll(() => server?.stop());
 

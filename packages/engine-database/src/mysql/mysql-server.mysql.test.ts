@@ -17,8 +17,8 @@ beforeAll(async () => {
   server = await startMysql();
   await createAdmin('limited');
   await server.query('CREATE DATABASE shop');
-}, 180_000);
-afterAll(() => server?.stop(), 60_000);
+});
+afterAll(() => server?.stop());
 
 async function createAdmin(user: string): Promise<void> {
   await server.query(`CREATE USER ${user} IDENTIFIED BY '${password}'`);

@@ -16,7 +16,7 @@ beforeAll(async () => {
   await server?.query(
     `GRANT CREATE USER, PROCESS, SELECT ON *.* TO limited IDENTIFIED BY 'admin-password' WITH GRANT OPTION`,
   );
-}, 60_000);
+});
 afterAll(async () => {
   await server?.stop();
 });

@@ -17,7 +17,7 @@ beforeAll(async () => {
   const ca = await createTestCa();
   server = await startMariadb();
   tlsServer = await startMariadb({ ...(await ca.issue('server')), ca: ca.certificate });
-}, 120_000);
+});
 beforeEach((context) => context.skip(server === undefined, 'mariadbd is not installed'));
 afterAll(async () => {
   await Promise.all([server?.stop(), tlsServer?.stop()]);

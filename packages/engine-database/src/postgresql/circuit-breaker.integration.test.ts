@@ -4,14 +4,13 @@ import { configureEngine, readCredentials } from '../test-servers/credential-lif
 import { FaultInjectingProxy } from '../test-servers/fault-proxy.fixture.ts';
 import { type PostgresqlTestServer, startPostgresql } from '../test-servers/postgresql.fixture.ts';
 
-const timeout = 60_000;
 const createRole = `CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}'`;
 const refusal = { code: 'unavailable', message: expect.stringContaining('connection "db" is unavailable') };
 let server: PostgresqlTestServer;
 
 beforeAll(async () => {
   server = await startPostgresql();
-}, timeout);
+});
 afterAll(() => server.stop());
 
 /** Configures an engine with a pool of one connection, which passes through a proxy. */
@@ -34,7 +33,7 @@ function hang(proxy: FaultInjectingProxy): () => void {
   return resolve;
 }
 
-test('refuses calls to a hung database, and keeps only the lease whose statement was sent', { timeout }, async () => {
+test('refuses calls to a hung database, and keeps only the lease whose statement was sent', async () => {
   const { engine, proxy } = await start();
   await readCredentials(engine);
   const resume = hang(proxy);
@@ -51,15 +50,15 @@ test('refuses calls to a hung database, and keeps only the lease whose statement
   const listAccounts = (): Promise<unknown> => server.query(`SELECT 1 FROM pg_roles WHERE rolname LIKE 'v-%'`);
   expect(await listAccounts()).toHaveLength(2);
   resume();
-  await expect.poll(() => Promise.all(leases.map((lease) => engine.revoke(lease))), { timeout }).toHaveLength(2);
+  await expect.poll(() => Promise.all(leases.map((lease) => engine.revoke(lease)))).toHaveLength(2);
   expect(await listAccounts()).toEqual([]);
   await server.logIn(...(await readCredentials(engine)));
 });
 
-test.for(['reset/db', 'config/db'])('closes after a write to %s', { timeout }, async (path) => {
+test.for(['reset/db', 'config/db'])('closes after a write to %s', async (path) => {
   const { engine, proxy } = await start();
   await proxy.close();
-  await expect.poll(() => readCredentials(engine).catch((error: unknown) => error), { timeout }).toMatchObject(refusal);
+  await expect.poll(() => readCredentials(engine).catch((error: unknown) => error)).toMatchObject(refusal);
   await engine.request(
     'write',
     path,
@@ -76,7 +75,7 @@ test('leaves no lease if the login is refused', async () => {
   expect(engine.leases()).toEqual([]);
 });
 
-test('stays closed while other roles fail or occupy the pool', { timeout }, async () => {
+test('stays closed while other roles fail or occupy the pool', async () => {
   const { engine } = await start();
   // SQLSTATE 57014 is that of a statement timeout, which counts as `unavailable`.
   const failing = ['SELECT nonsense', `DO $$ BEGIN RAISE SQLSTATE '57014'; END $$`];

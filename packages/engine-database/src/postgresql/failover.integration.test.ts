@@ -8,7 +8,6 @@ import { startPostgresql } from '../test-servers/postgresql.fixture.ts';
 
 test.for(['crashes', 'hangs'])(
   'issues, renews and revokes on the promoted replica after the primary %s',
-  { timeout: 120_000 },
   async (fault) => {
     const primary = await startPostgresql();
     onTestFinished(primary.stop);
@@ -29,7 +28,7 @@ test.for(['crashes', 'hangs'])(
     const earlier = await readCredentials(engine);
     const findAccount = (): Promise<unknown> =>
       replica.query('SELECT 1 FROM pg_roles WHERE rolname = $1', [earlier[0]]);
-    await expect.poll(findAccount, { timeout: 60_000 }).toHaveLength(1);
+    await expect.poll(findAccount).toHaveLength(1);
 
     if (fault === 'hangs') primary.process.pause();
     else {

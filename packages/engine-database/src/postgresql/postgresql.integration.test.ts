@@ -14,7 +14,7 @@ beforeAll(async () => {
   // again.
   await server.query('ALTER ROLE lockstep SET standard_conforming_strings = off');
   await server.query(`CREATE ROLE noinherit LOGIN CREATEROLE NOINHERIT PASSWORD 'admin-password'`);
-}, 60_000);
+});
 afterAll(async () => {
   await server.stop();
 });

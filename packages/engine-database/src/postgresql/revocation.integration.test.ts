@@ -15,7 +15,7 @@ beforeAll(async () => {
     CREATE TABLE orders (id serial); GRANT SELECT ON orders TO staff;
     GRANT ALL ON orders_id_seq TO lockstep WITH GRANT OPTION; GRANT CREATE ON SCHEMA public TO PUBLIC`);
   await server.query('CREATE DATABASE other OWNER lockstep');
-}, 60_000);
+});
 afterAll(() => server.stop());
 
 const create = `CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}' VALID UNTIL '{{expiration}}'`;
@@ -117,7 +117,7 @@ test('removes access before a revocation statement hangs', async () => {
   const controller = new AbortController();
   const revoking = databaseEngine.revoke?.(engine.call({ signal: controller.signal }), engine.leases()[0]!);
   const sleeping = `SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'`;
-  await expect.poll(() => server.query(sleeping), { timeout: 20_000 }).toHaveLength(1);
+  await expect.poll(() => server.query(sleeping)).toHaveLength(1);
   await expectNoAccess(login, session);
   controller.abort();
   await expect(revoking).rejects.toMatchObject({ code: 'unavailable' });

@@ -9,7 +9,7 @@ import { type PostgresqlTestServer, startPostgresql } from '../test-servers/post
 let server: PostgresqlTestServer;
 beforeAll(async () => {
   server = await startPostgresql();
-}, 60_000);
+});
 afterAll(() => server.stop());
 
 const alter = `ALTER ROLE "{{name}}" PASSWORD '{{password}}'`;

@@ -17,7 +17,7 @@ beforeAll(async () => {
   ca = issuer.certificate;
   server = await startPostgresql({ ...(await issuer.issue('server')), ca });
   await server.query('GRANT CREATE ON DATABASE postgres TO lockstep');
-}, 60_000);
+});
 afterAll(() => server.stop());
 
 const create = `CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}' VALID UNTIL '{{expiration}}'`;

@@ -15,7 +15,7 @@ let server: RedisTestServer | undefined;
 beforeAll(async () => {
   server = await startRedis();
   await server?.command('ACL', 'SETUSER', 'limited', 'on', '>admin-password', '+ping', '+acl', '-acl|save');
-}, 30_000);
+});
 afterAll(async () => {
   await server?.stop();
 });

@@ -94,7 +94,7 @@ export class EngineFaultHarness {
   async settle(): Promise<void> {
     await this.#engine.close();
     // Wait for the sessions to close. Only then has the server processed everything that it received.
-    await expect.poll(() => this.#server.countSessions(), { timeout: deadlineMs }).toBe(0);
+    await expect.poll(() => this.#server.countSessions()).toBe(0);
     for (const lease of this.#engine.leases()) if (!this.#issued.has(lease.id)) await this.#engine.revoke(lease);
     this.#engine.advance(600_000);
     await this.#engine.runDue();

@@ -342,4 +342,4 @@ test('no certificate violates its role, for random roles and requests', async ()
   );
   // The test would be vacuous if nearly all requests were rejected.
   expect(issued).toBeGreaterThan(100);
-}, 60_000);
+});

@@ -15,4 +15,4 @@ test('a root and an intermediate CA issue certificates and CRLs for ten root lif
       if (day % 60 === 0) space.verify(leaf, roots, getStringField(await read(mount, 'issuer/default/crl'), 'crl'));
     }
   }
-}, 120_000);
+});

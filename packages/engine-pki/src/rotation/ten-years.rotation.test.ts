@@ -66,7 +66,7 @@ test('no issuance fails in ten years with a leader change at every step and a re
   expect(['prepare', 'activate', 'retire'].map((step) => steps.get(`root pki/rotation-${step}`))).toEqual([7, 6, 5]);
   expect(steps.get('child pki/rotation-activate')).toBeGreaterThanOrEqual(19);
   expect((await listIds(child, 'issuers')).length).toBeLessThanOrEqual(7);
-}, 120_000);
+});
 
 /** Returns the time of the next step of any mount, or of the next regular issuance. */
 async function findNextStop({ mounts, nowMs }: TestNamespace): Promise<number> {

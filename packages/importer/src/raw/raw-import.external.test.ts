@@ -7,7 +7,7 @@ import { VaultApi } from '@lockstep/test/support/migration/mount-scenario.fixtur
 import { type ReferenceServer, startOpenBaoIfInstalled } from '@lockstep/test/support/reference-server';
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
 import type { TestNode } from '@lockstep/test/support/cluster/test-node';
-import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { importIdentity } from '../identity.ts';
 import { importableObjectsByAuthType } from '../kinds.ts';
 import { importLoginMfa } from '../login-mfa.ts';
@@ -18,7 +18,6 @@ import { importObject } from '../objects.ts';
 import { type ImportFinding, ImportReport } from '../report.ts';
 import { switchOverMount } from '../switch-over.ts';
 
-vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
 let old: ReferenceServer | undefined;
 let node: TestNode;
 let postgresql: Awaited<ReturnType<typeof engines.startPostgresql>>;

@@ -29,7 +29,7 @@ describe('AWS KMS seal against moto', () => {
   beforeAll(async () => {
     const program = findMotoServerCommand();
     if (program !== undefined) moto = await startMoto(program);
-  }, 60_000);
+  });
   afterAll(async () => await moto?.close());
 
   test('unwraps a wrapped key only if it is unmodified and the location matches', async (context) => {

@@ -77,7 +77,7 @@ describe('ballast file', () => {
     expect(readdirSync(directory)).toEqual([]);
     const another = new BallastFile({ directory, bytes, diskBudget, log });
     another.maybeCreate(space(enough));
-    await expect.poll(() => existsSync(join(directory, ballastFileName)), { timeout: 5_000 }).toBe(true);
+    await expect.poll(() => existsSync(join(directory, ballastFileName))).toBe(true);
     expect(readFileSync(join(directory, ballastFileName)).length).toBe(bytes);
     await another.close();
     expect(readdirSync(directory)).toEqual([ballastFileName]);

@@ -21,9 +21,6 @@ afterEach(async () => {
   for (const close of cleanups.splice(0).toReversed()) await close();
 });
 
-/** A generous timeout for busy machines. */
-const pollOptions = { timeout: 10_000 };
-
 const callers: TokenChecker = {
   isAlive: (token) => token.revealText() === 'alive',
   catchUp: () => Promise.resolve(),
@@ -99,7 +96,7 @@ describe('unauthenticated HTTP clients', () => {
       const next = await connectClient();
       expect(await send(next, get('dead'))).toBe('200');
       for (const socket of silent) socket.resume();
-      await expect.poll(() => silent.map(({ closed }) => closed), pollOptions).toEqual([true, false, false]);
+      await expect.poll(() => silent.map(({ closed }) => closed)).toEqual([true, false, false]);
       expect(await send(known, get())).toBe('200');
     },
   );
@@ -116,7 +113,7 @@ describe('unauthenticated HTTP clients', () => {
     greedy.write(
       'GET /v1/slow HTTP/1.1\r\nHost: a\r\n\r\n'.repeat(unauthenticatedInFlightBytesMax / requestOverheadBytes + 1),
     );
-    await expect.poll(() => greedy.closed, pollOptions).toBe(true);
+    await expect.poll(() => greedy.closed).toBe(true);
     expect(await send(await open(port), get())).toBe('200');
   });
 
@@ -138,7 +135,7 @@ describe('unauthenticated HTTP clients', () => {
     expect(await send(refused, `${head}X-Vault-Policy-Override: x\r\n${buildTinyChunks(1.1 * bodyChunksMax)}`)).toMatch(
       /400|closed/,
     );
-    await expect.poll(() => refused.resume().closed, pollOptions).toBe(true);
+    await expect.poll(() => refused.resume().closed).toBe(true);
   });
 
   test('catches up to verify a new token, and returns the error if that fails', async () => {
@@ -218,7 +215,7 @@ describe('unauthenticated gRPC clients', () => {
     const first = (await open(port)).resume();
     await open(port);
     await open(port);
-    await expect.poll(() => first.closed, pollOptions).toBe(true);
+    await expect.poll(() => first.closed).toBe(true);
   });
 
   test('health watches from one network do not evict those from another', async (context) => {
@@ -240,7 +237,7 @@ describe('unauthenticated gRPC clients', () => {
       watch(at < 100 ? first : at < 200 ? second : third),
     );
     await Promise.all(watches.map(waitForData));
-    await expect.poll(() => watches.filter(({ closed }) => closed), pollOptions).toHaveLength(1);
+    await expect.poll(() => watches.filter(({ closed }) => closed)).toHaveLength(1);
     expect(modest.closed).toBe(false);
   });
 });

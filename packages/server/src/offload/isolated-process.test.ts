@@ -12,7 +12,7 @@ function run(body: string, target = isolated, signal = new AbortController().sig
 test.each([
   ['one oversized array', "return 'a'.repeat(2 ** 28).split('').length"],
   ['memory outside the heap', 'globalThis.held = Buffer.alloc(2 ** 29, 1); for (;;);'],
-])('stops a job that allocates %s, and runs the next job', { timeout: 40_000 }, async (_, body) => {
+])('stops a job that allocates %s, and runs the next job', async (_, body) => {
   await Promise.all([
     expect(run(body)).rejects.toThrow('exceeded its memory limit'),
     expect(run('return 1')).resolves.toBe(1),

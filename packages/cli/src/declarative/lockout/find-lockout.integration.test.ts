@@ -38,7 +38,7 @@ beforeAll(async () => {
   await logIn('ci', 'auth/approle/login', { role_id, secret_id });
   await logIn('child', 'auth/token/create', {}, tokens.get('ann'));
   await logIn('team', 'auth/token/create', { policies: ['team'] });
-}, 60_000);
+});
 
 afterAll(async () => {
   await node.close();

@@ -58,36 +58,32 @@ describe('seal configuration', () => {
     ]);
   });
 
-  test.each(Object.values(kinds))(
-    'opens a $type seal under its configured name',
-    { timeout: 30_000 },
-    async ({ type }) => {
-      writeFileSync(join(directory, 'key'), randomBytes(32), { mode: 0o600 });
-      const url = 'https://127.0.0.1:1';
-      const settings = {
-        awskms: { kms_key_id: 'a', endpoint: url, access_key: 'a', secret_key: 'a' },
-        azurekeyvault: {
-          vault_url: url,
-          authority_host: url,
-          key_name: 'a',
-          tenant_id: 'a',
-          client_id: 'a',
-          client_secret: 'a',
-        },
-        gcpckms: { project: 'a', region: 'a', key_ring: 'a', crypto_key: 'a', endpoint: url },
-        static: { key_file: 'key' },
-        transit: { address: url, token: 'a', key_name: 'a' },
-      }[type];
-      const schema = createSealsSchema({
-        file,
-        env: { GCE_METADATA_HOST: '127.0.0.1:1' },
-        isDev: true,
-        dataDirectory: '',
-      });
-      const [seal] = schema.parse({ type, name: 'east', ...settings });
-      expect(await seal?.open({ random: randomBytes, wallMs: Date.now })).toMatchObject({ name: 'east', kind: type });
-    },
-  );
+  test.each(Object.values(kinds))('opens a $type seal under its configured name', async ({ type }) => {
+    writeFileSync(join(directory, 'key'), randomBytes(32), { mode: 0o600 });
+    const url = 'https://127.0.0.1:1';
+    const settings = {
+      awskms: { kms_key_id: 'a', endpoint: url, access_key: 'a', secret_key: 'a' },
+      azurekeyvault: {
+        vault_url: url,
+        authority_host: url,
+        key_name: 'a',
+        tenant_id: 'a',
+        client_id: 'a',
+        client_secret: 'a',
+      },
+      gcpckms: { project: 'a', region: 'a', key_ring: 'a', crypto_key: 'a', endpoint: url },
+      static: { key_file: 'key' },
+      transit: { address: url, token: 'a', key_name: 'a' },
+    }[type];
+    const schema = createSealsSchema({
+      file,
+      env: { GCE_METADATA_HOST: '127.0.0.1:1' },
+      isDev: true,
+      dataDirectory: '',
+    });
+    const [seal] = schema.parse({ type, name: 'east', ...settings });
+    expect(await seal?.open({ random: randomBytes, wallMs: Date.now })).toMatchObject({ name: 'east', kind: type });
+  });
 
   test.each([
     [{ type: 'static', name: 'shamir', key_file: 'k' }, /seal\.name must not be shamir/],

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { type AutoSeal, SealError } from '@lockstep/contract/seal';
 import { Secret } from '@lockstep/contract/secret';
 import { initialiseSeals } from '@lockstep/seal/initialise';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { createLogger } from '../../telemetry/log.ts';
 import { SealHealthMonitor } from './seal-health-monitor.ts';
 
@@ -34,7 +34,7 @@ test('logs a failing seal on every check while the node is unsealed', async () =
     const due = run;
     run = undefined;
     due?.();
-    await vi.waitUntil(() => run !== undefined);
+    await expect.poll(() => run).toBeDefined();
   };
   unwrapCalls = 0;
   await runCheck();

@@ -525,7 +525,7 @@ describe('health', () => {
     stream.on('data', (received: Message) => seen.push(received['status']));
     await expect.poll(() => seen).toEqual(['SERVING']);
     isServing = false;
-    await expect.poll(() => seen, { timeout: 3000 }).toEqual(['SERVING', 'NOT_SERVING']);
+    await expect.poll(() => seen).toEqual(['SERVING', 'NOT_SERVING']);
     isServing = true;
     stream.cancel();
   });

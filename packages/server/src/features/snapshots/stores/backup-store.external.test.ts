@@ -87,14 +87,14 @@ describe.each(s3Servers)('an S3 store on %s', (kind, program) => {
   let server: S3Server | undefined;
   beforeAll(async () => {
     server = await startS3(kind, program);
-  }, 90_000);
+  });
   afterAll(async () => await server?.close());
 
   test('lists only complete files and prunes old snapshots', async (context) => {
     if (server === undefined) return context.skip(`${program} is not installed`);
     await checkAtomicWrites(await openBackupStore(`s3://${server.bucket}/whole/here`, server.options));
     await checkRetention(await openBackupStore(`s3://${server.bucket}`, server.options));
-  }, 60_000);
+  });
 
   test('names the bucket in errors without leaking the secret key', async (context) => {
     if (server === undefined) return context.skip(`${program} is not installed`);
