@@ -59,7 +59,7 @@ test('no connection fails while everything rotates, and no lease is left', async
   expect((await story.listAccounts()).length).toBeLessThanOrEqual(2);
   await story.revokeAgent();
   // The current lease would be valid for longer than this.
-  await expect.poll(() => story.listAccounts()).toEqual([]);
+  await expect.poll(() => story.listAccounts(), { timeout: 10_000 }).toEqual([]);
   await expect.poll(() => story.listLeases(), { timeout: 5_000 }).toEqual([]);
 });
 

@@ -21,7 +21,7 @@ export async function waitUntil<T>(condition: () => T | Promise<T>, subject?: st
     const result: T = await condition();
     if (isTruthy(result)) return result;
     if (performance.now() > deadlineMs)
-      throw new Error(`waited ${waitTimeoutMs / 1000} s for: ${subject ?? condition}`);
+      throw new Error(`waited ${waitTimeoutMs / 1000} s for: ${subject ?? String(condition)}`);
     await pause(intervalMs);
   }
 }

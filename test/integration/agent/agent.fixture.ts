@@ -155,7 +155,7 @@ export class Machine {
   /** Throws the agent's status unless `condition` becomes true. */
   async waitFor(condition: () => boolean | Promise<boolean>): Promise<void> {
     await waitUntil(condition).catch((error: unknown) => {
-      throw new Error(`${error}: ${JSON.stringify(this.agent?.status())}\n${this.logged.join('\n')}`);
+      throw new Error(`${String(error)}: ${JSON.stringify(this.agent?.status())}\n${this.logged.join('\n')}`);
     });
   }
 
