@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Client, requireApplied } from '@lockstep/client';
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
-import { openServiceClients, pollUntil } from './clients.ts';
+import { openServiceClients, pollUntil, toText } from './clients.ts';
 
 const requestsPerClient = 40;
 /** Pause after a failed request, and between the requests of a light load. */
@@ -73,5 +73,5 @@ export async function setUpPki(admin: Client): Promise<string> {
   requireApplied(await admin.request('write', 'sys/mounts/pki', { type: 'pki' }));
   requireApplied(await admin.request('write', 'pki/roles/service', { allow_any_name: true, key_type: 'ec' }));
   const root = await admin.request('write', 'pki/root/generate/internal', { common_name: 'Demo root', key_type: 'ec' });
-  return String(requireApplied(root)['certificate']);
+  return toText(requireApplied(root)['certificate']);
 }

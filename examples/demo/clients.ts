@@ -34,3 +34,8 @@ export async function pollUntil(condition: () => boolean | Promise<boolean>): Pr
   }
   return true;
 }
+
+/** Returns a field of a response if it is a string, and otherwise an empty string. */
+export function toText(value: unknown): string {
+  return typeof value === 'string' ? value : '';
+}

@@ -3,7 +3,7 @@ import { type Client, createAuthenticatedClient, type LoginConfig, requireApplie
 import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { type DevPostgresql, enableDatabaseEngine } from '@lockstep/dev-cluster/dev-postgresql';
 import pg from 'pg';
-import { openServiceClients, pollUntil } from './clients.ts';
+import { openServiceClients, pollUntil, toText } from './clients.ts';
 
 /** Rows for the demo's summary, and a message for each failed check. */
 export interface Findings {
@@ -86,7 +86,7 @@ async function useNewUser(
   const expiryMs = performance.now() + ttlSeconds * 1_000;
   const outcome = await service.request('read', credentialsPath);
   if (outcome.kind !== 'applied' || outcome.lease === undefined) return [];
-  const [username, password] = [String(outcome.data['username']), String(outcome.data['password'])];
+  const [username, password] = [toText(outcome.data['username']), toText(outcome.data['password'])];
   const user: User = { username, password, leaseId: outcome.lease.id, lease: 'ended' };
   const turn = users.push(user) % 3;
   const loginFailures = await checkLogin(postgresql, user);
@@ -139,7 +139,7 @@ async function checkUsers(admin: Client, postgresql: DevPostgresql, users: reado
 async function listLeases(admin: Client): Promise<ReadonlySet<string>> {
   const outcome = await admin.request('list', `sys/leases/lookup/${credentialsPath}`);
   if (outcome.kind === 'refused' && outcome.code === 'not-found') return new Set();
-  return new Set([requireApplied(outcome)['keys']].flat().map((key) => `${credentialsPath}/${String(key)}`));
+  return new Set([requireApplied(outcome)['keys']].flat().map((key) => `${credentialsPath}/${toText(key)}`));
 }
 
 function checkLogin(postgresql: DevPostgresql, user: User): Promise<string[]> {

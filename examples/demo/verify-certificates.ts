@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Client } from '@lockstep/client';
 import type { DevCluster, DevNode } from '@lockstep/dev-cluster/dev-cluster';
-import { openClients } from './clients.ts';
+import { openClients, toText } from './clients.ts';
 
 /** Certificates in one page of a list, and in one call of openssl. */
 const batchSize = 500;
@@ -36,7 +36,7 @@ async function findLostOnNode(
     .map(async (certificate, turn) => {
       const [serial, pem] = certificate;
       const read = await pickClient(turn).request('read', `pki/cert/${serial}`);
-      if (read.kind !== 'applied' || String(read.data['certificate']).trim() !== pem.trim()) lost.add(certificate);
+      if (read.kind !== 'applied' || toText(read.data['certificate']).trim() !== pem.trim()) lost.add(certificate);
     });
   await Promise.all(reads);
   for (const client of [http, grpc]) client.close();
@@ -50,7 +50,7 @@ async function listCertificates(pickClient: (page: number) => Client): Promise<R
     const outcome = await pickClient(page).request('list', 'pki/certs/detailed', { limit: batchSize, after });
     if (outcome.kind !== 'applied') throw new Error(`listing certificates failed: ${outcome.message}`);
     for (const [serial, { certificate }] of Object.entries(outcome.data['key_info'] ?? {})) {
-      stored.set(serial, String(certificate).trim());
+      stored.set(serial, toText(certificate).trim());
       after = serial;
     }
     // Every page but the last has a warning that the list is truncated.
