@@ -142,7 +142,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     ...engines,
   ],
   benchmarks: ['agent', 'client', 'contract', 'core', 'dev-cluster', 'server', 'test'],
-  examples: ['client', 'dev-cluster'],
+  examples: ['client', 'dev-cluster', 'test'],
   scripts: ['client'],
 };
 
